@@ -1,11 +1,13 @@
 //! The pace of a run: the time when each record is due.
 //!
-//! A run with a target rate is an *open loop*: the time at which each record is due is fixed in advance. Latency is measured from that
-//! time, even if the record was sent late because earlier ones were slow. Otherwise, a broker that stalls for a second would get no
-//! requests during that second, and the stall would count once instead of a thousand times ("coordinated omission").
+//! A run with a target rate is an *open loop*: the time at which each record is due is fixed in
+//! advance. Latency is measured from that time, even if the record was sent late because earlier
+//! ones were slow. Otherwise, a broker that stalls for a second would get no requests during that
+//! second, and the stall would count once instead of a thousand times ("coordinated omission").
 //!
-//! A run without a target rate is a *closed loop*: the next record is due as soon as the producer's buffer has room for it. Latency then
-//! reflects the length of the queue rather than the time that a user would wait.
+//! A run without a target rate is a *closed loop*: the next record is due as soon as the producer's
+//! buffer has room for it. Latency then reflects the length of the queue rather than the time that
+//! a user would wait.
 
 mod schedule;
 

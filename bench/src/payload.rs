@@ -35,7 +35,8 @@ impl Payloads {
         Self::of(Kind::Numbers)
     }
 
-    /// Splits a file at each `delimiter`, and returns a generator that picks one of the pieces at random for each record.
+    /// Splits a file at each `delimiter`, and returns a generator that picks one of the pieces at
+    /// random for each record.
     ///
     /// # Errors
     /// If the file cannot be read, or is empty.

@@ -4,7 +4,8 @@ use std::str::FromStr;
 
 use client::quantity::scaled;
 
-/// A number of bytes: `100`, `64KiB`, `1k`, `2MB`. Units with an `i` are powers of 1024; the other units are powers of 1000.
+/// A number of bytes: `100`, `64KiB`, `1k`, `2MB`. Units with an `i` are powers of 1024; the other
+/// units are powers of 1000.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Bytes(pub usize);
 

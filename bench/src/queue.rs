@@ -77,7 +77,8 @@ impl Drain {
         }
     }
 
-    /// Waits for a moment, and returns the progress. Returns `None` once the members have ended, or have had no records for `idle_timeout`.
+    /// Waits for a moment, and returns the progress. Returns `None` once the members have ended, or
+    /// have had no records for `idle_timeout`.
     pub(crate) async fn watch(
         &mut self,
         idle_timeout: Duration,

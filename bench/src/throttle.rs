@@ -1,7 +1,8 @@
 //! A throttle: limits the average rate since the start.
 //!
-//! The throttle uses deadlines rather than fixed pauses. A loop that falls behind catches up, so the rate is correct over the whole run.
-//! Pauses that are too short for the timer are skipped until they add up to a longer one.
+//! The throttle uses deadlines rather than fixed pauses. A loop that falls behind catches up, so
+//! the rate is correct over the whole run. Pauses that are too short for the timer are skipped
+//! until they add up to a longer one.
 
 use std::time::{Duration, Instant};
 
@@ -23,7 +24,8 @@ impl Throttle {
         Self { started: clock::now(), per_second: (per_second >= 0.0).then_some(per_second) }
     }
 
-    /// Waits until enough time has passed for `done` operations at the configured rate. At a rate of zero, waits forever.
+    /// Waits until enough time has passed for `done` operations at the configured rate. At a rate
+    /// of zero, waits forever.
     pub async fn wait(&self, done: u64) {
         let Some(rate) = self.per_second else { return };
         match due(done, rate) {
@@ -38,7 +40,8 @@ impl Throttle {
     }
 }
 
-/// Returns the time after the start at which `done` operations are due, or `None` if they never are.
+/// Returns the time after the start at which `done` operations are due, or `None` if they never
+/// are.
 fn due(done: u64, rate: f64) -> Option<Duration> {
     Duration::try_from_secs_f64(done as f64 / rate).ok()
 }

@@ -2,7 +2,8 @@
 
 pub(crate) use client::wording::grouped;
 
-/// Formats a rate with three significant digits, such as `182,000 records/s`. Further digits would only be noise.
+/// Formats a rate with three significant digits, such as `182,000 records/s`. Further digits would
+/// only be noise.
 pub(crate) fn records_per_second(rate: f64) -> String {
     let unit = 10f64.powf((rate.log10().floor() - 2.0).max(0.0));
     format!("{} records/s", grouped(((rate / unit).round() * unit) as u64))

@@ -1,4 +1,5 @@
-//! Embeds the kind of build, `debug` or `release`, for `sapwood version` and the load tester's reports.
+//! Embeds the kind of build, `debug` or `release`, for `sapwood version` and the load tester's
+//! reports.
 
 fn main() {
     println!("cargo::rerun-if-changed=build.rs");

@@ -35,7 +35,8 @@ impl Address {
 impl FromStr for Address {
     type Err = InvalidAddress;
 
-    /// Parses `host`, `host:port` or `[v6]:port`. Skips a scheme, such as `PLAINTEXT://` or Tansu's `tcp://`.
+    /// Parses `host`, `host:port` or `[v6]:port`. Skips a scheme, such as `PLAINTEXT://` or Tansu's
+    /// `tcp://`.
     fn from_str(text: &str) -> Result<Self, InvalidAddress> {
         let invalid = || InvalidAddress(text.into());
         let rest = text.split_once("://").map_or(text, |(_, rest)| rest);

@@ -1,6 +1,7 @@
 //! Plain explanations of error codes, and advice on how to fix them.
 //!
-//! Only codes that users are likely to see have an explanation; the others show only Kafka's name for the code.
+//! Only codes that users are likely to see have an explanation; the others show only Kafka's name
+//! for the code.
 
 use protocol::ErrorCode;
 use protocol::ErrorCode as E;

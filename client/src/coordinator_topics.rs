@@ -138,7 +138,8 @@ fn decode<V: RecordValue>(mut key: Reader, value: Option<&[u8]>) -> Result<Decod
 }
 
 impl Decoded {
-    /// Decodes the subscriptions and assignments of a consumer group's members. Coordinators treat them as opaque bytes.
+    /// Decodes the subscriptions and assignments of a consumer group's members. Coordinators treat
+    /// them as opaque bytes.
     pub fn with_consumer_protocol(mut self) -> Self {
         if let Some((_, value)) = &mut self.value {
             let is_consumer = value.get("protocolType") == Some(&json!("consumer"));
@@ -152,7 +153,8 @@ impl Decoded {
     }
 }
 
-/// Replaces a Base64 string with the fields that it encodes. Invalid bytes and unknown versions stay unchanged.
+/// Replaces a Base64 string with the fields that it encodes. Invalid bytes and unknown versions
+/// stay unchanged.
 fn expand<T: Field + ToJson>(field: &mut Value) {
     let bytes = field.as_str().and_then(|text| STANDARD.decode(text).ok());
     let decoded = bytes.and_then(|bytes| consumer::decode::<T>(bytes.into()).ok());
@@ -177,7 +179,8 @@ mod tests {
         assert_eq!((layout, json!(value).to_string().as_str()), (3, expected));
     }
 
-    /// The bytes are from this broker, and the expected text is from `DumpLogSegments` of Kafka 4.4.0.
+    /// The bytes are from this broker, and the expected text is from `DumpLogSegments` of Kafka
+    /// 4.4.0.
     #[test]
     fn a_member_of_the_consumer_protocol_is_decoded_with_its_assignment() {
         let key = b"\0\x08\0\x01g\0\x01m";
@@ -195,7 +198,8 @@ mod tests {
         assert_eq!(decoded.value.map(|(_, value)| json!(value).to_string()), Some(expected));
     }
 
-    /// The bytes are from the serializer of Kafka 4.4.0, and the expected text is from its `DumpLogSegments`.
+    /// The bytes are from the serializer of Kafka 4.4.0, and the expected text is from its
+    /// `DumpLogSegments`.
     #[test]
     fn a_transaction_is_decoded_with_the_name_of_its_state() {
         let shown = |value: &[u8]| {

@@ -1,8 +1,8 @@
 //! Errors: what failed, why, and how to fix it.
 //!
-//! The whole client uses one enum. It has a variant for each way in which a caller may react: give up, retry, find another
-//! broker, or tell the user how the cluster is misconfigured. Causes are stored as text, so that an error can be cloned for every
-//! record of a failed batch.
+//! The whole client uses one enum. It has a variant for each way in which a caller may react: give
+//! up, retry, find another broker, or tell the user how the cluster is misconfigured. Causes are
+//! stored as text, so that an error can be cloned for every record of a failed batch.
 
 use std::fmt;
 use std::time::Duration;
@@ -23,8 +23,8 @@ pub enum Error {
         /// The operating system's message for the last of them.
         cause: String,
     },
-    /// A broker answered at `bootstrap`, but the address that it advertises for itself or another broker is not
-    /// reachable from here: `advertised.listeners` is meant for another network.
+    /// A broker answered at `bootstrap`, but the address that it advertises for itself or another
+    /// broker is not reachable from here: `advertised.listeners` is meant for another network.
     Advertised {
         /// The address that answered.
         bootstrap: Address,
@@ -35,7 +35,8 @@ pub enum Error {
         /// The operating system's message.
         cause: String,
     },
-    /// The connection broke while the request was in flight. It may or may not have been carried out.
+    /// The connection broke while the request was in flight. It may or may not have been carried
+    /// out.
     Disconnected {
         /// The peer.
         address: Address,
@@ -44,7 +45,8 @@ pub enum Error {
     },
     /// No response came in time. The request may or may not have been carried out.
     TimedOut {
-        /// The operation, as a phrase that follows "while": "waiting for Metadata from 127.0.0.1:9092".
+        /// The operation, as a phrase that follows "while": "waiting for Metadata from
+        /// 127.0.0.1:9092".
         doing: String,
         /// The time limit.
         after: Duration,
@@ -77,13 +79,15 @@ pub enum Error {
         /// The reason why its data is invalid.
         cause: String,
     },
-    /// The caller's request is invalid, for example because a record exceeds the size limit or a partition does not exist.
+    /// The caller's request is invalid, for example because a record exceeds the size limit or a
+    /// partition does not exist.
     Invalid(String),
     /// The producer, consumer or connection was closed before this was done.
     Closed,
 }
 
-/// A rough classification of errors, for callers that only distinguish a few cases (such as exit codes).
+/// A rough classification of errors, for callers that only distinguish a few cases (such as exit
+/// codes).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kind {
     /// The requested item does not exist.
@@ -107,7 +111,8 @@ impl Error {
         Self::Refused { doing: doing.into(), code, message }
     }
 
-    /// Returns `Ok` if `code` is 0. An unknown code becomes UNKNOWN_SERVER_ERROR, with the code in the message.
+    /// Returns `Ok` if `code` is 0. An unknown code becomes UNKNOWN_SERVER_ERROR, with the code in
+    /// the message.
     pub fn check(
         code: i16,
         message: Option<&str>,
@@ -147,7 +152,8 @@ impl Error {
         }
     }
 
-    /// Returns whether the error indicates that the cached metadata (leaders, coordinators, topic ids) is stale.
+    /// Returns whether the error indicates that the cached metadata (leaders, coordinators, topic
+    /// ids) is stale.
     pub fn wants_metadata(&self) -> bool {
         use ErrorCode as E;
         match self {
@@ -172,7 +178,8 @@ impl Error {
         }
     }
 
-    /// Returns whether a broker accepted the connection, but one side rejected the other's TLS certificate.
+    /// Returns whether a broker accepted the connection, but one side rejected the other's TLS
+    /// certificate.
     pub fn is_about_certificate(&self) -> bool {
         matches!(self, Self::Unreachable { cause, .. } if cause.contains("certificate"))
     }
@@ -217,7 +224,8 @@ impl Error {
         }
     }
 
-    /// Returns the second part: why it failed, with Kafka's error name and code if a broker sent one.
+    /// Returns the second part: why it failed, with Kafka's error name and code if a broker sent
+    /// one.
     pub fn why(&self) -> Option<String> {
         match self {
             Self::Unreachable { cause, .. }
@@ -260,7 +268,8 @@ impl Error {
                 "is the broker overloaded, is a quota too low, or does a firewall drop packets? \
                  Use --timeout to wait longer"
             }
-            // The name may be valid: the code also protects the brokers' own topics. The message has the reason.
+            // The name may be valid: the code also protects the brokers' own topics. The message
+            // has the reason.
             Self::Refused { code: ErrorCode::InvalidTopicException, message: Some(_), .. } => {
                 return None;
             }

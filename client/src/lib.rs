@@ -36,11 +36,12 @@
 //! - [`connection`]: one TCP stream with many requests in flight.
 //! - [`cluster`]: the connections to the brokers of a cluster, its metadata, and retries.
 //! - [`producer`], [`consumer`], [`share`], [`admin`]: the clients for applications.
-//! - [`settings`]: configuration of these clients, with the property names of the Java client and librdkafka.
+//! - [`settings`]: configuration of these clients, with the property names of the Java client and
+//!   librdkafka.
 //!
-//! This crate depends on tokio. Sockets, wall-clock time and randomness come from its [`platform`], so that a
-//! simulation can run it. Pure logic is kept separate and tested on its own: `producer::batches`,
-//! `producer::partitioner`, [`consumer::assignors`].
+//! This crate depends on tokio. Sockets, wall-clock time and randomness come from its [`platform`],
+//! so that a simulation can run it. Pure logic is kept separate and tested on its own:
+//! `producer::batches`, `producer::partitioner`, [`consumer::assignors`].
 
 pub mod address;
 pub mod admin;
@@ -74,8 +75,9 @@ mod wire;
 pub mod wording;
 
 pub use address::Address;
-/// Makes an `async fn` return a boxed future, so that it is compiled in its own crate instead of in each one that calls it
-/// (docs/decisions/build-profiles.md). It costs an allocation, so it is not for code that runs for each record.
+/// Makes an `async fn` return a boxed future, so that it is compiled in its own crate instead of in
+/// each one that calls it (docs/decisions/build-profiles.md). It costs an allocation, so it is not
+/// for code that runs for each record.
 pub use async_recursion::async_recursion as boxed;
 pub use cluster::{Cluster, ClusterOptions};
 pub use error::Error;

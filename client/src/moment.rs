@@ -8,9 +8,10 @@ use protocol::ids::TimestampMs;
 
 use crate::quantity::milliseconds;
 
-/// A time such as `2026-01-31`, `20260131`, `2026-01-31T12:00`, `2026-01-31T12:00:30.5Z`, `2026-01-31T12:00+02:00`,
-/// `1767225600000` (milliseconds since 1970, or seconds with up to ten digits) or `-1h` (an hour ago). The default time
-/// zone is UTC, so that a command does not depend on the machine that it runs on.
+/// A time such as `2026-01-31`, `20260131`, `2026-01-31T12:00`, `2026-01-31T12:00:30.5Z`,
+/// `2026-01-31T12:00+02:00`, `1767225600000` (milliseconds since 1970, or seconds with up to ten
+/// digits) or `-1h` (an hour ago). The default time zone is UTC, so that a command does not depend
+/// on the machine that it runs on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Moment {
     /// This time.
@@ -19,13 +20,16 @@ pub enum Moment {
     Ago(i64),
 }
 
-/// A ten-digit number reaches the year 2286 if read as seconds, but stays in 1970 if read as milliseconds.
+/// A ten-digit number reaches the year 2286 if read as seconds, but stays in 1970 if read as
+/// milliseconds.
 const SECONDS_DIGITS_MAX: usize = 10;
-/// Eight digits that form a valid date are read as a date. As seconds, they would be a time in the early 1970s, which is rarely intended.
+/// Eight digits that form a valid date are read as a date. As seconds, they would be a time in the
+/// early 1970s, which is rarely intended.
 const DATE_DIGITS: usize = 8;
 
 impl Moment {
-    /// Returns the timestamp. It is never negative, because ListOffsets gives negative ones other meanings.
+    /// Returns the timestamp. It is never negative, because ListOffsets gives negative ones other
+    /// meanings.
     pub fn timestamp(self, now: TimestampMs) -> TimestampMs {
         let ms = match self {
             Self::At(at) => at.get(),
@@ -67,7 +71,8 @@ fn zoned_ms(text: &str) -> Option<i64> {
 }
 
 fn civil_ms(text: &str) -> Option<i64> {
-    // Reject a time zone name in brackets: the parser would ignore it, and resolving it would require a time zone database.
+    // Reject a time zone name in brackets: the parser would ignore it, and resolving it would
+    // require a time zone database.
     if text.contains('[') {
         return None;
     }

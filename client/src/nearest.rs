@@ -6,7 +6,8 @@ const SUGGESTIONS_MAX: usize = 3;
 /// The minimum similarity score of two names if one contains the other. Scores range from 0 to 1.
 const SUBSTRING_SCORE: f64 = 0.7;
 
-/// Returns the names most similar to `typed`, best first. The result is empty if no name is similar enough.
+/// Returns the names most similar to `typed`, best first. The result is empty if no name is similar
+/// enough.
 pub fn nearest<'a>(typed: &str, names: impl Iterator<Item = &'a str>) -> Vec<&'a str> {
     nearest_with(0.6, typed, names)
 }
@@ -21,8 +22,9 @@ pub fn nearest_with<'a>(
     let score = |name: &str| {
         let short = typed.len().min(name.len());
         let long = typed.len().max(name.len());
-        // The edit distance is slow, and the controller may look up thousands of names for one request. Skip it for names whose lengths
-        // or letters are too different. The slack of one edit leaves the close cases to the exact comparison.
+        // The edit distance is slow, and the controller may look up thousands of names for one
+        // request. Skip it for names whose lengths or letters are too different. The slack of one
+        // edit leaves the close cases to the exact comparison.
         let may_be_similar = short as f64 >= min * long as f64
             && edits_at_least(&typed, name) as f64 <= (1.0 - min) * long as f64 + 1.0;
         let edits = may_be_similar
@@ -39,7 +41,8 @@ pub fn nearest_with<'a>(
     ranked.into_iter().take(SUGGESTIONS_MAX).map(|(_, name)| name).collect()
 }
 
-/// Returns a lower bound on the edit distance, ignoring case: an edit adds at most one letter, and removes at most one.
+/// Returns a lower bound on the edit distance, ignoring case: an edit adds at most one letter, and
+/// removes at most one.
 fn edits_at_least(one: &str, other: &str) -> usize {
     let mut surplus = [0_isize; 128];
     for (text, step) in [(one, 1), (other, -1)] {

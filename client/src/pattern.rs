@@ -1,9 +1,10 @@
 //! Regular expressions in the syntax of RE2 or Java, as Kafka's users write them.
 //!
-//! In both syntaxes, `\Q…\E` quotes literal text, and `\w`, `\d`, `\s` and `\b` match only ASCII. The regex crate differs, so patterns are
-//! translated first.
+//! In both syntaxes, `\Q…\E` quotes literal text, and `\w`, `\d`, `\s` and `\b` match only ASCII.
+//! The regex crate differs, so patterns are translated first.
 //!
-//! Any client can send a pattern to a broker. The limits here keep its compilation to a few milliseconds.
+//! Any client can send a pattern to a broker. The limits here keep its compilation to a few
+//! milliseconds.
 
 use regex::{Error, Regex, RegexBuilder};
 use regex_syntax::ast::{self, Ast, ClassSetItem, Flag};
@@ -17,15 +18,18 @@ const COMPILED_BYTES_MAX: usize = 512 << 10;
 /// The maximum depth of the syntax tree.
 const DEPTH_MAX: u32 = 50;
 
-/// The maximum number of classes such as `\pL`. Each is expanded to hundreds of ranges before the compiled size is known.
+/// The maximum number of classes such as `\pL`. Each is expanded to hundreds of ranges before the
+/// compiled size is known.
 const UNICODE_CLASSES_MAX: usize = 16;
 
-/// Compiles an expression that may match anywhere in a string. Fails if the expression exceeds a limit.
+/// Compiles an expression that may match anywhere in a string. Fails if the expression exceeds a
+/// limit.
 pub fn anywhere(pattern: &str) -> Result<Regex, Error> {
     limited(&checked(pattern)?)
 }
 
-/// Compiles an expression that must match the whole text: `log` does not match `catalogue`. Fails if the expression exceeds a limit.
+/// Compiles an expression that must match the whole text: `log` does not match `catalogue`. Fails
+/// if the expression exceeds a limit.
 pub fn whole(pattern: &str) -> Result<Regex, Error> {
     limited(&anchored(&checked(pattern)?))
 }
@@ -45,7 +49,8 @@ fn limited(pattern: &str) -> Result<Regex, Error> {
     builder.nest_limit(DEPTH_MAX).build()
 }
 
-/// Translates a pattern, and rejects it if compiling it would take too much work before the size limit takes effect.
+/// Translates a pattern, and rejects it if compiling it would take too much work before the size
+/// limit takes effect.
 fn checked(pattern: &str) -> Result<String, Error> {
     if pattern.len() > LENGTH_MAX {
         return Err(Error::Syntax(format!("the pattern is longer than {LENGTH_MAX} bytes")));
@@ -61,7 +66,8 @@ fn checked(pattern: &str) -> Result<String, Error> {
 #[derive(Default)]
 struct Classes {
     unicode: usize,
-    /// True if a class may contain a very large number of characters. Case folding visits each of them, up to a million.
+    /// True if a class may contain a very large number of characters. Case folding visits each of
+    /// them, up to a million.
     has_wide: bool,
     ignores_case: bool,
 }

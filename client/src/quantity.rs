@@ -1,6 +1,7 @@
 //! Quantities with units, as users type them.
 
-/// Parses a number with an optional unit prefix, such as `1.5Ki`. Prefixes with an `i` are powers of 1024, others of 1000.
+/// Parses a number with an optional unit prefix, such as `1.5Ki`. Prefixes with an `i` are powers
+/// of 1024, others of 1000.
 pub fn scaled(text: &str) -> Option<f64> {
     let digits = text.find(|c: char| !c.is_ascii_digit() && c != '.').unwrap_or(text.len());
     let (number, unit) = text.split_at(digits);
@@ -13,7 +14,8 @@ pub fn scaled(text: &str) -> Option<f64> {
     number.parse::<f64>().ok().map(|number| number * f64::powi(base, power as i32))
 }
 
-/// Parses a positive number of bytes, with an optional unit. The error says which forms are allowed.
+/// Parses a positive number of bytes, with an optional unit. The error says which forms are
+/// allowed.
 pub fn bytes(text: &str) -> Result<u64, String> {
     let bytes =
         scaled(text.trim_end_matches(['B', 'b'])).filter(|bytes| (1.0..1e15).contains(bytes));
@@ -22,7 +24,8 @@ pub fn bytes(text: &str) -> Result<u64, String> {
         .ok_or_else(|| "use a number of bytes, such as 500kB or 10MiB".into())
 }
 
-/// Parses a duration whose numbers all have units, such as `3d`, `1.5h` or `1 d 12 h`. Returns milliseconds.
+/// Parses a duration whose numbers all have units, such as `3d`, `1.5h` or `1 d 12 h`. Returns
+/// milliseconds.
 pub(crate) fn milliseconds(mut text: &str) -> Option<u64> {
     let mut total = None;
     while !text.is_empty() {
@@ -43,8 +46,8 @@ pub(crate) fn milliseconds(mut text: &str) -> Option<u64> {
     total.filter(|ms| *ms < 1e15).map(|ms: f64| ms.round() as u64)
 }
 
-/// Converts the value of a setting to the unit that its key names: `3d` for `retention.ms`, or `10GB` for `retention.bytes`. Any other
-/// value is returned as it is, for the broker to judge.
+/// Converts the value of a setting to the unit that its key names: `3d` for `retention.ms`, or
+/// `10GB` for `retention.bytes`. Any other value is returned as it is, for the broker to judge.
 pub fn without_unit(key: &str, value: &str) -> String {
     let text = value.trim();
     let has = |word| key.split(['.', '_']).any(|part| part == word);

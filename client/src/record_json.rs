@@ -1,4 +1,5 @@
-//! Writes and reads records as JSON, with kcat's field names. Bytes that are not UTF-8 are printed in Base64, and an extra field says so.
+//! Writes and reads records as JSON, with kcat's field names. Bytes that are not UTF-8 are printed
+//! in Base64, and an extra field says so.
 
 use std::io::{self, Write};
 use std::iter::{from_fn, once};
@@ -13,7 +14,8 @@ use crate::consumer::Record;
 use crate::producer;
 use crate::untrusted::printable_json;
 
-/// The number of a field's bytes in one piece. It is a multiple of three, so that Base64 pads only the last piece.
+/// The number of a field's bytes in one piece. It is a multiple of three, so that Base64 pads only
+/// the last piece.
 const PIECE_BYTES: usize = 3 << 12;
 
 /// Prints a record on one line, from which [`parse`] restores every byte. If `decoded` has JSON in
@@ -44,7 +46,8 @@ pub fn print_pretty(record: &Record, out: &mut (dyn Write + Send)) -> io::Result
     writeln!(out, "{}", printable_json(format!("{:#}", document(record, opened))))
 }
 
-/// Returns the line that [`print`] writes, in pieces of at most 72 KiB. The whole line can be six times as large as the record.
+/// Returns the line that [`print`] writes, in pieces of at most 72 KiB. The whole line can be six
+/// times as large as the record.
 pub fn pieces(record: Record) -> impl Iterator<Item = String> + Send {
     let mut start = position(&record).to_string();
     start.pop();
@@ -124,8 +127,8 @@ fn add(object: &mut Value, fields: [Option<&Bytes>; 2], shown: fn(&str) -> Value
     }
 }
 
-/// Reads a line that [`print`] has written. `template` supplies the topic, the partition, further headers, and a missing key.
-/// The error says what is wrong with the line.
+/// Reads a line that [`print`] has written. `template` supplies the topic, the partition, further
+/// headers, and a missing key. The error says what is wrong with the line.
 pub fn parse(line: &[u8], template: &producer::Record) -> Result<producer::Record, String> {
     let document: Value = serde_json::from_slice(line).map_err(|error| error.to_string())?;
     if document.get("value").is_none() {

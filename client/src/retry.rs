@@ -6,8 +6,9 @@ use tokio::time::Instant;
 
 use crate::platform::Random;
 
-/// Exponential backoff from `initial` to `max`. Each delay varies by up to 20 %, so that clients that failed together
-/// do not retry together (Kafka's `retry.backoff.ms` and `retry.backoff.max.ms`, KIP-580).
+/// Exponential backoff from `initial` to `max`. Each delay varies by up to 20 %, so that clients
+/// that failed together do not retry together (Kafka's `retry.backoff.ms` and
+/// `retry.backoff.max.ms`, KIP-580).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Backoff {
     /// The first delay.
@@ -23,7 +24,8 @@ impl Default for Backoff {
 }
 
 impl Backoff {
-    /// Returns the delay after `failures` consecutive failures. `failures` is at least 1, and `random` is in the range 0..1.
+    /// Returns the delay after `failures` consecutive failures. `failures` is at least 1, and
+    /// `random` is in the range 0..1.
     pub fn wait(&self, failures: u32, random: f64) -> Duration {
         let doublings = failures.saturating_sub(1).min(20);
         let wait = self.initial.saturating_mul(1 << doublings).min(self.max);
@@ -47,7 +49,8 @@ impl Attempts {
         Self { backoff, started: Instant::now(), limit, random, failures: 0 }
     }
 
-    /// Waits until the next attempt is due. Returns `false` at once if that would exceed the time limit.
+    /// Waits until the next attempt is due. Returns `false` at once if that would exceed the time
+    /// limit.
     pub async fn again(&mut self) -> bool {
         self.failures += 1;
         let wait = self.backoff.wait(self.failures, self.random.fraction());

@@ -1,6 +1,7 @@
 //! Names that clients choose, made safe for terminals and shells.
 //!
-//! A group id, a client id or a user name can be any text. A terminal would obey its control characters, and a shell would run it.
+//! A group id, a client id or a user name can be any text. A terminal would obey its control
+//! characters, and a shell would run it.
 
 use std::fmt::Display;
 
@@ -21,7 +22,8 @@ pub fn printable_json(json: String) -> String {
     if json.bytes().all(|byte| byte < 0x7f) { json } else { printable_lines(json) }
 }
 
-/// Returns whether a character controls the terminal, or reverses the direction of the text around it.
+/// Returns whether a character controls the terminal, or reverses the direction of the text around
+/// it.
 fn is_control(c: char) -> bool {
     c.is_control() || matches!(c, '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
 }
@@ -55,7 +57,8 @@ pub fn shell_word(text: &str) -> String {
     }
 }
 
-/// Returns a command line for a user to copy, whose `name` is read neither by the shell nor as an option.
+/// Returns a command line for a user to copy, whose `name` is read neither by the shell nor as an
+/// option.
 pub fn command_line(command: &str, name: &str, options: &str) -> String {
     let word = shell_word(name);
     let words = if name.starts_with('-') {

@@ -11,11 +11,12 @@ use protocol::ids::{TopicName, TopicPartition};
 use protocol::validator::{self, ValidationProblem};
 use protocol::{ApiKey, ErrorCode, StrBytes, header, messages, versions};
 
-/// The last version of OffsetCommit and OffsetFetch with topic names. Later ones only use topic ids, but a group may
-/// have offsets of deleted topics.
+/// The last version of OffsetCommit and OffsetFetch with topic names. Later ones only use topic
+/// ids, but a group may have offsets of deleted topics.
 const OFFSETS_BY_NAME_MAX: i16 = 9;
 
-/// The first version of OffsetForLeaderEpoch for clients. Earlier ones require a broker's permissions (KIP-320).
+/// The first version of OffsetForLeaderEpoch for clients. Earlier ones require a broker's
+/// permissions (KIP-320).
 const EPOCHS_FOR_CLIENTS_MIN: i16 = 3;
 
 /// A request that can be sent, with a response that can move between tasks.
@@ -23,7 +24,8 @@ pub trait Call: RequestBody<Response: Send + Sync> + Send + Sync {}
 
 impl<R: RequestBody<Response: Send + Sync> + Send + Sync> Call for R {}
 
-/// Returns the versions of an API that this client uses. They exclude the versions that Kafka 4.0 has dropped.
+/// Returns the versions of an API that this client uses. They exclude the versions that Kafka 4.0
+/// has dropped.
 pub fn supported(key: ApiKey) -> Option<RangeInclusive<i16>> {
     let all = versions::supported(key)?;
     let range = versions::oldest_current(key).max(*all.start())..=*all.end();
@@ -45,7 +47,8 @@ pub(crate) fn encode<R: Call>(
 ) -> Result<Vec<Bytes>, String> {
     let frame = codec::encode_request(version, correlation, Some(client_id.as_str()), request);
     let frame = frame.map_err(|error| error.to_string())?;
-    // These are large and frequent, and name only topics. DescribeCluster carries the extensions, which have their own limits.
+    // These are large and frequent, and name only topics. DescribeCluster carries the extensions,
+    // which have their own limits.
     let is_exempt = matches!(R::KEY, ApiKey::Produce | ApiKey::Fetch | ApiKey::DescribeCluster);
     if !is_exempt && frame.len() > validator::STRING_BYTES_MAX {
         check_strings(R::KEY, version, &frame.clone().into_bytes())?;
@@ -53,7 +56,8 @@ pub(crate) fn encode<R: Call>(
     Ok(frame.into_vec())
 }
 
-/// Fails if a string is too long. Flexible versions can encode it, but a broker would close the connection without a reason.
+/// Fails if a string is too long. Flexible versions can encode it, but a broker would close the
+/// connection without a reason.
 fn check_strings(key: ApiKey, version: i16, frame: &Bytes) -> Result<(), String> {
     let mut body = frame.slice(protocol::frame::SIZE_LEN..);
     header::decode_request_head(&mut body).map_err(|error| error.to_string())?;
@@ -72,13 +76,15 @@ pub(crate) fn decode<R: Call>(version: i16, mut frame: Bytes) -> Result<R::Respo
     codec::decode_response::<R::Response>(version, &mut frame).map_err(|error| error.to_string())
 }
 
-/// Returns whether this is an ApiVersions response that rejects the request's version. Such a response uses version 0 (KIP-511).
+/// Returns whether this is an ApiVersions response that rejects the request's version. Such a
+/// response uses version 0 (KIP-511).
 fn is_refusal<R: Call>(body: &[u8]) -> bool {
     let refusal = ErrorCode::UnsupportedVersion.code().to_be_bytes();
     <R as ApiBody>::KEY == ApiKey::ApiVersions && body.starts_with(&refusal)
 }
 
-/// Groups a request's partition entries by topic, sorted by topic name. `topic` creates the entry for a topic.
+/// Groups a request's partition entries by topic, sorted by topic name. `topic` creates the entry
+/// for a topic.
 pub(crate) fn by_topic<'a, P, T>(
     partitions: impl Iterator<Item = (&'a TopicPartition, P)>,
     topic: impl Fn(messages::TopicName, Vec<P>) -> T,

@@ -8,7 +8,8 @@ pub fn size(bytes: u64) -> String {
     if bytes < 1024 {
         return format!("{bytes} B");
     }
-    // The number is rounded to one decimal place, so a value that rounds to 1024.0 needs the next unit.
+    // The number is rounded to one decimal place, so a value that rounds to 1024.0 needs the next
+    // unit.
     let mut amount = bytes as f64 / 1024.0;
     let mut units = UNITS.iter();
     let mut unit = units.next();
@@ -48,7 +49,8 @@ pub fn list(items: impl IntoIterator<Item = impl Display>, conjunction: &str) ->
     }
 }
 
-/// Describes the records behind an open transaction. `offsets` counts from the last stable offset, and may include markers.
+/// Describes the records behind an open transaction. `offsets` counts from the last stable offset,
+/// and may include markers.
 pub fn held_back(offsets: i64) -> String {
     let records = counted(usize::try_from(offsets).unwrap_or(0), "later record");
     format!("an open transaction holds back up to {records}")

@@ -15,7 +15,8 @@ use sapwood_protocol::{ApiKey, header, validator};
 const PRODUCE: i16 = 9;
 const FETCH: i16 = 12;
 
-/// Returns the frame, without its length, of a produce request with `partitions` partitions and `len` bytes of records in total.
+/// Returns the frame, without its length, of a produce request with `partitions` partitions and
+/// `len` bytes of records in total.
 fn produce_frame(partitions: usize, len: usize) -> Bytes {
     let records = Bytes::from(vec![7; len / partitions]);
     let partition = |index| {

@@ -182,7 +182,8 @@ pub const ANY: &str = "*";
 /// The principal that matches every user.
 pub const ANY_USER: &str = "User:*";
 
-/// Returns whether the host of an entry is valid. Text with a slash must be a range of IP addresses (KIP-1276).
+/// Returns whether the host of an entry is valid. Text with a slash must be a range of IP addresses
+/// (KIP-1276).
 pub fn is_host(host: &str) -> bool {
     let Some((address, bits)) = host.split_once('/') else { return !host.is_empty() };
     let bits_max = match address.parse() {

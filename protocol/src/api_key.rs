@@ -1,9 +1,11 @@
-//! The numbers of Kafka's APIs and of our extensions. The list of the `kafka-protocol` crate lacks those of streams groups.
+//! The numbers of Kafka's APIs and of our extensions. The list of the `kafka-protocol` crate lacks
+//! those of streams groups.
 
 macro_rules! keys {
     ($($name:ident = $key:literal,)*) => {
-        /// One of Kafka's APIs, or an [extension](crate::extension), whose number is its tag and is never the key in a request header.
-        /// [`versions`](crate::versions) lists the keys that the codec supports.
+        /// One of Kafka's APIs, or an [extension](crate::extension), whose number is its tag and is
+        /// never the key in a request header. [`versions`](crate::versions) lists the keys that the
+        /// codec supports.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
         pub enum ApiKey {
             $(#[doc = concat!("Key ", $key, ".")] $name = $key,)*

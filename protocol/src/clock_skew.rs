@@ -1,4 +1,5 @@
-//! The clock skew of a broker. Sapwood adds it to DescribeLogDirs in a tagged field that other clients skip (KIP-482).
+//! The clock skew of a broker. Sapwood adds it to DescribeLogDirs in a tagged field that other
+//! clients skip (KIP-482).
 
 use std::collections::BTreeMap;
 
@@ -6,7 +7,8 @@ use bytes::{Buf, Bytes};
 
 use crate::tags;
 
-/// The clock skew of a broker whose clock disagrees with the other nodes' clocks. Such a broker does not delete records by age.
+/// The clock skew of a broker whose clock disagrees with the other nodes' clocks. Such a broker
+/// does not delete records by age.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ClockSkew {
     /// The amount by which the clock is ahead of the other nodes' clocks; negative if it is behind.

@@ -1,4 +1,5 @@
-//! The time at which an offset was committed. Sapwood adds it to OffsetFetch in a tagged field (KIP-482), if the request asks for it.
+//! The time at which an offset was committed. Sapwood adds it to OffsetFetch in a tagged field
+//! (KIP-482), if the request asks for it.
 
 use std::collections::BTreeMap;
 

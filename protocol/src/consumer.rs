@@ -1,10 +1,13 @@
-//! The consumer protocol: the data that members of a consumer group exchange through the coordinator.
+//! The consumer protocol: the data that members of a consumer group exchange through the
+//! coordinator.
 //!
-//! A member sends its [`Subscription`] with JoinGroup, and the leader sends every member's [`Assignment`] with
-//! SyncGroup. The broker treats both as opaque bytes. Both start with a version. Newer versions only append fields, so
-//! decoding ignores unknown trailing fields (KIP-429 added the owned partitions, KIP-792 the generation, KIP-881 the rack).
+//! A member sends its [`Subscription`] with JoinGroup, and the leader sends every member's
+//! [`Assignment`] with SyncGroup. The broker treats both as opaque bytes. Both start with a
+//! version. Newer versions only append fields, so decoding ignores unknown trailing fields (KIP-429
+//! added the owned partitions, KIP-792 the generation, KIP-881 the rack).
 //!
-//! `kafka-protocol` has these messages too, but it allocates memory for as many elements as a message declares, without a check.
+//! `kafka-protocol` has these messages too, but it allocates memory for as many elements as a
+//! message declares, without a check.
 
 use std::collections::BTreeMap;
 
@@ -40,7 +43,8 @@ pub struct Subscription {
     pub topics: Vec<TopicName>,
     /// Data of the assignor.
     pub user_data: Option<Bytes>,
-    /// The partitions that the member keeps unless it is told to revoke them (cooperative rebalancing).
+    /// The partitions that the member keeps unless it is told to revoke them (cooperative
+    /// rebalancing).
     pub owned: Vec<TopicPartition>,
     /// The generation in which the member got the owned partitions; −1 if unknown.
     pub generation: i32,
@@ -115,7 +119,8 @@ impl Assignment {
     }
 }
 
-/// Decodes a subscription or an assignment, or only the leading fields of one. Returns the version and the decoded value.
+/// Decodes a subscription or an assignment, or only the leading fields of one. Returns the version
+/// and the decoded value.
 pub fn decode<T: Field>(bytes: Bytes) -> Result<(i16, T), InvalidBytes> {
     let mut input = Reader::versioned(bytes, None)?;
     if input.version() < 0 { Err(InvalidBytes) } else { Ok((input.version(), input.read()?)) }

@@ -1,12 +1,14 @@
-//! Control records: records that brokers write between application records, in batches with the control flag.
+//! Control records: records that brokers write between application records, in batches with the
+//! control flag.
 //!
 //! ```text
 //! key    version (2 bytes, 0), kind (2 bytes)
 //! value  of an end-of-transaction marker: version (2 bytes, 0), coordinator epoch (4 bytes)
 //! ```
 //!
-//! Consumers do not return these records to applications, but use the markers to find out how transactions ended (KIP-98).
-//! Readers must skip unknown kinds. They must also accept newer versions, because new versions only append fields.
+//! Consumers do not return these records to applications, but use the markers to find out how
+//! transactions ended (KIP-98). Readers must skip unknown kinds. They must also accept newer
+//! versions, because new versions only append fields.
 
 use bytes::Buf;
 
@@ -96,7 +98,8 @@ pub struct EndTransactionMarker {
 }
 
 impl EndTransactionMarker {
-    /// Decodes the marker in a control record. Returns `None` if it is another kind of record, or damaged.
+    /// Decodes the marker in a control record. Returns `None` if it is another kind of record, or
+    /// damaged.
     pub fn of(record: &Record) -> Option<Self> {
         let outcome = match ControlKind::of_key(record.key.as_deref()?)? {
             ControlKind::Abort => Outcome::Abort,

@@ -1,7 +1,8 @@
 //! Cordoned log directories, which get no new replicas (KIP-1066).
 //!
-//! The crate's struct for a log directory has no field for the flag, so it is kept among the tagged fields. Version 5 of DescribeLogDirs
-//! encodes it as Kafka's own field. Earlier versions send the tag, which other clients skip (KIP-482).
+//! The crate's struct for a log directory has no field for the flag, so it is kept among the tagged
+//! fields. Version 5 of DescribeLogDirs encodes it as Kafka's own field. Earlier versions send the
+//! tag, which other clients skip (KIP-482).
 
 use bytes::Bytes;
 

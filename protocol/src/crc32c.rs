@@ -1,7 +1,8 @@
 //! CRC-32C (Castagnoli), the checksum of record batches.
 //!
-//! Measurements: crc-fast reaches 28 GB/s for 1 KB, and more than 50 GB/s from 16 KB on. That is two to five times as fast
-//! as the usual SSE4.2 loop, so checking all produced records costs less than copying them.
+//! Measurements: crc-fast reaches 28 GB/s for 1 KB, and more than 50 GB/s from 16 KB on. That is
+//! two to five times as fast as the usual SSE4.2 loop, so checking all produced records costs less
+//! than copying them.
 
 use crc_fast::{CrcAlgorithm, Digest, checksum};
 

@@ -1,4 +1,5 @@
-//! The saturation of a log directory's disk. Sapwood adds it to DescribeLogDirs in a tagged field that other clients skip (KIP-482).
+//! The saturation of a log directory's disk. Sapwood adds it to DescribeLogDirs in a tagged field
+//! that other clients skip (KIP-482).
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -7,7 +8,8 @@ use bytes::Bytes;
 
 use crate::tags;
 
-/// The share of the last ten seconds or so in which appends were waiting for a [slow sync](Self::SLOW_SYNC).
+/// The share of the last ten seconds or so in which appends were waiting for a [slow
+/// sync](Self::SLOW_SYNC).
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct DiskSaturation {
     /// From 0 to 100.

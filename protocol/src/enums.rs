@@ -1,6 +1,7 @@
 //! Enumerations of the protocol that have a number for each value.
 //!
-//! Error codes have their own table ([`ErrorCode`](crate::ErrorCode)). Numbers used by only one message are handled in its code.
+//! Error codes have their own table ([`ErrorCode`](crate::ErrorCode)). Numbers used by only one
+//! message are handled in its code.
 
 use std::fmt;
 

@@ -1,8 +1,9 @@
 //! Error codes, which tell a client the result of a request.
 //!
-//! Each row of the table below has the variant, the number on the wire, Kafka's name, and whether clients may retry. The last column can
-//! make the difference between a retry and data loss: Logstash's output drops events that fail with a non-retriable error. So a temporary
-//! condition must always be reported with a retriable code.
+//! Each row of the table below has the variant, the number on the wire, Kafka's name, and whether
+//! clients may retry. The last column can make the difference between a retry and data loss:
+//! Logstash's output drops events that fail with a non-retriable error. So a temporary condition
+//! must always be reported with a retriable code.
 
 macro_rules! error_codes {
     ($($variant:ident = $code:literal, $name:literal, $kind:ident;)*) => {

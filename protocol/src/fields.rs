@@ -1,6 +1,8 @@
-//! Kafka's primitive field types, for all formats that `kafka-protocol` does not have or cannot decode safely.
+//! Kafka's primitive field types, for all formats that `kafka-protocol` does not have or cannot
+//! decode safely.
 //!
-//! [`Reader`] checks every length before it is used. *Flexible* versions (KIP-482) have compact lengths, and end each struct with tags.
+//! [`Reader`] checks every length before it is used. *Flexible* versions (KIP-482) have compact
+//! lengths, and end each struct with tags.
 
 use std::collections::BTreeMap;
 
@@ -26,7 +28,8 @@ pub trait Field: Sized {
         self.write(out);
     }
 
-    /// Decodes a value that may be null. A nullable struct starts with a marker byte. For null, that is -1, or 0 in a tagged field.
+    /// Decodes a value that may be null. A nullable struct starts with a marker byte. For null,
+    /// that is -1, or 0 in a tagged field.
     fn read_nullable(input: &mut Reader) -> Result<Option<Self>, FieldError> {
         (input.read::<i8>()? > 0).then(|| input.read()).transpose()
     }
@@ -39,7 +42,8 @@ pub trait Field: Sized {
         }
     }
 
-    /// Returns the total number of elements in its lists. The limits of extensions need it, because the validator does not look into them.
+    /// Returns the total number of elements in its lists. The limits of extensions need it, because
+    /// the validator does not look into them.
     fn elements(&self) -> usize {
         0
     }
@@ -70,12 +74,14 @@ impl Reader {
         Self { bytes, version, is_flexible, memory_left: usize::MAX }
     }
 
-    /// Limits the memory of the decoded lists and tagged fields, for input that the validator has not checked.
+    /// Limits the memory of the decoded lists and tagged fields, for input that the validator has
+    /// not checked.
     pub(crate) fn with_memory_max(self, bytes: usize) -> Self {
         Self { memory_left: bytes, ..self }
     }
 
-    /// Creates a reader for bytes that begin with their version. `flexible` is the first flexible version, if there is one.
+    /// Creates a reader for bytes that begin with their version. `flexible` is the first flexible
+    /// version, if there is one.
     pub fn versioned(mut bytes: Bytes, flexible: Option<i16>) -> Result<Self, FieldError> {
         let version = bytes.try_get_i16().map_err(|_| FieldError::Truncated)?;
         Ok(Self::new(bytes, version, flexible.is_some_and(|first| version >= first)))
@@ -91,7 +97,8 @@ impl Reader {
         T::read(self)
     }
 
-    /// Decodes an array in a message that the validator has checked. Preallocates the vector, since growing it is three times as slow.
+    /// Decodes an array in a message that the validator has checked. Preallocates the vector, since
+    /// growing it is three times as slow.
     pub(crate) fn nullable_array<T>(
         &mut self,
         element: impl Fn(&mut Self) -> Result<T, FieldError>,
@@ -111,7 +118,8 @@ impl Reader {
         self.nullable_array(element)?.ok_or(FieldError::Null)
     }
 
-    /// Decodes the tagged fields at the end of a struct. There are none if the version is not flexible.
+    /// Decodes the tagged fields at the end of a struct. There are none if the version is not
+    /// flexible.
     pub(crate) fn tags(&mut self) -> Result<Tags, FieldError> {
         let mut tags = Tags::new();
         for _ in 0..if self.is_flexible { self.varint()? } else { 0 } {
@@ -128,7 +136,8 @@ impl Reader {
         self.bytes
     }
 
-    /// Decodes a length or a count; `None` stands for null. Fails if the value exceeds the number of remaining bytes.
+    /// Decodes a length or a count; `None` stands for null. Fails if the value exceeds the number
+    /// of remaining bytes.
     fn length(&mut self, width: Width) -> Result<Option<usize>, FieldError> {
         let length = match width {
             _ if self.is_flexible => i64::from(self.varint()?) - 1,
@@ -235,7 +244,8 @@ impl Writer {
     }
 }
 
-/// The width of a length in versions that are not flexible: two bytes for strings, four for bytes and arrays.
+/// The width of a length in versions that are not flexible: two bytes for strings, four for bytes
+/// and arrays.
 #[derive(Clone, Copy)]
 enum Width {
     Short,
@@ -292,7 +302,8 @@ impl Float64 {
     }
 }
 
-/// Implements [`Field::read`] and [`Field::write`] for a length-prefixed type, where a special length encodes null.
+/// Implements [`Field::read`] and [`Field::write`] for a length-prefixed type, where a special
+/// length encodes null.
 macro_rules! by_nullable {
     () => {
         fn read(input: &mut Reader) -> Result<Self, FieldError> {

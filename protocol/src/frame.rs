@@ -1,15 +1,17 @@
 //! Splits a stream into frames. A frame begins with a four-byte length.
 //!
-//! The declared length is not trusted. It is checked against a limit first, and then memory is reserved according to the data that has
-//! arrived: a peer that declares a hundred megabytes and sends ten bytes costs sixteen kilobytes. Once an eighth of a frame has arrived,
-//! room for the rest is reserved at once. So the buffer for a one-megabyte frame is reallocated only twice, and only a seventh of the
-//! frame's bytes are copied.
+//! The declared length is not trusted. It is checked against a limit first, and then memory is
+//! reserved according to the data that has arrived: a peer that declares a hundred megabytes and
+//! sends ten bytes costs sixteen kilobytes. Once an eighth of a frame has arrived, room for the
+//! rest is reserved at once. So the buffer for a one-megabyte frame is reallocated only twice, and
+//! only a seventh of the frame's bytes are copied.
 //!
-//! If all frames taken from a decoder have been dropped, the next frame reuses their memory. Then nothing is allocated or
-//! moved, and the pages are already mapped.
+//! If all frames taken from a decoder have been dropped, the next frame reuses their memory. Then
+//! nothing is allocated or moved, and the pages are already mapped.
 //!
-//! [`FrameDecoder`] does no IO. The owner of the socket reads into [`FrameDecoder::space`] and calls [`FrameDecoder::take`]
-//! until it returns `None`. Frames share the memory of the buffer and are not copied.
+//! [`FrameDecoder`] does no IO. The owner of the socket reads into [`FrameDecoder::space`] and
+//! calls [`FrameDecoder::take`] until it returns `None`. Frames share the memory of the buffer and
+//! are not copied.
 
 use bytes::{Buf, Bytes, BytesMut};
 
@@ -25,7 +27,8 @@ const HUGE_LEN: usize = 8 << 20;
 /// Limits on received frames.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct FrameLimits {
-    /// The maximum length of a frame in bytes, without its length field (`socket.request.max.bytes`).
+    /// The maximum length of a frame in bytes, without its length field
+    /// (`socket.request.max.bytes`).
     pub frame_len_max: usize,
 }
 
@@ -95,7 +98,8 @@ impl FrameDecoder {
         &mut self.buffer
     }
 
-    /// Makes room for `more` bytes. The capacity at least doubles, but not beyond the `end` of a huge frame.
+    /// Makes room for `more` bytes. The capacity at least doubles, but not beyond the `end` of a
+    /// huge frame.
     fn reserve(&mut self, more: usize, end: usize) {
         let doubled = 2 * self.buffer.capacity();
         let grows = self.buffer.len() + more > self.buffer.capacity();
@@ -146,7 +150,8 @@ impl FrameDecoder {
         self.buffer.capacity()
     }
 
-    /// Returns the length of the frame that is arriving, if it is known and valid. Use it to budget memory.
+    /// Returns the length of the frame that is arriving, if it is known and valid. Use it to budget
+    /// memory.
     pub fn announced(&self) -> Option<usize> {
         let first = self.buffer.first_chunk::<SIZE_LEN>()?;
         usize::try_from(i32::from_be_bytes(*first))

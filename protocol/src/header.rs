@@ -1,8 +1,9 @@
 //! The headers of requests and responses.
 //!
-//! A request's header must be readable before anything is known about the client: an unknown API or version is not an error
-//! here, because the broker has to answer it. A response's header has a correlation id, followed by tagged fields in
-//! flexible versions; the exception is ApiVersions, whose response header never has tagged fields (see [`versions`]).
+//! A request's header must be readable before anything is known about the client: an unknown API or
+//! version is not an error here, because the broker has to answer it. A response's header has a
+//! correlation id, followed by tagged fields in flexible versions; the exception is ApiVersions,
+//! whose response header never has tagged fields (see [`versions`]).
 
 use bytes::{Buf, Bytes};
 
@@ -18,7 +19,8 @@ pub struct RequestHead {
     pub version: i16,
     /// The id that the response must repeat.
     pub correlation_id: i32,
-    /// The client's name for logs, metrics and quotas. It shares the frame's memory. Bytes that are not UTF-8 are replaced by U+FFFD.
+    /// The client's name for logs, metrics and quotas. It shares the frame's memory. Bytes that are
+    /// not UTF-8 are replaced by U+FFFD.
     pub client_id: Option<StrBytes>,
 }
 
@@ -50,8 +52,8 @@ pub enum HeaderError {
 
 /// Takes a request's header from the front of its frame and leaves the body.
 ///
-/// The tagged fields of a flexible header are only skipped if the version is supported. For other versions, the format after
-/// the client id is unknown.
+/// The tagged fields of a flexible header are only skipped if the version is supported. For other
+/// versions, the format after the client id is unknown.
 pub fn decode_request_head(frame: &mut Bytes) -> Result<RequestHead, HeaderError> {
     let api_key = frame.try_get_i16().map_err(|_| HeaderError::Truncated)?;
     let version = frame.try_get_i16().map_err(|_| HeaderError::Truncated)?;
@@ -78,7 +80,8 @@ fn take_client_id(frame: &mut Bytes) -> Result<Option<StrBytes>, HeaderError> {
     Ok(Some(StrBytes::from_utf8(text.clone()).unwrap_or_else(replaced)))
 }
 
-/// Takes the correlation id from the front of a response's frame. Only the sender of the matching request knows the format of the rest.
+/// Takes the correlation id from the front of a response's frame. Only the sender of the matching
+/// request knows the format of the rest.
 pub fn decode_correlation_id(frame: &mut Bytes) -> Result<i32, HeaderError> {
     frame.try_get_i32().map_err(|_| HeaderError::Truncated)
 }

@@ -10,7 +10,8 @@ use base64::alphabet::URL_SAFE;
 use base64::engine::general_purpose::{GeneralPurpose, NO_PAD};
 use uuid::Uuid;
 
-/// The encoding of topic ids. Like Java's decoder, it ignores the four unused bits of the last digit.
+/// The encoding of topic ids. Like Java's decoder, it ignores the four unused bits of the last
+/// digit.
 const BASE64: GeneralPurpose =
     GeneralPurpose::new(&URL_SAFE, NO_PAD.with_decode_allow_trailing_bits(true));
 
@@ -62,11 +63,13 @@ number! {
     ProducerId(i64)
 }
 number! {
-    /// The incarnation of a producer id. Producers with an older epoch are fenced (KIP-98, KIP-360).
+    /// The incarnation of a producer id. Producers with an older epoch are fenced (KIP-98,
+    /// KIP-360).
     ProducerEpoch(i16)
 }
 number! {
-    /// The number of a record among those that its producer sent to a partition. Wraps from `i32::MAX` to 0.
+    /// The number of a record among those that its producer sent to a partition. Wraps from
+    /// `i32::MAX` to 0.
     Sequence(i32)
 }
 number! {
@@ -150,8 +153,9 @@ impl std::str::FromStr for TopicId {
     }
 }
 
-/// Changes random bytes so that their URL-safe base64 form does not begin with a dash, which tools would take for a flag. Every
-/// generator of ids calls this; Kafka's `Uuid.randomUuid` has the same rule.
+/// Changes random bytes so that their URL-safe base64 form does not begin with a dash, which tools
+/// would take for a flag. Every generator of ids calls this; Kafka's `Uuid.randomUuid` has the same
+/// rule.
 pub fn without_leading_dash<const N: usize>(mut random: [u8; N]) -> [u8; N] {
     const DASH: u8 = 62;
     if let Some(first) = random.first_mut().filter(|first| **first >> 2 == DASH) {
@@ -165,13 +169,14 @@ pub fn without_leading_dash<const N: usize>(mut random: [u8; N]) -> [u8; N] {
 #[error("a topic id must be 22 characters of URL-safe base64")]
 pub struct InvalidTopicId;
 
-/// The name of a topic. Valid names have 1 to 249 characters of `[a-zA-Z0-9._-]` and are not `.` or `..`, so that they can
-/// be directory names. [`TopicName::new`] is the only way to create one.
+/// The name of a topic. Valid names have 1 to 249 characters of `[a-zA-Z0-9._-]` and are not `.` or
+/// `..`, so that they can be directory names. [`TopicName::new`] is the only way to create one.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct TopicName(Arc<str>);
 
 impl TopicName {
-    /// The maximum length. A partition's directory adds a dash and the partition's number, and must fit into 255 bytes.
+    /// The maximum length. A partition's directory adds a dash and the partition's number, and must
+    /// fit into 255 bytes.
     pub const LENGTH_MAX: usize = 249;
 
     /// Validates the name.
@@ -197,7 +202,8 @@ impl TopicName {
         &self.0
     }
 
-    /// Returns whether this topic stores the broker's own state. Clients can read it, but not write to it.
+    /// Returns whether this topic stores the broker's own state. Clients can read it, but not write
+    /// to it.
     pub fn is_internal(&self) -> bool {
         matches!(
             self.as_str(),

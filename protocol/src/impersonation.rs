@@ -1,6 +1,8 @@
-//! Impersonation: a super user's connection continues as another user. Sapwood adds it to ApiVersions in a tagged field (KIP-482).
+//! Impersonation: a super user's connection continues as another user. Sapwood adds it to
+//! ApiVersions in a tagged field (KIP-482).
 //!
-//! Other brokers skip the field, so a broker confirms the switch by repeating the field in its response.
+//! Other brokers skip the field, so a broker confirms the switch by repeating the field in its
+//! response.
 
 use core::net::IpAddr;
 use std::collections::BTreeMap;

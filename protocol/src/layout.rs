@@ -2,8 +2,8 @@
 
 use std::ops::RangeBounds;
 
-/// Declares structs that implement [`Field`](crate::fields::Field) and [`ToJson`](crate::fields::ToJson). The names are those of
-/// Kafka's schemas, in snake case.
+/// Declares structs that implement [`Field`](crate::fields::Field) and
+/// [`ToJson`](crate::fields::ToJson). The names are those of Kafka's schemas, in snake case.
 ///
 /// ```text
 /// name: Type,                 in all versions

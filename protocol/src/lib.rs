@@ -1,6 +1,7 @@
 //! Kafka's wire protocol. Received data is validated before it is trusted.
 //!
-//! This crate is in the innermost layer (ring 1 in docs/architecture.md): it uses no IO, no clock, no randomness and no async.
+//! This crate is in the innermost layer (ring 1 in docs/architecture.md): it uses no IO, no clock,
+//! no randomness and no async.
 
 pub mod acl;
 mod api_key;

@@ -1,4 +1,5 @@
-//! The end of a replica's log. Sapwood adds it to DescribeLogDirs in a tagged field that other clients skip (KIP-482).
+//! The end of a replica's log. Sapwood adds it to DescribeLogDirs in a tagged field that other
+//! clients skip (KIP-482).
 
 use std::collections::BTreeMap;
 
@@ -7,15 +8,16 @@ use bytes::{Buf, BufMut, Bytes, BytesMut};
 use crate::ids::{LeaderEpoch, Offset};
 use crate::tags;
 
-/// The end of a replica's log. Electing the replica with the greater value loses fewer records: the latest leader epoch
-/// takes precedence over the length of the log.
+/// The end of a replica's log. Electing the replica with the greater value loses fewer records: the
+/// latest leader epoch takes precedence over the length of the log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct LogEnd {
     /// The leader epoch of the log's last record; −1 if the log has no records.
     pub epoch: LeaderEpoch,
     /// The offset after the log's last record.
     pub offset: Offset,
-    /// The high watermark as this replica knows it: all in-sync replicas had the records before this offset.
+    /// The high watermark as this replica knows it: all in-sync replicas had the records before
+    /// this offset.
     pub high_watermark: Offset,
 }
 
@@ -43,7 +45,8 @@ impl LogEnd {
     }
 }
 
-/// The offsets for which a replica vouches. After a crash or damage, a replica compares them with its peers' before it leads.
+/// The offsets for which a replica vouches. After a crash or damage, a replica compares them with
+/// its peers' before it leads.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct IntactRange {
     /// The log start offset.

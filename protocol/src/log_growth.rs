@@ -1,4 +1,5 @@
-//! The growth of a log directory. Sapwood adds it to DescribeLogDirs in a tagged field that other clients skip (KIP-482).
+//! The growth of a log directory. Sapwood adds it to DescribeLogDirs in a tagged field that other
+//! clients skip (KIP-482).
 
 use std::collections::BTreeMap;
 
@@ -6,7 +7,8 @@ use bytes::{Buf, Bytes};
 
 use crate::tags;
 
-/// The sustained growth of the logs in a directory, after retention. The field is absent if they do not grow.
+/// The sustained growth of the logs in a directory, after retention. The field is absent if they do
+/// not grow.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct LogGrowth {
     /// The rate of growth.

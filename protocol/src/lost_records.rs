@@ -1,4 +1,5 @@
-//! The offset range of lost records. Sapwood adds it to DescribeLogDirs in a tagged field that other clients skip (KIP-482).
+//! The offset range of lost records. Sapwood adds it to DescribeLogDirs in a tagged field that
+//! other clients skip (KIP-482).
 
 use std::collections::BTreeMap;
 

@@ -1,8 +1,9 @@
 //! Replication: the rule for `acks=all`, and the tagged fields that Sapwood adds to Kafka's Fetch
 //! API. Other software ignores those fields.
 //!
-//! A follower reports where its log starts and ends on disk, which `acks=all` and DeleteRecords depend on. The leader
-//! reports whether a producer is waiting for records to reach the disk, and the offset up to which all replicas have synced.
+//! A follower reports where its log starts and ends on disk, which `acks=all` and DeleteRecords
+//! depend on. The leader reports whether a producer is waiting for records to reach the disk, and
+//! the offset up to which all replicas have synced.
 
 use std::collections::BTreeMap;
 
@@ -13,8 +14,9 @@ use crate::messages::fetch_request::FetchPartition;
 use crate::messages::fetch_response::PartitionData;
 use crate::tags;
 
-/// Returns the number of in-sync replicas that `acks=all` requires: the topic's `min.insync.replicas`, but at most the
-/// number of replicas (KIP-966). Otherwise, a topic with fewer replicas could never be written to.
+/// Returns the number of in-sync replicas that `acks=all` requires: the topic's
+/// `min.insync.replicas`, but at most the number of replicas (KIP-966). Otherwise, a topic with
+/// fewer replicas could never be written to.
 pub fn required_in_sync(min_insync_replicas: i32, replicas: usize) -> usize {
     usize::try_from(min_insync_replicas).unwrap_or(0).min(replicas)
 }
@@ -49,7 +51,8 @@ fn offset(fields: &BTreeMap<i32, Bytes>, tag: i32) -> Option<Offset> {
     Some(Offset(i64::from_be_bytes(field.as_ref().try_into().ok()?)))
 }
 
-/// Adds the field that signals that a producer is waiting for all in-sync followers to sync the records to disk.
+/// Adds the field that signals that a producer is waiting for all in-sync followers to sync the
+/// records to disk.
 pub fn with_sync_awaited(partition: PartitionData) -> PartitionData {
     partition.with_unknown_tagged_field(tags::SYNCED, Bytes::new())
 }
@@ -59,7 +62,8 @@ pub fn is_sync_awaited(partition: &PartitionData) -> bool {
     partition.unknown_tagged_fields.contains_key(&tags::SYNCED)
 }
 
-/// Adds the offset up to which all replicas that may be elected leader have synced, if it is below the high watermark.
+/// Adds the offset up to which all replicas that may be elected leader have synced, if it is below
+/// the high watermark.
 pub fn with_all_synced(partition: PartitionData, synced: Offset) -> PartitionData {
     if synced.get() < partition.high_watermark {
         partition.with_unknown_tagged_field(tags::ALL_SYNCED, field(synced))
@@ -68,7 +72,8 @@ pub fn with_all_synced(partition: PartitionData, synced: Offset) -> PartitionDat
     }
 }
 
-/// Returns the offset up to which all replicas have synced, or the high watermark if the field is missing.
+/// Returns the offset up to which all replicas have synced, or the high watermark if the field is
+/// missing.
 pub fn all_synced(partition: &PartitionData) -> Offset {
     let synced = offset(&partition.unknown_tagged_fields, tags::ALL_SYNCED);
     synced.unwrap_or(Offset(partition.high_watermark))

@@ -1,6 +1,8 @@
-//! The tags of the fields that Sapwood adds to Kafka's messages (KIP-482). Other software skips those fields.
+//! The tags of the fields that Sapwood adds to Kafka's messages (KIP-482). Other software skips
+//! those fields.
 //!
-//! Kafka numbers its own tags from 0. The tags from 10,100 to 10,999 belong to [extensions](crate::extension). No tag is ever reused.
+//! Kafka numbers its own tags from 0. The tags from 10,100 to 10,999 belong to
+//! [extensions](crate::extension). No tag is ever reused.
 
 /// In a partition of a DescribeLogDirs response.
 pub(crate) const LOST_RECORDS: i32 = 10_001;
@@ -22,9 +24,11 @@ pub(crate) const MISSING_PERMISSION: i32 = 10_030;
 pub(crate) const COMMIT_TIME: i32 = 10_040;
 /// In a directory of a DescribeLogDirs response before version 5.
 pub(crate) const CORDON: i32 = 10_066;
-/// A topic's id in WriteTxnMarkers, which has only its name. A marker must not reach a later topic with that name.
+/// A topic's id in WriteTxnMarkers, which has only its name. A marker must not reach a later topic
+/// with that name.
 pub const MARKED_TOPIC: i32 = 10_070;
-/// In a partition of Fetch: the end of the follower's log on disk, or the leader's request for a sync. It is "SW" read as a number.
+/// In a partition of Fetch: the end of the follower's log on disk, or the leader's request for a
+/// sync. It is "SW" read as a number.
 pub(crate) const SYNCED: i32 = 21_335;
 /// In a partition of a Fetch request: the follower's log start offset on disk.
 pub(crate) const LOG_START: i32 = 21_336;

@@ -1,4 +1,5 @@
-//! The traffic of a partition. Sapwood adds it to DescribeLogDirs in a tagged field that other clients skip (KIP-482).
+//! The traffic of a partition. Sapwood adds it to DescribeLogDirs in a tagged field that other
+//! clients skip (KIP-482).
 
 use std::collections::BTreeMap;
 
@@ -6,8 +7,8 @@ use bytes::{Buf, Bytes};
 
 use crate::tags;
 
-/// The recent traffic between clients and a partition's leader, in bytes per second. A follower reports zeros. The field is absent if
-/// the leader has only just taken over.
+/// The recent traffic between clients and a partition's leader, in bytes per second. A follower
+/// reports zeros. The field is absent if the leader has only just taken over.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Traffic {
     /// The rate at which producers write.

@@ -1,10 +1,13 @@
-//! Variable-length integers: seven bits per byte, lowest first. The high bit is set if more bytes follow.
+//! Variable-length integers: seven bits per byte, lowest first. The high bit is set if more bytes
+//! follow.
 //!
-//! Kafka has two kinds. *Unsigned* integers are used for lengths, counts and tags of flexible messages. *Signed* ones are
-//! used within records (lengths, deltas). They are zigzag-encoded first, so that −1 takes one byte instead of five.
+//! Kafka has two kinds. *Unsigned* integers are used for lengths, counts and tags of flexible
+//! messages. *Signed* ones are used within records (lengths, deltas). They are zigzag-encoded
+//! first, so that −1 takes one byte instead of five.
 //!
-//! Reading is as strict as in Kafka: a number that exceeds its type is an error, and never silently truncated. The `read_*`
-//! functions take a number from the front of a slice, and leave the slice unchanged if they fail.
+//! Reading is as strict as in Kafka: a number that exceeds its type is an error, and never silently
+//! truncated. The `read_*` functions take a number from the front of a slice, and leave the slice
+//! unchanged if they fail.
 
 /// The reason why a number cannot be decoded.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -47,8 +50,8 @@ pub fn read_u64(bytes: &mut &[u8]) -> Result<u64, VarintError> {
     Ok(value)
 }
 
-/// Reads a number of up to three bytes, which includes nearly every length and delta. It avoids loops, since a batch has
-/// several numbers for each record.
+/// Reads a number of up to three bytes, which includes nearly every length and delta. It avoids
+/// loops, since a batch has several numbers for each record.
 #[inline]
 fn read_short(bytes: &[u8]) -> Option<(u32, &[u8])> {
     match bytes {

@@ -1,12 +1,13 @@
 //! The API versions that the codec supports.
 //!
-//! Each row has the API key, its request and response, the versions that can be decoded and encoded, and the first
-//! *flexible* version (KIP-482: compact lengths, tagged fields, newer headers). A broker serves a subset of these versions,
-//! which its own list of APIs defines.
+//! Each row has the API key, its request and response, the versions that can be decoded and
+//! encoded, and the first *flexible* version (KIP-482: compact lengths, tagged fields, newer
+//! headers). A broker serves a subset of these versions, which its own list of APIs defines.
 //!
-//! The `kafka-protocol` crate has a similar table, but that table lists the versions of responses, so it is wrong where the versions of
-//! requests differ. Rows marked `own` include versions that the crate's codec lacks: their bodies are in `message/own`. Rows marked `layout` have
-//! structs of our own, with a derived codec. A test encodes and decodes every version of every row.
+//! The `kafka-protocol` crate has a similar table, but that table lists the versions of responses,
+//! so it is wrong where the versions of requests differ. Rows marked `own` include versions that
+//! the crate's codec lacks: their bodies are in `message/own`. Rows marked `layout` have structs of
+//! our own, with a derived codec. A test encodes and decodes every version of every row.
 //!
 //! After changing a row, run `protocol/generate-schemas` to update the validator.
 
@@ -109,7 +110,8 @@ macro_rules! tables {
         /// All APIs that the codec supports, and their versions.
         pub const SUPPORTED: &[(ApiKey, RangeInclusive<i16>)] = &[$((ApiKey::$key, $versions),)*];
 
-        /// Returns the versions of `key` that can be decoded and encoded; `None` if the API is not supported.
+        /// Returns the versions of `key` that can be decoded and encoded; `None` if the API is not
+        /// supported.
         pub const fn supported(key: ApiKey) -> Option<RangeInclusive<i16>> {
             match key {
                 $(ApiKey::$key => Some($versions),)*
@@ -143,14 +145,14 @@ macro_rules! tables {
 
 with_apis!(tables);
 
-/// Returns whether this version of `key` has compact lengths and tagged fields (KIP-482). All versions after the first
-/// flexible one are flexible, including unknown ones.
+/// Returns whether this version of `key` has compact lengths and tagged fields (KIP-482). All
+/// versions after the first flexible one are flexible, including unknown ones.
 pub const fn is_flexible(key: ApiKey, version: i16) -> bool {
     version >= flexible_from(key)
 }
 
-/// Returns the oldest version of `key` that the crate's codec supports, if Kafka 4.0 has dropped older ones (KIP-896); otherwise 0.
-/// Older bodies are translated to and from this version.
+/// Returns the oldest version of `key` that the crate's codec supports, if Kafka 4.0 has dropped
+/// older ones (KIP-896); otherwise 0. Older bodies are translated to and from this version.
 pub const fn oldest_current(key: ApiKey) -> i16 {
     use ApiKey::*;
     match key {
@@ -170,13 +172,14 @@ pub fn is_supported(key: ApiKey, version: i16) -> bool {
     supported(key).is_some_and(|versions| versions.contains(&version))
 }
 
-/// Returns the header version for a request of this version. Headers of flexible versions can have tagged fields.
+/// Returns the header version for a request of this version. Headers of flexible versions can have
+/// tagged fields.
 pub const fn request_header_version(key: ApiKey, version: i16) -> i16 {
     if is_flexible(key, version) { 2 } else { 1 }
 }
 
-/// Returns the header version for a response of this version. It is always 0 for ApiVersions, because the client does not
-/// know yet which versions the broker supports (KIP-511).
+/// Returns the header version for a response of this version. It is always 0 for ApiVersions,
+/// because the client does not know yet which versions the broker supports (KIP-511).
 pub const fn response_header_version(key: ApiKey, version: i16) -> i16 {
     if is_flexible(key, version) && !matches!(key, ApiKey::ApiVersions) { 1 } else { 0 }
 }

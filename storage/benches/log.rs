@@ -1,7 +1,7 @@
 //! Log benchmarks: appends by size, flushes, read plans, opening and recovery.
 //!
-//! Run with `cargo bench -p sapwood-storage`. The figures in the documentation come from here. The logs are written below `TMPDIR`: point
-//! it at the disk to be measured.
+//! Run with `cargo bench -p sapwood-storage`. The figures in the documentation come from here. The
+//! logs are written below `TMPDIR`: point it at the disk to be measured.
 
 #![expect(missing_docs, reason = "criterion's macro creates a public function")]
 

@@ -1,12 +1,13 @@
 //! Open files: a cache of file descriptors and memory maps, with a limit on the number of each.
 //!
-//! A process may have far more segments than it can keep open or mapped. Each segment therefore owns a `Slot`, which opens the file on
-//! demand, and may be emptied when the file is not in use. Users of a file hold an `Arc` of it, and a file in use is never closed. This
-//! matters for writers: a file with unsynced bytes must stay open until it is synced, because a write-back error is reported only to
-//! descriptors that were open when it happened.
+//! A process may have far more segments than it can keep open or mapped. Each segment therefore
+//! owns a `Slot`, which opens the file on demand, and may be emptied when the file is not in use.
+//! Users of a file hold an `Arc` of it, and a file in use is never closed. This matters for
+//! writers: a file with unsynced bytes must stay open until it is synced, because a write-back
+//! error is reported only to descriptors that were open when it happened.
 //!
-//! The clock algorithm chooses the files to close: slots form a circle, and a recently used one gets a second chance. The budget is soft:
-//! if all files are in use, another one is opened.
+//! The clock algorithm chooses the files to close: slots form a circle, and a recently used one
+//! gets a second chance. The budget is soft: if all files are in use, another one is opened.
 
 use std::collections::VecDeque;
 use std::fmt;
@@ -68,7 +69,8 @@ pub(crate) struct Slot {
 struct State {
     file: Option<Arc<FileOf>>,
     map: Option<Arc<AnyMap>>,
-    /// True if the file is about to be replaced or removed. An open file can still be read, but is not opened again.
+    /// True if the file is about to be replaced or removed. An open file can still be read, but is
+    /// not opened again.
     retired: bool,
 }
 
@@ -114,8 +116,9 @@ impl OpenFiles {
     }
 }
 
-/// Moves the clock's hand until the circle is within its limit, or the hand has gone round twice. It gives up earlier in a large
-/// circle, where thousands of files may be in use until their next sync.
+/// Moves the clock's hand until the circle is within its limit, or the hand has gone round twice.
+/// It gives up earlier in a large circle, where thousands of files may be in use until their next
+/// sync.
 fn sweep(circle: &mut VecDeque<Weak<Slot>>, max: usize, empty: fn(&Slot) -> Emptied) {
     let mut steps = circle.len().min(SWEEP_MAX) * 2;
     while circle.len() > max && steps > 0 {
@@ -169,7 +172,8 @@ impl Slot {
         map
     }
 
-    /// Maps the file's first `len` bytes, of which `readable` are data. Returns `None` if the file cannot be mapped.
+    /// Maps the file's first `len` bytes, of which `readable` are data. Returns `None` if the file
+    /// cannot be mapped.
     pub(crate) fn make_map(
         self: &Arc<Self>,
         len: u64,
@@ -193,7 +197,8 @@ impl Slot {
         lock(&self.state).map.take()
     }
 
-    /// Sets whether the file is about to be replaced. A retired file that is not open cannot be opened (`NotFound`).
+    /// Sets whether the file is about to be replaced. A retired file that is not open cannot be
+    /// opened (`NotFound`).
     pub(crate) fn set_retired(&self, retired: bool) {
         lock(&self.state).retired = retired;
     }

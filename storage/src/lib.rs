@@ -1,8 +1,9 @@
 //! Segmented, memory-mapped, append-only logs in Kafka's own file formats.
 //!
-//! `storage` writes and reads the records of one partition on one disk. It is deterministic: all IO goes through an injected
-//! [`disk::Disk`], time is an argument, and there are no threads. Operations that may block are documented as such, and the caller
-//! runs them where blocking is allowed.
+//! `storage` writes and reads the records of one partition on one disk. It is deterministic: all IO
+//! goes through an injected [`disk::Disk`], time is an argument, and there are no threads.
+//! Operations that may block are documented as such, and the caller runs them where blocking is
+//! allowed.
 
 pub mod checkpoint;
 pub mod compact;

@@ -1,15 +1,17 @@
 //! A shared memory map (a *window*) of a file, with one writer and many readers.
 //!
-//! Only this module accesses memory that belongs to a file. The unsafe code is sound for these reasons:
+//! Only this module accesses memory that belongs to a file. The unsafe code is sound for these
+//! reasons:
 //!
-//! - **nothing below `readable` is written through the map**, so slices never change; appends assert that they start at or after it, and
-//!   hold `appending` during the copy;
-//! - **nothing after `allocated` is accessed**: the file's space up to that position is already allocated ([`DiskMap::allocated`]), so that
-//!   neither a full disk nor the end of the file can raise SIGBUS;
+//! - **nothing below `readable` is written through the map**, so slices never change; appends
+//!   assert that they start at or after it, and hold `appending` during the copy;
+//! - **nothing after `allocated` is accessed**: the file's space up to that position is already
+//!   allocated ([`DiskMap::allocated`]), so that neither a full disk nor the end of the file can
+//!   raise SIGBUS;
 //! - the owner of the file never truncates it below the end of a slice (`Segment` ensures this).
 //!
-//! The file may still be changed from outside the process, or through another map after a truncation. Such bytes are only ever copied to a
-//! socket or to another file, never trusted.
+//! The file may still be changed from outside the process, or through another map after a
+//! truncation. Such bytes are only ever copied to a socket or to another file, never trusted.
 
 use std::fs::File;
 use std::io::{self, IoSlice};
@@ -29,7 +31,8 @@ pub struct Map {
     window: MmapRaw,
     /// The end of the data. Bytes below it are immutable. Never decreases.
     readable: AtomicU64,
-    /// The length up to which the file exists and has space allocated. Never decreases; `readable ≤ allocated ≤ window`.
+    /// The length up to which the file exists and has space allocated. Never decreases;
+    /// `readable ≤ allocated ≤ window`.
     allocated: AtomicU64,
     /// Held while bytes after `readable` are written.
     appending: Mutex<()>,
@@ -48,7 +51,8 @@ struct Slice<O> {
 }
 
 impl Map {
-    /// Maps `len` bytes of a file whose first `readable` bytes are data. The map may be longer than the file.
+    /// Maps `len` bytes of a file whose first `readable` bytes are data. The map may be longer than
+    /// the file.
     pub(crate) fn open(file: &File, len: u64, readable: u64) -> io::Result<Self> {
         let len = usize::try_from(len.max(1)).map_err(io::Error::other)?;
         let window = MmapOptions::new().len(len).map_raw(file)?;
@@ -96,9 +100,10 @@ impl DiskMap for Map {
         );
         let mut to = usize::try_from(at).expect("lies within the window");
         for part in parts {
-            // SAFETY: `to + part.len()` is at most `end ≤ allocated ≤ window.len()`, so the target lies in the window and in allocated file
-            // space; it lies after `readable`, so no slice covers it; and the lock excludes other appends. The parts are ordinary slices,
-            // which cannot overlap memory that was never handed out.
+            // SAFETY: `to + part.len()` is at most `end ≤ allocated ≤ window.len()`, so the target
+            // lies in the window and in allocated file space; it lies after `readable`, so no slice
+            // covers it; and the lock excludes other appends. The parts are ordinary slices, which
+            // cannot overlap memory that was never handed out.
             unsafe {
                 let target = self.window.as_mut_ptr().add(to);
                 std::ptr::copy_nonoverlapping(part.as_ptr(), target, part.len());
@@ -135,7 +140,8 @@ impl DiskMap for Map {
             return true;
         }
         let mut pages = vec![0u8; (end - start).div_ceil(page_size())];
-        // SAFETY: start is page-aligned and start..end lies in the window; `pages` has a byte for each page of the range.
+        // SAFETY: start is page-aligned and start..end lies in the window; `pages` has a byte for
+        // each page of the range.
         let result = unsafe {
             let from = self.window.as_mut_ptr().add(start);
             libc::mincore(from.cast(), end - start, pages.as_mut_ptr().cast())
@@ -168,7 +174,8 @@ impl DiskMap for Map {
         let start = Self::page_start(start);
         let end = Self::page_start(end);
         if start < end {
-            // SAFETY: the window is shared with its file, and the page cache holds the written data, where the next access finds it.
+            // SAFETY: the window is shared with its file, and the page cache holds the written
+            // data, where the next access finds it.
             let _ = unsafe {
                 let advice = UncheckedAdvice::DontNeed;
                 self.window.unchecked_advise_range(advice, start, end - start)
@@ -194,9 +201,10 @@ pub(crate) fn slice_of<O: HoldsMap>(owner: Arc<O>, range: Range<u64>) -> Bytes {
 impl<O: HoldsMap> AsRef<[u8]> for Slice<O> {
     #[expect(unsafe_code, reason = "lends memory of the window")]
     fn as_ref(&self) -> &[u8] {
-        // SAFETY: the range was below `readable` when the slice was made (asserted in `slice_of`), `readable` only rises and is at most the
-        // window's length, nothing below it is written through this map, and `owner` always returns the same map and keeps it alive,
-        // including its window.
+        // SAFETY: the range was below `readable` when the slice was made (asserted in `slice_of`),
+        // `readable` only rises and is at most the window's length, nothing below it is written
+        // through this map, and `owner` always returns the same map and keeps it alive, including
+        // its window.
         unsafe {
             let from = self.owner.map().window.as_ptr().add(self.range.start);
             std::slice::from_raw_parts(from, self.range.len())

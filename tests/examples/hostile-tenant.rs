@@ -1,6 +1,8 @@
-//! Runs the hostile tenant on 100 connections, for `bench/compare hostile`. Prints a line when the attack begins.
+//! Runs the hostile tenant on 100 connections, for `bench/compare hostile`. Prints a line when the
+//! attack begins.
 //!
-//! The arguments are the addresses of [`Ports`], in the order of its fields, and the duration in seconds.
+//! The arguments are the addresses of [`Ports`], in the order of its fields, and the duration in
+//! seconds.
 
 use std::time::Duration;
 

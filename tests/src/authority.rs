@@ -33,7 +33,8 @@ impl Authority {
         self.dir.path().join("ca.pem")
     }
 
-    /// Writes a file with a key and a signed certificate for these hosts. Atomically replaces a file of the same name.
+    /// Writes a file with a key and a signed certificate for these hosts. Atomically replaces a
+    /// file of the same name.
     pub fn sign(&self, name: &str, hosts: &[&str]) -> Result<PathBuf> {
         self.sign_these(name, &params(name, hosts)?)
     }

@@ -1,4 +1,5 @@
-//! A group member: one of our consumers, which reads and commits in its own task and records its history.
+//! A group member: one of our consumers, which reads and commits in its own task and records its
+//! history.
 
 use crate::test_client::TestClient;
 use anyhow::Result;
@@ -79,7 +80,8 @@ pub struct Member {
 }
 
 impl Member {
-    /// Returns the options of a member that reads from the start, with a short session timeout and heartbeat interval.
+    /// Returns the options of a member that reads from the start, with a short session timeout and
+    /// heartbeat interval.
     pub fn options(group: &str) -> ConsumerOptions {
         ConsumerOptions {
             session_timeout: Duration::from_secs(6),
@@ -90,7 +92,8 @@ impl Member {
         }
     }
 
-    /// Joins the group in `options`, and reads the topic until the member is closed. Must be called within a Tokio runtime.
+    /// Joins the group in `options`, and reads the topic until the member is closed. Must be called
+    /// within a Tokio runtime.
     pub fn join(client: &TestClient, topic: &TopicName, options: ConsumerOptions) -> Self {
         let events = EventLog::default();
         let mut consumer = Consumer::new(client.cluster(), options);

@@ -88,7 +88,8 @@ pub struct MetricsFixture {
     pub http: SocketAddr,
     /// The client that caused the events.
     pub client: TestClient,
-    /// A topic of two partitions that the group `readers` has read, and whose oldest segments have been deleted.
+    /// A topic of two partitions that the group `readers` has read, and whose oldest segments have
+    /// been deleted.
     pub topic: TopicName,
     /// A producer with an open transaction.
     pub undecided: Producer,

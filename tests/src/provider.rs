@@ -1,4 +1,5 @@
-//! A provider of OAuth tokens for one test. It publishes its keys, and gives a token to every client that asks.
+//! A provider of OAuth tokens for one test. It publishes its keys, and gives a token to every
+//! client that asks.
 
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::{SocketAddr, TcpListener, TcpStream};

@@ -1,7 +1,8 @@
-//! A raw client: a single connection that sends each request exactly as given, in the given version.
+//! A raw client: a single connection that sends each request exactly as given, in the given
+//! version.
 //!
-//! It does not negotiate versions and never retries. It panics if a response does not have the format of the request's version, because the
-//! tests that use it check exactly that.
+//! It does not negotiate versions and never retries. It panics if a response does not have the
+//! format of the request's version, because the tests that use it check exactly that.
 
 use std::collections::BTreeMap;
 use std::io::{Read, Write};
@@ -136,7 +137,8 @@ pub fn frame<R: RequestBody>(version: i16, request: &R) -> Vec<u8> {
     frame.unwrap_or_else(|error| panic!("{:?} {version}: {error}", R::KEY)).into_bytes().to_vec()
 }
 
-/// The request of a member that joins a group with the consumer protocol and subscribes to all topics that it may see.
+/// The request of a member that joins a group with the consumer protocol and subscribes to all
+/// topics that it may see.
 pub fn member(group: &'static str) -> ConsumerGroupHeartbeatRequest {
     ConsumerGroupHeartbeatRequest::default()
         .with_group_id(GroupId(StrBytes::from_static_str(group)))
@@ -163,7 +165,8 @@ pub fn one_record_of(topic: &'static str, value: &[u8], timeout_ms: i32) -> Prod
     ProduceRequest::default().with_acks(-1).with_timeout_ms(timeout_ms).with_topic_data(vec![data])
 }
 
-/// The APIs and versions that a broker advertises. A test removes each API that it covers, and checks at the end that none is left.
+/// The APIs and versions that a broker advertises. A test removes each API that it covers, and
+/// checks at the end that none is left.
 #[derive(Debug)]
 pub struct Advertised(BTreeMap<i16, RangeInclusive<i16>>);
 

@@ -53,7 +53,8 @@ pub struct RawProducer {
 pub type IdAndEpoch = (i64, i16);
 
 impl RawProducer {
-    /// Connects to the topic's leader and to the coordinator of the `transactional.id`. Creates the topic if necessary.
+    /// Connects to the topic's leader and to the coordinator of the `transactional.id`. Creates the
+    /// topic if necessary.
     pub fn connect(address: SocketAddr, id: &'static str, topic: &'static str) -> Self {
         let mut leader = RawClient::connect(address);
         let find = FindCoordinatorRequest::default()
@@ -83,7 +84,8 @@ impl RawProducer {
         self.coordinator_at
     }
 
-    /// Uses transaction version 1: partitions are added explicitly, and the epoch does not change after each transaction.
+    /// Uses transaction version 1: partitions are added explicitly, and the epoch does not change
+    /// after each transaction.
     pub fn of_the_first_version(self) -> Self {
         Self { versions: FIRST, ..self }
     }
@@ -129,12 +131,14 @@ impl RawProducer {
         code(partitions[0].partition_error_code)
     }
 
-    /// Adds a partition with the request that a partition leader sends (KIP-890). The coordinator's metadata may not have the topic yet.
+    /// Adds a partition with the request that a partition leader sends (KIP-890). The coordinator's
+    /// metadata may not have the topic yet.
     pub fn add_partition_of(&mut self, identity: IdAndEpoch, topic: &'static str) -> ErrorCode {
         self.add_partition_at_once(1, identity, topic)[0]
     }
 
-    /// Like `add_partition_of`, but sends the request `count` times before reading the first response.
+    /// Like `add_partition_of`, but sends the request `count` times before reading the first
+    /// response.
     pub fn add_partition_at_once(
         &mut self,
         count: usize,

@@ -56,7 +56,8 @@ impl TestClient {
         Ok(Producer::new(self.cluster(), options)?)
     }
 
-    /// Writes a record in a transaction with this id. The transaction stays open while the returned producer lives, for at most a minute.
+    /// Writes a record in a transaction with this id. The transaction stays open while the returned
+    /// producer lives, for at most a minute.
     pub async fn leave_open(&self, id: &str, record: producer::Record) -> Result<Producer> {
         let transactional_id = Some(id.to_owned());
         let producer =
@@ -99,7 +100,8 @@ impl TestClient {
         self.read_as(topic, partitions, Isolation::ReadUncommitted).await
     }
 
-    /// Like [`TestClient::read_all`], with this isolation level. Reading committed records waits for open transactions.
+    /// Like [`TestClient::read_all`], with this isolation level. Reading committed records waits
+    /// for open transactions.
     pub async fn read_as(
         &self,
         topic: &TopicName,

@@ -9,11 +9,13 @@
 //! ? 3
 //! ```
 //!
-//! A line that begins with `$` is run by `sh`, with our binary in `PATH` and `SAPWOOD_BROKERS` set. It is followed by standard output,
-//! standard error with the prefix `! `, and a nonzero exit code with the prefix `? `. A dot stands for an empty line of output. Text that
-//! differs between runs is replaced by placeholders: `{broker}`, `{dir}`, `{id}` (topic and cluster ids), `{member}`, `{ms}` (times).
-//! Column padding around a placeholder is reduced to two spaces, as it depends on the width of the original text. With `UPDATE_SCRIPTS=1`,
-//! the actual output is written to the file.
+//! A line that begins with `$` is run by `sh`, with our binary in `PATH` and `SAPWOOD_BROKERS` set.
+//! It is followed by standard output, standard error with the prefix `! `, and a nonzero exit code
+//! with the prefix `? `. A dot stands for an empty line of output. Text that differs between runs
+//! is replaced by placeholders: `{broker}`, `{dir}`, `{id}` (topic and cluster ids), `{member}`,
+//! `{ms}` (times). Column padding around a placeholder is reduced to two spaces, as it depends on
+//! the width of the original text. With `UPDATE_SCRIPTS=1`, the actual output is written to the
+//! file.
 
 use std::fmt::Write as _;
 use std::path::Path;
@@ -25,12 +27,14 @@ use tempfile::TempDir;
 
 use crate::process::{Sapwood, binary};
 
-/// Stands for an empty line of output, which would otherwise look like a blank line between the transcript's commands.
+/// Stands for an empty line of output, which would otherwise look like a blank line between the
+/// transcript's commands.
 const EMPTY: &str = ".";
 /// The time limit for a command, in seconds. One that takes longer counts as hung.
 const LINE_LIMIT_SECONDS: &str = "60";
 
-/// The environment of a transcript: its own broker, and an empty directory as home and working directory.
+/// The environment of a transcript: its own broker, and an empty directory as home and working
+/// directory.
 #[derive(Debug)]
 pub struct Stage {
     broker: Sapwood,
@@ -111,7 +115,8 @@ impl Stage {
         Ok(())
     }
 
-    /// Replaces text that differs between runs with placeholders. Padding of two or more spaces around it becomes two spaces.
+    /// Replaces text that differs between runs with placeholders. Padding of two or more spaces
+    /// around it becomes two spaces.
     fn named(&self, line: &str) -> String {
         let mut line = line.to_owned();
         for (pattern, name) in &self.names {

@@ -1,4 +1,5 @@
-//! A blocking ZooKeeper client, for tests of the broker's ZooKeeper service. It panics if its connection fails.
+//! A blocking ZooKeeper client, for tests of the broker's ZooKeeper service. It panics if its
+//! connection fails.
 
 use std::collections::VecDeque;
 use std::io::{self, Read, Write};
@@ -57,7 +58,8 @@ impl ZkClient {
         Self::attach(broker, &Session::default(), 40_000).expect("a new session")
     }
 
-    /// Opens or resumes a session; returns `None` if it has expired. Like real clients, it retries if the connection is closed.
+    /// Opens or resumes a session; returns `None` if it has expired. Like real clients, it retries
+    /// if the connection is closed.
     pub fn attach(broker: &Sapwood, session: &Session, timeout_ms: i32) -> Option<Self> {
         let request = Writer::default().int(0).long(session.zxid).int(timeout_ms).long(session.id);
         let request = request.buffer(Some(session.password.as_slice())).into_frame();

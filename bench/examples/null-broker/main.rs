@@ -1,8 +1,9 @@
 //! A broker that does as little as possible: the baseline against which Sapwood is measured.
 //!
-//! It answers ApiVersions, claims in Metadata to lead every partition of every topic, and accepts Produce requests: it checks each batch's
-//! CRC, writes the bytes to the page cache (one file for all), and forgets them. It is not an example of how to write a broker: it trusts
-//! its input, uses a thread per connection, and has no log to read from.
+//! It answers ApiVersions, claims in Metadata to lead every partition of every topic, and accepts
+//! Produce requests: it checks each batch's CRC, writes the bytes to the page cache (one file for
+//! all), and forgets them. It is not an example of how to write a broker: it trusts its input, uses
+//! a thread per connection, and has no log to read from.
 //!
 //! `null-broker PORT FILE [PARTITIONS]`
 

@@ -10,7 +10,8 @@ use std::sync::atomic::{AtomicI64, Ordering};
 const PRODUCE: i16 = 0;
 const METADATA: i16 = 3;
 const API_VERSIONS: i16 = 18;
-/// The API versions that the broker advertises. Fetch is listed because librdkafka infers support for batch format 2 from it.
+/// The API versions that the broker advertises. Fetch is listed because librdkafka infers support
+/// for batch format 2 from it.
 const VERSIONS: [(i16, i16, i16); 4] =
     [(PRODUCE, 0, 7), (1, 0, 11), (METADATA, 0, 4), (API_VERSIONS, 0, 0)];
 const UNSUPPORTED_VERSION: i16 = 35;

@@ -7,7 +7,8 @@ use serde::{Deserialize, Serialize};
 use crate::engine::Outcome;
 use crate::wording::grouped;
 
-/// The numbers of records in all runs, including their warm-ups. [`verify`](crate::verify) defines the terms.
+/// The numbers of records in all runs, including their warm-ups. [`verify`](crate::verify) defines
+/// the terms.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Arrivals {
     /// The records that were read back intact.

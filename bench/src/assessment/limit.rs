@@ -1,7 +1,8 @@
 //! The limit: the reason why a cluster sustained no higher rate.
 //!
-//! A cause is named only if something was measured at its capacity while a rate was missed. The processors of brokers on other machines
-//! cannot be measured through Kafka's protocol, so they are never named.
+//! A cause is named only if something was measured at its capacity while a rate was missed. The
+//! processors of brokers on other machines cannot be measured through Kafka's protocol, so they are
+//! never named.
 
 use protocol::ids::NodeId;
 use serde::{Deserialize, Serialize};
@@ -9,7 +10,8 @@ use serde::{Deserialize, Serialize};
 use crate::machine::Load;
 use crate::wording::percentage;
 
-/// The share of its capacity from which a resource counts as exhausted. Queues grow long well before it is fully used.
+/// The share of its capacity from which a resource counts as exhausted. Queues grow long well
+/// before it is fully used.
 const EXHAUSTED: f64 = 0.85;
 /// The share of the time with slow syncs from which a disk counts as exhausted.
 const DISK_EXHAUSTED: f64 = 0.5;
@@ -66,15 +68,16 @@ pub struct Evidence {
     pub processors: usize,
     /// The load on the tester's machine.
     pub load: Load,
-    /// The broker with the slowest disk, and the share of the time in which its records waited for slow syncs.
+    /// The broker with the slowest disk, and the share of the time in which its records waited for
+    /// slow syncs.
     pub slowest_disk: Option<(NodeId, f64)>,
     /// True if only the readers were too slow.
     pub are_readers_late: bool,
 }
 
 impl Limit {
-    /// Returns the limit that the evidence shows, if there is one. A cause comes before those that it can imitate: for example, syncs seem
-    /// slow on a machine whose processors are all busy.
+    /// Returns the limit that the evidence shows, if there is one. A cause comes before those that
+    /// it can imitate: for example, syncs seem slow on a machine whose processors are all busy.
     pub fn shown_by(evidence: &Evidence) -> Option<Self> {
         let load = &evidence.load;
         let slow_disk = evidence.slowest_disk.filter(|(_, share)| *share >= DISK_EXHAUSTED);
@@ -190,7 +193,8 @@ impl Cause {
 mod tests {
     use super::*;
 
-    /// The evidence from a machine with four processors, on which the tester, the brokers and other programs use these amounts.
+    /// The evidence from a machine with four processors, on which the tester, the brokers and other
+    /// programs use these amounts.
     fn using(tester: f64, brokers: &[f64], others: f64) -> Evidence {
         let machine = (tester + brokers.iter().sum::<f64>() + others) / 4.0;
         let load = Load { tester, brokers: brokers.to_vec(), others, machine, ..Load::default() };

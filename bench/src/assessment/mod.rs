@@ -102,17 +102,20 @@ pub struct Step {
     pub result: String,
 }
 
-/// The measurements at half of the sustainable rate, where a cluster has room for a burst or a failure.
+/// The measurements at half of the sustainable rate, where a cluster has room for a burst or a
+/// failure.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct AtHalf {
     /// The rate, in records per second.
     pub rate: f64,
-    /// The time until a record was acknowledged: the 50th, 99th and 99.9th percentile, and the maximum.
+    /// The time until a record was acknowledged: the 50th, 99th and 99.9th percentile, and the
+    /// maximum.
     pub acknowledged_ms: [f64; 4],
     /// The same until it was read.
     pub end_to_end_ms: [f64; 4],
-    /// The share of the records that were read within each of [`Self::BOUNDS_MS`], but not within the one before.
+    /// The share of the records that were read within each of [`Self::BOUNDS_MS`], but not within
+    /// the one before.
     pub histogram: Vec<f64>,
     /// The load on the tester's machine.
     pub load: Load,

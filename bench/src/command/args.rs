@@ -35,7 +35,8 @@ pub(super) struct Extent {
 #[derive(Clone, Debug, Args)]
 #[command(next_help_heading = "Records")]
 pub(super) struct RecordArgs {
-    /// Size of values: fixed (100, 1KiB), a range (100:2KiB), or many small and few large (zipf, zipf:MAX)
+    /// Size of values: fixed (100, 1KiB), a range (100:2KiB), or many small and few large (zipf,
+    /// zipf:MAX)
     #[arg(
         short,
         long,
@@ -85,13 +86,15 @@ pub(super) struct ProducerArgs {
     #[arg(long, value_name = "BOOL", num_args = 0..=1, default_missing_value = "true", require_equals = true)]
     #[arg(help_heading = ADVANCED)]
     idempotent: Option<bool>,
-    /// Write in transactions of this many milliseconds; 0 gives each record its own transaction, one after the other
+    /// Write in transactions of this many milliseconds; 0 gives each record its own transaction,
+    /// one after the other
     #[arg(long, value_name = "MS")]
     pub(super) txn_ms: Option<u64>,
 }
 
 impl RecordArgs {
-    /// Returns the workload. If records are sealed (marked for verification), their values must have room for the seal.
+    /// Returns the workload. If records are sealed (marked for verification), their values must
+    /// have room for the seal.
     pub(super) fn workload(&self, is_sealed: bool) -> Result<Workload, Failure> {
         if !(0.0..=1.0).contains(&self.entropy) {
             return Err(Failure::usage(format!(
@@ -117,7 +120,8 @@ impl RecordArgs {
 }
 
 impl ProducerArgs {
-    /// Returns the options. Settings from the profile, the config file and `-X` override the defaults, and flags override those settings.
+    /// Returns the options. Settings from the profile, the config file and `-X` override the
+    /// defaults, and flags override those settings.
     pub(super) fn options(&self, brokers: &BrokerArgs) -> Result<ProducerOptions, Failure> {
         let mut options = ProducerOptions {
             batch_bytes: 64 << 10,

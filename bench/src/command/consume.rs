@@ -40,7 +40,8 @@ pub(super) struct Consume {
     /// Skip records of transactions that are not committed
     #[arg(long)]
     read_committed: bool,
-    /// Check the records marked by `sapwood bench produce --verify`, and report lost, duplicate, reordered, corrupt and uncommitted ones
+    /// Check the records marked by `sapwood bench produce --verify`, and report lost, duplicate,
+    /// reordered, corrupt and uncommitted ones
     #[arg(long)]
     verify: bool,
     /// Stop when no records arrive for this time
@@ -105,7 +106,8 @@ impl Consume {
         session.run_plan(&plan, &session.describe("consume", &plan), &self.outputs, out).await
     }
 
-    /// Returns whether the group has a committed offset in the topic, and therefore does not start at its beginning.
+    /// Returns whether the group has a committed offset in the topic, and therefore does not start
+    /// at its beginning.
     async fn has_committed(&self, session: &Session, topic: &TopicName) -> Result<bool, Failure> {
         let Some(group) = &self.group else { return Ok(false) };
         let committed = Admin::new(session.cluster.clone()).committed_offsets(group).await?;
@@ -123,8 +125,8 @@ impl Consume {
     }
 }
 
-/// Builds the consumer options from the user's settings, with a large default for `max.poll.records`. `only_committed` forces the
-/// isolation level to `read_committed`.
+/// Builds the consumer options from the user's settings, with a large default for
+/// `max.poll.records`. `only_committed` forces the isolation level to `read_committed`.
 pub(super) fn consumer_options(
     brokers: &BrokerArgs,
     reset: OffsetAt,

@@ -1,7 +1,8 @@
 //! `sapwood bench …`: load tests for any broker that speaks Kafka's protocol.
 //!
-//! There is one file per command. Commands that produce load turn their arguments into a [`Plan`](crate::engine::Plan) and pass it to a
-//! `Session`, which runs it, shows its progress, and writes the requested files.
+//! There is one file per command. Commands that produce load turn their arguments into a
+//! [`Plan`](crate::engine::Plan) and pass it to a `Session`, which runs it, shows its progress, and
+//! writes the requested files.
 
 mod args;
 mod assess;
@@ -25,8 +26,9 @@ use args::ADVANCED;
 
 /// Load-test any broker that speaks Kafka's protocol
 ///
-/// Without a command, it tests the cluster for about a minute, with topics of its own that it removes. It shows the highest sustainable
-/// rate, the latencies at half of it, what limits it, and whether every record arrived.
+/// Without a command, it tests the cluster for about a minute, with topics of its own that it
+/// removes. It shows the highest sustainable rate, the latencies at half of it, what limits it, and
+/// whether every record arrived.
 #[derive(Debug, Args)]
 #[command(args_conflicts_with_subcommands = true)]
 // Only some of the subcommands take a cluster, so they do not inherit its flags.

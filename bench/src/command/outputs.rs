@@ -47,7 +47,8 @@ impl Outputs {
     /// Returns everything that shows or records the progress.
     pub(super) fn observer(&self) -> Result<Observers, Failure> {
         let files = Files::create(self.hdr.as_deref(), self.csv.as_deref())?;
-        // The panel is drawn on standard error, and progress lines would garble it, so only one of the two is shown.
+        // The panel is drawn on standard error, and progress lines would garble it, so only one of
+        // the two is shown.
         let is_terminal = shows_progress() && std::io::stdout().is_terminal();
         let shown: Box<dyn Observer> =
             if is_terminal { Box::new(Panel::new()) } else { Box::new(Lines) };

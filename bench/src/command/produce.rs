@@ -15,8 +15,8 @@ use crate::quantity::Rate;
 /// The arguments of `sapwood bench produce`.
 #[derive(Debug, Args)]
 pub(super) struct Produce {
-    /// Total records per second across all clients, such as 50k, or max for no limit. With a fixed rate, latency is measured from each
-    /// record's scheduled send time
+    /// Total records per second across all clients, such as 50k, or max for no limit. With a fixed
+    /// rate, latency is measured from each record's scheduled send time
     #[arg(short, long, value_name = "RATE", default_value = "max")]
     rate: Rate,
     /// Number of clients, each with its own connections

@@ -22,7 +22,8 @@ pub(super) struct Queue {
     /// The topic
     #[arg(short, long, value_name = "TOPIC", add = complete::topics())]
     topic: String,
-    /// Read as members of this share group [default: a new group that starts at the first record, and is deleted afterwards]
+    /// Read as members of this share group [default: a new group that starts at the first record,
+    /// and is deleted afterwards]
     #[arg(short, long, value_name = "GROUP", add = complete::groups())]
     group: Option<String>,
     /// A setting of the new group, such as share.key.order=true; may be given more than once
@@ -127,7 +128,8 @@ impl Queue {
         self.json.as_ref().map_or(Ok(()), |path| outputs::write(path, &format!("{result:#}\n")))
     }
 
-    /// Takes a sample at the end of the warm-up, which begins with the first record, and keeps the latest one.
+    /// Takes a sample at the end of the warm-up, which begins with the first record, and keeps the
+    /// latest one.
     async fn measure(
         &self,
         drain: &mut Drain,

@@ -39,7 +39,8 @@ pub(super) struct Run {
     /// The driver file, for the settings of topics and clients
     #[arg(long, value_name = "DRIVER.yaml")]
     driver: Option<PathBuf>,
-    /// Override a value of the workload, such as testDurationMinutes=0.5; may be given more than once
+    /// Override a value of the workload, such as testDurationMinutes=0.5; may be given more than
+    /// once
     #[arg(long = "set", value_name = "KEY=VALUE", value_parser = key_value)]
     set: Vec<(String, String)>,
     /// Do not delete the topics after the run
@@ -131,8 +132,9 @@ impl Run {
         run: u64,
         topics: &[NewTopic],
     ) -> Result<Plan, Failure> {
-        // End-to-end latency is measured from the scheduled send time, which is stored in the record's seal (verification mark).
-        // Values that are too short to hold a seal are sent without one.
+        // End-to-end latency is measured from the scheduled send time, which is stored in the
+        // record's seal (verification mark). Values that are too short to hold a seal are sent
+        // without one.
         let is_sealed = workload.is_read() && workload.message_size >= SEAL_LEN;
         let group = |number| Subscription::Group(format!("sub-{number:03}-{run:016x}"));
         let phases = workload.phases();
@@ -205,7 +207,8 @@ fn run_info(workload: &OmbWorkload, driver: &Driver) -> RunInfo {
     }
 }
 
-/// Finds a payload file. In OpenMessaging's workloads, its path is relative to the repository root, one level above the workload file.
+/// Finds a payload file. In OpenMessaging's workloads, its path is relative to the repository root,
+/// one level above the workload file.
 fn find(workload: &Path, file: &str) -> Option<PathBuf> {
     let dir = workload.parent().unwrap_or(Path::new("."));
     let places = [PathBuf::from(file), dir.join(file), dir.join("..").join(file)];

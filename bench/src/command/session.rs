@@ -15,7 +15,8 @@ use crate::machine::{Environment, LocalBrokers};
 use crate::result::{RunInfo, document};
 use crate::screen::print_summary;
 
-/// The time limit for a first connection to each broker. The run starts even if some do not respond.
+/// The time limit for a first connection to each broker. The run starts even if some do not
+/// respond.
 const GREETING_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// A connection to the cluster to be measured.
@@ -45,14 +46,16 @@ impl Session {
         Ok(Self { cluster, signals, local_brokers: LocalBrokers::of(&view), reachable })
     }
 
-    /// Returns the options with which each producer and consumer connects. They name all brokers, since the given one may die.
+    /// Returns the options with which each producer and consumer connects. They name all brokers,
+    /// since the given one may die.
     pub(super) fn options(&self) -> ClusterOptions {
         let mut options = self.cluster.options().clone();
         options.bootstrap.extend(self.reachable.iter().cloned());
         options
     }
 
-    /// Collects the environment of a run: the machine, the cluster, and the topic and client settings.
+    /// Collects the environment of a run: the machine, the cluster, and the topic and client
+    /// settings.
     pub(super) async fn environment(&self, plan: &Plan) -> Result<Environment, Failure> {
         let here = Environment::of_this_machine();
         let mut all = here.with_cluster(&self.cluster, &plan.topics, &self.local_brokers).await?;

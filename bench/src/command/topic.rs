@@ -18,10 +18,12 @@ pub(super) struct TopicArgs {
     /// The topic
     #[arg(short, long, value_name = "TOPIC", add = complete::topics())]
     topic: String,
-    /// Number of partitions if the topic is created [default: one for each broker, or the cluster's num.partitions if it has one broker]
+    /// Number of partitions if the topic is created [default: one for each broker, or the cluster's
+    /// num.partitions if it has one broker]
     #[arg(short, long, value_name = "N", value_parser = clap::value_parser!(i32).range(1..))]
     partitions: Option<i32>,
-    /// Replication factor if the topic is created [default: the cluster's default.replication.factor]
+    /// Replication factor if the topic is created [default: the cluster's
+    /// default.replication.factor]
     #[arg(long, visible_alias = "replication-factor", value_name = "N", value_parser = clap::value_parser!(i16).range(1..))]
     replicas: Option<i16>,
     /// Topic configuration if the topic is created; may be given more than once
@@ -76,8 +78,8 @@ fn parse_name(text: &str) -> Result<TopicName, Failure> {
     TopicName::new(text).map_err(|error| Failure::usage(format!("{text:?}: {error}")))
 }
 
-/// Creates topics, and waits until they appear in the metadata, since Kafka's brokers learn of them with a short delay.
-/// Topics that already exist are accepted.
+/// Creates topics, and waits until they appear in the metadata, since Kafka's brokers learn of them
+/// with a short delay. Topics that already exist are accepted.
 pub(super) async fn create(cluster: &Cluster, topics: &[NewTopic]) -> Result<(), Failure> {
     let admin = Admin::new(cluster.clone());
     cluster.retrying(|| create_missing(&admin, topics)).await?;

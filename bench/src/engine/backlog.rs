@@ -1,18 +1,20 @@
-//! The phases of a backlog: readers fall behind on purpose, catch up, and then keep up with the writers.
+//! The phases of a backlog: readers fall behind on purpose, catch up, and then keep up with the
+//! writers.
 //!
 //! ```text
 //!  before ──warm-up over──► building ──far enough behind──► draining ──caught up──► level ──held long enough──► over
 //!              (pause)                     (resume)                                           (halt writers)
 //! ```
 //!
-//! The run is abandoned if the backlog does not grow or shrink as planned, which happens if the broker is down or readers are slower than
-//! writers.
+//! The run is abandoned if the backlog does not grow or shrink as planned, which happens if the
+//! broker is down or readers are slower than writers.
 
 use std::time::Duration;
 
 use super::plan::Backlog;
 
-/// The maximum time without progress. Producers give up on an unreachable broker after the same time.
+/// The maximum time without progress. Producers give up on an unreachable broker after the same
+/// time.
 const STALL_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// An instruction to readers and writers.
@@ -57,7 +59,8 @@ pub(super) struct BacklogPhases {
 }
 
 impl BacklogPhases {
-    /// Creates a backlog that starts to grow at `begins`. Once it is drained, the run continues for the duration `holds`.
+    /// Creates a backlog that starts to grow at `begins`. Once it is drained, the run continues for
+    /// the duration `holds`.
     pub(super) fn new(backlog: Backlog, begins: Duration, holds: Duration) -> Self {
         let furthest = (0, Duration::ZERO);
         Self { backlog, begins, holds, phase: Phase::Before, furthest }

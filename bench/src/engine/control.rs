@@ -104,7 +104,8 @@ impl StopSignal {
     }
 }
 
-/// The measurements of a lane (a set of clients that share threads) since the last [`Recorder::take`].
+/// The measurements of a lane (a set of clients that share threads) since the last
+/// [`Recorder::take`].
 #[derive(Debug, Default)]
 pub(super) struct Recorder {
     stats: Mutex<Stats>,
@@ -114,7 +115,8 @@ pub(super) struct Recorder {
     pub(super) settled: AtomicU64,
     /// The number of partitions in which the lane's readers have a position.
     pub(super) positioned: AtomicUsize,
-    /// The number of records between the readers' positions and the ends of their partitions, according to the broker's last responses.
+    /// The number of records between the readers' positions and the ends of their partitions,
+    /// according to the broker's last responses.
     pub(super) lag: AtomicU64,
 }
 

@@ -19,7 +19,8 @@ use crate::workload::Source;
 
 /// The maximum time that a driver sleeps before it checks whether to continue.
 const SLEEP_MAX: Duration = Duration::from_millis(50);
-/// The minimum time that a driver sleeps: a shorter sleep would last more than twice as long as requested.
+/// The minimum time that a driver sleeps: a shorter sleep would last more than twice as long as
+/// requested.
 const SLEEP_MIN: Duration = Duration::from_micros(5);
 /// The error for records that were due but not sent before the end.
 pub(crate) const OMITTED: &str = "scheduled but never sent";
@@ -65,7 +66,8 @@ pub(super) struct Driver {
 }
 
 impl Driver {
-    /// Writes until the driver is halted or has written its last record. Blocks the thread. Returns the slots, which must be closed.
+    /// Writes until the driver is halted or has written its last record. Blocks the thread. Returns
+    /// the slots, which must be closed.
     pub(super) fn run(mut self) -> Vec<ProducerSlot> {
         minimize_timer_slack();
         let start = self.control.started();
@@ -88,7 +90,8 @@ impl Driver {
         slots
     }
 
-    /// Hands over the next record. Returns `false` if the run ended before there was room for it, or the producer can no longer write.
+    /// Hands over the next record. Returns `false` if the run ended before there was room for it,
+    /// or the producer can no longer write.
     fn write(&self, start: Start, slot: &mut ProducerSlot, due: Duration, now: Duration) -> bool {
         if let Some(transactions) = &mut slot.transactions
             && let Err(error) = transactions.enter(&slot.producer, now)
@@ -116,15 +119,17 @@ impl Driver {
         }
     }
 
-    /// Ends the producer's transaction, if one is open. Returns `false` if the producer can no longer write.
+    /// Ends the producer's transaction, if one is open. Returns `false` if the producer can no
+    /// longer write.
     fn end_transaction(&self, slot: &mut ProducerSlot) -> bool {
         slot.transactions.as_mut().is_none_or(|transactions| {
             transactions.end(&slot.producer, &self.control, &self.recorder, &self.runtime)
         })
     }
 
-    /// Reports a failure for each record that was due before the end but never sent. Otherwise, a broker that cannot
-    /// keep up with the rate would be judged only by the records that it accepted.
+    /// Reports a failure for each record that was due before the end but never sent. Otherwise, a
+    /// broker that cannot keep up with the rate would be judged only by the records that it
+    /// accepted.
     fn report_omitted(&self, start: Start, slots: &[ProducerSlot]) {
         let Some(end) = self.end.filter(|end| start.elapsed() >= *end) else { return };
         let due = self.pace.due_before(end).min(self.count);
@@ -165,7 +170,8 @@ impl Driver {
         self.end.is_none_or(|end| at < end) && !self.control.writers.is_raised()
     }
 
-    /// Waits for room in the producer's buffer, and hands over the record. Returns `false` if the run ended first.
+    /// Waits for room in the producer's buffer, and hands over the record. Returns `false` if the
+    /// run ended first.
     fn wait_for_room(&self, slot: &ProducerSlot, note: Note) -> Result<bool, Error> {
         let posted = self.runtime.block_on(async {
             tokio::select! {
@@ -189,7 +195,8 @@ impl Driver {
 }
 
 impl ProducerSlot {
-    /// Creates the next record, which was due at `due`, and its note: the data that the producer returns with the record's outcome.
+    /// Creates the next record, which was due at `due`, and its note: the data that the producer
+    /// returns with the record's outcome.
     fn make(&mut self, start: Start, due: Duration, now: Duration) -> Note {
         let made = self.source.make();
         let (sequence, is_aborted) = match &self.transactions {
@@ -224,7 +231,8 @@ impl ProducerSlot {
     }
 }
 
-/// Asks the kernel to end this thread's sleeps on time, instead of up to 50 µs later to save a wake-up.
+/// Asks the kernel to end this thread's sleeps on time, instead of up to 50 µs later to save a
+/// wake-up.
 fn minimize_timer_slack() {
     // If this call fails, the measurements are less precise but still valid.
     #[cfg(target_os = "linux")]
@@ -265,8 +273,9 @@ mod tests {
         }
     }
 
-    /// Runs a driver that has already been told to stop, and returns its failures. The driver serves two of the three producers, and
-    /// starts 1 ms into a run that schedules one record per microsecond.
+    /// Runs a driver that has already been told to stop, and returns its failures. The driver
+    /// serves two of the three producers, and starts 1 ms into a run that schedules one record per
+    /// microsecond.
     async fn failures_after_halt(end: Option<Duration>) -> Vec<(String, u64)> {
         let control = Arc::new(RunControl::default());
         let recorder = Arc::<Recorder>::default();

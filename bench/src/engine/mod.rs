@@ -1,9 +1,10 @@
 //! The engine: runs a plan.
 //!
-//! Producers and consumers are distributed over lanes, each with its own threads ([`writer`](self), [`reader`](self)). Once they are ready,
-//! all lanes start together, and all times are relative to that moment. Each lane records measurements in [`Stats`](crate::measure::Stats).
-//! Four times a second, the run's `RunMonitor` collects the measurements on the calling thread and reports them to its [`Observer`]. The
-//! monitor also decides when a run is over:
+//! Producers and consumers are distributed over lanes, each with its own threads ([`writer`](self),
+//! [`reader`](self)). Once they are ready, all lanes start together, and all times are relative to
+//! that moment. Each lane records measurements in [`Stats`](crate::measure::Stats). Four times a
+//! second, the run's `RunMonitor` collects the measurements on the calling thread and reports them
+//! to its [`Observer`]. The monitor also decides when a run is over:
 //!
 //! | a run that | is over when |
 //! |---|---|
@@ -11,8 +12,9 @@
 //! | reads | the given number of records has been read, or the duration has elapsed, or nothing has arrived for a while |
 //! | does both | writing has ended, and either all written records have been read or nothing has arrived for a while |
 //!
-//! An interrupt stops any run gracefully and keeps the measurements taken so far. Work that is left undone when a limit ends a run
-//! (records that were due but not sent, or that were available but not read) counts as an error.
+//! An interrupt stops any run gracefully and keeps the measurements taken so far. Work that is left
+//! undone when a limit ends a run (records that were due but not sent, or that were available but
+//! not read) counts as an error.
 
 mod backlog;
 mod control;
@@ -77,9 +79,11 @@ pub enum End {
 /// The result of a run.
 #[derive(Clone, Debug)]
 pub struct Outcome {
-    /// The reason why the run ended. The measurements up to that point are valid whatever the reason.
+    /// The reason why the run ended. The measurements up to that point are valid whatever the
+    /// reason.
     pub end: End,
-    /// True if the run is an open loop: records follow a fixed schedule, and latency is measured from their scheduled send times.
+    /// True if the run is an open loop: records follow a fixed schedule, and latency is measured
+    /// from their scheduled send times.
     pub is_open: bool,
     /// The intervals after the warm-up.
     pub rows: Vec<Row>,
@@ -161,7 +165,8 @@ async fn read(
     let expected = reading.subscriptions.len() * partitions.values().map(Vec::len).sum::<usize>();
     let reader_pool = ReaderPool { lanes: lanes?, verifiers, partitions: expected };
     if plan.writing.is_some() {
-        // A reader that starts at the end would miss records that are written before it has found its position.
+        // A reader that starts at the end would miss records that are written before it has found
+        // its position.
         let positions = async {
             while reader_pool.positioned() < expected {
                 tokio::time::sleep(Duration::from_millis(5)).await;

@@ -1,4 +1,5 @@
-//! The monitor of a run: collects the lanes' measurements, reports them, and decides when the run is over.
+//! The monitor of a run: collects the lanes' measurements, reports them, and decides when the run
+//! is over.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -77,7 +78,8 @@ impl<'a> RunMonitor<'a> {
         }
     }
 
-    /// Monitors the run until it ends. The `writers` and `readers` channels each close when all lanes of that kind have finished.
+    /// Monitors the run until it ends. The `writers` and `readers` channels each close when all
+    /// lanes of that kind have finished.
     pub(super) async fn follow(
         &mut self,
         mut writers: mpsc::Receiver<()>,
@@ -110,7 +112,8 @@ impl<'a> RunMonitor<'a> {
         Ok(if self.is_interrupted { End::Interrupted } else { End::Done })
     }
 
-    /// Returns the time until the next collection. It is shorter if an interval or the warm-up ends before that.
+    /// Returns the time until the next collection. It is shorter if an interval or the warm-up ends
+    /// before that.
     fn until_next(&self) -> Duration {
         if !self.has_begun() {
             return COLLECTION_INTERVAL.min(self.plan.interval);
@@ -132,8 +135,8 @@ impl<'a> RunMonitor<'a> {
         self.has_begun() && self.current.ended >= self.interval_end()
     }
 
-    /// Returns whether the interval has begun. In a read-only run, it does not begin until records arrive, because there may be none
-    /// left to read.
+    /// Returns whether the interval has begun. In a read-only run, it does not begin until records
+    /// arrive, because there may be none left to read.
     fn has_begun(&self) -> bool {
         !self.only_reads() || self.current.is_warmup || self.current.stats.reading.is_some()
     }
@@ -173,7 +176,8 @@ impl<'a> RunMonitor<'a> {
         self.current.broker = broker.zip(self.used.1).map(|(broker, before)| broker.since(before));
     }
 
-    /// Returns how many of the records that this run wrote are unread. In a read-only run, all unread records on the broker count.
+    /// Returns how many of the records that this run wrote are unread. In a read-only run, all
+    /// unread records on the broker count.
     fn left_to_read(&self) -> Option<u64> {
         if self.only_reads() {
             Some(self.reader_pool.lag())
@@ -247,7 +251,8 @@ impl<'a> RunMonitor<'a> {
         }
     }
 
-    /// Reports unread records as errors. If there is still lag when the idle timeout expires, the readers did not reach the end.
+    /// Reports unread records as errors. If there is still lag when the idle timeout expires, the
+    /// readers did not reach the end.
     fn report_unread(&mut self) {
         let left = self.left_to_read().unwrap_or(0);
         let errors = &mut self.total.stats;
@@ -273,7 +278,8 @@ impl<'a> RunMonitor<'a> {
         self.used.0 = self.used.0.followed_by(interval.client);
         self.used.1 =
             self.used.1.zip(interval.broker).map(|(before, more)| before.followed_by(more));
-        // Drop a short, empty last interval: it only covers the time in which the connections were closing.
+        // Drop a short, empty last interval: it only covers the time in which the connections were
+        // closing.
         let is_empty = interval.stats.is_empty() && !self.rows.is_empty();
         if is_last && is_empty && interval.took < self.plan.interval {
             return Ok(());

@@ -4,7 +4,8 @@ use std::time::Duration;
 
 use crate::pace::Stretch;
 
-/// A phase of a run. The first phase begins after the warm-up, which runs at that phase's initial rate.
+/// A phase of a run. The first phase begins after the warm-up, which runs at that phase's initial
+/// rate.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Phase {
     /// The name in the report.
@@ -16,7 +17,8 @@ pub struct Phase {
 }
 
 impl Phase {
-    /// Returns the index of the phase that is active at `time`, measured from the end of the warm-up, or `None` if all phases are over.
+    /// Returns the index of the phase that is active at `time`, measured from the end of the
+    /// warm-up, or `None` if all phases are over.
     pub(super) fn at(phases: &[Self], time: Duration) -> Option<usize> {
         let mut ends = phases.iter().scan(Duration::ZERO, |end, phase| {
             *end += phase.stretch.lasts;

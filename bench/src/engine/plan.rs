@@ -64,7 +64,8 @@ pub struct Writing {
     pub options: ProducerOptions,
     /// True if each record carries a seal: the run ID, its producer, its number and a checksum.
     pub is_sealed: bool,
-    /// The length of transactions, if there are any. Zero gives each record its own transaction, one after the other.
+    /// The length of transactions, if there are any. Zero gives each record its own transaction,
+    /// one after the other.
     pub transaction_length: Option<Duration>,
 }
 
@@ -81,7 +82,8 @@ pub struct Reading {
     pub options: ConsumerOptions,
     /// True if the seals of records are verified.
     pub is_verified: bool,
-    /// True if every partition is read from its start. Otherwise, it is impossible to tell what is missing.
+    /// True if every partition is read from its start. Otherwise, it is impossible to tell what is
+    /// missing.
     pub is_from_start: bool,
     /// Reading ends if no records arrive for this long.
     pub idle_timeout: Duration,
@@ -100,7 +102,8 @@ impl Plan {
     /// The usual grace period.
     pub const GRACE: Duration = Duration::from_secs(10);
 
-    /// Returns the time after the start at which writing ends, or `None` if it depends on a record count or a backlog.
+    /// Returns the time after the start at which writing ends, or `None` if it depends on a record
+    /// count or a backlog.
     pub fn end(&self) -> Option<Duration> {
         match self.backlog {
             Some(_) => None,
@@ -157,7 +160,8 @@ impl Plan {
         all
     }
 
-    /// Returns whether the run is an open loop: records follow a fixed schedule, and latency is measured from their scheduled send times.
+    /// Returns whether the run is an open loop: records follow a fixed schedule, and latency is
+    /// measured from their scheduled send times.
     pub fn is_open(&self) -> bool {
         self.writing.as_ref().is_some_and(|writing| matches!(writing.rate, Rate::PerSecond(_)))
     }

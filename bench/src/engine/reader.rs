@@ -23,8 +23,8 @@ use crate::verify::Verifier;
 
 /// The maximum time that a poll waits.
 const POLL: Duration = Duration::from_millis(100);
-/// The poll timeout while the consumer has no position yet. It is short because the measurement starts at the beginning of the first poll
-/// that returns records.
+/// The poll timeout while the consumer has no position yet. It is short because the measurement
+/// starts at the beginning of the first poll that returns records.
 const POLL_WITHOUT_POSITION: Duration = Duration::from_millis(10);
 /// The backoff after an error that will not clear up immediately.
 const ERROR_BACKOFF: Duration = Duration::from_millis(250);
@@ -49,7 +49,8 @@ pub(super) struct ReadingLane {
     control: Arc<RunControl>,
     recorder: Arc<Recorder>,
     cluster: ClusterOptions,
-    /// If true, only records that carry this run's seal (verification mark) are counted. The seal is also used to measure the latency.
+    /// If true, only records that carry this run's seal (verification mark) are counted. The seal
+    /// is also used to measure the latency.
     only_this_run: bool,
     slots: Vec<ConsumerSlot>,
 }
@@ -208,7 +209,8 @@ impl ReadingLane {
         }
     }
 
-    /// Reports the number of partitions that have a position. `reported` is the number reported before.
+    /// Reports the number of partitions that have a position. `reported` is the number reported
+    /// before.
     fn report_positions(&self, consumer: &Consumer, reported: usize) -> usize {
         let assignment = consumer.assignment();
         let now = assignment.iter().filter(|p| consumer.position(p).is_some()).count();

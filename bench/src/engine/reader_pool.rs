@@ -29,8 +29,8 @@ impl ReaderPool {
         self.lanes.iter().map(|lane| lane.recorder.lag.load(Ordering::Relaxed)).sum()
     }
 
-    /// Blocks until the readers have finished. Then compares the records that they read with those in `written`, and
-    /// returns the verdict and the missing numbers.
+    /// Blocks until the readers have finished. Then compares the records that they read with those
+    /// in `written`, and returns the verdict and the missing numbers.
     pub(super) fn verify(
         self,
         plan: &Plan,

@@ -1,7 +1,8 @@
 //! A producer's share: the records of a run that it writes.
 //!
-//! Records are assigned to the producers round-robin, regardless of which thread runs each producer. Every producer therefore gets the same
-//! share of the rate and of the record count, even if some threads have more producers than others.
+//! Records are assigned to the producers round-robin, regardless of which thread runs each
+//! producer. Every producer therefore gets the same share of the rate and of the record count, even
+//! if some threads have more producers than others.
 
 /// The share of one producer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -12,7 +12,8 @@ use super::control::{Recorder, RunControl};
 use crate::measure::Tally;
 use crate::verify::NumberSet;
 
-/// The data that is stored with a record when it is handed over, and returned when the record is acknowledged or fails.
+/// The data that is stored with a record when it is handed over, and returned when the record is
+/// acknowledged or fails.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct RecordContext {
     /// The time when the record was due.
@@ -63,7 +64,8 @@ impl DeliveryTracker {
 }
 
 impl Watcher for DeliveryTracker {
-    /// Says once why brokers refuse records. A producer would otherwise retry in silence until its timeout.
+    /// Says once why brokers refuse records. A producer would otherwise retry in silence until its
+    /// timeout.
     fn retrying(&self, error: &Error) {
         static NOTED: std::sync::Once = std::sync::Once::new();
         if matches!(

@@ -5,8 +5,9 @@
 //!                                      └───────► abort ──► its records must not be read, and their numbers are reused
 //! ```
 //!
-//! In a verified run, one transaction in ten is aborted on purpose. Its record numbers are reused, so the committed
-//! records are numbered without gaps, and a missing or duplicate number means that something is wrong.
+//! In a verified run, one transaction in ten is aborted on purpose. Its record numbers are reused,
+//! so the committed records are numbered without gaps, and a missing or duplicate number means that
+//! something is wrong.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -18,7 +19,8 @@ use super::control::{Recorder, RunControl};
 use super::tracker::{DeliveryTracker, name};
 use crate::verify::NumberSet;
 
-/// One transaction in this many is aborted, starting with the second, so that even short runs include an abort.
+/// One transaction in this many is aborted, starting with the second, so that even short runs
+/// include an abort.
 const ABORT_EVERY: u64 = 10;
 const FIRST_ABORT: u64 = 1;
 
@@ -108,7 +110,8 @@ impl Transactions {
         NumberSet::below(self.committed)
     }
 
-    /// Ends the open transaction. Returns `false` if the producer can no longer write. Blocks the thread.
+    /// Ends the open transaction. Returns `false` if the producer can no longer write. Blocks the
+    /// thread.
     pub(super) fn end(
         &mut self,
         producer: &Arc<Producer>,
@@ -118,7 +121,8 @@ impl Transactions {
     ) -> bool {
         let Some(open) = self.open.take() else { return true };
         let commits = !self.is_aborted() && !open.is_spoiled;
-        // Run this on the producer's I/O thread. Otherwise, each step would have to wake the driver thread.
+        // Run this on the producer's I/O thread. Otherwise, each step would have to wake the driver
+        // thread.
         let task = runtime.spawn(end(Arc::clone(producer), commits));
         let ended = runtime.block_on(task).unwrap_or(Ended::Unknown(Error::Closed));
         let took = control.elapsed().saturating_sub(open.began);

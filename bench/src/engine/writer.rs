@@ -5,9 +5,10 @@
 //!  wait until due ─► make ─► try_post ─►  queues ─► sockets ─► watch ─► recorder
 //! ```
 //!
-//! The driver is a thread rather than a task for two reasons. First, Tokio's timer is only accurate to a millisecond, while the kernel's
-//! is more precise. Second, a task switch costs more than writing a record. The producers' own tasks share a single thread, because
-//! waking a thread on another core takes longer than the broker takes to respond.
+//! The driver is a thread rather than a task for two reasons. First, Tokio's timer is only accurate
+//! to a millisecond, while the kernel's is more precise. Second, a task switch costs more than
+//! writing a record. The producers' own tasks share a single thread, because waking a thread on
+//! another core takes longer than the broker takes to respond.
 
 use std::sync::Arc;
 use std::thread::{Builder, JoinHandle};
@@ -58,14 +59,16 @@ pub(super) struct Running {
 }
 
 impl Running {
-    /// Waits for the lane to end, which blocks the thread. Returns the numbers of each producer's written records, if they were kept.
+    /// Waits for the lane to end, which blocks the thread. Returns the numbers of each producer's
+    /// written records, if they were kept.
     pub(super) fn join(self) -> Vec<(ProducerKey, NumberSet)> {
         self.thread.join().unwrap_or_default()
     }
 }
 
-/// Distributes the plan's producers over lanes, with at most one lane per CPU. A transactional producer always gets its own lane: its
-/// driver writes nothing during a commit, and other producers should not have to wait for that.
+/// Distributes the plan's producers over lanes, with at most one lane per CPU. A transactional
+/// producer always gets its own lane: its driver writes nothing during a commit, and other
+/// producers should not have to wait for that.
 pub(super) fn lanes(plan: &Plan, writing: &Writing, control: &Arc<RunControl>) -> Vec<WritingLane> {
     let of_each = writing.producers.max(1);
     let places = (0..of_each).flat_map(|_| plan.topics.iter().cloned());
@@ -93,7 +96,8 @@ pub(super) fn lanes(plan: &Plan, writing: &Writing, control: &Arc<RunControl>) -
 }
 
 impl WritingLane {
-    /// Starts the lane's threads. The lane signals `ready` when it can start writing, and drops `done` when its work is finished.
+    /// Starts the lane's threads. The lane signals `ready` when it can start writing, and drops
+    /// `done` when its work is finished.
     pub(super) fn start(
         self,
         ready: oneshot::Sender<Result<(), Failure>>,
@@ -169,7 +173,8 @@ impl WritingLane {
         written
     }
 
-    /// Creates a slot for each producer, and connects to the partition leaders, so that the first record does not wait for a connection.
+    /// Creates a slot for each producer, and connects to the partition leaders, so that the first
+    /// record does not wait for a connection.
     async fn slots(&self) -> Result<(Vec<ProducerSlot>, Vec<(u32, Arc<DeliveryTracker>)>), Error> {
         let mut slots = Vec::new();
         let mut trackers = Vec::new();
@@ -208,7 +213,8 @@ impl WritingLane {
         Ok((slots, trackers))
     }
 
-    /// Returns the options of a producer. Each has its own `transactional.id`, since two with the same one would fence each other.
+    /// Returns the options of a producer. Each has its own `transactional.id`, since two with the
+    /// same one would fence each other.
     fn options(&self, producer: u32) -> ProducerOptions {
         let mut options = self.writing.options.clone();
         if self.writing.transaction_length.is_some() {

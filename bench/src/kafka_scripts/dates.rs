@@ -3,7 +3,8 @@
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
 
-/// Formats a wall-clock time. The pattern letters y, M, d, H, m, s and S are supported; all other characters are copied.
+/// Formats a wall-clock time. The pattern letters y, M, d, H, m, s and S are supported; all other
+/// characters are copied.
 pub(super) fn format(pattern: &str, ms: i64) -> String {
     let at = Timestamp::from_millisecond(ms).unwrap_or_default().to_zoned(TimeZone::system());
     let mut text = String::new();

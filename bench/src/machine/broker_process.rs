@@ -1,7 +1,8 @@
 //! The broker's process, if it runs on this machine and we have permission to inspect it.
 //!
-//! A listening socket has an inode in `/proc/net/tcp`, and the process that owns the socket has a descriptor with that inode. Only root can
-//! read the descriptors of other users' processes. If the process is not found, the result omits the broker's resource usage.
+//! A listening socket has an inode in `/proc/net/tcp`, and the process that owns the socket has a
+//! descriptor with that inode. Only root can read the descriptors of other users' processes. If the
+//! process is not found, the result omits the broker's resource usage.
 
 use std::fs;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, ToSocketAddrs};
@@ -32,7 +33,8 @@ impl BrokerProcess {
                 (at.port() == port && serves).then_some(inode)
             })
         })?;
-        // A wildcard socket matches any address above, so check that the address belongs to this machine.
+        // A wildcard socket matches any address above, so check that the address belongs to this
+        // machine.
         let is_here = wanted.iter().any(|ip| std::net::UdpSocket::bind((*ip, 0)).is_ok());
         let pid = is_here.then(|| holder(inode)).flatten()?;
         let name = fs::read_to_string(format!("/proc/{pid}/comm")).unwrap_or_default();
@@ -56,7 +58,8 @@ fn listeners(table: &str) -> impl Iterator<Item = (SocketAddr, u64)> + '_ {
     })
 }
 
-/// Parses a hexadecimal address and port such as `0100007F:2384`. The address consists of 32-bit words in the machine's byte order.
+/// Parses a hexadecimal address and port such as `0100007F:2384`. The address consists of 32-bit
+/// words in the machine's byte order.
 fn address(text: &str) -> Option<SocketAddr> {
     let (ip, port) = text.split_once(':')?;
     let port = u16::from_str_radix(port, 16).ok()?;

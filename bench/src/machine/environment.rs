@@ -22,7 +22,8 @@ pub struct Environment {
     pub started_at: String,
     /// The name and version of this tool.
     pub tool: String,
-    /// The build profile of the tool. Anything but `release` is slow enough to affect the measurements.
+    /// The build profile of the tool. Anything but `release` is slow enough to affect the
+    /// measurements.
     pub build: String,
     /// The command line, without the values of secret settings.
     pub command: Vec<String>,
@@ -75,7 +76,8 @@ impl Environment {
     /// Adds the properties of the cluster.
     ///
     /// # Errors
-    /// If the cluster does not return its brokers. It is not an error if a broker's configuration cannot be read.
+    /// If the cluster does not return its brokers. It is not an error if a broker's configuration
+    /// cannot be read.
     pub async fn with_cluster(
         mut self,
         cluster: &Cluster,

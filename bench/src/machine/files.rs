@@ -14,7 +14,8 @@ pub(super) fn whole(file: &str) -> Option<String> {
     std::fs::read_to_string(file).ok().map(|text| text.trim().to_owned())
 }
 
-/// Returns the type and the options of the file system that holds a path, given the mounts of a process.
+/// Returns the type and the options of the file system that holds a path, given the mounts of a
+/// process.
 pub(super) fn file_system(mounts: &str, path: &Path) -> Option<String> {
     let lines = mounts.lines().filter_map(|line| {
         let mut fields = line.split(' ');

@@ -9,7 +9,8 @@ use serde::{Deserialize, Serialize};
 use super::files::whole;
 use super::{LocalBrokers, Usage};
 
-/// The load in a period. The use of processors is counted in whole processors, so 1.5 is one and a half of them.
+/// The load in a period. The use of processors is counted in whole processors, so 1.5 is one and a
+/// half of them.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Load {
@@ -81,7 +82,8 @@ impl Counters {
     }
 }
 
-/// Returns the most time that a thread of this process has used. The main thread generates no load, and does not count.
+/// Returns the most time that a thread of this process has used. The main thread generates no load,
+/// and does not count.
 fn busiest_thread() -> Duration {
     let main = std::process::id().to_string();
     let threads = names_in("/proc/self/task").filter(|thread| *thread != main);
@@ -89,7 +91,8 @@ fn busiest_thread() -> Duration {
     used.map(|usage| usage.cpu).max().unwrap_or_default()
 }
 
-/// Parses the first line of `/proc/stat`. Its fourth and fifth numbers are the idle time, and those after the eighth repeat others.
+/// Parses the first line of `/proc/stat`. Its fourth and fifth numbers are the idle time, and those
+/// after the eighth repeat others.
 fn ticks(stat: &str) -> Option<Ticks> {
     let fields = stat.lines().next()?.split_ascii_whitespace().skip(1).take(8);
     let numbers: Vec<u64> = fields.map(|field| field.parse().ok()).collect::<Option<_>>()?;
@@ -97,7 +100,8 @@ fn ticks(stat: &str) -> Option<Ticks> {
     Some(Ticks { busy: all - numbers.get(3..5)?.iter().sum::<u64>(), all })
 }
 
-/// Reads the counters of the physical interfaces. A virtual one reports a speed that does not limit it, or none.
+/// Reads the counters of the physical interfaces. A virtual one reports a speed that does not limit
+/// it, or none.
 fn network() -> BTreeMap<String, f64> {
     let mut all = BTreeMap::new();
     for interface in names_in("/sys/class/net") {

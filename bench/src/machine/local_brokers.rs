@@ -10,7 +10,8 @@ use super::{BrokerProcess, Usage};
 #[derive(Clone, Debug, Default)]
 pub struct LocalBrokers {
     processes: Vec<BrokerProcess>,
-    /// The last known usage of each process. The time that a broker has used still counts after it has died.
+    /// The last known usage of each process. The time that a broker has used still counts after it
+    /// has died.
     known: RefCell<Vec<Usage>>,
 }
 

@@ -1,8 +1,8 @@
 //! The machine on which a run takes place.
 //!
-//! [`Environment`] records the conditions of a run, which a reader needs in order to trust or reproduce the results.
-//! [`LocalBrokers`] are the brokers that run on the same machine. Results include their resource usage as well as the clients'.
-//! [`Load`] says how busy the machine was.
+//! [`Environment`] records the conditions of a run, which a reader needs in order to trust or
+//! reproduce the results. [`LocalBrokers`] are the brokers that run on the same machine. Results
+//! include their resource usage as well as the clients'. [`Load`] says how busy the machine was.
 
 mod broker_process;
 mod environment;

@@ -39,8 +39,8 @@ impl Usage {
     }
 }
 
-/// Returns the user and system CPU time, summed, in clock ticks. The program's name may contain spaces and parentheses, so fields are
-/// counted from the last parenthesis.
+/// Returns the user and system CPU time, summed, in clock ticks. The program's name may contain
+/// spaces and parentheses, so fields are counted from the last parenthesis.
 fn ticks(stat: &str) -> Option<u64> {
     let (_, fields) = stat.rsplit_once(')')?;
     let mut fields = fields.split_ascii_whitespace().skip(11);

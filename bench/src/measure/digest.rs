@@ -3,7 +3,8 @@
 use crate::clock::ms;
 use crate::latency::Latencies;
 
-/// The quantiles to report, with their names in OpenMessaging's benchmark (which does not report the 90th percentile).
+/// The quantiles to report, with their names in OpenMessaging's benchmark (which does not report
+/// the 90th percentile).
 pub const QUANTILES: [(&str, f64); 7] = [
     ("50pct", 0.50),
     ("75pct", 0.75),

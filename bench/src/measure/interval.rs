@@ -101,7 +101,8 @@ impl Total {
         per_second(self.stats.transaction.count(), self.took)
     }
 
-    /// Returns the throughput in megabytes per second. A megabyte is 1024 · 1024 bytes, as in Kafka's tools.
+    /// Returns the throughput in megabytes per second. A megabyte is 1024 · 1024 bytes, as in
+    /// Kafka's tools.
     pub fn megabytes_per_second(&self, tally: Tally) -> f64 {
         per_second(tally.bytes, self.took) / (1024.0 * 1024.0)
     }

@@ -1,7 +1,8 @@
 //! Measurements: the records written and read in some period, and their latencies.
 //!
-//! Each lane (set of clients) of a run fills a [`Stats`], which the monitor regularly replaces with an empty one. Each record has four
-//! latencies, and each latency has a histogram with three significant digits, from 1 µs to ten minutes:
+//! Each lane (set of clients) of a run fills a [`Stats`], which the monitor regularly replaces with
+//! an empty one. Each record has four latencies, and each latency has a histogram with three
+//! significant digits, from 1 µs to ten minutes:
 //!
 //! ```text
 //!   due ── delay ──► handed to the client ── service ──► acknowledged
@@ -9,8 +10,9 @@
 //!    └───────────── end to end ─────────────────────────────► read
 //! ```
 //!
-//! In a closed loop (a run without a target rate), a record is due as soon as it is handed to the client. The delay is then zero and the
-//! service time equals the response time, so only the response time is stored.
+//! In a closed loop (a run without a target rate), a record is due as soon as it is handed to the
+//! client. The delay is then zero and the service time equals the response time, so only the
+//! response time is stored.
 
 mod digest;
 mod interval;
@@ -69,8 +71,8 @@ pub struct Stats {
     pub written: Tally,
     /// The records read by consumers. Each counts once per group.
     pub read: Tally,
-    /// The period from the start of the first poll that returned records to the end of the last one. Records that are not counted in `read`
-    /// extend it too.
+    /// The period from the start of the first poll that returned records to the end of the last
+    /// one. Records that are not counted in `read` extend it too.
     pub reading: Option<Period>,
     /// The number of failed records, by error.
     pub errors: BTreeMap<String, u64>,
@@ -91,7 +93,8 @@ pub struct Stats {
 }
 
 impl Stats {
-    /// Adds a record that was handed over `delay` after it was due, and acknowledged `response` after it was due.
+    /// Adds a record that was handed over `delay` after it was due, and acknowledged `response`
+    /// after it was due.
     pub fn wrote(&mut self, bytes: u64, response: Duration, delay: Duration) {
         self.written.add(bytes);
         self.response.record(response);

@@ -1,4 +1,5 @@
-//! A driver file of OpenMessaging's benchmark for Kafka: topic and client settings, each as a string of Java properties.
+//! A driver file of OpenMessaging's benchmark for Kafka: topic and client settings, each as a
+//! string of Java properties.
 
 use client::properties;
 use serde::Deserialize;

@@ -1,6 +1,8 @@
-//! Reads the files of OpenMessaging's benchmark: workload files, and the parts of a driver file that apply to a Kafka cluster.
+//! Reads the files of OpenMessaging's benchmark: workload files, and the parts of a driver file
+//! that apply to a Kafka cluster.
 //!
-//! The files are accepted unmodified. Unsupported keys are reported. `randomizedPayloadPoolSize` is accepted, but has no effect.
+//! The files are accepted unmodified. Unsupported keys are reported. `randomizedPayloadPoolSize` is
+//! accepted, but has no effect.
 
 mod driver;
 mod phases;
@@ -18,7 +20,8 @@ pub use workload::{KeyDistributor, OmbWorkload};
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct InvalidFile(pub String);
 
-/// Parses a document. The values in `set` override those in the document. Also returns the unknown keys.
+/// Parses a document. The values in `set` override those in the document. Also returns the unknown
+/// keys.
 ///
 /// # Errors
 /// If the text is not YAML, or a value has the wrong type.

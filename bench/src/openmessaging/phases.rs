@@ -24,7 +24,8 @@ pub struct PhaseEntry {
     name: String,
     /// The duration.
     duration_minutes: f64,
-    /// The number of records per second for all producers together. The default is the rate of the previous phase.
+    /// The number of records per second for all producers together. The default is the rate of the
+    /// previous phase.
     producer_rate: Option<f64>,
     /// True if the rate changes gradually from that of the previous phase, instead of at once.
     is_ramp: bool,

@@ -12,7 +12,8 @@ use crate::workload::Keys;
 /// The number of different keys, if records have keys.
 const KEYS: u64 = 10_000;
 
-/// A workload, with the field names of OpenMessaging's benchmark. Durations in minutes may be fractional.
+/// A workload, with the field names of OpenMessaging's benchmark. Durations in minutes may be
+/// fractional.
 #[derive(Clone, Debug, PartialEq, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub struct OmbWorkload {
@@ -52,9 +53,11 @@ pub struct OmbWorkload {
     pub test_duration_minutes: f64,
     /// The duration of the warm-up.
     pub warmup_duration_minutes: f64,
-    /// The duration of each transaction, if transactions are used. This key is an extension of OpenMessaging's format.
+    /// The duration of each transaction, if transactions are used. This key is an extension of
+    /// OpenMessaging's format.
     pub transaction_duration_ms: Option<u64>,
-    /// The phases, if the rate changes during the run. This key is an extension of OpenMessaging's format.
+    /// The phases, if the rate changes during the run. This key is an extension of OpenMessaging's
+    /// format.
     pub phases: Vec<PhaseEntry>,
 }
 
@@ -67,7 +70,8 @@ pub enum KeyDistributor {
     NoKey,
     /// Keys are used in turn.
     KeyRoundRobin,
-    /// Keys are chosen at random from a fixed set. OpenMessaging derives them from the clock, hence the name.
+    /// Keys are chosen at random from a fixed set. OpenMessaging derives them from the clock, hence
+    /// the name.
     RandomNano,
 }
 
@@ -121,7 +125,8 @@ const KNOWN: &[&str] = &[
 ];
 
 impl OmbWorkload {
-    /// Parses a workload file. The values in `set` override those in the file. Also returns the keys that this tool ignores.
+    /// Parses a workload file. The values in `set` override those in the file. Also returns the
+    /// keys that this tool ignores.
     ///
     /// # Errors
     /// If the text is not a workload file, or its values are invalid.

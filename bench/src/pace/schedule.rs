@@ -55,7 +55,8 @@ impl Schedule {
         let next = self.stretches.partition_point(|stretch| stretch.before <= number);
         let stretch = self.stretches[next.saturating_sub(1)];
         let more = number - stretch.before;
-        // Solve `from · t + growth · t² / 2 = more` for `t`, using a form of the quadratic formula that also works if `growth` is 0.
+        // Solve `from · t + growth · t² / 2 = more` for `t`, using a form of the quadratic formula
+        // that also works if `growth` is 0.
         let square = stretch.from * stretch.from + 2.0 * stretch.growth * more;
         let after = 2.0 * more / (stretch.from + square.max(0.0).sqrt());
         Duration::from_secs_f64(stretch.begins + after)

@@ -93,14 +93,16 @@ impl Chart {
         let count = lines.iter().map(|line| line.points.len()).max()?;
         let mut places = result.series("time");
         if places.len() != count {
-            // Results of other tools have no timestamps. Their intervals are equally long, so number them instead.
+            // Results of other tools have no timestamps. Their intervals are equally long, so
+            // number them instead.
             places = (1..=count).map(|number| number as f64).collect();
         }
         let title = title.to_owned();
         Some(Self { title, unit, x_axis: "seconds", places, names: None, lines })
     }
 
-    /// Returns the chart of the latency distribution. Its horizontal axis is logarithmic, so 90 %, 99 % and 99.9 % are evenly spaced.
+    /// Returns the chart of the latency distribution. Its horizontal axis is logarithmic, so 90 %,
+    /// 99 % and 99.9 % are evenly spaced.
     fn of_curves(result: &StoredResult) -> Option<Self> {
         let curves = [
             ("produce (from schedule)", "aggregatedResponseLatencyQuantiles"),

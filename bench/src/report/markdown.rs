@@ -1,4 +1,5 @@
-//! Formats a report as Markdown, with tables instead of charts, for pasting into an issue or a review.
+//! Formats a report as Markdown, with tables instead of charts, for pasting into an issue or a
+//! review.
 
 use std::fmt::Write;
 

@@ -1,7 +1,8 @@
 //! A report: a result as a human-readable page.
 //!
-//! Each metric has its own [`Chart`], which this module draws as SVG. A report loads no external scripts, fonts or images, so it can
-//! be mailed, archived and printed, and will look the same in ten years. The numbers of each chart are in a table below it.
+//! Each metric has its own [`Chart`], which this module draws as SVG. A report loads no external
+//! scripts, fonts or images, so it can be mailed, archived and printed, and will look the same in
+//! ten years. The numbers of each chart are in a table below it.
 
 mod chart;
 mod html;

@@ -18,7 +18,8 @@ pub struct Page {
     pub headline: Headline,
     /// The few figures that matter most: name and value.
     pub leading: Vec<(&'static str, String)>,
-    /// The assessment, if the result is that of `sapwood bench` without a command. The figures and charts then show its last run.
+    /// The assessment, if the result is that of `sapwood bench` without a command. The figures and
+    /// charts then show its last run.
     pub assessment: Option<Assessment>,
     /// The page of a second cluster.
     pub against: Option<Box<Self>>,

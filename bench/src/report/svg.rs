@@ -1,4 +1,5 @@
-//! Draws a chart as SVG. Colors come from CSS classes, so that the same drawing works in light mode, in dark mode and in print.
+//! Draws a chart as SVG. Colors come from CSS classes, so that the same drawing works in light
+//! mode, in dark mode and in print.
 
 use std::fmt::Write;
 
@@ -13,8 +14,8 @@ const RIGHT: f64 = 22.0;
 const TOP: f64 = 30.0;
 const BOTTOM: f64 = 34.0;
 
-/// The CSS of a drawing. Lines differ in dash pattern as well as in color. They have the console's colors in a page, and fixed ones in a
-/// file of their own.
+/// The CSS of a drawing. Lines differ in dash pattern as well as in color. They have the console's
+/// colors in a page, and fixed ones in a file of their own.
 pub(super) const STYLE: &str = "\
 .c-grid{stroke:var(--rule,#8884);stroke-width:1}.c-text{fill:var(--quiet,currentColor);font:11px system-ui,sans-serif}\
 .c-line{fill:none;stroke:var(--c);stroke-width:1.75;stroke-linejoin:round}.c-dot{fill:var(--c)}\
@@ -26,7 +27,8 @@ pub(super) fn escaped(text: &str) -> String {
     text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;").replace('"', "&quot;")
 }
 
-/// Returns the drawing. `is_standalone` adds the namespace and the styles that a standalone file needs.
+/// Returns the drawing. `is_standalone` adds the namespace and the styles that a standalone file
+/// needs.
 pub fn svg(chart: &Chart, is_standalone: bool) -> String {
     let points = chart.lines.iter().flat_map(|line| line.points.iter().copied());
     let up = Scale::from_zero(points);

@@ -1,14 +1,18 @@
 //! A result: the outcome of a run, as a JSON document.
 //!
-//! The field names are those of OpenMessaging's benchmark, so that its tools can read our results. Fields such as `publishRate` and
-//! `publishLatency99pct` are arrays with one number per interval, and the `aggregated…` fields cover the whole run. We add these fields:
+//! The field names are those of OpenMessaging's benchmark, so that its tools can read our results.
+//! Fields such as `publishRate` and `publishLatency99pct` are arrays with one number per interval,
+//! and the `aggregated…` fields cover the whole run. We add these fields:
 //!
-//! - `responseLatency*`, measured from when a record was due (`publishLatency*` is measured from when it was handed to the client);
+//! - `responseLatency*`, measured from when a record was due (`publishLatency*` is measured from
+//!   when it was handed to the client);
 //! - `transactionLatency*`, measured from the start of a transaction to its commit;
 //! - the 90th percentile (`90pct`);
-//! - `loop`, `errors`, `verified`, `client`, `broker` and `env`, which a reader needs in order to trust a run.
+//! - `loop`, `errors`, `verified`, `client`, `broker` and `env`, which a reader needs in order to
+//!   trust a run.
 //!
-//! Times are in milliseconds, except for `publishDelayLatency*`, which is in microseconds in both tools.
+//! Times are in milliseconds, except for `publishDelayLatency*`, which is in microseconds in both
+//! tools.
 
 mod row;
 mod stored;
@@ -24,7 +28,8 @@ use crate::measure::{Digest, QUANTILES, Total};
 pub use row::Row;
 pub use stored::StoredResult;
 
-/// A kind of latency: its field name, the factor from milliseconds to its unit, and the functions that return its values.
+/// A kind of latency: its field name, the factor from milliseconds to its unit, and the functions
+/// that return its values.
 struct Kind {
     name: &'static str,
     per_ms: f64,
@@ -60,7 +65,8 @@ const KINDS: [Kind; 5] = [
     },
 ];
 
-/// Returns the service times. In a closed loop, they equal the response times, so only the response times are stored.
+/// Returns the service times. In a closed loop, they equal the response times, so only the response
+/// times are stored.
 fn service(run: &Outcome) -> &Latencies {
     if run.is_open { &run.total.stats.service } else { &run.total.stats.response }
 }

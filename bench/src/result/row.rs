@@ -61,7 +61,8 @@ impl Row {
             client_cpu: percent(interval.client),
             broker_cpu: interval.broker.map_or(0.0, percent),
             broker_megabytes: interval.broker.map_or(0.0, |b| b.memory_bytes as f64 / MEGABYTE),
-            // In a closed loop, the service time equals the response time, so only the response times are recorded.
+            // In a closed loop, the service time equals the response time, so only the response
+            // times are recorded.
             service: if service.count == 0 { response } else { service },
             response,
             delay: Digest::of(&stats.delay),

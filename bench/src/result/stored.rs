@@ -42,13 +42,15 @@ impl StoredResult {
         self.all.pointer(pointer).filter(|value| !value.is_null())
     }
 
-    /// Returns a number for the whole run. OpenMessaging's own results have no response latency, so the publish latency stands in for it.
+    /// Returns a number for the whole run. OpenMessaging's own results have no response latency, so
+    /// the publish latency stands in for it.
     pub fn number(&self, name: &str) -> Option<f64> {
         let found = |name: &str| self.all.get(name).and_then(Value::as_f64);
         found(name).or_else(|| found(&name.replace("ResponseLatency", "PublishLatency")))
     }
 
-    /// Returns the value of a measurement for each interval, or an empty vector if the result has no array with this name.
+    /// Returns the value of a measurement for each interval, or an empty vector if the result has
+    /// no array with this name.
     pub fn series(&self, name: &str) -> Vec<f64> {
         let array = self.all.get(name).and_then(Value::as_array);
         array.into_iter().flatten().filter_map(Value::as_f64).collect()
@@ -60,7 +62,8 @@ impl StoredResult {
         (!all.is_empty()).then(|| all.iter().sum::<f64>() / all.len() as f64)
     }
 
-    /// Returns a curve of quantiles as pairs of a percentage and milliseconds, sorted by percentage.
+    /// Returns a curve of quantiles as pairs of a percentage and milliseconds, sorted by
+    /// percentage.
     pub fn curve(&self, name: &str) -> Vec<(f64, f64)> {
         let points = self.all.get(name).and_then(Value::as_object);
         let point =

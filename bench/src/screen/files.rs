@@ -39,7 +39,8 @@ impl Files {
         Ok(files)
     }
 
-    /// Writes the histograms. The warm-up is omitted, because tools that read the log add up all of its entries.
+    /// Writes the histograms. The warm-up is omitted, because tools that read the log add up all of
+    /// its entries.
     fn write_log(&mut self, interval: &Interval) -> Result<(), Failure> {
         let Some(log) = self.log.as_mut().filter(|_| !interval.is_warmup) else { return Ok(()) };
         let period = Period { began: interval.ended - interval.took, ended: interval.ended };
@@ -83,7 +84,8 @@ fn write_error(error: &dyn std::error::Error) -> Failure {
     Failure::other("write the measurements", error)
 }
 
-/// The number of microseconds per millisecond: the log holds microseconds, but HdrHistogram's plotter shows milliseconds.
+/// The number of microseconds per millisecond: the log holds microseconds, but HdrHistogram's
+/// plotter shows milliseconds.
 const PER_MS: f64 = 1000.0;
 
 fn write_head(file: &mut impl Write) -> std::io::Result<()> {
@@ -101,7 +103,8 @@ fn write_head(file: &mut impl Write) -> std::io::Result<()> {
         .map(drop)
 }
 
-/// Writes an entry. The library's writer borrows the file for its lifetime, so each entry gets its own writer, without a header.
+/// Writes an entry. The library's writer borrows the file for its lifetime, so each entry gets its
+/// own writer, without a header.
 fn write_entry(
     file: &mut impl Write,
     Period { began, ended }: Period,

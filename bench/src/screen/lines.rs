@@ -1,4 +1,5 @@
-//! Prints progress lines for each interval, in the format of Kafka's own load tools, so that existing parsers can read them.
+//! Prints progress lines for each interval, in the format of Kafka's own load tools, so that
+//! existing parsers can read them.
 
 use std::io::{self, Write};
 use std::time::Duration;

@@ -1,4 +1,5 @@
-//! The output of a run: lines for pipes and files, a panel on a terminal, and the summary at the end.
+//! The output of a run: lines for pipes and files, a panel on a terminal, and the summary at the
+//! end.
 
 mod assessments;
 mod files;

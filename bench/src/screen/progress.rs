@@ -1,4 +1,5 @@
-//! The progress of an assessment: a bar with the rates tried so far on a terminal, and otherwise a line for each of them.
+//! The progress of an assessment: a bar with the rates tried so far on a terminal, and otherwise a
+//! line for each of them.
 
 use std::ops::Range;
 use std::time::Duration;

@@ -11,7 +11,8 @@ use crate::machine::{LocalBrokers, Usage};
 use crate::measure::{Digest, QUANTILES, Tally, Total};
 use crate::wording::{self, grouped, records_per_second};
 
-/// Prints the rates, for a program in the format of Kafka's tool, followed by a table of all latencies and the resources that the run used.
+/// Prints the rates, for a program in the format of Kafka's tool, followed by a table of all
+/// latencies and the resources that the run used.
 pub(crate) fn print_summary(
     out: &mut (dyn Write + Send),
     outcome: &Outcome,

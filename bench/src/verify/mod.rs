@@ -1,7 +1,8 @@
 //! Verification: checks that everything written is read once, intact and in order.
 //!
-//! Each record has a [`Seal`] with the run, the producer, the record's number, and a checksum. A [`Verifier`] keeps track of the records of
-//! each producer. The records of each partition must be passed to it in order, but partitions may be interleaved in any way.
+//! Each record has a [`Seal`] with the run, the producer, the record's number, and a checksum. A
+//! [`Verifier`] keeps track of the records of each producer. The records of each partition must be
+//! passed to it in order, but partitions may be interleaved in any way.
 //!
 //! | term | meaning |
 //! |---|---|
@@ -149,13 +150,14 @@ impl Verifier {
         *end = (*end).max(seal.sequence + 1);
     }
 
-    /// Sets which of a producer's records are known to have been written, whether or not they were seen.
+    /// Sets which of a producer's records are known to have been written, whether or not they were
+    /// seen.
     pub fn wrote(&mut self, producer_key: ProducerKey, numbers: &NumberSet) {
         self.producers.entry(producer_key).or_default().written = Some(numbers.clone());
     }
 
-    /// Returns the verdict, assuming that everything was read. If a producer's acknowledgements were not tracked, every number below the
-    /// highest one seen is assumed to have been written.
+    /// Returns the verdict, assuming that everything was read. If a producer's acknowledgements
+    /// were not tracked, every number below the highest one seen is assumed to have been written.
     pub fn verdict(&self) -> IntegrityReport {
         let lost = Some(self.producers.values().map(ProducerHistory::lost).sum());
         let Self { corrupt, aborted, foreign, .. } = *self;
@@ -169,7 +171,8 @@ impl Verifier {
         verdict
     }
 
-    /// Describes the first missing numbers: at most one gap for each producer, and at most `limit` in total.
+    /// Describes the first missing numbers: at most one gap for each producer, and at most `limit`
+    /// in total.
     pub fn gaps(&self, limit: usize) -> Vec<String> {
         let gap = |(producer_key, history): (&ProducerKey, &ProducerHistory)| {
             let (begin, end) = history.seen.first_gap(history.seen.end())?;

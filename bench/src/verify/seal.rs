@@ -1,10 +1,12 @@
-//! A seal: data in a record that tells a reader whether the record is intact, and which records are missing.
+//! A seal: data in a record that tells a reader whether the record is intact, and which records are
+//! missing.
 //!
 //! ```text
 //! magic 4 │ run 8 │ producer 4 │ sequence 8 │ due 8 │ crc 4 │ the rest of the value
 //! ```
 //!
-//! Numbers are big-endian. The CRC-32C covers everything except itself. The seal is at the start of the value.
+//! Numbers are big-endian. The CRC-32C covers everything except itself. The seal is at the start of
+//! the value.
 
 use std::time::Duration;
 
@@ -29,7 +31,8 @@ pub struct Seal {
     pub sequence: u64,
     /// The time when the record was due, counted from the start of the run.
     pub due: Duration,
-    /// True if its transaction is aborted on purpose. Such a record must never be read, and its number is reused.
+    /// True if its transaction is aborted on purpose. Such a record must never be read, and its
+    /// number is reused.
     pub is_aborted: bool,
 }
 
@@ -45,7 +48,8 @@ pub enum SealStatus {
 }
 
 impl Seal {
-    /// Returns the value with this seal at its start. If the value is shorter than a seal, the result is just the seal.
+    /// Returns the value with this seal at its start. If the value is shorter than a seal, the
+    /// result is just the seal.
     pub fn put(&self, value: &[u8]) -> Bytes {
         let rest = value.get(SEAL_LEN..).unwrap_or_default();
         let mut sealed = Vec::with_capacity(SEAL_LEN + rest.len());

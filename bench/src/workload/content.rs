@@ -1,8 +1,9 @@
 //! Content: the bytes in values.
 //!
-//! Random bytes are expensive to generate, and the content does not affect a broker's network load. So a few megabytes
-//! are generated once, and values are slices of them. The content does affect compression: the entropy determines how
-//! well generated values compress. Alternatively, a file can provide real values.
+//! Random bytes are expensive to generate, and the content does not affect a broker's network load.
+//! So a few megabytes are generated once, and values are slices of them. The content does affect
+//! compression: the entropy determines how well generated values compress. Alternatively, a file
+//! can provide real values.
 
 use std::io;
 use std::path::Path;
@@ -11,8 +12,8 @@ use bytes::Bytes;
 use rand::rngs::SmallRng;
 use rand::{Rng, RngExt, SeedableRng};
 
-/// The minimum size of the pool. The pool also holds at least four times the longest value, so that a compression codec never sees the same
-/// bytes twice within its window.
+/// The minimum size of the pool. The pool also holds at least four times the longest value, so that
+/// a compression codec never sees the same bytes twice within its window.
 const POOL_BYTES: usize = 4 << 20;
 
 /// The source of the values.
@@ -27,10 +28,12 @@ pub enum Content {
     Given(Vec<Bytes>),
 }
 
-/// The data from which values are taken. Clones share the bytes, so more producers need no more memory.
+/// The data from which values are taken. Clones share the bytes, so more producers need no more
+/// memory.
 #[derive(Clone, Debug)]
 pub enum Pool {
-    /// Values are consecutive slices of these bytes. When the bytes run out, the next slice starts at a random position near the beginning.
+    /// Values are consecutive slices of these bytes. When the bytes run out, the next slice starts
+    /// at a random position near the beginning.
     Generated {
         /// The bytes.
         all: Bytes,
@@ -77,7 +80,8 @@ impl Content {
 }
 
 impl Pool {
-    /// Returns a pool for another producer. It shares the same bytes, but starts at a random position.
+    /// Returns a pool for another producer. It shares the same bytes, but starts at a random
+    /// position.
     pub fn at_random_position(&self, rng: &mut impl Rng) -> Self {
         match self {
             Self::Generated { all, .. } => {

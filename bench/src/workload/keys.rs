@@ -20,7 +20,8 @@ pub enum Keys {
     Cycle(u64),
     /// A fixed number of keys, all equally likely.
     Random(u64),
-    /// A fixed number of keys. The n-th has a probability proportional to 1/n, so a few keys get most of the records.
+    /// A fixed number of keys. The n-th has a probability proportional to 1/n, so a few keys get
+    /// most of the records.
     Zipf(u64),
 }
 

@@ -21,8 +21,9 @@ pub enum Sizes {
     Fixed(usize),
     /// All sizes between these two are equally likely.
     Between(usize, usize),
-    /// Most values are small and a few are large, as with real events and documents. Sizes are multiples of 64 bytes up to the given
-    /// maximum, and the n-th multiple has a probability proportional to 1/n.
+    /// Most values are small and a few are large, as with real events and documents. Sizes are
+    /// multiples of 64 bytes up to the given maximum, and the n-th multiple has a probability
+    /// proportional to 1/n.
     Zipf(usize),
 }
 

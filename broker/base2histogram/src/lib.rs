@@ -1,8 +1,10 @@
-//! A small replacement for the crate of the same name. Openraft uses that crate to collect statistics that Sapwood does not need.
+//! A small replacement for the crate of the same name. Openraft uses that crate to collect
+//! statistics that Sapwood does not need.
 //!
-//! When the first histogram is created, the original crate builds its tables for all sixteen resolutions. This takes 26 MB of memory, and
-//! delays startup by fifty milliseconds. This crate only counts samples. It provides the types and functions that openraft uses, and can be
-//! removed once the original builds only the tables that it needs.
+//! When the first histogram is created, the original crate builds its tables for all sixteen
+//! resolutions. This takes 26 MB of memory, and delays startup by fifty milliseconds. This crate
+//! only counts samples. It provides the types and functions that openraft uses, and can be removed
+//! once the original builds only the tables that it needs.
 
 use std::fmt;
 use std::marker::PhantomData;

@@ -1,6 +1,7 @@
 //! Validates the configuration changes of CreateTopics, AlterConfigs and IncrementalAlterConfigs.
 //!
-//! These are pure functions from the old overrides to the new ones. The controller stores their result.
+//! These are pure functions from the old overrides to the new ones. The controller stores their
+//! result.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -116,13 +117,14 @@ fn check_place(target: Target, row: &Row) -> Result<(), AlterError> {
     Err(AlterError::NotHere { key: row.key.into(), place })
 }
 
-/// Returns whether this is a topic key that Kafka has removed. Tools that create topics still send such keys: they are
-/// accepted, but not stored.
+/// Returns whether this is a topic key that Kafka has removed. Tools that create topics still send
+/// such keys: they are accepted, but not stored.
 pub fn is_removed_key(target: Target, key: &str) -> bool {
     target == Target::Topic && REMOVED_TOPIC_KEYS.contains(&key)
 }
 
-/// Checks the overrides of a topic against each other, and against the broker's values. Each must already be valid on its own.
+/// Checks the overrides of a topic against each other, and against the broker's values. Each must
+/// already be valid on its own.
 pub fn check_together(
     topic: &str,
     overrides: &impl Overrides,
@@ -192,8 +194,8 @@ pub fn check_group_together(
 
 /// Applies an operation to a key. Returns the new override, or `None` if there is none.
 ///
-/// `current` is the current override. Without one, APPEND and SUBTRACT start from the inherited value, so that appending
-/// `compact` to a topic that inherits `delete` results in both.
+/// `current` is the current override. Without one, APPEND and SUBTRACT start from the inherited
+/// value, so that appending `compact` to a topic that inherits `delete` results in both.
 pub fn apply(
     layers: &Layers,
     target: Target,
@@ -365,8 +367,9 @@ mod tests {
         };
         let lag = [("min.compaction.lag.ms", "10"), ("max.compaction.lag.ms", "5")];
         assert!(together(lag).is_err());
-        // Valid, as in Kafka, whose minimum `segment.bytes` is 12 bytes less than its default `max.message.bytes`. A batch that is larger
-        // than a segment is rejected when it is appended.
+        // Valid, as in Kafka, whose minimum `segment.bytes` is 12 bytes less than its default
+        // `max.message.bytes`. A batch that is larger than a segment is rejected when it is
+        // appended.
         let size = [("segment.bytes", "1048576"), ("max.message.bytes", "1048588")];
         assert_eq!(together(size), Ok(()));
     }

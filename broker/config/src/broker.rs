@@ -22,11 +22,13 @@ use super::rows::{
 /// The class name of Kafka's own authorizer, which Sapwood's authorizer replaces.
 const STANDARD_AUTHORIZER: &str = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
 
-/// All keys that the broker supports, typed and validated, grouped as in `docs/reference/configuration.md`. Rebuilt when a dynamic value changes.
+/// All keys that the broker supports, typed and validated, grouped as in
+/// `docs/reference/configuration.md`. Rebuilt when a dynamic value changes.
 ///
-/// Durations and sizes have types of their own. Values that topics inherit remain plain numbers, because logs compute
-/// with timestamps; the field's name gives the unit. Where several keys form one setting
-/// (`log.retention.{ms,minutes,hours}`, the listeners), use the method that combines them or [`Cluster`] instead of the fields.
+/// Durations and sizes have types of their own. Values that topics inherit remain plain numbers,
+/// because logs compute with timestamps; the field's name gives the unit. Where several keys form
+/// one setting (`log.retention.{ms,minutes,hours}`, the listeners), use the method that combines
+/// them or [`Cluster`] instead of the fields.
 #[derive(Clone, Debug, PartialEq)]
 pub struct BrokerConfig {
     /// Settings that are derived from several keys.
@@ -140,7 +142,8 @@ impl BrokerConfig {
         self.log.cordoned_log_dirs.iter().any(|one| one == cordon::ALL || Path::new(one) == path)
     }
 
-    /// Warns of a cordon that has no effect. An error would make a running broker ignore all its other dynamic settings too.
+    /// Warns of a cordon that has no effect. An error would make a running broker ignore all its
+    /// other dynamic settings too.
     fn check_cordon(&self, reader: &mut Reader<'_>) {
         for entry in self.log.cordoned_log_dirs.iter().filter(|one| *one != cordon::ALL) {
             if !self.cluster.log_dirs.iter().any(|dir| dir == Path::new(entry)) {
@@ -175,12 +178,14 @@ impl BrokerConfig {
         })
     }
 
-    /// Rejects a loopback address that nodes on other machines would have to connect to. A listener that only clients use may
-    /// advertise one, for example when clients connect through a container's published port.
+    /// Rejects a loopback address that nodes on other machines would have to connect to. A listener
+    /// that only clients use may advertise one, for example when clients connect through a
+    /// container's published port.
     fn check_loopback(&self, reader: &mut Reader<'_>) {
         let cluster = &self.cluster;
         let hosts: BTreeSet<&str> = cluster.controllers().map(|at| at.host.as_str()).collect();
-        // If the quorum has only one host and this node is a controller, it may run on that host, so the cluster need not span machines.
+        // If the quorum has only one host and this node is a controller, it may run on that host,
+        // so the cluster need not span machines.
         let is_spread = hosts.len() > 1 || !self.node.process_roles.controller;
         if !is_spread {
             return;
@@ -259,7 +264,8 @@ impl BrokerConfig {
 }
 
 impl Default for BrokerConfig {
-    /// Returns the configuration of a broker without any settings, with its logs in the current directory. For tests.
+    /// Returns the configuration of a broker without any settings, with its logs in the current
+    /// directory. For tests.
     fn default() -> Self {
         Self::resolve(&Layers::default()).expect("the defaults are valid, which a test ensures")
     }

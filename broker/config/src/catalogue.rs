@@ -1,7 +1,7 @@
 //! The catalogue: all keys of all resources, each with its definition (a [`Row`]).
 //!
-//! A key can occur twice: `compression.type` is both a broker key and a topic key that overrides it. Removed keys have no
-//! row; [`RemovedKey`] says what to write instead.
+//! A key can occur twice: `compression.type` is both a broker key and a topic key that overrides
+//! it. Removed keys have no row; [`RemovedKey`] says what to write instead.
 
 use super::classify::{KeyKind, broker_keys, classify};
 use super::group::GROUP_ROWS;
@@ -19,7 +19,8 @@ pub use super::removed::{REMOVED, RemovedKey};
 /// The kind of resource that a key belongs to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Owner {
-    /// A broker: set in a file, in the environment or on the command line; some keys also at run time.
+    /// A broker: set in a file, in the environment or on the command line; some keys also at run
+    /// time.
     Broker,
     /// A topic.
     Topic,
@@ -38,11 +39,13 @@ pub struct Page {
     pub chapter: &'static str,
     /// The row of the key.
     pub row: &'static Row,
-    /// For a topic or group key, the broker key that provides its default. For a broker key, the topic key that overrides it.
+    /// For a topic or group key, the broker key that provides its default. For a broker key, the
+    /// topic key that overrides it.
     pub counterpart: Option<&'static str>,
 }
 
-/// Returns a page for every key that has a row: broker keys first, then topic, group and client metrics keys.
+/// Returns a page for every key that has a row: broker keys first, then topic, group and client
+/// metrics keys.
 pub fn pages() -> impl Iterator<Item = Page> {
     let broker = SECTIONS.iter().flat_map(|section| {
         section.rows.iter().map(|row| Page {
@@ -77,7 +80,8 @@ fn topic_key(broker_key: &str) -> Option<&'static str> {
     TOPIC_ROWS.iter().find(|topic| topic.broker_key == Some(broker_key)).map(|topic| topic.row.key)
 }
 
-/// Returns the pages of a key; none if the key is unknown. `listener.name.<listener>.<key>` has the page of `<key>`.
+/// Returns the pages of a key; none if the key is unknown. `listener.name.<listener>.<key>` has the
+/// page of `<key>`.
 pub fn find(key: &str) -> Vec<Page> {
     let named: Vec<Page> = pages().filter(|page| page.row.key == key).collect();
     match classify(key) {

@@ -1,6 +1,7 @@
 //! The valid values of a key, beyond its type.
 //!
-//! A check is data, not a closure, so that one row can both reject an invalid value and describe the valid ones in `docs/reference/configuration.md`.
+//! A check is data, not a closure, so that one row can both reject an invalid value and describe
+//! the valid ones in `docs/reference/configuration.md`.
 
 use super::offset_reset::OffsetReset;
 use super::value::{Kind, Value, members};
@@ -45,7 +46,8 @@ pub(crate) const fn between(low: i64, high: i64) -> Check {
 }
 
 impl Check {
-    /// Checks that `text`, which is of type `kind`, is a valid value. The error describes the valid ones.
+    /// Checks that `text`, which is of type `kind`, is a valid value. The error describes the valid
+    /// ones.
     pub fn accepts(self, kind: Kind, text: &str) -> Result<(), String> {
         kind.accepts(text)?;
         if self.holds(text) { Ok(()) } else { Err(format!("it must be {}", self.describe())) }
@@ -75,7 +77,8 @@ impl Check {
         }
     }
 
-    /// Describes the valid values, as a phrase that completes "it must be ...". Empty if all values are valid.
+    /// Describes the valid values, as a phrase that completes "it must be ...". Empty if all values
+    /// are valid.
     pub fn describe(self) -> String {
         match self {
             Self::Any => String::new(),

@@ -50,8 +50,8 @@ fn listener_key(key: &str) -> Option<&str> {
     key.strip_prefix("listener.name.")?.split_once('.').map(|(_, key)| key)
 }
 
-/// Finds the row of a listener's key. The key may begin with a SASL mechanism: the row of both `sasl.jaas.config` and
-/// `plain.sasl.jaas.config` is `sasl.jaas.config`.
+/// Finds the row of a listener's key. The key may begin with a SASL mechanism: the row of both
+/// `sasl.jaas.config` and `plain.sasl.jaas.config` is `sasl.jaas.config`.
 fn longest_suffix(key: &str) -> Option<&'static Row> {
     broker_rows().get(key).or_else(|| broker_rows().get(key.split_once('.')?.1))
 }

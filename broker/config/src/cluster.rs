@@ -1,7 +1,9 @@
-//! Settings that are derived from several keys: the node's identity, its listeners, and the controllers.
+//! Settings that are derived from several keys: the node's identity, its listeners, and the
+//! controllers.
 //!
-//! Kafka spreads each of them over three or four keys that must agree. The rules are Kafka's, with one exception: a node
-//! that is both broker and controller may leave out everything about controllers. It is then a single-node cluster.
+//! Kafka spreads each of them over three or four keys that must agree. The rules are Kafka's, with
+//! one exception: a node that is both broker and controller may leave out everything about
+//! controllers. It is then a single-node cluster.
 
 use std::net::IpAddr;
 use std::path::PathBuf;
@@ -34,8 +36,9 @@ pub struct Cluster {
     pub controller_login: Option<Login>,
     /// The controllers of a static quorum (`controller.quorum.voters`).
     pub voters: Vec<Voter>,
-    /// The addresses for finding the controllers of a dynamic quorum (`controller.quorum.bootstrap.servers`). If `voters` is
-    /// empty too, this node is a cluster of one.
+    /// The addresses for finding the controllers of a dynamic quorum
+    /// (`controller.quorum.bootstrap.servers`). If `voters` is empty too, this node is a cluster of
+    /// one.
     pub bootstrap: Vec<HostPort>,
     /// The directories for partitions; at least one.
     pub log_dirs: Vec<PathBuf>,
@@ -161,7 +164,8 @@ fn listeners(reader: &mut Reader<'_>, network: &Network, controller: &Controller
     listeners
 }
 
-/// Checks that each listener has its own port, as in Kafka. An IPv4 listener and an IPv6 listener may share a port (KIP-797).
+/// Checks that each listener has its own port, as in Kafka. An IPv4 listener and an IPv6 listener
+/// may share a port (KIP-797).
 fn check_ports(reader: &mut Reader<'_>, network: &Network) {
     let family = |endpoint: &Endpoint| endpoint.address.host.parse().map(|ip: IpAddr| ip.is_ipv4());
     let endpoints = &network.listeners.0;
@@ -182,8 +186,9 @@ fn check_ports(reader: &mut Reader<'_>, network: &Network) {
     }
 }
 
-/// Returns the advertised address of a listener: the one in `advertised.listeners`, if that is set, or else the one that it binds to.
-/// Listeners for controllers may be missing from `advertised.listeners`.
+/// Returns the advertised address of a listener: the one in `advertised.listeners`, if that is set,
+/// or else the one that it binds to. Listeners for controllers may be missing from
+/// `advertised.listeners`.
 fn advertised(network: &Network, name: &ListenerName, for_controllers: bool) -> Option<HostPort> {
     let listens = || network.listeners.of(name);
     let endpoint = match &network.advertised_listeners {
@@ -203,7 +208,8 @@ pub(crate) fn is_wildcard(host: &str) -> bool {
     matches!(host, "0.0.0.0" | "::" | "0:0:0:0:0:0:0:0")
 }
 
-/// Checks the advertised addresses. As in Kafka, a broker may advertise a controller listener that it does not have, without effect.
+/// Checks the advertised addresses. As in Kafka, a broker may advertise a controller listener that
+/// it does not have, without effect.
 fn check_advertised(reader: &mut Reader<'_>, network: &Network, for_controllers: &[ListenerName]) {
     for endpoint in network.advertised_listeners.iter().flat_map(|endpoints| &endpoints.0) {
         let what = format!("advertised.listeners={endpoint}");
@@ -301,7 +307,8 @@ fn check_controller_listeners(
     }
 }
 
-/// Checks that the list of voters matches this node's roles, and that the configuration says how to reach the controllers.
+/// Checks that the list of voters matches this node's roles, and that the configuration says how to
+/// reach the controllers.
 fn check_quorum(reader: &mut Reader<'_>, node: &Node, controller: &Controller, id: NodeId) {
     let roles = node.process_roles;
     let voters = &controller.controller_quorum_voters.0;

@@ -1,10 +1,11 @@
 //! The DescribeConfigs response: all keys with their value, source and synonyms.
 //!
-//! Clients rely on complete responses: Connect refuses to start without `cleanup.policy`, Quix Streams without `retention.ms`,
-//! and user interfaces show the whole list. So every key of a resource is included, whether it is set or not.
+//! Clients rely on complete responses: Connect refuses to start without `cleanup.policy`, Quix
+//! Streams without `retention.ms`, and user interfaces show the whole list. So every key of a
+//! resource is included, whether it is set or not.
 //!
-//! A broker key whose value comes from a configuration provider is described as a secret. Topics and groups still show the values
-//! that they inherit from it, because clients need them.
+//! A broker key whose value comes from a configuration provider is described as a secret. Topics
+//! and groups still show the values that they inherit from it, because clients need them.
 
 use protocol::ConfigSource;
 
@@ -91,7 +92,8 @@ pub fn client_metrics(overrides: &impl Overrides) -> Vec<Described> {
     CLIENT_METRICS_ROWS.iter().map(describe).collect()
 }
 
-/// The keys that Kafka describes only while they are set. Cruise Control takes a described throttle for one that an operator has set.
+/// The keys that Kafka describes only while they are set. Cruise Control takes a described throttle
+/// for one that an operator has set.
 const THROTTLES: [&str; 3] = [
     "leader.replication.throttled.rate",
     "follower.replication.throttled.rate",
@@ -109,7 +111,8 @@ pub fn broker(layers: &Layers) -> Vec<Described> {
     rows.map(|row| broker_key(layers, row)).chain(limits).collect()
 }
 
-/// Returns the cluster-wide defaults. Unlike for other resources, only keys that are set are included, as in Kafka.
+/// Returns the cluster-wide defaults. Unlike for other resources, only keys that are set are
+/// included, as in Kafka.
 pub fn every_broker(default: &impl Overrides) -> Vec<Described> {
     let set = |row: &'static Row| {
         let value = default.value(row.key)?;
@@ -176,7 +179,8 @@ fn inherited(
 }
 
 fn broker_key(layers: &Layers, row: &'static Row) -> Described {
-    // As in Kafka: leave out synonyms that take precedence over the key itself, and all synonyms if the key itself has no value.
+    // As in Kafka: leave out synonyms that take precedence over the key itself, and all synonyms if
+    // the key itself has no value.
     let mut synonyms = all_values(layers, row.key);
     let own = synonyms.iter().position(|synonym| synonym.name == row.key);
     synonyms.drain(..own.unwrap_or(synonyms.len()));
@@ -187,8 +191,8 @@ fn broker_key(layers: &Layers, row: &'static Row) -> Described {
     Described { is_sensitive, ..described(row, value, source, synonyms) }
 }
 
-/// Returns all values of a broker key and its synonyms in order of precedence: by source, then the key before its synonyms.
-/// Defaults come last.
+/// Returns all values of a broker key and its synonyms in order of precedence: by source, then the
+/// key before its synonyms. Defaults come last.
 fn all_values(layers: &Layers, key: &'static str) -> Vec<DescribedSynonym> {
     let names = synonyms::of(key);
     let mut all = Vec::new();

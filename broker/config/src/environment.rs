@@ -1,10 +1,12 @@
 //! Maps environment variables to keys.
 //!
-//! The rules are those of Kafka's container images: `KAFKA_LOG_DIRS` is `log.dirs`; `__` stands for `_`, and `___` for `-`.
-//! `SAPWOOD_LOG_DIRS` is the same key and takes precedence, so that a file written for Kafka's image can be reused and amended.
+//! The rules are those of Kafka's container images: `KAFKA_LOG_DIRS` is `log.dirs`; `__` stands for
+//! `_`, and `___` for `-`. `SAPWOOD_LOG_DIRS` is the same key and takes precedence, so that a file
+//! written for Kafka's image can be reused and amended.
 //!
-//! In every container, Kubernetes sets variables that describe the services in its namespace. Their names begin with the service's
-//! name, so the variables for a service called `kafka` or `sapwood-headless` look like keys. They are ignored ([`describes_service`]).
+//! In every container, Kubernetes sets variables that describe the services in its namespace. Their
+//! names begin with the service's name, so the variables for a service called `kafka` or
+//! `sapwood-headless` look like keys. They are ignored ([`describes_service`]).
 
 /// The prefix of the variables of Kafka's images.
 pub(crate) const KAFKA_PREFIX: &str = "KAFKA_";
@@ -13,7 +15,8 @@ pub(crate) const BITNAMI_PREFIX: &str = "KAFKA_CFG_";
 /// The prefix of Sapwood's own variables.
 pub(crate) const SAPWOOD_PREFIX: &str = "SAPWOOD_";
 
-/// Variables that have one of the prefixes but are not keys. Kafka's scripts and images, or Sapwood's tools, use them.
+/// Variables that have one of the prefixes but are not keys. Kafka's scripts and images, or
+/// Sapwood's tools, use them.
 const NOT_KEYS: &[&str] = &[
     "KAFKA_BOOTSTRAP_SERVERS",
     "KAFKA_CLUSTER_ID",
@@ -40,8 +43,9 @@ const NOT_KEYS: &[&str] = &[
     "SAPWOOD_TEST_BROKER",
 ];
 
-/// Returns whether this variable was set by Kubernetes (or by Docker's `--link`) to describe a service: `KAFKA_SERVICE_HOST`,
-/// `KAFKA_SERVICE_PORT_CLIENTS`, `KAFKA_PORT=tcp://10.0.0.1:9092`, `KAFKA_PORT_9092_TCP_ADDR`.
+/// Returns whether this variable was set by Kubernetes (or by Docker's `--link`) to describe a
+/// service: `KAFKA_SERVICE_HOST`, `KAFKA_SERVICE_PORT_CLIENTS`, `KAFKA_PORT=tcp://10.0.0.1:9092`,
+/// `KAFKA_PORT_9092_TCP_ADDR`.
 fn describes_service(variable: &str, value: &str) -> bool {
     let is_address = ["tcp://", "udp://", "sctp://"].iter().any(|kind| value.starts_with(kind));
     let contains_port = || {

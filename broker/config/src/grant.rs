@@ -1,6 +1,8 @@
-//! Grants: the users on whose behalf a broker acts on a group's settings (docs/decisions/delegated-work.md).
+//! Grants: the users on whose behalf a broker acts on a group's settings
+//! (docs/decisions/delegated-work.md).
 //!
-//! A grant is stored beside its setting, under a key of its own. No API shows such a key, and a client can only set it to `self`.
+//! A grant is stored beside its setting, under a key of its own. No API shows such a key, and a
+//! client can only set it to `self`.
 
 use std::fmt;
 use std::net::IpAddr;
@@ -51,7 +53,8 @@ impl DelegatingKey {
 }
 
 impl Grant {
-    /// Precedes a grant on its way to the controller if it replaces the stored one even for an unchanged value. It is never stored.
+    /// Precedes a grant on its way to the controller if it replaces the stored one even for an
+    /// unchanged value. It is never stored.
     pub const TAKEOVER: &str = "self ";
 
     /// Returns whether this key stores a grant.

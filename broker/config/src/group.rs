@@ -1,4 +1,5 @@
-//! The configuration of a group: its overrides on top of the broker's values, within the broker's limits.
+//! The configuration of a group: its overrides on top of the broker's values, within the broker's
+//! limits.
 
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
@@ -19,19 +20,22 @@ inherited_keys! {
     /// The supported keys of a group, typed: the group's overrides, or else the broker's values.
     GroupSettings, pub(crate) GROUP_ROWS;
 
-    /// The time without a heartbeat after which a member is removed from this group, in milliseconds.
+    /// The time without a heartbeat after which a member is removed from this group, in
+    /// milliseconds.
     consumer_session_timeout: Ms<i32> = "consumer.session.timeout.ms", at_least(1), from("group.consumer.session.timeout.ms", |broker| broker.groups.group_consumer_session_timeout);
     /// The interval between the heartbeats of this group's members, in milliseconds.
     consumer_heartbeat_interval: Ms<i32> = "consumer.heartbeat.interval.ms", at_least(1), from("group.consumer.heartbeat.interval.ms", |broker| broker.groups.group_consumer_heartbeat_interval);
     /// The longest wait between two assignments in this group, in milliseconds.
     consumer_assignment_interval: Ms<i32> = "consumer.assignment.interval.ms", at_least(0), from("group.consumer.assignment.interval.ms", |broker| broker.groups.group_consumer_assignment_interval);
-    /// The time without a heartbeat after which a member is removed from this share group, in milliseconds.
+    /// The time without a heartbeat after which a member is removed from this share group, in
+    /// milliseconds.
     share_session_timeout: Ms<i32> = "share.session.timeout.ms", at_least(1), from("group.share.session.timeout.ms", |broker| broker.queues.share_session_timeout);
     /// The interval between the heartbeats of this share group's members, in milliseconds.
     share_heartbeat_interval: Ms<i32> = "share.heartbeat.interval.ms", at_least(1), from("group.share.heartbeat.interval.ms", |broker| broker.queues.share_heartbeat_interval);
     /// The longest wait between two assignments in this share group, in milliseconds.
     share_assignment_interval: Ms<i32> = "share.assignment.interval.ms", at_least(0), from("group.share.assignment.interval.ms", |broker| broker.queues.share_assignment_interval);
-    /// The time without a heartbeat after which a member is removed from this streams group, in milliseconds.
+    /// The time without a heartbeat after which a member is removed from this streams group, in
+    /// milliseconds.
     streams_session_timeout: Ms<i32> = "streams.session.timeout.ms", at_least(1), from("group.streams.session.timeout.ms", |broker| broker.queues.streams_session_timeout);
     /// The interval between the heartbeats of this streams group's members, in milliseconds.
     streams_heartbeat_interval: Ms<i32> = "streams.heartbeat.interval.ms", at_least(1), from("group.streams.heartbeat.interval.ms", |broker| broker.queues.streams_heartbeat_interval);
@@ -41,45 +45,52 @@ inherited_keys! {
     lock_duration: Ms<i32> = "share.record.lock.duration.ms", at_least(1000), from("group.share.record.lock.duration.ms", |broker| broker.queues.share_record_lock_duration);
     /// The maximum number of times that a record is delivered in this share group.
     delivery_limit: i32 = "share.delivery.count.limit", at_least(2), from("group.share.delivery.count.limit", |broker| broker.queues.share_delivery_count_limit);
-    /// The maximum number of records of a partition that this share group can lock at the same time. Unlike in Kafka, finished records
-    /// between the locked ones do not count.
+    /// The maximum number of records of a partition that this share group can lock at the same
+    /// time. Unlike in Kafka, finished records between the locked ones do not count.
     locks_max: i32 = "share.partition.max.record.locks", at_least(100), from("group.share.partition.max.record.locks", |broker| broker.queues.share_partition_max_record_locks);
-    /// The offset at which this share group starts: `latest`, `earliest`, or `by_duration:` followed by an ISO 8601 duration such as
-    /// `PT12H`.
+    /// The offset at which this share group starts: `latest`, `earliest`, or `by_duration:`
+    /// followed by an ISO 8601 duration such as `PT12H`.
     offset_reset: OffsetReset = "share.auto.offset.reset", Check::OffsetReset, fixed("latest");
-    /// The isolation level of this share group: whether it also reads records of open and aborted transactions.
+    /// The isolation level of this share group: whether it also reads records of open and aborted
+    /// transactions.
     isolation_level: String = "share.isolation.level", Check::OneOf(&["read_committed", "read_uncommitted"]), fixed("read_uncommitted");
     /// If true, members of this share group can extend the lock on a record.
     allows_renewal: bool = "share.renew.acknowledge.enable", Check::Any, fixed("true");
-    /// The time that a record waits before its second delivery, in milliseconds. It applies if a member releases the record or
-    /// disconnects, and if the lock expires. Sapwood-specific.
+    /// The time that a record waits before its second delivery, in milliseconds. It applies if a
+    /// member releases the record or disconnects, and if the lock expires. Sapwood-specific.
     backoff: Ms<i64> = "share.redelivery.backoff.ms", at_least(0), fixed("0");
-    /// The backoff doubles with each delivery up to this time, in milliseconds. With 0, it stays the same. Sapwood-specific.
+    /// The backoff doubles with each delivery up to this time, in milliseconds. With 0, it stays
+    /// the same. Sapwood-specific.
     backoff_max: Ms<i64> = "share.redelivery.backoff.max.ms", at_least(0), fixed("0");
     /// The time after its timestamp at which a record is due, in milliseconds. Sapwood-specific.
     delay_ms: i64 = "share.delivery.delay.ms", at_least(0), fixed("0");
-    /// The header that says when a record is due, as a decimal number of milliseconds since 1970. It replaces `share.delivery.delay.ms`
-    /// for that record. Sapwood-specific.
+    /// The header that says when a record is due, as a decimal number of milliseconds since 1970.
+    /// It replaces `share.delivery.delay.ms` for that record. Sapwood-specific.
     time_header: String = "share.delivery.time.header", Check::Any, fixed("");
-    /// A record is due at the latest this long after its timestamp, in milliseconds. Sapwood-specific.
+    /// A record is due at the latest this long after its timestamp, in milliseconds.
+    /// Sapwood-specific.
     delay_max_ms: i64 = "share.delivery.delay.max.ms", at_least(0), fixed("86400000");
-    /// A record that has been due for longer than this is treated as rejected, in milliseconds; −1 for no limit. Sapwood-specific.
+    /// A record that has been due for longer than this is treated as rejected, in milliseconds; −1
+    /// for no limit. Sapwood-specific.
     ttl_ms: i64 = "share.record.ttl.ms", at_least(-1), fixed("-1");
-    /// If true, a record is delivered only after all earlier records with its key are finished. Sapwood-specific.
+    /// If true, a record is delivered only after all earlier records with its key are finished.
+    /// Sapwood-specific.
     has_key_order: bool = "share.key.order", Check::Any, fixed("false");
-    /// The maximum number of unfinished records of a partition whose due times and keys are tracked. At this limit, the group reads no
-    /// further. Sapwood-specific.
+    /// The maximum number of unfinished records of a partition whose due times and keys are
+    /// tracked. At this limit, the group reads no further. Sapwood-specific.
     waiting_max: Count<i32> = "share.partition.max.waiting.records", between(100, 1_000_000), fixed("100000");
-    /// The topic for records that this share group has rejected, or has failed to process within its delivery limit. Setting it needs the
-    /// permission to write to that topic.
+    /// The topic for records that this share group has rejected, or has failed to process within
+    /// its delivery limit. Setting it needs the permission to write to that topic.
     dead_letter_topic: String = "errors.deadletterqueue.topic.name", Check::Any, fixed("");
-    /// If true, a dead letter has the key, the value and the headers of its record. Otherwise it only says where the record is. Setting
-    /// it needs the permission to read the group's topics.
+    /// If true, a dead letter has the key, the value and the headers of its record. Otherwise it
+    /// only says where the record is. Setting it needs the permission to read the group's topics.
     copies_dead_letters: bool = "errors.deadletterqueue.copy.record.enable", Check::Any, fixed("false");
-    /// The action if this share group cannot write to its dead letter topic: `wait` keeps the records and retries, and `drop` gives up
-    /// after five attempts, as Kafka does. Sapwood-specific.
+    /// The action if this share group cannot write to its dead letter topic: `wait` keeps the
+    /// records and retries, and `drop` gives up after five attempts, as Kafka does.
+    /// Sapwood-specific.
     dead_letter_on_failure: String = "errors.deadletterqueue.on.failure", Check::OneOf(&["wait", "drop"]), from("errors.deadletterqueue.on.failure", |broker| broker.queues.dead_letter_on_failure.clone());
-    /// The time that this streams group, when empty, waits for further members after the first one, in milliseconds.
+    /// The time that this streams group, when empty, waits for further members after the first one,
+    /// in milliseconds.
     streams_initial_delay: Ms<i32> = "streams.initial.rebalance.delay.ms", at_least(0), from("group.streams.initial.rebalance.delay.ms", |broker| broker.queues.streams_initial_rebalance_delay);
     /// The number of standby replicas of a task's state in this streams group.
     standbys: Count<i32> = "streams.num.standby.replicas", at_least(0), from("group.streams.num.standby.replicas", |broker| broker.queues.streams_num_standby_replicas);
@@ -87,7 +98,8 @@ inherited_keys! {
     warmups_max: Count<i32> = "streams.num.warmup.replicas", at_least(0), from("group.streams.num.warmup.replicas", |broker| broker.queues.streams_num_warmup_replicas);
     /// The maximum lag at which a replica of a task's state can take over the task.
     recovery_lag_max: i64 = "streams.acceptable.recovery.lag", at_least(0), from("group.streams.acceptable.recovery.lag", |broker| broker.queues.streams_acceptable_recovery_lag);
-    /// The interval at which members of this streams group report the offsets of their tasks, in milliseconds.
+    /// The interval at which members of this streams group report the offsets of their tasks, in
+    /// milliseconds.
     task_offset_interval: Ms<i32> = "streams.task.offset.interval.ms", at_least(1), from("group.streams.task.offset.interval.ms", |broker| broker.queues.streams_task_offset_interval);
 
     no_effect {
@@ -150,7 +162,8 @@ fn limits(all: &Queues) -> [(&'static str, RangeInclusive<i64>); 10] {
     ]
 }
 
-/// Returns the overrides that are outside the broker's limits, each with its value and the nearest one that is allowed.
+/// Returns the overrides that are outside the broker's limits, each with its value and the nearest
+/// one that is allowed.
 fn excesses(
     broker: &BrokerConfig,
     overrides: &impl Overrides,
@@ -162,7 +175,8 @@ fn excesses(
 }
 
 impl GroupSettings {
-    /// Like [`Self::resolve`], but keeps the overrides within the broker's limits, which may have changed since they were set.
+    /// Like [`Self::resolve`], but keeps the overrides within the broker's limits, which may have
+    /// changed since they were set.
     pub fn within_limits(broker: &BrokerConfig, overrides: &impl Overrides) -> Self {
         let pair =
             |key: &str| (key.to_owned(), overrides.value(key).unwrap_or_default().to_owned());
@@ -174,7 +188,8 @@ impl GroupSettings {
         Self::resolve(broker, &limited)
     }
 
-    /// Returns the protocols whose sessions would end between two heartbeats, with both times in milliseconds.
+    /// Returns the protocols whose sessions would end between two heartbeats, with both times in
+    /// milliseconds.
     pub(crate) fn expiring_sessions(
         &self,
     ) -> impl Iterator<Item = (&'static str, u128, u128)> + use<> {
@@ -204,7 +219,8 @@ impl GroupSettings {
         Err(format!("errors.deadletterqueue.topic.name={name} is not allowed: {why}"))
     }
 
-    /// Returns a reason why a group must not have these overrides. Each must already be valid on its own.
+    /// Returns a reason why a group must not have these overrides. Each must already be valid on
+    /// its own.
     pub(crate) fn contradiction(
         broker: &BrokerConfig,
         overrides: &impl Overrides,

@@ -1,4 +1,5 @@
-//! Tables of keys that inherit their defaults from broker keys: those of topics, and those of groups.
+//! Tables of keys that inherit their defaults from broker keys: those of topics, and those of
+//! groups.
 
 macro_rules! inherited {
     ($broker:ident, $type:ty, from($key:literal, $value:expr)) => {{
@@ -28,7 +29,8 @@ macro_rules! fixed_text {
     };
 }
 
-/// Defines the keys of a kind of resource: a struct with a typed field for each supported key, and the list of their rows.
+/// Defines the keys of a kind of resource: a struct with a typed field for each supported key, and
+/// the list of their rows.
 macro_rules! inherited_keys {
     (
         $(#[doc = $about:expr])+
@@ -47,8 +49,8 @@ macro_rules! inherited_keys {
         pub struct $name { $( $(#[doc = $doc])+ pub $field: <$type as $crate::Value>::Read, )* }
 
         impl $name {
-            /// Applies the overrides to the broker's values. Never fails, because the overrides have already been accepted.
-            /// An override that this release cannot parse is ignored.
+            /// Applies the overrides to the broker's values. Never fails, because the overrides
+            /// have already been accepted. An override that this release cannot parse is ignored.
             pub fn resolve(broker: &$crate::BrokerConfig, overrides: &impl $crate::Overrides) -> Self {
                 Self {$(
                     $field: overrides

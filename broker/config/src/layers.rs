@@ -1,8 +1,8 @@
 //! Configuration layers, and their precedence.
 //!
-//! From lowest to highest precedence: the row's default, the file, the environment, `--override`, the cluster-wide
-//! dynamic value, and the dynamic value of this broker. The first four are fixed when the process starts; the last two
-//! come from the metadata log and change while it runs.
+//! From lowest to highest precedence: the row's default, the file, the environment, `--override`,
+//! the cluster-wide dynamic value, and the dynamic value of this broker. The first four are fixed
+//! when the process starts; the last two come from the metadata log and change while it runs.
 
 use std::borrow::Borrow;
 use std::collections::BTreeMap;
@@ -118,7 +118,8 @@ impl Layers {
         self.all(key).next()
     }
 
-    /// Returns all values of this key, in order of precedence. Synonyms and defaults are not included.
+    /// Returns all values of this key, in order of precedence. Synonyms and defaults are not
+    /// included.
     pub fn all(&self, key: &str) -> impl Iterator<Item = (&str, ConfigSource)> {
         let broker = self.dynamic_broker.get(key).map(|text| (text.as_str(), ConfigSource::Broker));
         let default =
@@ -128,7 +129,8 @@ impl Layers {
         broker.into_iter().chain(default).chain(fixed)
     }
 
-    /// Returns the value of this key in `source` as it was written, if it comes from a configuration provider.
+    /// Returns the value of this key in `source` as it was written, if it comes from a
+    /// configuration provider.
     pub(crate) fn template(&self, key: &str, source: ConfigSource) -> Option<&str> {
         self.statics.get(key).filter(|_| source == ConfigSource::Static)?.template.as_deref()
     }

@@ -1,12 +1,14 @@
 //! The configuration: Kafka's own keys, each defined once.
 //!
-//! Every key is one [`row::Row`] in a table under [`rows`]. The row provides the typed field, the validation, the entry in
-//! DescribeConfigs, the paragraph in `docs/reference/configuration.md`, and whether the key may be altered at run time. The [`row::Class`] of a key
-//! says whether it is supported, accepted without effect, or refused with a reason. An unknown key is an error, and the message
-//! suggests similar keys.
+//! Every key is one [`row::Row`] in a table under [`rows`]. The row provides the typed field, the
+//! validation, the entry in DescribeConfigs, the paragraph in `docs/reference/configuration.md`,
+//! and whether the key may be altered at run time. The [`row::Class`] of a key says whether it is
+//! supported, accepted without effect, or refused with a reason. An unknown key is an error, and
+//! the message suggests similar keys.
 //!
-//! Values come in `layers`: default, file, environment, `--override`, cluster-wide dynamic, per-broker dynamic.
-//! [`BrokerConfig::resolve`] reads them; [`TopicConfig::resolve`] applies a topic's overrides to the result.
+//! Values come in `layers`: default, file, environment, `--override`, cluster-wide dynamic,
+//! per-broker dynamic. [`BrokerConfig::resolve`] reads them; [`TopicConfig::resolve`] applies a
+//! topic's overrides to the result.
 
 pub mod alter;
 mod balance;

@@ -7,7 +7,8 @@ use super::listeners::{HostPort, ListenerName, SecurityProtocol};
 use super::logins::Logins;
 use super::rows::{ClientAuth, Tls};
 
-/// A listener, with its settings combined from `listeners`, `advertised.listeners` and the other listener keys.
+/// A listener, with its settings combined from `listeners`, `advertised.listeners` and the other
+/// listener keys.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Listener {
     /// The name.
@@ -16,10 +17,11 @@ pub struct Listener {
     pub protocol: SecurityProtocol,
     /// The address to listen on. An empty host means all interfaces, and port 0 a free port.
     pub bind: HostPort,
-    /// The address given to clients or other controllers; `None` if the listener is not advertised. An empty host stands for
-    /// this machine's name, and port 0 for the port that was bound.
+    /// The address given to clients or other controllers; `None` if the listener is not advertised.
+    /// An empty host stands for this machine's name, and port 0 for the port that was bound.
     pub advertised: Option<HostPort>,
-    /// True if this is a controller listener, which is meant only for connections from controllers and brokers.
+    /// True if this is a controller listener, which is meant only for connections from controllers
+    /// and brokers.
     pub for_controllers: bool,
     /// The certificates, if the listener uses TLS.
     pub tls: Option<Tls>,

@@ -1,4 +1,5 @@
-//! The limits on the connections of one listener (KIP-402, KIP-612). They apply in addition to those of the broker.
+//! The limits on the connections of one listener (KIP-402, KIP-612). They apply in addition to
+//! those of the broker.
 
 use super::listeners::ListenerName;
 use super::reader::Reader;
@@ -17,7 +18,8 @@ pub struct ListenerLimits {
 impl ListenerLimits {
     pub(crate) const KEYS: [&str; 2] = ["max.connections", "max.connection.creation.rate"];
 
-    /// Returns the row of a key such as `listener.name.external.max.connections`, if the key is one of these limits.
+    /// Returns the row of a key such as `listener.name.external.max.connections`, if the key is one
+    /// of these limits.
     pub(crate) fn row(key: &str) -> Option<&'static Row> {
         let (_, general) = key.strip_prefix("listener.name.")?.split_once('.')?;
         broker_rows().get(general).filter(|row| Self::KEYS.contains(&row.key))

@@ -1,4 +1,5 @@
-//! The TLS settings of listeners. Keys for a single listener take precedence over the keys for all listeners.
+//! The TLS settings of listeners. Keys for a single listener take precedence over the keys for all
+//! listeners.
 
 use super::listener::Listener;
 use super::listeners::{HttpListener, ListenerName, SecurityProtocol};
@@ -6,7 +7,8 @@ use super::problem::{Problem, Severity};
 use super::reader::Reader;
 use super::rows::{Authorization, ClientAuth, Controller, Network, Tls};
 
-/// Rejects settings for listeners that do not exist, and `ssl.client.auth=required` if no listener uses TLS.
+/// Rejects settings for listeners that do not exist, and `ssl.client.auth=required` if no listener
+/// uses TLS.
 pub(crate) fn check(
     reader: &mut Reader<'_>,
     for_controllers: &[ListenerName],
@@ -14,7 +16,8 @@ pub(crate) fn check(
     network: &Network,
 ) {
     let exists = |name: &ListenerName| {
-        // Nodes with different roles often share their settings, so a listener in the map may belong to another node.
+        // Nodes with different roles often share their settings, so a listener in the map may
+        // belong to another node.
         let is_mapped = network.listener_security_protocol_map.0.contains_key(name)
             && reader.is_set("listener.security.protocol.map");
         is_mapped
@@ -71,9 +74,10 @@ fn check_general_keys(reader: &mut Reader<'_>, listener: &Listener, client_auth:
     }
 }
 
-/// Rejects controller listeners that other machines can use without a certificate. With an authorizer, all their peers
-/// would be `User:ANONYMOUS`, so granting the nodes the permission that they need would grant it to everyone.
-/// If the configuration grants everyone that permission anyway, this is only a warning.
+/// Rejects controller listeners that other machines can use without a certificate. With an
+/// authorizer, all their peers would be `User:ANONYMOUS`, so granting the nodes the permission that
+/// they need would grant it to everyone. If the configuration grants everyone that permission
+/// anyway, this is only a warning.
 pub(crate) fn check_controllers(
     reader: &mut Reader<'_>,
     listeners: &[Listener],
@@ -103,8 +107,9 @@ pub(crate) const HTTP: &str = "HTTP";
 /// The listener name for the certificates of `schema.registry.listener`.
 const REGISTRY: &str = "REGISTRY";
 
-/// Returns the TLS settings of `schema.registry.listener`. A certificate replaces a login there. So the general `ssl.client.auth`
-/// applies only if a listener for clients accepts a certificate alone.
+/// Returns the TLS settings of `schema.registry.listener`. A certificate replaces a login there. So
+/// the general `ssl.client.auth` applies only if a listener for clients accepts a certificate
+/// alone.
 pub(crate) fn of_registry(
     reader: &mut Reader<'_>,
     own: &HttpListener,
@@ -148,7 +153,8 @@ pub(crate) fn tls(
     Some(tls)
 }
 
-/// Returns the TLS settings for connections to controllers. They also apply to a node that has no controller listener.
+/// Returns the TLS settings for connections to controllers. They also apply to a node that has no
+/// controller listener.
 pub(crate) fn to_controllers(
     reader: &mut Reader<'_>,
     network: &Network,

@@ -1,8 +1,9 @@
 //! The values of the listener keys.
 //!
-//! Kafka spreads a listener over four keys: `listeners` has its address, `advertised.listeners` the address for clients,
-//! `listener.security.protocol.map` its protocol, and `controller.listener.names` says whether it is for controllers.
-//! [`super::cluster`] combines them.
+//! Kafka spreads a listener over four keys: `listeners` has its address, `advertised.listeners` the
+//! address for clients, `listener.security.protocol.map` its protocol, and
+//! `controller.listener.names` says whether it is for controllers. [`super::cluster`] combines
+//! them.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -65,7 +66,8 @@ impl SecurityProtocol {
 /// A host and a port.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct HostPort {
-    /// A name or an address, without brackets around an IPv6 address. Empty means all interfaces, or an unknown host.
+    /// A name or an address, without brackets around an IPv6 address. Empty means all interfaces,
+    /// or an unknown host.
     pub host: String,
     /// The port; 0 means any free port.
     pub port: u16,
@@ -111,7 +113,8 @@ pub struct HttpListener {
 }
 
 impl HttpListener {
-    /// The default address. Redpanda and other newer brokers use the same port for their HTTP endpoints.
+    /// The default address. Redpanda and other newer brokers use the same port for their HTTP
+    /// endpoints.
     pub const DEFAULT: &str = "127.0.0.1:9644";
 
     /// Returns whether this is the default address.
@@ -180,7 +183,8 @@ impl fmt::Display for Endpoint {
     }
 }
 
-/// The value of `listeners` and of `advertised.listeners`: at least one endpoint, with unique names.
+/// The value of `listeners` and of `advertised.listeners`: at least one endpoint, with unique
+/// names.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Endpoints(pub Vec<Endpoint>);
 
@@ -225,7 +229,8 @@ fn endpoint(text: &str) -> Result<Endpoint, String> {
 pub struct ProtocolMap(pub BTreeMap<ListenerName, SecurityProtocol>);
 
 impl ProtocolMap {
-    /// Returns the protocol of a listener. Without an entry in the map, its name must be the name of a protocol.
+    /// Returns the protocol of a listener. Without an entry in the map, its name must be the name
+    /// of a protocol.
     pub fn of(&self, name: &ListenerName) -> Option<SecurityProtocol> {
         self.0.get(name).copied().or_else(|| SecurityProtocol::parse(name.as_str()).ok())
     }

@@ -1,7 +1,7 @@
 //! Loads the configuration from a file, the environment and the command line.
 //!
-//! Loading does not stop at the first mistake. The report contains the value and source of every key, and all problems.
-//! `check-config` prints it, and the broker logs it at start.
+//! Loading does not stop at the first mistake. The report contains the value and source of every
+//! key, and all problems. `check-config` prints it, and the broker logs it at start.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -33,7 +33,8 @@ pub struct Entry {
     pub key: &'static str,
     /// The name with its prefix, if the value is for one listener; otherwise the same as `key`.
     pub full_key: String,
-    /// The effective value; `None` for null, `[hidden]` for a secret. A provided value is shown as it was written.
+    /// The effective value; `None` for null, `[hidden]` for a secret. A provided value is shown as
+    /// it was written.
     pub value: Option<String>,
     /// The source of the value; `None` if it is the default.
     pub origin: Option<Origin>,
@@ -44,7 +45,8 @@ pub struct Entry {
 /// The result of checking a configuration.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Report {
-    /// All broker keys, in the order of `docs/reference/configuration.md`, and then the keys of single listeners.
+    /// All broker keys, in the order of `docs/reference/configuration.md`, and then the keys of
+    /// single listeners.
     pub entries: Vec<Entry>,
     /// The problems that were found.
     pub problems: Vec<Problem>,
@@ -72,7 +74,8 @@ impl Loaded {
         &self.config
     }
 
-    /// Adds problems that were found in the files that the configuration names. They are reported first.
+    /// Adds problems that were found in the files that the configuration names. They are reported
+    /// first.
     pub fn add_problems(&mut self, mut problems: Vec<Problem>) {
         for problem in &mut problems {
             provided::conceal(&self.layers, problem);
@@ -119,7 +122,8 @@ pub fn load(sources: &Sources) -> Loaded {
     Loaded { layers, config, report }
 }
 
-/// Returns whether a `KAFKA_*` variable sets a key that Kafka ignores too. Other programs often share these variables with the broker.
+/// Returns whether a `KAFKA_*` variable sets a key that Kafka ignores too. Other programs often
+/// share these variables with the broker.
 fn is_stray(key: &str, setting: &StaticValue, has_listeners: bool) -> bool {
     let is_superseded = has_listeners
         && ["port", "host.name", "advertised.host.name", "advertised.port"].contains(&key);
@@ -149,7 +153,8 @@ pub fn problems_of(key: &str, value: &str) -> Vec<Problem> {
     problems
 }
 
-/// Returns the effective value of each key. In increasing precedence: file, `KAFKA_CFG_*`, `KAFKA_*`, `SAPWOOD_*`, `--override`.
+/// Returns the effective value of each key. In increasing precedence: file, `KAFKA_CFG_*`,
+/// `KAFKA_*`, `SAPWOOD_*`, `--override`.
 fn written(sources: &Sources, problems: &mut Vec<Problem>) -> BTreeMap<String, StaticValue> {
     let mut settings = BTreeMap::new();
     if let Some((path, bytes)) = sources.own_file() {
@@ -333,8 +338,8 @@ fn topic_key_problem(broker_key: Option<&str>, place: String) -> Problem {
     Problem::error(place, "it is a topic key, not a broker key", remedy)
 }
 
-/// Reports an unknown key as an error, since the operator expects it to have an effect. Unknown `KAFKA_*`
-/// variables are only warnings, because all kinds of programs use them.
+/// Reports an unknown key as an error, since the operator expects it to have an effect. Unknown
+/// `KAFKA_*` variables are only warnings, because all kinds of programs use them.
 fn unknown(key: &str, setting: &StaticValue, place: String, lenient: bool) -> Problem {
     let severity =
         if lenient || is_kafka_variable(setting) { Severity::Warning } else { Severity::Error };
@@ -359,7 +364,8 @@ fn entries(layers: &Layers) -> Vec<Entry> {
     general.chain(of_listeners).map(entry).collect()
 }
 
-/// Warns of keys that can be guessed. They are no errors, because existing links and delegation tokens depend on them.
+/// Warns of keys that can be guessed. They are no errors, because existing links and delegation
+/// tokens depend on them.
 fn weak_secrets(config: &BrokerConfig) -> impl Iterator<Item = Problem> {
     let secrets = [
         ("password.encoder.secret", &config.links.password_encoder_secret),

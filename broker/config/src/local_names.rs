@@ -1,6 +1,7 @@
 //! Maps Kerberos principals to user names.
 //!
-//! A principal is `ada@REALM` or `kafka/host@REALM`. In a rule, `$0` is its realm, and `$1` and `$2` are its parts:
+//! A principal is `ada@REALM` or `kafka/host@REALM`. In a rule, `$0` is its realm, and `$1` and
+//! `$2` are its parts:
 //!
 //! ```text
 //! RULE:[n:text](pattern)s/from/to/g/L     for principals with n parts whose text matches; g: replace all; L or U: lower or upper case

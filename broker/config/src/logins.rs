@@ -1,4 +1,5 @@
-//! The SASL settings of a listener, and the credentials that this broker uses to log in to other brokers.
+//! The SASL settings of a listener, and the credentials that this broker uses to log in to other
+//! brokers.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -25,7 +26,8 @@ pub struct Logins {
     pub rejects_stored_users: bool,
     /// The credentials of this broker.
     pub own: Option<Login>,
-    /// The time after which clients must reauthenticate, by mechanism. Without an entry, sessions do not expire.
+    /// The time after which clients must reauthenticate, by mechanism. Without an entry, sessions
+    /// do not expire.
     pub reauth_after: BTreeMap<Mechanism, Duration>,
     /// The settings for validating tokens, if `OAUTHBEARER` is enabled.
     pub oauth: Option<Oauth>,
@@ -60,7 +62,8 @@ impl Logins {
         self.users.get(user).map(String::as_str)
     }
 
-    /// Adds the users and credentials of a JAAS line. The first line with a username and password provides this broker's own login.
+    /// Adds the users and credentials of a JAAS line. The first line with a username and password
+    /// provides this broker's own login.
     fn add(&mut self, mechanism: Mechanism, jaas: &Jaas) {
         let user = |(name, password): (&String, &String)| {
             name.strip_prefix("user_").map(|name| (name.to_owned(), password.clone()))
@@ -119,7 +122,8 @@ pub(crate) fn of_listener(
     }))
 }
 
-/// Returns the credentials for connections to controllers, if their listener uses SASL. A node that is only a broker needs them too.
+/// Returns the credentials for connections to controllers, if their listener uses SASL. A node that
+/// is only a broker needs them too.
 pub(crate) fn to_controllers(
     reader: &mut Reader<'_>,
     network: &Network,
@@ -184,7 +188,8 @@ fn read(
         logins.oauth = Some(oauth);
     }
     let own = Mechanism::from_name(&sasl.sasl_mechanism_inter_broker_protocol);
-    // Kafka's default, GSSAPI, is not supported between brokers, so fall back to the first mechanism that has credentials.
+    // Kafka's default, GSSAPI, is not supported between brokers, so fall back to the first
+    // mechanism that has credentials.
     let others = logins.mechanisms.clone().into_iter().filter(|other| Some(*other) != own);
     for mechanism in own.into_iter().chain(others) {
         let key = format!("{}.sasl.jaas.config", mechanism.name().to_ascii_lowercase());
@@ -234,7 +239,8 @@ fn by_name(name: &str) -> Result<Mechanism, &'static str> {
     }
 }
 
-/// Rejects settings with which a listener would accept forged tokens, or tokens issued for other services.
+/// Rejects settings with which a listener would accept forged tokens, or tokens issued for other
+/// services.
 fn check_oauth(oauth: &Oauth, name: &ListenerName) -> Result<(), Problem> {
     let missing = |key: &str, why: &str, remedy: &str| {
         Err(Problem::error(format!("{key}, for OAUTHBEARER on {name}"), why, remedy))
@@ -289,7 +295,8 @@ fn tokens(oauth: &Oauth) -> Result<Option<Tokens>, Problem> {
     }))
 }
 
-/// Checks that this broker has credentials for other brokers. Without them, it could not replicate anything.
+/// Checks that this broker has credentials for other brokers. Without them, it could not replicate
+/// anything.
 pub(crate) fn check_own(reader: &mut Reader<'_>, name: &ListenerName, logins: &Logins) {
     let Logins { own: None, mechanisms, .. } = logins else { return };
     let Some(mechanism) = mechanisms.first() else { return };

@@ -5,12 +5,14 @@ use std::net::{IpAddr, ToSocketAddrs};
 
 use super::value::{Kind, Value, members};
 
-/// The value of `max.connections.per.ip.overrides`: `host:count` pairs, split at the last colon to allow IPv6 addresses.
+/// The value of `max.connections.per.ip.overrides`: `host:count` pairs, split at the last colon to
+/// allow IPv6 addresses.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PerAddress(Vec<(String, usize)>);
 
 impl PerAddress {
-    /// Returns the limits by canonical address, and the hosts that have no address. Looking up a name blocks.
+    /// Returns the limits by canonical address, and the hosts that have no address. Looking up a
+    /// name blocks.
     pub fn resolve(&self) -> (BTreeMap<IpAddr, usize>, Vec<&str>) {
         let mut limits = BTreeMap::new();
         let mut unknown = Vec::new();

@@ -1,7 +1,7 @@
 //! Problems with a configuration.
 //!
-//! Every problem has three parts, because an operator needs three answers: what is wrong, why, and what to do. Loading
-//! collects all problems instead of stopping at the first.
+//! Every problem has three parts, because an operator needs three answers: what is wrong, why, and
+//! what to do. Loading collects all problems instead of stopping at the first.
 
 use std::fmt;
 

@@ -1,7 +1,8 @@
 //! Static values that come from configuration providers.
 //!
-//! Variables are resolved once, when the configuration is loaded. Dynamic values are never resolved, because a client could then read
-//! the broker's files. The provided value of any key may be a secret, so reports show the variables in its place.
+//! Variables are resolved once, when the configuration is loaded. Dynamic values are never
+//! resolved, because a client could then read the broker's files. The provided value of any key may
+//! be a secret, so reports show the variables in its place.
 
 use std::collections::BTreeMap;
 
@@ -10,7 +11,8 @@ use client::properties::{ProviderError, Providers, Variable};
 use super::layers::{Layers, StaticValue};
 use super::problem::{Problem, Severity};
 
-/// Resolves the variables in all settings. Removes the settings that configure a provider, and those that cannot be resolved.
+/// Resolves the variables in all settings. Removes the settings that configure a provider, and
+/// those that cannot be resolved.
 pub(crate) fn resolve(
     settings: &mut BTreeMap<String, StaticValue>,
     environment: &[(String, String)],
@@ -64,7 +66,8 @@ pub(crate) fn conceal(layers: &Layers, problem: &mut Problem) {
         let Some(template) = &setting.template else { continue };
         let value = setting.text.trim();
         let template = template.trim();
-        // A number or a short word also occurs by chance, as in "at least 1", so it is only replaced after its key.
+        // A number or a short word also occurs by chance, as in "at least 1", so it is only
+        // replaced after its key.
         let is_distinctive = value.len() > 4 && value.parse::<f64>().is_err();
         for text in [&mut problem.what, &mut problem.why, &mut problem.remedy] {
             if is_distinctive {

@@ -11,10 +11,12 @@ use super::row::Row;
 use super::rows::broker_rows;
 use super::value::Value;
 
-/// The reason for rejecting a value from a configuration provider, if the exact reason would reveal it.
+/// The reason for rejecting a value from a configuration provider, if the exact reason would reveal
+/// it.
 const MALFORMED: &str = "the provided value has the wrong form";
 
-/// Reads the configuration of one broker. An invalid value is reported and replaced by its default, so that one pass finds all problems.
+/// Reads the configuration of one broker. An invalid value is reported and replaced by its default,
+/// so that one pass finds all problems.
 #[derive(Debug)]
 pub(crate) struct Reader<'a> {
     layers: &'a Layers,
@@ -75,7 +77,8 @@ impl<'a> Reader<'a> {
             Some(text) => read::<T>(row, text).unwrap_or_else(|why| {
                 let layers = self.layers;
                 let template = layers.get(key).and_then(|(_, source)| layers.template(key, source));
-                // A parser may quote a part of the value, whereas the row only describes the valid values.
+                // A parser may quote a part of the value, whereas the row only describes the valid
+                // values.
                 let why = match template {
                     Some(_) => row.accepts(text).err().unwrap_or_else(|| MALFORMED.into()),
                     None => why,

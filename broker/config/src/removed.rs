@@ -1,7 +1,8 @@
 //! Keys that Kafka has removed.
 //!
-//! Old configuration files and templates still contain them. A removed key is accepted with a warning if ignoring it makes no visible
-//! difference. It is refused, with instructions, if it used to protect something or if its value must now be set with another key.
+//! Old configuration files and templates still contain them. A removed key is accepted with a
+//! warning if ignoring it makes no visible difference. It is refused, with instructions, if it used
+//! to protect something or if its value must now be set with another key.
 
 use super::problem::Severity;
 
@@ -112,11 +113,13 @@ pub const REMOVED: &[RemovedKey] = &[
     refused("quota.consumer.default", NO_DEFAULT_QUOTAS, "Use sapwood quota instead"),
 ];
 
-/// Removed topic keys. They are accepted with a warning but not stored, because tools that create topics still send them.
+/// Removed topic keys. They are accepted with a warning but not stored, because tools that create
+/// topics still send them.
 pub(crate) const REMOVED_TOPIC_KEYS: &[&str] =
     &["message.format.version", "message.timestamp.difference.max.ms"];
 
-/// Returns whether a topic key of Kafka 3 or earlier, with this value, selects message format 0 or 1.
+/// Returns whether a topic key of Kafka 3 or earlier, with this value, selects message format 0
+/// or 1.
 pub fn selects_old_format(key: &str, value: &str) -> bool {
     key == "message.format.version"
         && ["0.8", "0.9", "0.10"].iter().any(|release| value.starts_with(release))

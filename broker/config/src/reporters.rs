@@ -1,9 +1,11 @@
-//! Metrics reporters: Java classes that feed other services. Those services get nothing from Sapwood, so each is named in a warning.
+//! Metrics reporters: Java classes that feed other services. Those services get nothing from
+//! Sapwood, so each is named in a warning.
 
 use super::problem::{Problem, Severity};
 use super::value::members;
 
-/// Returns a warning if `key` names a reporter other than Kafka's default one. `place` describes the setting.
+/// Returns a warning if `key` names a reporter other than Kafka's default one. `place` describes
+/// the setting.
 pub(crate) fn problem(key: &str, classes: &str, place: &str) -> Option<Problem> {
     let is_foreign = |class: &str| !class.is_empty() && !class.ends_with(".JmxReporter");
     let names_reporters = matches!(key, "metric.reporters" | "kafka.metrics.reporters");

@@ -1,7 +1,7 @@
 //! The keys of client metrics subscriptions and of quotas.
 //!
-//! Subscriptions have no effect. Their keys are listed so that tools that set or describe them get a proper response instead of an
-//! "unknown key" error.
+//! Subscriptions have no effect. Their keys are listed so that tools that set or describe them get
+//! a proper response instead of an "unknown key" error.
 
 use super::check::Check;
 use super::row::{CLUSTER_WIDE, Class, Row};
@@ -52,8 +52,9 @@ pub(crate) const CLIENT_METRICS_ROWS: &[Row] = &[
     ),
 ];
 
-/// The keys of client quotas, which are set through their own APIs and are not broker configuration. The list also has `mechanismName`,
-/// a credential key that Kafka's tools set in the same way.
+/// The keys of client quotas, which are set through their own APIs and are not broker
+/// configuration. The list also has `mechanismName`, a credential key that Kafka's tools set in the
+/// same way.
 pub(crate) const QUOTA_KEYS: &[&str] = &[
     "producer_byte_rate",
     "consumer_byte_rate",

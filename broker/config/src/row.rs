@@ -1,8 +1,9 @@
 //! The definition of a configuration key.
 //!
-//! [`section!`] turns a table of rows into a struct with a typed field for each supported key, and into the list of [`Row`]s
-//! that the loader, DescribeConfigs, `check-config` and `docs/reference/configuration.md` use. The doc comment of a row is also the
-//! key's paragraph in `docs/reference/configuration.md` and the text that DescribeConfigs sends.
+//! [`section!`] turns a table of rows into a struct with a typed field for each supported key, and
+//! into the list of [`Row`]s that the loader, DescribeConfigs, `check-config` and
+//! `docs/reference/configuration.md` use. The doc comment of a row is also the key's paragraph in
+//! `docs/reference/configuration.md` and the text that DescribeConfigs sends.
 
 use super::check::Check;
 use super::value::Kind;
@@ -42,10 +43,11 @@ pub struct InheritedRow {
 pub enum Class {
     /// The key is supported.
     Supported,
-    /// The key is accepted for compatibility with files written for Kafka, but has no effect. The text says why.
+    /// The key is accepted for compatibility with files written for Kafka, but has no effect. The
+    /// text says why.
     NoEffect(&'static str),
-    /// The broker does not start if the value differs from the default: ignoring it could silently reduce safety or drop a
-    /// requested feature. The text says what is missing.
+    /// The broker does not start if the value differs from the default: ignoring it could silently
+    /// reduce safety or drop a requested feature. The text says what is missing.
     Refused(&'static str),
 }
 
@@ -67,7 +69,8 @@ pub(crate) const PER_BROKER: Update = Update::PerBroker;
 /// The key may be altered for a single broker or for all brokers.
 pub(crate) const CLUSTER_WIDE: Update = Update::ClusterWide;
 
-/// A chapter of the configuration: one struct, and one chapter of `docs/reference/configuration.md`.
+/// A chapter of the configuration: one struct, and one chapter of
+/// `docs/reference/configuration.md`.
 #[derive(Clone, Copy, Debug)]
 pub struct Section {
     /// The title.

@@ -1,7 +1,9 @@
-//! The settings of a running broker: its static values, and the dynamic changes applied on top of them.
+//! The settings of a running broker: its static values, and the dynamic changes applied on top of
+//! them.
 //!
-//! Settings are immutable: a change creates new ones, and the broker swaps them in. Changes are stored in the metadata log; a
-//! broker receives both dynamic layers (the cluster-wide defaults and its own values) whenever they change.
+//! Settings are immutable: a change creates new ones, and the broker swaps them in. Changes are
+//! stored in the metadata log; a broker receives both dynamic layers (the cluster-wide defaults and
+//! its own values) whenever they change.
 
 use std::sync::Arc;
 
@@ -39,10 +41,12 @@ impl Settings {
         TopicConfig::of(&self.broker, overrides)
     }
 
-    /// Returns these settings with new dynamic layers: the cluster-wide defaults, and the values for this broker.
+    /// Returns these settings with new dynamic layers: the cluster-wide defaults, and the values
+    /// for this broker.
     ///
-    /// The layers were validated when they were altered, but possibly by another release. Values that are invalid in this release
-    /// are left out and reported. If the remaining values contradict each other, the settings stay unchanged.
+    /// The layers were validated when they were altered, but possibly by another release. Values
+    /// that are invalid in this release are left out and reported. If the remaining values
+    /// contradict each other, the settings stay unchanged.
     pub fn with_dynamic(
         &self,
         default: &impl Overrides,

@@ -10,7 +10,8 @@ use super::problem::{ConfigError, Problem};
 pub struct Sources {
     /// The path and content of the file.
     pub file: Option<(PathBuf, Vec<u8>)>,
-    /// The environment, in which `KAFKA_*` and `SAPWOOD_*` variables set keys. Configuration providers may read the others.
+    /// The environment, in which `KAFKA_*` and `SAPWOOD_*` variables set keys. Configuration
+    /// providers may read the others.
     pub environment: Vec<(String, String)>,
     /// `key=value` pairs from the command line. The last one for a key is used.
     pub overrides: Vec<String>,
@@ -57,7 +58,8 @@ pub(crate) fn read_file(path: &Path) -> Result<(PathBuf, Vec<u8>), ConfigError> 
     Ok((path.to_path_buf(), bytes))
 }
 
-/// Returns the directory for logs if no key sets one: in the user's data directory, or `/var/lib/sapwood` if the user has none.
+/// Returns the directory for logs if no key sets one: in the user's data directory, or
+/// `/var/lib/sapwood` if the user has none.
 pub fn data_directory(environment: &[(String, String)]) -> PathBuf {
     let variable = |name: &str| {
         let found = environment.iter().find(|(key, value)| key == name && !value.is_empty());

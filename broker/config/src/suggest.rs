@@ -1,6 +1,7 @@
 //! Suggests known names similar to an unknown one.
 
-/// The similarity, from 0 to 1, above which a key is suggested. It is high because many keys have most of their words in common.
+/// The similarity, from 0 to 1, above which a key is suggested. It is high because many keys have
+/// most of their words in common.
 const SIMILARITY_MIN: f64 = 0.72;
 
 /// Returns a sentence that suggests the most similar names, or says that there are none.

@@ -1,9 +1,10 @@
 //! Keys for the same setting in several units.
 //!
-//! `log.retention.ms`, `.minutes` and `.hours` are one setting. As in Kafka, the key with the smallest unit that is set takes precedence,
-//! no matter which static source it comes from.
+//! `log.retention.ms`, `.minutes` and `.hours` are one setting. As in Kafka, the key with the
+//! smallest unit that is set takes precedence, no matter which static source it comes from.
 
-/// A key for the same setting in another unit. Multiplying its value by `factor` converts it to the unit of the primary key.
+/// A key for the same setting in another unit. Multiplying its value by `factor` converts it to the
+/// unit of the primary key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Synonym {
     /// The key.
@@ -16,7 +17,8 @@ const fn synonym(key: &'static str, factor: i64) -> Synonym {
     Synonym { key, factor }
 }
 
-/// Keys with synonyms. Each row begins with the key itself; the others follow in order of precedence.
+/// Keys with synonyms. Each row begins with the key itself; the others follow in order of
+/// precedence.
 const TABLE: &[&[Synonym]] = &[
     &[
         synonym("log.retention.ms", 1),
@@ -36,7 +38,8 @@ pub(crate) fn of(key: &'static str) -> Vec<Synonym> {
         .map_or_else(|| vec![synonym(key, 1)], |row| row.to_vec())
 }
 
-/// Returns the key of which this one is a synonym, such as `log.retention.ms` for `log.retention.hours`.
+/// Returns the key of which this one is a synonym, such as `log.retention.ms` for
+/// `log.retention.hours`.
 pub(crate) fn primary_of(key: &str) -> Option<&'static str> {
     TABLE.iter().find_map(|row| {
         let (primary, others) = row.split_first()?;
@@ -45,8 +48,8 @@ pub(crate) fn primary_of(key: &str) -> Option<&'static str> {
 }
 
 impl Synonym {
-    /// Converts a value to the unit of the primary key. Text that is not a number stays as it is. Negative numbers mean
-    /// "forever" in every unit.
+    /// Converts a value to the unit of the primary key. Text that is not a number stays as it is.
+    /// Negative numbers mean "forever" in every unit.
     pub(crate) fn converted(self, text: &str) -> String {
         match text.trim().parse::<i64>() {
             Ok(number) if self.factor != 1 => {

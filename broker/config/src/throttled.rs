@@ -6,7 +6,8 @@ use protocol::ids::{NodeId, PartitionIndex};
 
 use super::value::{Kind, Value, members};
 
-/// The value of `leader.replication.throttled.replicas` and `follower.replication.throttled.replicas`.
+/// The value of `leader.replication.throttled.replicas` and
+/// `follower.replication.throttled.replicas`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ThrottledReplicas {
     /// All replicas: `*`.

@@ -14,7 +14,8 @@ pub(crate) const SYSTEM_ENABLE: &str = "remote.log.storage.system.enable";
 const AS_RETENTION: i64 = -2;
 
 impl Remote {
-    /// Reports the problems with the store's keys. They omit the addresses, because a wrong one may contain a credential.
+    /// Reports the problems with the store's keys. They omit the addresses, because a wrong one may
+    /// contain a credential.
     pub(crate) fn check(&self, reader: &mut Reader<'_>) {
         if self.system_enable && self.store_url.is_none() {
             reader.report(missing_store());
@@ -60,7 +61,8 @@ fn check_endpoint(url: &str) -> Result<(), &'static str> {
     }
 }
 
-/// Returns the scheme, the host and the path. DescribeConfigs shows a URL, so it must have no place for a credential.
+/// Returns the scheme, the host and the path. DescribeConfigs shows a URL, so it must have no place
+/// for a credential.
 fn split_url(url: &str) -> Result<(&str, &str, &str), &'static str> {
     let (scheme, rest) = url.split_once("://").ok_or("it is not a URL")?;
     let (host, path) = rest.split_once('/').unwrap_or((rest, ""));

@@ -1,11 +1,13 @@
 //! Typed configuration values.
 //!
-//! Kafka gives every key one of nine types, and DescribeConfigs reports it. A Rust type for configuration values implements
+//! Kafka gives every key one of nine types, and DescribeConfigs reports it. A Rust type for
+//! configuration values implements
 //! [`Value`]: it names its [`Kind`] and parses text as Kafka does (trimmed, `true` and `FALSE` in any case, lists split at
 //! commas). Parse errors are sentences for the operator.
 //!
-//! In Kafka, a duration is a number whose unit is part of the key's name. [`Ms`] and the like parse it into a [`Duration`], and [`Count`]
-//! parses a size into a `usize`, so that the rest of the broker does not deal with units or with negative numbers that mean "unlimited".
+//! In Kafka, a duration is a number whose unit is part of the key's name. [`Ms`] and the like parse
+//! it into a [`Duration`], and [`Count`] parses a size into a `usize`, so that the rest of the
+//! broker does not deal with units or with negative numbers that mean "unlimited".
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -76,7 +78,8 @@ pub trait Value: Sized {
     /// Parses the text. An error is a sentence that says what is wrong.
     fn parse(text: &str) -> Result<Self::Read, String>;
 
-    /// Returns the value of a key that is not set and has no default; `None` if the key must have a default.
+    /// Returns the value of a key that is not set and has no default; `None` if the key must have a
+    /// default.
     fn null() -> Option<Self::Read> {
         None
     }
@@ -122,7 +125,8 @@ whole_number!(i16, Short);
 whole_number!(i32, Int);
 whole_number!(i64, Long);
 
-/// The duration that stands for "forever": longer than any uptime, but short enough to be added to any time without overflow.
+/// The duration that stands for "forever": longer than any uptime, but short enough to be added to
+/// any time without overflow.
 pub(crate) const FOREVER: Duration = Duration::from_secs(u32::MAX as u64);
 
 /// Defines a type that parses a number in a given unit into a `Duration`.
@@ -280,7 +284,8 @@ impl Value for Secret {
     }
 }
 
-/// Splits a list at commas, and removes surrounding whitespace. It skips repeated members like Kafka 4, and empty ones like Kafka 3.
+/// Splits a list at commas, and removes surrounding whitespace. It skips repeated members like
+/// Kafka 4, and empty ones like Kafka 3.
 pub(crate) fn members(text: &str) -> impl Iterator<Item = &str> {
     let mut seen = BTreeSet::new();
     text.split(',').map(str::trim).filter(move |member| !member.is_empty() && seen.insert(*member))
@@ -366,7 +371,8 @@ choice! {
     }
 }
 
-/// The cleanup policy of a topic (`cleanup.policy`). If neither field is true, all records are kept.
+/// The cleanup policy of a topic (`cleanup.policy`). If neither field is true, all records are
+/// kept.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Default)]
 pub struct CleanupPolicy {
     /// Keep the latest record of each key.

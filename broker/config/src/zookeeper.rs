@@ -10,8 +10,9 @@ use super::reader::Reader;
 use super::rows::Zookeeper;
 
 impl Zookeeper {
-    /// Returns the listener that the service sends its clients to, if it is enabled. That listener must accept anonymous clients
-    /// on every address that the service binds, so that the service grants no additional access.
+    /// Returns the listener that the service sends its clients to, if it is enabled. That listener
+    /// must accept anonymous clients on every address that the service binds, so that the service
+    /// grants no additional access.
     pub fn client_listener<'a>(&self, cluster: &'a Cluster) -> Option<&'a Listener> {
         let host = &self.zookeeper_listener.0.as_ref()?.host;
         let usable = cluster.listeners.iter().filter(|listener| {

@@ -1,7 +1,9 @@
-//! An allowance: the part of a tenant's memory pool that the console may use (docs/decisions/http-port.md).
+//! An allowance: the part of a tenant's memory pool that the console may use
+//! (docs/decisions/http-port.md).
 //!
-//! The console sends its own requests to the brokers as that tenant. It therefore never waits for room, which only those requests could
-//! free, and it takes no more than lasting state may, so that they can still pass.
+//! The console sends its own requests to the brokers as that tenant. It therefore never waits for
+//! room, which only those requests could free, and it takes no more than lasting state may, so that
+//! they can still pass.
 
 use std::sync::Arc;
 
@@ -10,7 +12,8 @@ use server::Broker;
 use server::scheduling::{MemoryPool, Reservation, Tenant};
 use server::telemetry::choices::MemoryCategory;
 
-/// A tenant that holds no more than this is served however short the budget is. The number of connections bounds the sum.
+/// A tenant that holds no more than this is served however short the budget is. The number of
+/// connections bounds the sum.
 const ASSURED_BYTES: usize = 1 << 20;
 
 /// The console's access to the memory pool of a visitor.
@@ -41,7 +44,8 @@ impl Allowance {
         (self.held() <= ASSURED_BYTES || self.has_headroom(bytes)).then(|| self.reserve(bytes))
     }
 
-    /// Changes the size of a reservation before its memory is allocated. Returns false, and changes nothing, if the tenant has no room.
+    /// Changes the size of a reservation before its memory is allocated. Returns false, and changes
+    /// nothing, if the tenant has no room.
     pub(crate) fn try_resize(&self, reservation: &mut Reservation, bytes: usize) -> bool {
         let more = bytes.saturating_sub(reservation.bytes());
         let fits = more == 0 || self.held() + more <= ASSURED_BYTES || self.has_headroom(more);
@@ -51,8 +55,8 @@ impl Allowance {
         fits
     }
 
-    /// Charges the memory of a step that holds a turn, and that never waits for the visitor. It counts like a request, and the number
-    /// of turns bounds the sum.
+    /// Charges the memory of a step that holds a turn, and that never waits for the visitor. It
+    /// counts like a request, and the number of turns bounds the sum.
     pub(crate) fn charge_step(&self, bytes: usize) -> Reservation {
         self.0.reserve(MemoryCategory::Requests, bytes)
     }
@@ -62,7 +66,8 @@ impl Allowance {
         self.0.can_keep(self.held().saturating_add(more))
     }
 
-    /// Returns whether the tenant must give up a stream, because its share has shrunk far below its memory usage.
+    /// Returns whether the tenant must give up a stream, because its share has shrunk far below its
+    /// memory usage.
     pub(crate) fn is_exceeded(&self) -> bool {
         self.held() > 2 * ASSURED_BYTES && !self.0.can_keep(self.held() / 2)
     }

@@ -166,7 +166,8 @@ fn configured(resource: &ConfigResource, old: &Image, new: &Image) -> Change {
     Change::Configured(resource.clone(), changed.map(|key| (Arc::clone(key), value(key))).collect())
 }
 
-/// Returns a value for display. The value of an unknown key is hidden too, because it may be a secret.
+/// Returns a value for display. The value of an unknown key is hidden too, because it may be a
+/// secret.
 fn shown(kind: ResourceKind, key: &str, value: &str) -> String {
     let target = match kind {
         ResourceKind::Topic => Target::Topic,

@@ -16,7 +16,8 @@ pub(crate) struct UnhealthyPartition {
 }
 
 impl UnhealthyPartition {
-    /// Returns the key that sorts partitions for display: those that reject writes first, and internal topics after those of users.
+    /// Returns the key that sorts partitions for display: those that reject writes first, and
+    /// internal topics after those of users.
     pub(crate) fn rank(&self) -> (bool, bool, bool, Condition) {
         let condition = self.condition;
         let is_internal = self.id.topic.is_internal();
@@ -35,7 +36,8 @@ pub(crate) fn replicas_of(partition: &Partition) -> Replicas<'_> {
     }
 }
 
-/// Returns the problem that the leader has reported for a partition, if any, and the broker to blame.
+/// Returns the problem that the leader has reported for a partition, if any, and the broker to
+/// blame.
 pub(crate) fn of_leader(
     partition: &Partition,
     index: PartitionIndex,

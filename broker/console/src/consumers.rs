@@ -76,7 +76,8 @@ impl GroupLag {
     }
 }
 
-/// Returns the groups whose names `is_wanted` accepts, with the most lag first. A topic limits the result to the offsets in that topic.
+/// Returns the groups whose names `is_wanted` accepts, with the most lag first. A topic limits the
+/// result to the offsets in that topic.
 pub(crate) async fn groups(
     inquiry: &ClusterQuery,
     topic: Option<&TopicName>,
@@ -125,7 +126,8 @@ async fn describe(inquiry: &ClusterQuery, name: &str) -> Result<GroupLag, Error>
         backlogs: Vec::new(),
     };
     if group.description.is_share() {
-        // The group is shown even if a share coordinator is down, because its leaders can explain that.
+        // The group is shown even if a share coordinator is down, because its leaders can explain
+        // that.
         let late =
             || Error::refused("read the start offsets", ErrorCode::CoordinatorNotAvailable, None);
         group.starts = timeout(STARTS_WAIT, inquiry.admin.share_offsets(name))

@@ -37,12 +37,14 @@ type Origin = Result<String, String>;
 /// The way in which values are shown.
 #[derive(Debug)]
 pub(crate) enum Format {
-    /// Registered schemas, JSON, Avro container files and text are recognized. Anything else is shown in hexadecimal.
+    /// Registered schemas, JSON, Avro container files and text are recognized. Anything else is
+    /// shown in hexadecimal.
     Auto,
     Text,
     Json,
     Hex,
-    /// Avro, with the writer's schema unless the values are container files or name a registered schema.
+    /// Avro, with the writer's schema unless the values are container files or name a registered
+    /// schema.
     Avro(Option<Schema>),
     /// Text or hexadecimal, because the page has run out of time.
     Undecoded,
@@ -90,7 +92,8 @@ pub(crate) struct Cell {
 }
 
 impl Decoder {
-    /// Decodes records on a thread where it delays nothing else. Records that it has no time for are shown without decoding.
+    /// Decodes records on a thread where it delays nothing else. Records that it has no time for
+    /// are shown without decoding.
     pub(crate) async fn decode_all(
         mut self,
         inquiry: &ClusterQuery,
@@ -118,7 +121,8 @@ impl Decoder {
         PAGE_WORKERS.run(user, decode).await.unwrap_or_default()
     }
 
-    /// Formats a record, given the results of [`unframe`]. Columns stay empty after the deadline, since each one reads the whole value.
+    /// Formats a record, given the results of [`unframe`]. Columns stay empty after the deadline,
+    /// since each one reads the whole value.
     fn decode(
         &self,
         record: &Record,
@@ -222,7 +226,8 @@ impl Decoder {
     }
 }
 
-/// Returns a decoder for the registered schemas of these records. Leaves a note if the registry is too slow.
+/// Returns a decoder for the registered schemas of these records. Leaves a note if the registry is
+/// too slow.
 pub(crate) async fn registered(
     inquiry: &ClusterQuery,
     user: &Allowance,
@@ -235,7 +240,8 @@ pub(crate) async fn registered(
     decoder
 }
 
-/// Returns a record as filters see it, with JSON in the place of a key or value that has a registered schema, and the origin of its value.
+/// Returns a record as filters see it, with JSON in the place of a key or value that has a
+/// registered schema, and the origin of its value.
 fn unframe(record: &Record, registered: Option<&schemas::Decoder>) -> (Record, Option<Origin>) {
     let mut plain = record.clone();
     let Some(registered) = registered else { return (plain, None) };
@@ -256,7 +262,8 @@ fn unframe(record: &Record, registered: Option<&schemas::Decoder>) -> (Record, O
     (plain, origin)
 }
 
-/// Decodes a container file, or a datum with the writer's schema. Returns the value and the name of its framing.
+/// Decodes a container file, or a datum with the writer's schema. Returns the value and the name of
+/// its framing.
 fn decode_avro(data: &[u8], schema: Option<&Schema>) -> Result<(Value, String), String> {
     if schemas::is_container(data) {
         return Ok((schemas::decode_container(data)?, "Avro container".into()));
@@ -264,7 +271,8 @@ fn decode_avro(data: &[u8], schema: Option<&Schema>) -> Result<(Value, String), 
     let schema = schema.ok_or(
         "the value needs a writer schema, because it is not a container file and has no known schema id",
     )?;
-    // A plain datum may begin with a zero too. The framing that accounts for every byte is the right one.
+    // A plain datum may begin with a zero too. The framing that accounts for every byte is the
+    // right one.
     if let [0, a, b, c, d, datum @ ..] = data
         && let Ok(value) = schema.decode(datum)
     {

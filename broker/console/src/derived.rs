@@ -1,7 +1,9 @@
-//! Derived metrics: quantiles, ratios and rates over the last few minutes, for dashboards made for Kafka.
+//! Derived metrics: quantiles, ratios and rates over the last few minutes, for dashboards made for
+//! Kafka.
 //!
-//! Sapwood's own metrics are histograms and counters, from which the monitoring system derives such values. Kafka computes them in the
-//! broker, over a time window. Sapwood does the same, but only if Kafka's metric names are enabled.
+//! Sapwood's own metrics are histograms and counters, from which the monitoring system derives such
+//! values. Kafka computes them in the broker, over a time window. Sapwood does the same, but only
+//! if Kafka's metric names are enabled.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -76,7 +78,8 @@ impl Derived {
             let count = counts.last().map_or(0, |(_, count)| *count);
             let sum = (milliseconds(times.sum_seconds()), count);
             page.summary(&REQUEST_TIMES, &[&api], &quantiles, sum);
-            // Kafka reports fetches of consumers and followers separately. Sapwood reports their total as `FetchConsumer`.
+            // Kafka reports fetches of consumers and followers separately. Sapwood reports their
+            // total as `FetchConsumer`.
             if api == "Fetch" {
                 page.summary(&REQUEST_TIMES, &["FetchConsumer"], &quantiles, sum);
             }

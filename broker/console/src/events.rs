@@ -1,7 +1,9 @@
-//! Events: the changes in the cluster that this node has seen, and the earlier ones that it has copied from another broker.
+//! Events: the changes in the cluster that this node has seen, and the earlier ones that it has
+//! copied from another broker.
 //!
-//! Every node applies the same metadata log, so each one keeps its own list. The log itself cannot serve as the list, because each
-//! snapshot truncates it. A change that affects many partitions is one event.
+//! Every node applies the same metadata log, so each one keeps its own list. The log itself cannot
+//! serve as the list, because each snapshot truncates it. A change that affects many partitions is
+//! one event.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -42,7 +44,8 @@ pub(crate) struct Events {
 pub(crate) struct Event {
     pub(crate) at: TimestampMs,
     pub(crate) change: Change,
-    /// The first of the affected partitions, each with `true` if it is internal, which sorts it last.
+    /// The first of the affected partitions, each with `true` if it is internal, which sorts it
+    /// last.
     pub(crate) named: BTreeSet<(bool, TopicPartition)>,
     /// The number of affected partitions.
     pub(crate) count: usize,
@@ -104,7 +107,8 @@ impl Events {
         EventsCopy { complete_since: self.complete_since.get(), events: shared.map(copy).collect() }
     }
 
-    /// Replaces the events before `requested_at` with another broker's copy, if it reaches further back.
+    /// Replaces the events before `requested_at` with another broker's copy, if it reaches further
+    /// back.
     pub(crate) fn adopt(&mut self, from: NodeId, copy: EventsCopy, requested_at: TimestampMs) {
         if copy.complete_since >= self.complete_since.get() {
             return;
@@ -149,7 +153,8 @@ impl Events {
         }
     }
 
-    /// Returns the event that collects this change. A change to a broker ends all groups, so that causes stay before their effects.
+    /// Returns the event that collects this change. A change to a broker ends all groups, so that
+    /// causes stay before their effects.
     fn group(&mut self, now: TimestampMs, change: PartitionChange) -> &mut Event {
         let change = Change::Partitions(change);
         let mut open = self.list.iter().rev().take_while(|event| {

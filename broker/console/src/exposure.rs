@@ -1,4 +1,5 @@
-//! Decides whom the HTTP port shows its pages without a login. It is never more open than the listeners.
+//! Decides whom the HTTP port shows its pages without a login. It is never more open than the
+//! listeners.
 
 use std::net::{IpAddr, SocketAddr};
 
@@ -41,15 +42,17 @@ impl Exposure {
 
     /// Returns whether pages are served for this `Host` header.
     ///
-    /// This prevents DNS rebinding: a malicious site resolves its own name to the broker's address, and the browser lets it read the
-    /// pages. The header then has the site's name. An IP address cannot be rebound.
+    /// This prevents DNS rebinding: a malicious site resolves its own name to the broker's address,
+    /// and the browser lets it read the pages. The header then has the site's name. An IP address
+    /// cannot be rebound.
     pub(crate) fn serves(&self, header: &str) -> bool {
         let Some(known) = &self.hosts else { return true };
         header.parse().is_ok_and(|Address { host, .. }| is_among(&host, known))
     }
 }
 
-/// Returns whether everyone who reaches a port can also use a listener without a login. `own` is the host that the port binds.
+/// Returns whether everyone who reaches a port can also use a listener without a login. `own` is
+/// the host that the port binds.
 pub(crate) fn has_open_listener(
     config: &BrokerConfig,
     own: Option<&String>,

@@ -1,8 +1,10 @@
 //! Pushes metrics to Graphite at an interval, in Carbon's plaintext protocol.
 //!
-//! It sends the samples of `/metrics` under their native names: `sapwood_group_lag{group="a",topic="b"} 7` becomes
-//! `PREFIX.sapwood_group_lag.group.a.topic.b 7 TIME`. An unreachable Carbon does not affect the broker: each round of samples is built
-//! when it is due, and dropped if it cannot be written in time. The next round reconnects.
+//! It sends the samples of `/metrics` under their native names:
+//! `sapwood_group_lag{group="a",topic="b"} 7` becomes
+//! `PREFIX.sapwood_group_lag.group.a.topic.b 7 TIME`. An unreachable Carbon does not affect the
+//! broker: each round of samples is built when it is due, and dropped if it cannot be written in
+//! time. The next round reconnects.
 
 use std::io;
 use std::time::Duration;
@@ -90,7 +92,8 @@ impl Connection {
     }
 }
 
-/// Returns whether the connection is open. Carbon never responds, so a read on an open connection would block.
+/// Returns whether the connection is open. Carbon never responds, so a read on an open connection
+/// would block.
 fn is_open(stream: &TcpStream) -> bool {
     let would_block = |error: io::Error| error.kind() == io::ErrorKind::WouldBlock;
     stream.try_read(&mut [0]).is_err_and(would_block)
@@ -115,7 +118,8 @@ fn lines(page: &str, prefix: &str, seconds: i64) -> String {
     text
 }
 
-/// Appends `name{label="value"}` as `name.label.value`. Characters that would split a value become `_`.
+/// Appends `name{label="value"}` as `name.label.value`. Characters that would split a value become
+/// `_`.
 fn push_path(series: &str, path: &mut String) {
     let (name, labels) = series.split_once('{').unwrap_or((series, ""));
     path.push_str(name);

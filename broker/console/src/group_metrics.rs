@@ -20,7 +20,8 @@ const STATES: [(GroupState, &MetricRow); 5] = [
     (GroupState::Dead, &GROUPS_DEAD),
 ];
 
-/// Adds the metrics of groups. They name at most `listed_max` pairs of a group and a topic, and as many offsets.
+/// Adds the metrics of groups. They name at most `listed_max` pairs of a group and a topic, and as
+/// many offsets.
 pub(crate) fn write(groups: &[Group], listed_max: usize, page: &mut Page) {
     totals(groups, page);
     let mut ranked = Vec::from_iter(groups);
@@ -57,8 +58,9 @@ pub(crate) fn write(groups: &[Group], listed_max: usize, page: &mut Page) {
     }
 }
 
-/// Returns the reasons to list a group, the strongest first. The alerts about a stopped group need its series, although it has no
-/// members. Experiments with a problem may be many, so they come after the groups at work.
+/// Returns the reasons to list a group, the strongest first. The alerts about a stopped group need
+/// its series, although it has no members. Experiments with a problem may be many, so they come
+/// after the groups at work.
 fn urgency(members: usize, backlogs: &[Backlog]) -> [bool; 3] {
     [
         backlogs.iter().any(|backlog| backlog.is_troubled() && (members > 0 || !backlog.is_brief)),
@@ -106,7 +108,8 @@ fn totals(groups: &[Group], page: &mut Page) {
 fn offsets(group: &Group, positions: &[Position], has_partitions: bool, page: &mut Page) {
     let id = &*group.id;
     let topic = &*positions[0].topic;
-    // The start offset of a share group says little about its progress: one slow record holds it back.
+    // The start offset of a share group says little about its progress: one slow record holds it
+    // back.
     let has_offsets = !group.is_share();
     for position in positions.iter().filter(|_| has_partitions) {
         let labels = [id, topic, &*position.partition.to_string()];

@@ -1,9 +1,9 @@
 //! Access control for the HTTP port.
 //!
-//! If access control lists are enabled, clients use basic authentication (RFC 7617), and their user needs `DESCRIBE` on `CLUSTER`.
-//! Without that, `READ` on any topic makes the user a [`Reader`].
-//! The brokers check all other permissions, because pages send their requests as that user ([`super::sessions`]). Health checks
-//! need no login, because supervisors have no credentials.
+//! If access control lists are enabled, clients use basic authentication (RFC 7617), and their user
+//! needs `DESCRIBE` on `CLUSTER`. Without that, `READ` on any topic makes the user a [`Reader`].
+//! The brokers check all other permissions, because pages send their requests as that user
+//! ([`super::sessions`]). Health checks need no login, because supervisors have no credentials.
 
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
@@ -94,7 +94,8 @@ impl Visitor {
     }
 }
 
-/// Marks the request of a user who may read topics, but may not describe the cluster. It gets only the pages of records.
+/// Marks the request of a user who may read topics, but may not describe the cluster. It gets only
+/// the pages of records.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Reader;
 
@@ -139,7 +140,8 @@ impl Mode {
     }
 }
 
-/// Rejects requests for a foreign host name. Requests without the header are accepted, because simple probes may omit it.
+/// Rejects requests for a foreign host name. Requests without the header are accepted, because
+/// simple probes may omit it.
 pub(crate) async fn require_known_host(
     State(console): State<Console>,
     request: Request,
@@ -165,7 +167,8 @@ pub(crate) fn why_closed(console: &Console) -> Option<&'static str> {
     }
 }
 
-/// Rejects requests whose user may not use the console. Other requests get their user attached, as an [`Impersonation`].
+/// Rejects requests whose user may not use the console. Other requests get their user attached, as
+/// an [`Impersonation`].
 pub(crate) async fn require_login(
     State(console): State<Console>,
     Extension(from): Extension<Arc<Visitor>>,
@@ -173,7 +176,8 @@ pub(crate) async fn require_login(
     next: Next,
 ) -> Response {
     let Some(broker) = console.broker() else {
-        // A broker that is starting has no users to check, and no data to show. It may finish starting before the handler runs, though.
+        // A broker that is starting has no users to check, and no data to show. It may finish
+        // starting before the handler runs, though.
         let response = next.run(request).await;
         return if console.broker().is_some_and(|broker| broker.authorizer().is_some()) {
             ask_for_login()
@@ -236,8 +240,9 @@ async fn log_in(
     }
 }
 
-/// Returns whether a browser has sent the request on behalf of another site. Browsers send `Sec-Fetch-Site` only to HTTPS and loopback
-/// addresses, and `Origin` to all. A request with neither does not come from a current browser, and the form's token decides alone.
+/// Returns whether a browser has sent the request on behalf of another site. Browsers send
+/// `Sec-Fetch-Site` only to HTTPS and loopback addresses, and `Origin` to all. A request with
+/// neither does not come from a current browser, and the form's token decides alone.
 pub(crate) fn is_cross_site(headers: &HeaderMap) -> bool {
     let text = |name: &str| headers.get(name).map(|value| value.to_str().unwrap_or_default());
     match (text("sec-fetch-site"), text("origin")) {

@@ -1,10 +1,10 @@
 //! Health checks for Kubernetes and load balancers. The status is 200 or 503, with a short reason.
 //!
 //! - `/startupz`: the log directories are open, and the broker has begun to serve clients.
-//! - `/readyz`: the broker serves clients, has a working log directory, and all its replicas have caught up at least once since
-//!   startup. Wait for this between the steps of a rolling restart.
-//! - `/healthz`: the process is alive. It does not report problems that a restart cannot fix, such as a failed disk or a long
-//!   recovery. A broker whose metadata log has failed exits on its own.
+//! - `/readyz`: the broker serves clients, has a working log directory, and all its replicas have
+//!   caught up at least once since startup. Wait for this between the steps of a rolling restart.
+//! - `/healthz`: the process is alive. It does not report problems that a restart cannot fix, such
+//!   as a failed disk or a long recovery. A broker whose metadata log has failed exits on its own.
 //!
 //! With `?verbose`, the response is JSON with the result of each check.
 
@@ -128,7 +128,8 @@ fn replicas(broker: &Broker) -> Check {
     Check::new("replicas", behind == 0, detail)
 }
 
-/// Passes as long as one log directory works, because its partitions are still served. The detail lists the failed directories.
+/// Passes as long as one log directory works, because its partitions are still served. The detail
+/// lists the failed directories.
 fn log_dirs(broker: &Broker) -> Check {
     let failed = broker.partitions().dirs().iter().filter(|dir| dir.has_failed());
     let failed: Vec<String> = failed.map(|dir| dir.path().display().to_string()).collect();
@@ -154,7 +155,8 @@ fn clock(broker: &Broker) -> Check {
     Check { is_notable: wrong.is_some(), ..Check::new("clock", true, detail) }
 }
 
-/// Always passes, but reports hanging transactions, because consumers that wait for one do not get an error.
+/// Always passes, but reports hanging transactions, because consumers that wait for one do not get
+/// an error.
 fn transactions(broker: &Broker) -> Check {
     let late: Vec<_> =
         blocking_transactions(broker).into_iter().filter(|one| one.is_late(broker)).collect();
@@ -173,7 +175,8 @@ fn transactions(broker: &Broker) -> Check {
     Check { is_notable: true, ..Check::new("transactions", true, detail) }
 }
 
-/// Always passes, but reports records that were missing at startup. Waiting cannot restore them, and the remaining records are served.
+/// Always passes, but reports records that were missing at startup. Waiting cannot restore them,
+/// and the remaining records are served.
 fn records(broker: &Broker) -> Check {
     let lost = broker.partitions().lost_records();
     let Some((partition, Lost { from, up_to })) = lost.first() else {

@@ -1,8 +1,9 @@
 //! The last hour of traffic, for the charts.
 //!
-//! Counters are sampled every [`SAMPLE_INTERVAL`]. The difference from the last sample is the current rate, and the mean of
-//! [`SAMPLES_PER_POINT`] samples is a point of the chart. A topic has points from its first traffic until it has been idle for
-//! an hour. At most [`TOPICS_MAX`] topics have points.
+//! Counters are sampled every [`SAMPLE_INTERVAL`]. The difference from the last sample is the
+//! current rate, and the mean of [`SAMPLES_PER_POINT`] samples is a point of the chart. A topic has
+//! points from its first traffic until it has been idle for an hour. At most [`TOPICS_MAX`] topics
+//! have points.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
@@ -85,7 +86,8 @@ pub(crate) struct Track {
 }
 
 impl Track {
-    /// Adds up the rates of several brokers over time. Each list is sorted oldest first, and ends now.
+    /// Adds up the rates of several brokers over time. Each list is sorted oldest first, and ends
+    /// now.
     pub(crate) fn sum<'a>(histories: impl IntoIterator<Item = &'a [Rates]>) -> Self {
         let mut points = VecDeque::new();
         for history in histories {
@@ -141,7 +143,8 @@ impl Track {
         self.now
     }
 
-    /// Returns the rates of the last hour, oldest first. They end with the current rates, so that a chart agrees with the tiles beside it.
+    /// Returns the rates of the last hour, oldest first. They end with the current rates, so that a
+    /// chart agrees with the tiles beside it.
     pub(crate) fn rates(&self) -> Vec<Rates> {
         self.points.iter().copied().chain([self.now]).collect()
     }
@@ -169,8 +172,9 @@ pub(crate) struct History {
 }
 
 impl History {
-    /// Adds a sample, taken `seconds` after the last one. `unnamed` has the counts that belong to no topic. `topics` has those of
-    /// the [moving](Self::moving_topics) topics and of all that have changed, or `None` for a deleted one.
+    /// Adds a sample, taken `seconds` after the last one. `unnamed` has the counts that belong to
+    /// no topic. `topics` has those of the [moving](Self::moving_topics) topics and of all that
+    /// have changed, or `None` for a deleted one.
     pub(crate) fn sample(
         &mut self,
         seconds: f32,
@@ -201,7 +205,8 @@ impl History {
         if let Some(track) = self.topics.get_mut(name) {
             track.sample(counts, seconds);
         } else if counts != before {
-            // Start from the current counts, because it is unknown when the earlier traffic occurred.
+            // Start from the current counts, because it is unknown when the earlier traffic
+            // occurred.
             self.topics.insert(Arc::clone(name), Box::new(Track::begin(counts)));
         }
         if counts != before {

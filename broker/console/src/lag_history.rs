@@ -1,7 +1,7 @@
 //! The lag of each group over the last hour, for its chart.
 //!
-//! Each broker samples the groups that it coordinates. Points are numbered by the wall clock, so that a chart can join the samples of a
-//! former coordinator with those of the current one.
+//! Each broker samples the groups that it coordinates. Points are numbered by the wall clock, so
+//! that a chart can join the samples of a former coordinator with those of the current one.
 
 use std::collections::BTreeMap;
 
@@ -11,8 +11,8 @@ use super::history::{POINT, POINTS};
 
 /// The maximum number of groups with a history on one broker. Each history takes about 10 KB.
 const GROUPS_MAX: usize = 1000;
-/// The longest gap that a chart bridges, in points. The chart begins after a longer one. Groups without members may wait
-/// minutes for their next sample.
+/// The longest gap that a chart bridges, in points. The chart begins after a longer one. Groups
+/// without members may wait minutes for their next sample.
 const GAP_MAX: i64 = 60;
 
 /// The lag of a group, by the number of the point.
@@ -47,7 +47,8 @@ fn point(time: TimestampMs) -> i64 {
     time.get() / POINT.as_millis() as i64
 }
 
-/// Returns a value for each point until now, oldest first. A point without a sample repeats the one before it.
+/// Returns a value for each point until now, oldest first. A point without a sample repeats the one
+/// before it.
 pub(crate) fn points(samples: &Samples, now: TimestampMs) -> Vec<f32> {
     let value = |point: i64| Some(*samples.range(point - GAP_MAX..=point).next_back()?.1 as f32);
     let mut points: Vec<f32> =

@@ -1,8 +1,11 @@
-//! The HTTP port: metrics, health checks, and the web console. The schema registry's port is here too (`registry_port`).
+//! The HTTP port: metrics, health checks, and the web console. The schema registry's port is here
+//! too (`registry_port`).
 //!
-//! The port is bound before the log directories are opened, so that a supervisor can follow a long recovery. The broker does not depend on
-//! it: the console holds locks briefly, serves a limited number of connections, and makes changes only as a Kafka client (`sessions`).
-//! It listens on the loopback address by default, because it requires no login unless access control lists are enabled (`guard`).
+//! The port is bound before the log directories are opened, so that a supervisor can follow a long
+//! recovery. The broker does not depend on it: the console holds locks briefly, serves a limited
+//! number of connections, and makes changes only as a Kafka client (`sessions`). It listens on the
+//! loopback address by default, because it requires no login unless access control lists are
+//! enabled (`guard`).
 
 mod allowance;
 mod changes;

@@ -1,4 +1,5 @@
-//! Logins over HTTP: the cluster's users with basic authentication (RFC 7617), and OAuth tokens (RFC 6750).
+//! Logins over HTTP: the cluster's users with basic authentication (RFC 7617), and OAuth tokens
+//! (RFC 6750).
 
 use std::sync::Arc;
 
@@ -33,7 +34,8 @@ pub(crate) enum Rejection {
     Throttled,
 }
 
-/// An `Authorization` header that has been verified. Verifying it again would take a millisecond for each request.
+/// An `Authorization` header that has been verified. Verifying it again would take a millisecond
+/// for each request.
 #[derive(Debug)]
 pub(crate) struct Verified {
     /// It is marked as sensitive, so it is never printed.
@@ -59,7 +61,8 @@ impl Login<'_> {
         Ok(self.admit(&user))
     }
 
-    /// Returns the principal of a `Basic` or `Bearer` header. The connection remembers the header while it stays valid.
+    /// Returns the principal of a `Basic` or `Bearer` header. The connection remembers the header
+    /// while it stays valid.
     pub(crate) async fn with_any(
         self,
         header: &HeaderValue,
@@ -104,8 +107,9 @@ impl Login<'_> {
     async fn check_password(self, user: &str, password: &str) -> Result<(), Rejection> {
         let image = self.broker.image();
         let config = self.broker.config();
-        // The hash takes a millisecond of the connection's turn. Handing the thread's tasks over for each request would start a hundred
-        // threads, and the allocator keeps megabytes for each.
+        // The hash takes a millisecond of the connection's turn. Handing the thread's tasks over
+        // for each request would start a hundred threads, and the allocator keeps megabytes for
+        // each.
         let verify = || {
             let listeners = config.cluster.listeners.iter();
             // A broker's controller listener is private, and its password usually a super user's.
@@ -156,7 +160,8 @@ impl Login<'_> {
         principal
     }
 
-    /// Makes this the principal of the connection. Every request has credentials, but only a change is audited as a login.
+    /// Makes this the principal of the connection. Every request has credentials, but only a change
+    /// is audited as a login.
     pub(crate) fn record(self, principal: &Arc<str>) {
         if self.from.change_principal(principal) {
             let client = self.from.client(Arc::clone(principal));

@@ -24,7 +24,8 @@ use super::{group_metrics, observe, transactions};
 /// The maximum number of subjects of one kind of problem that get a series of their own.
 const SUBJECTS_MAX: usize = 10;
 
-/// Limits the pages that are rendered at once, because a page can only be charged when its size is known.
+/// Limits the pages that are rendered at once, because a page can only be charged when its size is
+/// known.
 static RENDERING: TenantLimiter = TenantLimiter::new(4, 2);
 
 /// Handles `/metrics`.
@@ -62,7 +63,8 @@ pub(crate) async fn text(console: &Console, compat: &[Compat]) -> Result<String,
     let compat = compat.to_vec();
     let console = console.clone();
     let threads = Threads::now();
-    // This looks at every partition and at the file systems, which could block a thread that serves clients.
+    // This looks at every partition and at the file systems, which could block a thread that serves
+    // clients.
     let write = move || {
         let image = broker.image();
         let config = broker.config();
@@ -91,7 +93,8 @@ pub(crate) async fn text(console: &Console, compat: &[Compat]) -> Result<String,
     tokio::task::spawn_blocking(write).await
 }
 
-/// Returns the facts about pipelines on the one broker that reports their problems, so that a round of scrapes collects them once.
+/// Returns the facts about pipelines on the one broker that reports their problems, so that a round
+/// of scrapes collects them once.
 async fn facts_to_report(console: &Console, broker: &Broker) -> Option<Arc<PipelineFacts>> {
     let reporter = reporter(&broker.image())?;
     if reporter == broker.node_id() { Some(console.pipelines(ANSWER_WAIT).await) } else { None }

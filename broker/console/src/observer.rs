@@ -1,4 +1,5 @@
-//! The observer: keeps this broker's history and events, and answers the questions of all consoles in the cluster.
+//! The observer: keeps this broker's history and events, and answers the questions of all consoles
+//! in the cluster.
 
 use std::net::SocketAddr;
 use std::sync::{Arc, OnceLock};
@@ -26,14 +27,16 @@ use super::report::{Failure, LogDir, Report, Usage};
 /// The time that a broker waits for its own disks and coordinators before it answers without them.
 const MEASURE_WAIT: Duration = Duration::from_millis(800);
 
-/// The time that a [`lag::report`] waits for the leaders. It is shorter than [`MEASURE_WAIT`], so that a silent leader hides no group.
+/// The time that a [`lag::report`] waits for the leaders. It is shorter than [`MEASURE_WAIT`], so
+/// that a silent leader hides no group.
 const EXTENTS_WAIT: Duration = Duration::from_millis(500);
 
 /// The time that a broker may take to answer.
 pub(crate) const ANSWER_WAIT: Duration = Duration::from_secs(2);
 
-/// The time that a fenced broker may take. It is probably down, and should not slow down every page.
-/// It is longer than [`MEASURE_WAIT`], so that a busy broker is not taken for one that is down.
+/// The time that a fenced broker may take. It is probably down, and should not slow down every
+/// page. It is longer than [`MEASURE_WAIT`], so that a busy broker is not taken for one that is
+/// down.
 const FENCED_WAIT: Duration = Duration::from_secs(1);
 
 /// The size of the largest answer that is parsed on a thread that also serves clients.
@@ -183,7 +186,8 @@ impl Observer {
         Self { http, ..Self::default() }
     }
 
-    /// Copies the events of the broker that remembers the most, so that they outlast a rolling restart.
+    /// Copies the events of the broker that remembers the most, so that they outlast a rolling
+    /// restart.
     pub(crate) async fn copy_events(&self, broker: &Arc<Broker>) {
         // A cluster without topics is new, and has no history.
         if broker.image().topics().partition_count() == 0 {

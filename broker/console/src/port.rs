@@ -26,8 +26,8 @@ pub struct Bound {
     routes: fn(Console) -> axum::Router,
 }
 
-/// Binds the address in `http.listener`; returns `None` if there is none. If the default address cannot be bound, this only
-/// logs a warning, because the broker works without it.
+/// Binds the address in `http.listener`; returns `None` if there is none. If the default address
+/// cannot be bound, this only logs a warning, because the broker works without it.
 pub async fn bind(wanted: &HttpListener, tls: Option<Arc<ServerTls>>) -> io::Result<Option<Bound>> {
     let Some(address) = &wanted.address else { return Ok(None) };
     match Port::bind("http.listener", address).await {
@@ -64,8 +64,8 @@ impl Bound {
     }
 }
 
-/// Spawns a task that is dropped once the broker has stopped. It keeps running during the shutdown, so that a supervisor can
-/// see that the broker is stopping.
+/// Spawns a task that is dropped once the broker has stopped. It keeps running during the shutdown,
+/// so that a supervisor can see that the broker is stopping.
 pub(crate) fn spawn_until_stopped(
     mut stopping: watch::Receiver<bool>,
     task: impl Future<Output = ()> + Send + 'static,

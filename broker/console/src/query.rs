@@ -1,7 +1,7 @@
 //! An inquiry: the requests that one page sends to the cluster, within a common deadline.
 //!
-//! An inquiry first finds out which brokers answer, and then asks only those. A request that fails or takes too long leaves a note,
-//! which the page shows above the data that did arrive.
+//! An inquiry first finds out which brokers answer, and then asks only those. A request that fails
+//! or takes too long leaves a note, which the page shows above the data that did arrive.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -86,7 +86,8 @@ impl ClusterQuery {
         Ok(inquiry)
     }
 
-    /// Returns an inquiry for a user who may not describe the cluster. It says that records are missing, but not why.
+    /// Returns an inquiry for a user who may not describe the cluster. It says that records are
+    /// missing, but not why.
     pub(crate) fn into_discreet(self) -> Self {
         Self { notes: Mutex::default(), is_discreet: true, ..self }
     }
@@ -134,7 +135,8 @@ impl ClusterQuery {
         self.call(step).await.inspect_err(|error| self.note(sentence(error))).ok()
     }
 
-    /// Runs requests concurrently, as one step. Returns the results of those that succeed in time, in any order.
+    /// Runs requests concurrently, as one step. Returns the results of those that succeed in time,
+    /// in any order.
     pub(crate) async fn get_all<T>(
         &self,
         requests: Vec<impl Future<Output = Result<T, Error>>>,
@@ -151,7 +153,8 @@ impl ClusterQuery {
         answers
     }
 
-    /// Sends an extension to all brokers that answer, and returns their items, each with its broker.
+    /// Sends an extension to all brokers that answer, and returns their items, each with its
+    /// broker.
     pub(crate) async fn ask_all<T, E: Extension<Response = Vec<T>>>(
         &self,
         request: &E,
@@ -173,7 +176,8 @@ impl ClusterQuery {
         self.call(require_topic(self.cluster(), name)).await
     }
 
-    /// Lists an offset of each partition that has a reachable leader. The partitions' topics must be in the cluster's view.
+    /// Lists an offset of each partition that has a reachable leader. The partitions' topics must
+    /// be in the cluster's view.
     pub(crate) async fn offsets(
         &self,
         partitions: &[TopicPartition],
@@ -184,7 +188,8 @@ impl ClusterQuery {
         listed.filter_map(|(of, offset)| Some((of, offset?))).collect()
     }
 
-    /// Like [`Self::offsets`], but also returns the partitions that have no matching offset, with `None`.
+    /// Like [`Self::offsets`], but also returns the partitions that have no matching offset, with
+    /// `None`.
     pub(crate) async fn listed(
         &self,
         partitions: &[TopicPartition],
@@ -261,7 +266,8 @@ impl ClusterQuery {
         }
     }
 
-    /// Withdraws the notes about brokers that do not answer, because the page needs nothing from them.
+    /// Withdraws the notes about brokers that do not answer, because the page needs nothing from
+    /// them.
     pub(crate) fn excuse_brokers(&self) {
         self.notes.lock().retain(|note| !note.ends_with(BROKER_IS_MISSING));
     }
@@ -272,7 +278,8 @@ impl ClusterQuery {
     }
 }
 
-/// Fetches the metadata of a topic. Fails if the topic does not exist, or if the user may not describe it.
+/// Fetches the metadata of a topic. Fails if the topic does not exist, or if the user may not
+/// describe it.
 pub(crate) async fn require_topic(cluster: &Cluster, name: &str) -> Result<Arc<Topic>, Error> {
     let doing = || format!("find topic \"{name}\"");
     let missing = || Error::refused(doing(), protocol::ErrorCode::UnknownTopicOrPartition, None);

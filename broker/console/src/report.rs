@@ -1,6 +1,7 @@
 //! The report of a broker: the part of its state that the metadata does not contain.
 //!
-//! Reports are JSON. Every field has a default and unknown fields are skipped, so brokers of different releases understand each other.
+//! Reports are JSON. Every field has a default and unknown fields are skipped, so brokers of
+//! different releases understand each other.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -36,7 +37,8 @@ pub(crate) struct Report {
     pub(crate) connections: i64,
     /// The expiry time of each listener's certificate, in seconds since the Unix epoch.
     pub(crate) certificates: BTreeMap<Arc<str>, i64>,
-    /// The time at which it saw each fenced broker being fenced, in milliseconds since the Unix epoch.
+    /// The time at which it saw each fenced broker being fenced, in milliseconds since the Unix
+    /// epoch.
     pub(crate) fenced_since: BTreeMap<i32, i64>,
     /// The nodes that it cannot work with.
     pub(crate) peer_failures: Vec<Failure>,

@@ -43,7 +43,8 @@ impl Console {
     }
 }
 
-/// Lets requests begin one by one, and tenants take turns. The others sleep meanwhile, so a health check never queues behind them.
+/// Lets requests begin one by one, and tenants take turns. The others sleep meanwhile, so a health
+/// check never queues behind them.
 async fn take_turns(
     Extension(from): Extension<Arc<Visitor>>,
     request: Request,

@@ -1,4 +1,5 @@
-//! Samples the counters every two seconds, and the lag of groups every ten, for the charts and the health report.
+//! Samples the counters every two seconds, and the lag of groups every ten, for the charts and the
+//! health report.
 //!
 //! Neither grows with the number of idle topics or groups.
 

@@ -1,4 +1,5 @@
-//! The schemas that the records of one page or stream name. They are looked up as its user, and never shared with another one.
+//! The schemas that the records of one page or stream name. They are looked up as its user, and
+//! never shared with another one.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -28,8 +29,9 @@ impl SchemaCache {
         Self(Arc::new(Mutex::new((Decoder::new(registry), None))))
     }
 
-    /// Looks up the schemas of these records, and returns a decoder for a worker. Returns `None` if that takes longer than `wait`,
-    /// if the registry is away, or if the user has no room for the schemas.
+    /// Looks up the schemas of these records, and returns a decoder for a worker. Returns `None` if
+    /// that takes longer than `wait`, if the registry is away, or if the user has no room for the
+    /// schemas.
     pub(crate) async fn decoder_for(
         &self,
         records: &[Record],

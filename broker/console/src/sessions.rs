@@ -1,8 +1,10 @@
 //! Sessions: the connections over which the console sends a visitor's requests.
 //!
-//! The console is a Kafka client. It connects to the inter-broker listeners with the broker's credentials, and switches each connection
-//! to the visitor's principal and address before it uses it. ACLs, quotas and the audit log therefore apply as they do to any client
-//! (docs/decisions/console-acts-as-the-user.md). Without an authorizer, visitors have no principal, and the connections stay the broker's.
+//! The console is a Kafka client. It connects to the inter-broker listeners with the broker's
+//! credentials, and switches each connection to the visitor's principal and address before it uses
+//! it. ACLs, quotas and the audit log therefore apply as they do to any client
+//! (docs/decisions/console-acts-as-the-user.md). Without an authorizer, visitors have no principal,
+//! and the connections stay the broker's.
 
 use std::collections::VecDeque;
 use std::sync::{Arc, Weak};
@@ -19,8 +21,8 @@ use super::allowance::Allowance;
 
 /// The client id of all sessions.
 pub(crate) const CLIENT_ID: &str = "sapwood-console";
-/// Limits the file descriptors of idle sessions; a user without one connects again. A session has at most
-/// two connections to each broker, and a third one to this broker.
+/// Limits the file descriptors of idle sessions; a user without one connects again. A session has
+/// at most two connections to each broker, and a third one to this broker.
 const SESSIONS_MAX: usize = 16;
 /// The reservation for the buffers and the metadata of a session.
 const SESSION_BYTES: usize = 256 << 10;
@@ -30,7 +32,8 @@ const LIFETIME: Duration = Duration::from_secs(60);
 const RETRY_TIME: Duration = Duration::from_millis(400);
 /// The time limit for a change, and for the response to any request.
 pub(crate) const CHANGE_TIME: Duration = Duration::from_secs(10);
-/// The time limit for a fetch of a long search. A quota may delay the fetch, or its partition may need a new leader.
+/// The time limit for a fetch of a long search. A quota may delay the fetch, or its partition may
+/// need a new leader.
 const SEARCH_TIME: Duration = Duration::from_secs(30);
 
 /// The sessions of recent visitors, oldest first.
@@ -45,7 +48,8 @@ struct Session {
 }
 
 impl Sessions {
-    /// Returns the connections with which a user reads. Pages share them, so that they need not log in to every broker again.
+    /// Returns the connections with which a user reads. Pages share them, so that they need not log
+    /// in to every broker again.
     pub(crate) fn for_reading(self: &Arc<Self>, broker: &Broker, user: &Impersonation) -> Cluster {
         let mut sessions = self.0.lock();
         sessions.retain(|session| session.reservation.memory_pool().can_keep(0));
@@ -66,7 +70,8 @@ impl Sessions {
     }
 }
 
-/// Drops a session after its lifetime. Its connections close when the last page that uses them is done.
+/// Drops a session after its lifetime. Its connections close when the last page that uses them is
+/// done.
 async fn expire(sessions: Weak<Sessions>, user: Impersonation) {
     tokio::time::sleep(LIFETIME).await;
     if let Some(sessions) = sessions.upgrade() {
@@ -74,12 +79,14 @@ async fn expire(sessions: Weak<Sessions>, user: Impersonation) {
     }
 }
 
-/// Returns connections for one change. They are not shared, because a change that waits for the controller would block other requests.
+/// Returns connections for one change. They are not shared, because a change that waits for the
+/// controller would block other requests.
 pub(crate) fn for_changing(broker: &Broker, user: &Impersonation) -> Cluster {
     connect(broker, user, CHANGE_TIME / 2, CHANGE_TIME)
 }
 
-/// Returns connections for one long search. They are not shared, because its fetches would delay those of the user's pages.
+/// Returns connections for one long search. They are not shared, because its fetches would delay
+/// those of the user's pages.
 pub(crate) fn for_searching(broker: &Broker, user: &Impersonation) -> Cluster {
     connect(broker, user, SEARCH_TIME, SEARCH_TIME)
 }

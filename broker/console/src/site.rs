@@ -37,9 +37,11 @@ pub(crate) struct Site {
 /// The limits on the connections of a port.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Limits {
-    /// At this limit, a new connection replaces an old one, so that no newcomer waits in the backlog.
+    /// At this limit, a new connection replaces an old one, so that no newcomer waits in the
+    /// backlog.
     pub(crate) connections: usize,
-    /// The maximum size of the head of a request, and of the chunks of a stream that are prepared ahead of its client.
+    /// The maximum size of the head of a request, and of the chunks of a stream that are prepared
+    /// ahead of its client.
     pub(crate) buffer_bytes: usize,
     /// The time within which a client must send the head of its next request.
     pub(crate) head_wait: Duration,
@@ -71,7 +73,8 @@ impl Site {
                 }
             };
             open.push((visitor, task));
-            // Yield, because an aborted task closes its socket only when the runtime next schedules it.
+            // Yield, because an aborted task closes its socket only when the runtime next schedules
+            // it.
             platform::wakes::yield_now().await;
         }
     }
@@ -88,7 +91,8 @@ impl Site {
             .timer(TokioTimer::new())
             .header_read_timeout(self.limits.head_wait)
             .max_buf_size(self.limits.buffer_bytes)
-            // Otherwise hyper may copy a response, and so release its reservation before it is sent.
+            // Otherwise hyper may copy a response, and so release its reservation before it is
+            // sent.
             .writev(true)
             .serve_connection(TokioIo::new(stream), TowerToHyperService::new(router));
         spawn_until_stopped(self.stopping.clone(), async move {
@@ -103,15 +107,16 @@ impl Site {
     }
 }
 
-/// At the limit, closes the oldest connection of the tenant with the most connections. Those that have not logged in go first.
-/// `open` is ordered by age.
+/// At the limit, closes the oldest connection of the tenant with the most connections. Those that
+/// have not logged in go first. `open` is ordered by age.
 fn make_room(open: &mut Vec<(Arc<Visitor>, JoinHandle<()>)>, limit: usize) {
     open.retain(|(_, task)| !task.is_finished());
     if open.len() < limit {
         return;
     }
     let strangers = open.iter().filter(|(visitor, _)| !visitor.is_admitted()).count();
-    // A quarter of the connections are never closed for one with a login, because health checks and newcomers need them.
+    // A quarter of the connections are never closed for one with a login, because health checks and
+    // newcomers need them.
     let closes_admitted = strangers <= limit / 4;
     let candidate =
         |visitor: &Visitor| (visitor.is_admitted() == closes_admitted).then(|| visitor.tenant());

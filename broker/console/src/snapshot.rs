@@ -1,7 +1,8 @@
-//! A snapshot: the state of the whole cluster at one moment, from the metadata and the reports of the brokers.
+//! A snapshot: the state of the whole cluster at one moment, from the metadata and the reports of
+//! the brokers.
 //!
-//! Only an active controller fences brokers and changes leaders. Without one the metadata is out of date, so a snapshot also counts
-//! the brokers that do not respond as down.
+//! Only an active controller fences brokers and changes leaders. Without one the metadata is out of
+//! date, so a snapshot also counts the brokers that do not respond as down.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -34,12 +35,14 @@ pub(crate) struct ClusterSnapshot {
     pub(crate) controller: Option<NodeId>,
     /// The voters of the quorum, each with `true` if the active controller does not hear from it.
     pub(crate) voters: Vec<(NodeId, bool)>,
-    /// True if no other node has been heard from for a session timeout, and they may still be running.
+    /// True if no other node has been heard from for a session timeout, and they may still be
+    /// running.
     pub(crate) is_cut_off: bool,
     /// The registered brokers, sorted by id.
     pub(crate) members: Vec<Member>,
     pub(crate) partitions: usize,
-    /// The partitions that are not healthy: the worst first, and those of users before internal ones.
+    /// The partitions that are not healthy: the worst first, and those of users before internal
+    /// ones.
     pub(crate) troubled: Vec<UnhealthyPartition>,
 }
 
@@ -51,13 +54,15 @@ pub(crate) struct Member {
     pub(crate) address: String,
     pub(crate) rack: Option<Arc<str>>,
     pub(crate) status: Status,
-    /// True if this node's request got neither an answer nor a refusal. The broker may be running behind a broken link.
+    /// True if this node's request got neither an answer nor a refusal. The broker may be running
+    /// behind a broken link.
     pub(crate) has_timed_out: bool,
     /// The time at which it was fenced, if any broker that responds has seen that.
     pub(crate) fenced_since: Option<TimestampMs>,
     pub(crate) leaders: usize,
     pub(crate) replicas: usize,
-    /// The number of its replicas that are not in sync, without those that a reassignment is still copying.
+    /// The number of its replicas that are not in sync, without those that a reassignment is still
+    /// copying.
     pub(crate) behind: usize,
     pub(crate) report: Option<Report>,
 }
@@ -95,7 +100,8 @@ impl ClusterSnapshot {
         quorum: QuorumInfo,
     ) -> Self {
         let image = broker.image();
-        // The controller may answer requests even though its metadata updates no longer reach this node.
+        // The controller may answer requests even though its metadata updates no longer reach this
+        // node.
         let controller = confirmed_leader(&quorum).filter(|_| !broker.peers().is_unanswered());
         let is_broker = broker.config().node.process_roles.broker;
         let members = answers.into_iter().filter_map(|(id, answer)| {
@@ -133,7 +139,8 @@ impl ClusterSnapshot {
         snapshot
     }
 
-    /// Runs work whose cost grows with the number of partitions. In a large cluster, other tasks move to another thread meanwhile.
+    /// Runs work whose cost grows with the number of partitions. In a large cluster, other tasks
+    /// move to another thread meanwhile.
     pub(crate) fn work<T>(&self, broker: &Broker, work: impl FnOnce() -> T) -> T {
         broker.platform().workers.block_in_place_if(self.partitions > INLINE_PARTITIONS_MAX, work)
     }
@@ -203,7 +210,8 @@ pub(crate) async fn active_controller(host: &RaftHost) -> Option<NodeId> {
     confirmed_leader(&host.describe_quorum().await)
 }
 
-/// Returns the leader if this is its own description. A follower remembers a dead leader, but does not know the end of its log.
+/// Returns the leader if this is its own description. A follower remembers a dead leader, but does
+/// not know the end of its log.
 fn confirmed_leader(quorum: &QuorumInfo) -> Option<NodeId> {
     let leader = quorum.voters.iter().find(|voter| Some(voter.id) == quorum.leader)?;
     (leader.log_end_offset.get() >= 0).then_some(leader.id)

@@ -22,7 +22,8 @@ pub(crate) struct Joining {
     pub(crate) connector: Arc<dyn Connector>,
 }
 
-/// The voters of a quorum without an active controller, each with `true` if its port accepts connections. Empty if they are unknown.
+/// The voters of a quorum without an active controller, each with `true` if its port accepts
+/// connections. Empty if they are unknown.
 #[derive(Debug)]
 pub(crate) struct MissingQuorum(pub(crate) Vec<(NodeId, bool)>);
 

@@ -22,7 +22,8 @@ use super::startup::{Joining, MissingQuorum};
 use super::submissions::Submissions;
 use super::{events, sampler};
 
-/// The maximum time that a page waits for the state of the cluster. Brokers that do not respond take less.
+/// The maximum time that a page waits for the state of the cluster. Brokers that do not respond
+/// take less.
 pub(crate) const SURVEY_WAIT: Duration = Duration::from_secs(20);
 
 /// The state behind the pages.
@@ -87,7 +88,8 @@ impl Console {
         self.joining.get_or_init(|| Joining { host: Arc::clone(host), connector });
     }
 
-    /// Records that the broker has begun to serve clients. Starts the tasks that record its history and events.
+    /// Records that the broker has begun to serve clients. Starts the tasks that record its history
+    /// and events.
     pub fn opened(&self, broker: &Arc<Broker>, tasks: &Tasks) {
         let first = self.observer.since.set(broker.platform().clock.instant()).is_ok()
             && broker.reporter().set(self.observer.clone()).is_ok()
@@ -110,13 +112,15 @@ impl Console {
         });
     }
 
-    /// Returns the state of the cluster; `None` if the broker is starting, or if the snapshot takes longer than `wait`.
+    /// Returns the state of the cluster; `None` if the broker is starting, or if the snapshot takes
+    /// longer than `wait`.
     pub(crate) async fn snapshot(&self, wait: Duration) -> Option<Arc<ClusterSnapshot>> {
         let broker = self.broker()?;
         self.surveys.get(wait, || ClusterSnapshot::take(Arc::clone(broker))).await
     }
 
-    /// Returns the facts of all brokers about pipelines. They are incomplete if the broker is starting, or if they take longer than `wait`.
+    /// Returns the facts of all brokers about pipelines. They are incomplete if the broker is
+    /// starting, or if they take longer than `wait`.
     pub(crate) async fn pipelines(&self, wait: Duration) -> Arc<PipelineFacts> {
         let Some(broker) = self.broker().cloned() else { return Arc::default() };
         let collect = || async move { Some(broker.pipeline_facts(ANSWER_WAIT).await) };

@@ -1,4 +1,5 @@
-//! The state behind forms: the tokens that protect them against cross-site request forgery, and the results of submitted forms.
+//! The state behind forms: the tokens that protect them against cross-site request forgery, and the
+//! results of submitted forms.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -27,7 +28,8 @@ const BRIEF_CHARS: usize = 500;
 /// Issues the tokens that protect forms, and keeps the results of submitted forms.
 #[derive(Debug, Default)]
 pub(crate) struct Submissions {
-    /// The key of the tokens. It is created on first use, and a restart makes the forms of open pages invalid.
+    /// The key of the tokens. It is created on first use, and a restart makes the forms of open
+    /// pages invalid.
     key: std::sync::OnceLock<hmac::Key>,
     /// The results, by their ids.
     results: Mutex<BTreeMap<String, StoredResult>>,
@@ -43,7 +45,8 @@ struct StoredResult {
     _expiry: oneshot::Sender<()>,
 }
 
-/// The result of a submitted form. The URL of the next page has only its id, so that a link cannot make the console show a message.
+/// The result of a submitted form. The URL of the next page has only its id, so that a link cannot
+/// make the console show a message.
 #[derive(Debug)]
 pub(crate) enum Outcome {
     /// The change was made, as the message says.
@@ -137,7 +140,8 @@ impl Fields {
     /// The maximum number of fields. Any further ones are ignored.
     const COUNT_MAX: usize = 32;
 
-    /// Parses `application/x-www-form-urlencoded` data. Browsers send each line break as CR LF, which becomes LF again.
+    /// Parses `application/x-www-form-urlencoded` data. Browsers send each line break as CR LF,
+    /// which becomes LF again.
     pub(crate) fn parse(data: &[u8]) -> Self {
         let field = |field: &[u8]| {
             let (name, value) = field.split_at(memchr::memchr(b'=', field)?);

@@ -45,8 +45,8 @@ pub(crate) fn indented(data: &[u8], chars_max: usize) -> serde_json::Result<Stri
     Ok(indent(&String::from_utf8_lossy(data), chars_max))
 }
 
-/// Indents valid JSON, and stops once the text is longer than `chars_max`. It copies the text instead of parsing it, because a parser
-/// would round large numbers and drop repeated keys.
+/// Indents valid JSON, and stops once the text is longer than `chars_max`. It copies the text
+/// instead of parsing it, because a parser would round large numbers and drop repeated keys.
 pub(crate) fn indent(json: &str, chars_max: usize) -> String {
     let mut text = String::new();
     let mut depth = 0;

@@ -1,7 +1,8 @@
 //! Open transactions: those that this broker coordinates, and those that block consumers.
 //!
-//! A `read_committed` consumer cannot read past the first record of an open transaction. A coordinator ends only the
-//! transactions it knows about. Any other transaction hangs forever, and is visible only on the partition leader (KIP-664).
+//! A `read_committed` consumer cannot read past the first record of an open transaction. A
+//! coordinator ends only the transactions it knows about. Any other transaction hangs forever, and
+//! is visible only on the partition leader (KIP-664).
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -15,7 +16,8 @@ use server::coordinators::positions::COORDINATOR_TIMEOUT;
 use server::logs::hosted::HostedPartition;
 use tokio::time::timeout;
 
-/// An open transaction counts as hanging once it has been idle for the maximum transaction timeout plus this time, as in Kafka.
+/// An open transaction counts as hanging once it has been idle for the maximum transaction timeout
+/// plus this time, as in Kafka.
 const GRACE: Duration = Duration::from_secs(5 * 60);
 
 /// The transactional ids that this broker coordinates.
@@ -43,7 +45,8 @@ pub(crate) struct BlockingTransaction {
     /// The first offset of the transaction, where `read_committed` consumers stop.
     pub(crate) offset: Offset,
     pub(crate) producer: ProducerId,
-    /// The time since the producer's last write to the partition, as far as this broker has seen since it started.
+    /// The time since the producer's last write to the partition, as far as this broker has seen
+    /// since it started.
     pub(crate) idle: Duration,
 }
 

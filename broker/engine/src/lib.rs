@@ -1,8 +1,8 @@
 //! The decisions of a broker, as deterministic state machines.
 //!
-//! This crate has no clock, socket, thread or source of randomness. The time arrives as an argument,
-//! and [`partition`] and [`coordinator`] reach their logs only through the disk that they are given.
-//! The manifest and `clippy.toml` enforce this. Begin reading at [`machine`].
+//! This crate has no clock, socket, thread or source of randomness. The time arrives as an
+//! argument, and [`partition`] and [`coordinator`] reach their logs only through the disk that they
+//! are given. The manifest and `clippy.toml` enforce this. Begin reading at [`machine`].
 
 #![deny(clippy::iter_over_hash_type)]
 

@@ -12,7 +12,8 @@ const FRESH: Duration = Duration::from_secs(1);
 /// The time for which a value is still used if the next one is late.
 const USABLE: Duration = Duration::from_secs(30);
 
-/// At most one computation runs at a time, so a hung disk blocks one thread, however often a page is reloaded.
+/// At most one computation runs at a time, so a hung disk blocks one thread, however often a page
+/// is reloaded.
 #[derive(Debug)]
 pub struct Cached<T> {
     latest: Arc<Mutex<Option<Computed<T>>>>,
@@ -29,7 +30,8 @@ impl<T> Default for Cached<T> {
 }
 
 impl<T: Send + Sync + 'static> Cached<T> {
-    /// Returns a fresh value. If that takes longer than `wait`, returns a recent one or `None`, and the computation continues.
+    /// Returns a fresh value. If that takes longer than `wait`, returns a recent one or `None`, and
+    /// the computation continues.
     pub async fn get<F: Future<Output = Option<T>> + Send + 'static>(
         &self,
         wait: Duration,

@@ -19,7 +19,8 @@ pub struct Clock {
 enum Wall {
     /// The system's clock, which may jump.
     System,
-    /// A clock that begins at `start` and follows the monotonic clock, offset by `error` milliseconds.
+    /// A clock that begins at `start` and follows the monotonic clock, offset by `error`
+    /// milliseconds.
     Simulated { start: TimestampMs, error: &'static AtomicI64 },
 }
 
@@ -29,7 +30,8 @@ impl Clock {
         Self { started: tokio::time::Instant::now(), wall: Wall::System }
     }
 
-    /// Returns a clock that starts at this date and follows tokio's clock. `error` is added to its date, and may change at any time.
+    /// Returns a clock that starts at this date and follows tokio's clock. `error` is added to its
+    /// date, and may change at any time.
     pub fn simulated(start: TimestampMs, error: &'static AtomicI64) -> Self {
         Self { started: tokio::time::Instant::now(), wall: Wall::Simulated { start, error } }
     }

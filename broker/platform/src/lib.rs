@@ -1,9 +1,10 @@
 //! The platform: the services of the machine that a node runs on.
 //!
-//! It provides clocks, randomness, a disk, workers for blocking operations, and connections to other nodes. The broker
-//! always uses these instead of the system's, so the same broker runs on a real machine and in a simulation. A simulation
-//! has one thread, a clock that jumps from event to event (tokio's paused clock), seeded randomness, and a disk whose
-//! delays pass in virtual time. So the simulator tests the code that ships, and a failure can be reproduced from its seed.
+//! It provides clocks, randomness, a disk, workers for blocking operations, and connections to
+//! other nodes. The broker always uses these instead of the system's, so the same broker runs on a
+//! real machine and in a simulation. A simulation has one thread, a clock that jumps from event to
+//! event (tokio's paused clock), seeded randomness, and a disk whose delays pass in virtual time.
+//! So the simulator tests the code that ships, and a failure can be reproduced from its seed.
 
 mod cached;
 mod clock;

@@ -26,8 +26,8 @@ fn of_mac() -> Option<usize> {
     String::from_utf8_lossy(&output.stdout).trim().parse().ok()
 }
 
-/// Returns the lowest limit of the group in a line of `/proc/self/cgroup` and of its ancestors. A container often sees its own group as
-/// the root.
+/// Returns the lowest limit of the group in a line of `/proc/self/cgroup` and of its ancestors. A
+/// container often sees its own group as the root.
 fn group_limit(root: &Path, line: &str) -> Option<usize> {
     let mut parts = line.splitn(3, ':').skip(1);
     let (root, file) = match parts.next()? {

@@ -23,12 +23,14 @@ impl Random {
         Self(Some(Arc::new(Mutex::new(SmallRng::seed_from_u64(seed)))))
     }
 
-    /// Returns a copy of this source. A seeded copy yields the same numbers, but drawing from it does not advance the original.
+    /// Returns a copy of this source. A seeded copy yields the same numbers, but drawing from it
+    /// does not advance the original.
     pub fn fork(&self) -> Self {
         Self(self.0.as_ref().map(|seeded| Arc::new(Mutex::new(seeded.lock().clone()))))
     }
 
-    /// Returns a source for the client library. It is seeded only if this one is, because it also generates the nonces of logins.
+    /// Returns a source for the client library. It is seeded only if this one is, because it also
+    /// generates the nonces of logins.
     pub fn for_client(&self) -> client::platform::Random {
         match &self.0 {
             None => client::platform::Random::system(),

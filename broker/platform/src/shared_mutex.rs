@@ -1,4 +1,5 @@
-//! A mutex that a whole broker or log dir shares. On a large machine, requests would queue for it, so a test counts how often they take one.
+//! A mutex that a whole broker or log dir shares. On a large machine, requests would queue for it,
+//! so a test counts how often they take one.
 
 use std::cell::Cell;
 
@@ -25,7 +26,8 @@ impl<T> SharedMutex<T> {
     }
 }
 
-/// Returns how often this thread has locked a [`SharedMutex`], or the value of a [watch channel](crate::watch).
+/// Returns how often this thread has locked a [`SharedMutex`], or the value of a [watch
+/// channel](crate::watch).
 pub fn shared_locks_taken() -> u64 {
     TAKEN.get()
 }

@@ -10,7 +10,8 @@ use tokio::time::sleep;
 
 /// Objects that are written once. A key is a path with slashes, relative to the store's URL.
 ///
-/// Each call makes one attempt, which ends within a few minutes. After an error, a change may still take effect.
+/// Each call makes one attempt, which ends within a few minutes. After an error, a change may still
+/// take effect.
 pub trait Store: fmt::Debug + Send + Sync {
     /// Writes an object durably, all at once. Its content is the concatenation of `parts`.
     fn put<'a>(&'a self, key: &'a str, parts: Vec<Bytes>) -> BoxFuture<'a, Result<(), StoreError>>;
@@ -22,8 +23,9 @@ pub trait Store: fmt::Debug + Send + Sync {
         range: Range<u64>,
     ) -> BoxFuture<'a, Result<Bytes, StoreError>>;
 
-    /// Lists one page of the objects below a prefix that ends with a slash. All pages together include each [`Self::put`] that was
-    /// complete before the first one. Most stores sort the keys; with one that does not, some callers need more time or memory.
+    /// Lists one page of the objects below a prefix that ends with a slash. All pages together
+    /// include each [`Self::put`] that was complete before the first one. Most stores sort the
+    /// keys; with one that does not, some callers need more time or memory.
     fn list<'a>(
         &'a self,
         prefix: &'a str,
@@ -69,7 +71,8 @@ impl<'a> Pages<'a> {
         Self { store, prefix, retries, next: Some(Cursor::Start) }
     }
 
-    /// Returns the next page, or `None` after the last one. After an error, the next call asks for the same page again.
+    /// Returns the next page, or `None` after the last one. After an error, the next call asks for
+    /// the same page again.
     pub async fn next_page(&mut self) -> Result<Option<Vec<Object>>, StoreError> {
         let Some(cursor) = &self.next else { return Ok(None) };
         let page = self.retries.run(|| self.store.list(self.prefix, cursor)).await?;
@@ -87,7 +90,8 @@ impl<'a> Pages<'a> {
     }
 }
 
-/// The number of times that a request is repeated while the store is [unavailable](StoreErrorKind::Unavailable).
+/// The number of times that a request is repeated while the store is
+/// [unavailable](StoreErrorKind::Unavailable).
 #[derive(Clone, Copy, Debug)]
 pub struct Retries(u32);
 

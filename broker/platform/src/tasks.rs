@@ -1,6 +1,8 @@
-//! The background tasks of a node. A task that died unnoticed would leave a node that keeps its role without doing its work.
+//! The background tasks of a node. A task that died unnoticed would leave a node that keeps its
+//! role without doing its work.
 //!
-//! A task whose state can be rebuilt is restarted after a panic. Any other is vital: its panic stops the node.
+//! A task whose state can be rebuilt is restarted after a panic. Any other is vital: its panic
+//! stops the node.
 
 use std::panic::{AssertUnwindSafe, resume_unwind};
 use std::sync::Arc;
@@ -73,7 +75,8 @@ impl Tasks {
         self.spawned.lock().push(tokio::spawn(restart_after_panics(name, start)));
     }
 
-    /// Like [`Self::vital`], for a task that the caller runs and ends itself, for example on a thread of its own.
+    /// Like [`Self::vital`], for a task that the caller runs and ends itself, for example on a
+    /// thread of its own.
     pub fn guard(
         &self,
         name: &'static str,
@@ -143,7 +146,8 @@ impl Task {
     }
 }
 
-/// Runs the task that `start` returns until it ends without a panic. For tasks that come and go, and that their owner aborts.
+/// Runs the task that `start` returns until it ends without a panic. For tasks that come and go,
+/// and that their owner aborts.
 pub async fn restart_after_panics<F: Future<Output = ()>>(
     name: &'static str,
     mut start: impl FnMut() -> F,
@@ -163,7 +167,8 @@ pub fn task_restarts() -> u64 {
     RESTARTS.load(Ordering::Relaxed)
 }
 
-/// Resumes the panic of a task that was awaited. Does nothing if the task was aborted, as when the process ends.
+/// Resumes the panic of a task that was awaited. Does nothing if the task was aborted, as when the
+/// process ends.
 pub fn pass_on(failure: JoinError) {
     if let Ok(panic) = failure.try_into_panic() {
         resume_unwind(panic);

@@ -1,10 +1,13 @@
-//! Wakes: keeps a thread that blocks without warning from taking other tasks with it (docs/decisions/partial-failures.md).
+//! Wakes: keeps a thread that blocks without warning from taking other tasks with it
+//! (docs/decisions/partial-failures.md).
 //!
-//! tokio's threads steal tasks from each other's queues. But each thread also keeps tasks in two places that no other can reach:
+//! tokio's threads steal tasks from each other's queues. But each thread also keeps tasks in two
+//! places that no other can reach:
 //!
-//! - Its *LIFO slot* has the last task that it has woken. [`vacate_slot`] moves that task to the queue.
-//! - Its list of deferred wakes has the tasks that have yielded, or used up their budget. [`yield_now`] and [`wake_if_deferred`] give
-//!   these a second way to be woken.
+//! - Its *LIFO slot* has the last task that it has woken. [`vacate_slot`] moves that task to the
+//!   queue.
+//! - Its list of deferred wakes has the tasks that have yielded, or used up their budget.
+//!   [`yield_now`] and [`wake_if_deferred`] give these a second way to be woken.
 
 use std::cell::Cell;
 use std::future::poll_fn;
@@ -30,10 +33,11 @@ struct Placeholder {
     parent: Option<Id>,
 }
 
-/// Lets other threads run the task that this thread has last woken, by putting an empty task in its place.
+/// Lets other threads run the task that this thread has last woken, by putting an empty task in its
+/// place.
 ///
-/// Displacing a task wakes another thread, which costs more than an append. So one placeholder serves a series of calls, until a wake is
-/// [noted](note).
+/// Displacing a task wakes another thread, which costs more than an append. So one placeholder
+/// serves a series of calls, until a wake is [noted](note).
 pub fn vacate_slot() {
     let parent = task::try_id();
     let known = PLACEHOLDER.take().filter(|it| it.parent == parent && !it.task.is_finished());
@@ -50,7 +54,8 @@ pub fn note() {
     drop(PLACEHOLDER.try_with(Cell::take));
 }
 
-/// Wraps the future of a task, so that each of its wakes is [noted](note), and none is only deferred.
+/// Wraps the future of a task, so that each of its wakes is [noted](note), and none is only
+/// deferred.
 pub fn noted<F: Future>(work: F) -> impl Future<Output = F::Output> {
     let mut work = Box::pin(work);
     let noting = Arc::new(NotingWaker(AtomicWaker::new()));
@@ -76,7 +81,8 @@ impl Wake for NotingWaker {
     }
 }
 
-/// Wakes the current task after a poll that has used up its budget. tokio would wake it only after running other tasks on this thread.
+/// Wakes the current task after a poll that has used up its budget. tokio would wake it only after
+/// running other tasks on this thread.
 pub fn wake_if_deferred(waker: &Waker) {
     if !task::coop::has_budget_remaining() {
         waker.wake_by_ref();

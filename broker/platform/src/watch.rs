@@ -1,7 +1,7 @@
 //! A watch channel: holds the latest value, and notifies receivers of changes.
 //!
-//! It works like tokio's, except that receivers are woken in the order in which they were created. tokio distributes
-//! them randomly over eight lists, so two runs with the same seed would differ.
+//! It works like tokio's, except that receivers are woken in the order in which they were created.
+//! tokio distributes them randomly over eight lists, so two runs with the same seed would differ.
 
 use std::collections::BTreeMap;
 use std::future::poll_fn;
@@ -39,7 +39,8 @@ struct Channel<T> {
     /// Must be locked before `state` if both are needed.
     value: RwLock<T>,
     state: SharedMutex<State>,
-    /// The number of times that the waiting receivers were woken. It changes only while `state` is locked.
+    /// The number of times that the waiting receivers were woken. It changes only while `state` is
+    /// locked.
     round: AtomicU64,
 }
 
@@ -78,7 +79,8 @@ impl<T> Channel<T> {
         self.value.read_recursive()
     }
 
-    /// Takes the wakers of the waiting receivers. The caller uses them once it has released its locks.
+    /// Takes the wakers of the waiting receivers. The caller uses them once it has released its
+    /// locks.
     fn end_round(&self, state: &mut State) -> BTreeMap<u64, Waker> {
         self.round.fetch_add(1, SeqCst);
         std::mem::take(&mut state.waiting)

@@ -1,7 +1,8 @@
 //! Workers: run operations that must not block the network threads.
 //!
-//! On a real machine they are threads, which a slow or hung disk may block. A simulation has one thread: each operation is a
-//! task that simulates disk latency by sleeping in virtual time, once before it takes effect and once before it returns.
+//! On a real machine they are threads, which a slow or hung disk may block. A simulation has one
+//! thread: each operation is a task that simulates disk latency by sleeping in virtual time, once
+//! before it takes effect and once before it returns.
 
 use std::fmt;
 use std::future::Future;
@@ -35,8 +36,8 @@ impl Workers {
         self.0.is_some()
     }
 
-    /// Runs an operation that may block on a disk. It is completed even if the returned future is dropped. Returns an
-    /// error if it panicked.
+    /// Runs an operation that may block on a disk. It is completed even if the returned future is
+    /// dropped. Returns an error if it panicked.
     pub async fn run<T: Send + 'static>(
         &self,
         work: impl FnOnce() -> T + Send + 'static,
@@ -50,7 +51,8 @@ impl Workers {
         }
     }
 
-    /// Runs an operation on the current thread, which must be allowed to block (see [`Workers::spawn_dedicated`]).
+    /// Runs an operation on the current thread, which must be allowed to block (see
+    /// [`Workers::spawn_dedicated`]).
     pub async fn run_inline<T>(&self, work: impl FnOnce() -> T) -> T {
         let Some(delay) = &self.0 else { return work() };
         tokio::time::sleep(delay()).await;
@@ -59,12 +61,14 @@ impl Workers {
         done
     }
 
-    /// Runs an operation on the current thread. If `is_long` is true, this thread's other tasks move to another thread.
+    /// Runs an operation on the current thread. If `is_long` is true, this thread's other tasks
+    /// move to another thread.
     pub fn block_in_place_if<T>(&self, is_long: bool, work: impl FnOnce() -> T) -> T {
         if is_long && !self.are_simulated() { tokio::task::block_in_place(work) } else { work() }
     }
 
-    /// Runs a long-lived task on its own thread with a small runtime. Calls `ended` after all tasks of that runtime have ended.
+    /// Runs a long-lived task on its own thread with a small runtime. Calls `ended` after all tasks
+    /// of that runtime have ended.
     pub fn spawn_dedicated<T, F>(
         &self,
         name: &str,
@@ -90,7 +94,8 @@ impl Workers {
         std::thread::Builder::new().name(name.to_owned()).spawn(work).map(drop)
     }
 
-    /// Runs `work` for each item, on several threads, and returns the results in the order of the items.
+    /// Runs `work` for each item, on several threads, and returns the results in the order of the
+    /// items.
     pub fn each<I: Sync, T: Send>(
         &self,
         items: &[I],
@@ -101,7 +106,8 @@ impl Workers {
         if self.are_simulated() || threads <= 1 {
             return items.iter().map(work).collect();
         }
-        // Each thread takes the next item when it is free, so that a slow item does not delay the remaining items.
+        // Each thread takes the next item when it is free, so that a slow item does not delay the
+        // remaining items.
         let next = AtomicUsize::new(0);
         let work_on_next = || {
             let index = next.fetch_add(1, Ordering::Relaxed);

@@ -1,7 +1,9 @@
-//! Benchmarks the metadata of large clusters, with three controllers on separate log directories and three brokers without logs.
+//! Benchmarks the metadata of large clusters, with three controllers on separate log directories
+//! and three brokers without logs.
 //!
-//! `cargo bench -p sapwood-raft --bench metadata` prints a row for each number of partitions. Each topic has a thousand
-//! partitions with three replicas. The log directories are created below `TMPDIR`.
+//! `cargo bench -p sapwood-raft --bench metadata` prints a row for each number of partitions. Each
+//! topic has a thousand partitions with three replicas. The log directories are created below
+//! `TMPDIR`.
 
 use std::collections::BTreeMap;
 use std::io;

@@ -1,7 +1,8 @@
 //! The addresses of the quorum's members.
 //!
-//! The log stores them. But if the configuration lists the controllers with their ids (`controller.quorum.voters`), it takes
-//! precedence: all controllers may have moved while they were stopped, and they must find each other before they can change the log.
+//! The log stores them. But if the configuration lists the controllers with their ids
+//! (`controller.quorum.voters`), it takes precedence: all controllers may have moved while they
+//! were stopped, and they must find each other before they can change the log.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -1,4 +1,5 @@
-//! Adopted metadata: the image that `sapwood server adopt` has read from Apache Kafka, until a cluster is founded with it.
+//! Adopted metadata: the image that `sapwood server adopt` has read from Apache Kafka, until a
+//! cluster is founded with it.
 //!
 //! ```text
 //! __cluster_metadata-0/adopted
@@ -11,13 +12,16 @@
 //! records   to the end
 //! ```
 //!
-//! Each node adopts its own copy of Kafka's log, and the copies may end at different offsets. As in a Raft election, the voter with the
-//! greatest [`LogEnd`] in a majority has everything that Kafka committed, so it founds the cluster ([`super::discovery`]).
+//! Each node adopts its own copy of Kafka's log, and the copies may end at different offsets. As in
+//! a Raft election, the voter with the greatest [`LogEnd`] in a majority has everything that Kafka
+//! committed, so it founds the cluster ([`super::discovery`]).
 //!
-//! The founder installs its image as a snapshot, as if Kafka's last leader had sent it. The image and the first membership therefore become
-//! durable together, terms and indexes continue Kafka's epochs and offsets, and the other nodes receive the image like any other snapshot.
+//! The founder installs its image as a snapshot, as if Kafka's last leader had sent it. The image
+//! and the first membership therefore become durable together, terms and indexes continue Kafka's
+//! epochs and offsets, and the other nodes receive the image like any other snapshot.
 //!
-//! `sapwood server restore` writes the same file. All its nodes have the same image, so any restored controller may found the cluster.
+//! `sapwood server restore` writes the same file. All its nodes have the same image, so any
+//! restored controller may found the cluster.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -62,7 +66,8 @@ structs! {
 }
 
 impl Adopted {
-    /// Returns the metadata of a restore. It has an end, so a controller that was not restored leaves the founding to one that was.
+    /// Returns the metadata of a restore. It has an end, so a controller that was not restored
+    /// leaves the founding to one that was.
     pub fn restored(image: Image) -> Self {
         Self { end: LogEnd { epoch: LeaderEpoch(1), offset: Offset(1) }, voters: Vec::new(), image }
     }
@@ -92,13 +97,15 @@ impl Adopted {
         Self::decode(&bytes).map(Some).map_err(invalid)
     }
 
-    /// Removes the file once the node has joined its cluster, so that the outdated image can never bootstrap another one.
+    /// Removes the file once the node has joined its cluster, so that the outdated image can never
+    /// bootstrap another one.
     pub fn remove(disk: &AnyDisk, log_dir: &Path) -> io::Result<()> {
         disk.remove_file(&path(log_dir))?;
         disk.sync_dir(&log_dir.join(METADATA_DIR))
     }
 
-    /// Checks that these nodes, which have adopted their logs, are a majority of Kafka's voters. Any other set may lack committed changes.
+    /// Checks that these nodes, which have adopted their logs, are a majority of Kafka's voters.
+    /// Any other set may lack committed changes.
     pub(crate) fn check_majority(&self, nodes: &[NodeId]) -> Result<(), String> {
         let missing = self.voters.iter().filter(|voter| !nodes.contains(voter));
         let missing: Vec<String> = missing.map(ToString::to_string).collect();
@@ -112,7 +119,8 @@ impl Adopted {
         ))
     }
 
-    /// Returns the snapshot that founds a cluster with these voters, and the vote to install it with.
+    /// Returns the snapshot that founds a cluster with these voters, and the vote to install it
+    /// with.
     pub(crate) fn first_snapshot(
         &self,
         voters: BTreeMap<DirectoryId, Member>,

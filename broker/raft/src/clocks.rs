@@ -1,7 +1,8 @@
 //! Compares the wall clocks of the nodes through the active controller.
 //!
-//! Every node sends its clock reading to the active controller, which replies with the other clocks' offsets from its
-//! own. Messages may be delayed by seconds, so the comparison only detects clocks that are off by minutes.
+//! Every node sends its clock reading to the active controller, which replies with the other
+//! clocks' offsets from its own. Messages may be delayed by seconds, so the comparison only detects
+//! clocks that are off by minutes.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -27,7 +28,8 @@ pub(crate) struct ClockReading {
 pub(crate) struct ClocksHeard {
     /// The reading of its own clock.
     pub(crate) wall_ms: i64,
-    /// The offsets of the other nodes' clocks from the controller's, excluding the node that asked. Positive means ahead.
+    /// The offsets of the other nodes' clocks from the controller's, excluding the node that asked.
+    /// Positive means ahead.
     pub(crate) ahead_ms: Vec<i64>,
 }
 
@@ -45,7 +47,8 @@ pub enum ClocksCompared {
     Unheard,
     /// No active controller has responded.
     Unanswered,
-    /// The offsets of the other nodes' clocks from this node's, in milliseconds. Positive means ahead.
+    /// The offsets of the other nodes' clocks from this node's, in milliseconds. Positive means
+    /// ahead.
     Ahead(Vec<i64>),
 }
 
@@ -61,8 +64,8 @@ impl Clocks {
         ClocksHeard { wall_ms: now.wall.get(), ahead_ms: self.ahead_of_us(now, node) }
     }
 
-    /// Returns how far the clock of each node except `asking` is ahead of ours. Accounts for any jump of our clock
-    /// since the readings arrived.
+    /// Returns how far the clock of each node except `asking` is ahead of ours. Accounts for any
+    /// jump of our clock since the readings arrived.
     pub(crate) fn ahead_of_us(&self, now: Now, asking: NodeId) -> Vec<i64> {
         let mut heard = self.0.lock();
         heard.retain(|_, (_, at)| now.instant.since(*at) <= FRESH);
@@ -96,7 +99,8 @@ mod tests {
         assert_eq!(hear(12, 4, 0), [700], "node 3 was silent for too long");
     }
 
-    /// Regression: after its clock had jumped, the active controller relied on old readings, and deleted records that seemed expired.
+    /// Regression: after its clock had jumped, the active controller relied on old readings, and
+    /// deleted records that seemed expired.
     #[test]
     fn a_jump_of_our_clock_shows_in_old_readings() {
         let clocks = Clocks::default();

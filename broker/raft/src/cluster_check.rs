@@ -1,7 +1,9 @@
-//! The cluster check: a starting member verifies that the controllers in its configuration belong to its own cluster.
+//! The cluster check: a starting member verifies that the controllers in its configuration belong
+//! to its own cluster.
 //!
-//! Nodes that used to run standalone may be given a shared configuration. Each has a log in which it is the only voter, so each
-//! would lead its own cluster, and clients would write to whichever one they reach.
+//! Nodes that used to run standalone may be given a shared configuration. Each has a log in which
+//! it is the only voter, so each would lead its own cluster, and clients would write to whichever
+//! one they reach.
 
 use std::time::Duration;
 
@@ -14,12 +16,14 @@ use super::message::NodeInfo;
 use super::quorum::{QuorumInfo, ReplicaInfo};
 use super::start_error::StartError;
 
-/// The maximum time that a starting member waits for controllers that are in its configuration but not in its log.
+/// The maximum time that a starting member waits for controllers that are in its configuration but
+/// not in its log.
 const UNKNOWN_WAIT_MAX: Duration = Duration::from_secs(3);
 
 impl RaftHost {
-    /// Checks that the controllers in the configuration belong to the cluster of this node's log. A controller that the
-    /// log does not contain gets some time to respond, since the nodes may be starting together.
+    /// Checks that the controllers in the configuration belong to the cluster of this node's log. A
+    /// controller that the log does not contain gets some time to respond, since the nodes may be
+    /// starting together.
     pub(crate) async fn check_cluster(
         &self,
         me: &NodeInfo,
@@ -72,10 +76,12 @@ fn is_known(named: &ConfiguredController, members: &QuorumInfo) -> bool {
     })
 }
 
-/// Returns an error message if this member must not start because a controller in its configuration belongs to another cluster.
+/// Returns an error message if this member must not start because a controller in its configuration
+/// belongs to another cluster.
 ///
-/// If that controller has the same node id as another voter in the log, it has taken over that voter's address. This must not stop
-/// a healthy majority, so a voter only logs a warning. An observer fails only if it can reach no member of its own cluster.
+/// If that controller has the same node id as another voter in the log, it has taken over that
+/// voter's address. This must not stop a healthy majority, so a voter only logs a warning. An
+/// observer fails only if it can reach no member of its own cluster.
 fn foreign_controller(me: &NodeInfo, members: &QuorumInfo, others: &[&NodeInfo]) -> Option<String> {
     let votes = members.voters.iter().any(|voter| voter.directory_id == me.directory_id);
     let is_ours = |other: &&NodeInfo| {
@@ -126,7 +132,8 @@ mod tests {
         }
     }
 
-    /// Runs the check against another configured controller, as a member of a cluster with these voters.
+    /// Runs the check against another configured controller, as a member of a cluster with these
+    /// voters.
     fn met(voters: &[i32], other: &NodeInfo, ours_answers: bool) -> Option<String> {
         let of_ours = |id| introduction(id, "ours");
         let voter = |id: &i32| ReplicaInfo::unheard(NodeId(*id), of_ours(*id).directory_id);

@@ -63,8 +63,8 @@ pub(crate) async fn commit(
     Outcome::Done
 }
 
-/// Confirms with a quorum that this node is the leader, and waits until everything committed so far is applied. This costs nothing
-/// if there is only one voter.
+/// Confirms with a quorum that this node is the leader, and waits until everything committed so far
+/// is applied. This costs nothing if there is only one voter.
 pub(crate) async fn confirm(raft: Raft) -> Outcome {
     match raft.ensure_linearizable(ReadPolicy::ReadIndex).await {
         Ok(_) => Outcome::Done,
@@ -94,7 +94,8 @@ impl From<RaftError<Types, LinearizableReadError<Types>>> for Outcome {
     }
 }
 
-/// Transfers the leadership to the most up-to-date voter, so that the others need not wait for a timeout.
+/// Transfers the leadership to the most up-to-date voter, so that the others need not wait for a
+/// timeout.
 pub(crate) async fn hand_over(raft: &Raft) {
     let now = raft.metrics().borrow().clone();
     let voters: BTreeSet<_> = now.membership_config.membership().voter_ids().collect();

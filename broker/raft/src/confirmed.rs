@@ -1,15 +1,17 @@
 //! Confirmed state: the votes and entries that each member has confirmed to this node.
 //!
-//! A voter whose disk was restored from a backup has forgotten votes and entries that others rely on. Under its old
-//! identity it could vote twice in one term, or help elect a leader that lacks committed entries. Its partitions lack
-//! acknowledged records too. So a starting member first asks the other voters which votes and entries it has confirmed to them
-//! ([`super::stale_disk`]), and stops if its disk lacks any of them. Until the check ends, it neither votes nor accepts entries.
+//! A voter whose disk was restored from a backup has forgotten votes and entries that others rely
+//! on. Under its old identity it could vote twice in one term, or help elect a leader that lacks
+//! committed entries. Its partitions lack acknowledged records too. So a starting member first asks
+//! the other voters which votes and entries it has confirmed to them ([`super::stale_disk`]), and
+//! stops if its disk lacks any of them. Until the check ends, it neither votes nor accepts entries.
 //!
 //! ```text
 //! __cluster_metadata-0/confirmed      one line per member: directory.id, term, leader's directory.id, entries
 //! ```
 //!
-//! The file preserves the confirmed states across restarts. It is written rarely and may lag: the check is still safe with older states.
+//! The file preserves the confirmed states across restarts. It is written rarely and may lag: the
+//! check is still safe with older states.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -56,7 +58,8 @@ impl Known {
         self.members.iter().map(line).collect()
     }
 
-    /// Updates the state of a member. Ignores older states, since responses may arrive out of order.
+    /// Updates the state of a member. Ignores older states, since responses may arrive out of
+    /// order.
     pub(crate) fn note(&mut self, member: DirectoryId, confirmed: DurableState) {
         let known = self.members.get(&member).copied();
         if Some(confirmed) > known {

@@ -1,11 +1,12 @@
 //! Long-lived connections to other controllers, one for each [`Lane`] (class of messages).
 //!
-//! Messages use an API key that Kafka does not have, within Kafka's frames and headers, so that a controller listener
-//! can distinguish them from requests that clients send there by mistake.
+//! Messages use an API key that Kafka does not have, within Kafka's frames and headers, so that a
+//! controller listener can distinguish them from requests that clients send there by mistake.
 //!
-//! A broken cable causes no error. The kernel retransmits lost data with exponential backoff, and a connection that was
-//! silent for a minute may stay silent for another minute after the cable is repaired. So a connection without a
-//! response for [`SILENCE_MAX`] is replaced, and failed attempts to connect are retried at short intervals.
+//! A broken cable causes no error. The kernel retransmits lost data with exponential backoff, and a
+//! connection that was silent for a minute may stay silent for another minute after the cable is
+//! repaired. So a connection without a response for [`SILENCE_MAX`] is replaced, and failed
+//! attempts to connect are retried at short intervals.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -60,7 +61,8 @@ struct OpenConnection {
 }
 
 impl ControllerConnections {
-    /// Creates an empty set of connections. Each connection authenticates with `login`, if there is one.
+    /// Creates an empty set of connections. Each connection authenticates with `login`, if there is
+    /// one.
     pub fn new(connector: Arc<dyn Connector>, login: Option<Login>) -> Self {
         let options = ConnectionOptions {
             connect_timeout: CONNECT_WAIT_MAX,
@@ -107,7 +109,8 @@ impl ControllerConnections {
                 .map_err(|_| refused(format!("authenticating with {address} timed out")))?
                 .map_err(|error| refused(error.to_string()))?,
         };
-        // A concurrent call may have connected first. Its connection is replaced here, and closes when that call completes.
+        // A concurrent call may have connected first. Its connection is replaced here, and closes
+        // when that call completes.
         let opened = OpenConnection {
             connection: connection.clone(),
             answered_at: Instant::now(),
@@ -118,7 +121,8 @@ impl ControllerConnections {
     }
 }
 
-/// A message that awaits its response. Dropping it before the response arrives marks the connection as silent.
+/// A message that awaits its response. Dropping it before the response arrives marks the connection
+/// as silent.
 struct Awaited<'a> {
     connections: &'a ControllerConnections,
     key: &'a (Address, Lane),

@@ -1,8 +1,10 @@
-//! Contact: an active controller that most voters cannot reach resigns, instead of fencing their brokers.
+//! Contact: an active controller that most voters cannot reach resigns, instead of fencing their
+//! brokers.
 //!
-//! Raft pushes entries, so a leader keeps its quorum while only its outgoing connections work. Heartbeats come in, however, and the
-//! sessions would expire. Each other voter therefore calls the leader regularly, as Kafka's voters do with their fetches (KIP-595),
-//! and the leader needs the calls of a majority (KIP-996 calls this Check Quorum).
+//! Raft pushes entries, so a leader keeps its quorum while only its outgoing connections work.
+//! Heartbeats come in, however, and the sessions would expire. Each other voter therefore calls the
+//! leader regularly, as Kafka's voters do with their fetches (KIP-595), and the leader needs the
+//! calls of a majority (KIP-996 calls this Check Quorum).
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -56,13 +58,15 @@ impl Contact {
         }
     }
 
-    /// Notes that Raft has accepted a leader's message, which arrived at this time. A deposed leader must not count.
+    /// Notes that Raft has accepted a leader's message, which arrived at this time. A deposed
+    /// leader must not count.
     pub(crate) fn record_leader(&self, arrived: Instant) {
         let mut times = self.0.lock();
         times.leader = times.leader.max(Some(arrived));
     }
 
-    /// Returns the time for which a follower needs no ticks, since their only use for it is to start an election.
+    /// Returns the time for which a follower needs no ticks, since their only use for it is to
+    /// start an election.
     pub(crate) fn rest_left(&self) -> Option<Duration> {
         let arrived = self.0.lock().leader?;
         REST.checked_sub(arrived.elapsed()).filter(|left| !left.is_zero())
@@ -73,13 +77,14 @@ impl Contact {
         self.has_majority(quorum, 2 * session / CHECKS)
     }
 
-    /// Returns whether this leader may extend the sessions of brokers. One that is about to resign must
-    /// not, or their leases would outlast the sessions that its successor counts.
+    /// Returns whether this leader may extend the sessions of brokers. One that is about to resign
+    /// must not, or their leases would outlast the sessions that its successor counts.
     pub(crate) fn may_confirm(&self, quorum: &QuorumInfo, session: Duration) -> bool {
         quorum.is_followed() && !self.lacks_majority_for(quorum, 2 * session / CHECKS)
     }
 
-    /// Returns whether the voters that have reached this leader within this time are a majority with it.
+    /// Returns whether the voters that have reached this leader within this time are a majority
+    /// with it.
     fn has_majority(&self, quorum: &QuorumInfo, within: Duration) -> bool {
         let times = self.0.lock();
         let mut count = 0;
@@ -98,8 +103,8 @@ impl Contact {
         is_due && !self.has_majority(quorum, time)
     }
 
-    /// Returns whether most voters, or all of several brokers, have fallen silent. If those brokers are dead, the successor never hears
-    /// them, and fences them.
+    /// Returns whether most voters, or all of several brokers, have fallen silent. If those brokers
+    /// are dead, the successor never hears them, and fences them.
     fn is_lost(&self, quorum: &QuorumInfo, brokers: usize, session: Duration) -> bool {
         let heartbeat = self.0.lock().heartbeat;
         self.lacks_majority_for(quorum, session / 3)
@@ -121,7 +126,8 @@ impl Contact {
         times.heartbeat = None;
     }
 
-    /// Calls the leader, or checks that others call this node. Runs for as long as the controller's loop.
+    /// Calls the leader, or checks that others call this node. Runs for as long as the controller's
+    /// loop.
     pub(crate) async fn watch(self, raft: Raft, peers: FailureDetector, session: Duration) {
         let FailureDetector { node, images, quorum: mut quorums, transport, .. } = peers;
         let votes = |quorum: &QuorumInfo| quorum.voters.len() > 1 && quorum.is_voter(node);
@@ -136,7 +142,8 @@ impl Contact {
                 if let Some(successor) = self.successor(&quorum) {
                     transfer_leadership(&raft, successor.directory_id).await;
                 }
-                // It may never hear of its successor, so it must not confirm heartbeats again as a new leader would.
+                // It may never hear of its successor, so it must not confirm heartbeats again as a
+                // new leader would.
                 self.0.lock().heartbeat = None;
                 pause = session / 3;
             }

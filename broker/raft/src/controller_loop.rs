@@ -1,5 +1,6 @@
-//! The loop that runs the active controller: it commits the proposals of [`ActiveController`], and reports the results to it.
-//! An active controller exists only while this node leads. It starts from the committed image, and ends with the leadership.
+//! The loop that runs the active controller: it commits the proposals of [`ActiveController`], and
+//! reports the results to it. An active controller exists only while this node leads. It starts
+//! from the committed image, and ends with the leadership.
 
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
@@ -33,13 +34,15 @@ const WAITING_MAX: usize = 4_096;
 /// The size of the entries that stay in the log after a snapshot, if another node may need them.
 const KEPT_BYTES: usize = 4 << 20;
 
-/// The delay before this node checks again whether it is still the leader during a leadership transfer. The successor may be down.
+/// The delay before this node checks again whether it is still the leader during a leadership
+/// transfer. The successor may be down.
 const HAND_OVER_CHECK_DELAY: Duration = Duration::from_millis(50);
 
 /// The maximum time that a shutdown waits for a hung disk.
 pub(crate) const CLOSE_WAIT_MAX: Duration = Duration::from_secs(30);
 
-/// The maximum time that a shutdown waits for the current commit. Without a quorum it would never complete.
+/// The maximum time that a shutdown waits for the current commit. Without a quorum it would never
+/// complete.
 const LAST_COMMIT_WAIT_MAX: Duration = Duration::from_secs(5);
 
 /// Commits the active controller's proposals through Raft, and reports the results to it.
@@ -258,7 +261,8 @@ impl ControllerLoop {
         self.snapshot_and_purge(metrics).await
     }
 
-    /// Runs Raft's timer, which ticks twenty times a second, only while it may have work. Returns the time until it may be needed again.
+    /// Runs Raft's timer, which ticks twenty times a second, only while it may have work. Returns
+    /// the time until it may be needed again.
     fn regulate_ticks(&mut self, state: ServerState) -> Option<Duration> {
         let follows = matches!(state, ServerState::Follower | ServerState::Learner);
         let rest = self.parts.contact.rest_left().filter(|_| follows);
@@ -355,7 +359,8 @@ impl ControllerLoop {
                     confirm(raft).await
                 }));
             }
-            // If this node still leads, the next iteration of the loop starts a new active controller.
+            // If this node still leads, the next iteration of the loop starts a new active
+            // controller.
             (Outcome::NotLeader, _) => {
                 self.step_down(&SubmitError::NotController(None));
             }

@@ -1,14 +1,18 @@
 //! Startup discovery: how a node joins its cluster, or creates one together with others.
 //!
-//! The log identifies its members by directory ids, which a configuration cannot contain before the directories exist.
-//! So a node that is not a member yet asks the controllers in its configuration who they are.
+//! The log identifies its members by directory ids, which a configuration cannot contain before the
+//! directories exist. So a node that is not a member yet asks the controllers in its configuration
+//! who they are.
 //!
-//! - If any of them has a log, the cluster exists, and the node asks to join it ([`super::membership`]). It must not create a cluster: a
-//!   node that has lost its disk would otherwise start another cluster under the same name.
-//! - If all have answered and none has a log, the one with the lowest id writes the first entry, which lists them all, and the
-//!   others copy it. If two nodes each wrote a first entry, a disk replaced in between would make their entries differ.
-//! - If controllers have [adopted](super::adopted) the metadata of Apache Kafka, the one with the most recent copy takes the place of the
-//!   one with the lowest id. So does a controller that was restored from a backup.
+//! - If any of them has a log, the cluster exists, and the node asks to join it
+//!   ([`super::membership`]). It must not create a cluster: a node that has lost its disk would
+//!   otherwise start another cluster under the same name.
+//! - If all have answered and none has a log, the one with the lowest id writes the first entry,
+//!   which lists them all, and the others copy it. If two nodes each wrote a first entry, a disk
+//!   replaced in between would make their entries differ.
+//! - If controllers have [adopted](super::adopted) the metadata of Apache Kafka, the one with the
+//!   most recent copy takes the place of the one with the lowest id. So does a controller that was
+//!   restored from a backup.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
@@ -47,14 +51,16 @@ const MEMBERSHIP_CHECK_INTERVAL: Duration = Duration::from_secs(5);
 /// The number of failed checks after which a member asks to join again.
 const FAILED_CHECKS_MAX: usize = 5;
 
-/// The timeout for fetching a relayed message. Must exceed the time for which the controller holds a fetch open.
+/// The timeout for fetching a relayed message. Must exceed the time for which the controller holds
+/// a fetch open.
 const FETCH_WAIT_MAX: Duration = Duration::from_secs(15);
 
 impl RaftHost {
-    /// Creates a cluster, or waits until this node is a member of one. A node that is a member already only checks that
-    /// the controllers in its configuration belong to the same cluster.
+    /// Creates a cluster, or waits until this node is a member of one. A node that is a member
+    /// already only checks that the controllers in its configuration belong to the same cluster.
     ///
-    /// `objection` is awaited just before this node creates an empty cluster, and may return a reason against that.
+    /// `objection` is awaited just before this node creates an empty cluster, and may return a
+    /// reason against that.
     #[boxed]
     pub async fn join_quorum(
         &self,
@@ -101,7 +107,8 @@ impl RaftHost {
         }
     }
 
-    /// Returns Raft's result. An error means that Raft has stopped; in that case, returns the reason why it stopped.
+    /// Returns Raft's result. An error means that Raft has stopped; in that case, returns the
+    /// reason why it stopped.
     async fn unless_stopped<T>(&self, answer: Result<T, String>) -> Result<T, StartError> {
         match answer {
             Ok(answer) => Ok(answer),
@@ -129,7 +136,8 @@ impl RaftHost {
         while let (Ok(Some((member, votes))), Ok(me)) =
             (self.local.membership_entry().await, self.local.introduction().await)
         {
-            // If the configuration lists a controller with its id, the address comes from there, not from the log.
+            // If the configuration lists a controller with its id, the address comes from there,
+            // not from the log.
             let is_named = options.controllers.iter().any(|named| named.id == Some(me.node_id));
             let has_moved = member.endpoints != me.endpoints && !is_named;
             let is_current = !has_moved && member.features == me.features;
@@ -141,7 +149,8 @@ impl RaftHost {
                 continue;
             }
             failed_checks += 1;
-            // A node that was removed while it was unreachable is not told: its own log still lists it as a member.
+            // A node that was removed while it was unreachable is not told: its own log still lists
+            // it as a member.
             if !is_settled || failed_checks > FAILED_CHECKS_MAX {
                 let known = self.known_controllers(&options.controllers);
                 log_if_new(&mut last_logged, self.request_join(&me, options, known).await);
@@ -150,7 +159,8 @@ impl RaftHost {
         }
     }
 
-    /// Asks these controllers to add this node, following their redirects. Returns a log message with the result.
+    /// Asks these controllers to add this node, following their redirects. Returns a log message
+    /// with the result.
     async fn request_join(
         &self,
         me: &NodeInfo,
@@ -170,7 +180,8 @@ impl RaftHost {
         }
     }
 
-    /// Sends a message to the active controller, starting with the controllers in `at` and following their redirects.
+    /// Sends a message to the active controller, starting with the controllers in `at` and
+    /// following their redirects.
     pub(crate) async fn call_active(
         &self,
         message: &Message,
@@ -239,7 +250,8 @@ impl RaftHost {
         known
     }
 
-    /// Fetches relayed messages from controllers that cannot connect to this node. Runs until the host stops.
+    /// Fetches relayed messages from controllers that cannot connect to this node. Runs until the
+    /// host stops.
     #[boxed]
     pub async fn fetch_relayed_messages(self: Arc<Self>, options: &JoinOptions) {
         let Ok(me) = self.local.introduction().await else { return };
@@ -285,7 +297,8 @@ impl RaftHost {
     }
 }
 
-/// Returns whether an address is certain to be this node's own. An advertised host name may belong to another machine.
+/// Returns whether an address is certain to be this node's own. An advertised host name may belong
+/// to another machine.
 fn is_own(at: &Endpoint, own: &[Endpoint]) -> bool {
     is_loopback(&at.host) && own.iter().any(|own| own.port == at.port && own.host == at.host)
 }

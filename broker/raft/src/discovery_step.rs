@@ -1,4 +1,5 @@
-//! The result of [discovery](super::discovery): the next step of a node that is not a member yet, given the introductions of the others.
+//! The result of [discovery](super::discovery): the next step of a node that is not a member yet,
+//! given the introductions of the others.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -78,7 +79,8 @@ pub(crate) fn judge(
     choose_creator(me, adopted, &all, founders)
 }
 
-/// Chooses the controller that creates the cluster: the one with the most recent adopted log, or else the lowest id.
+/// Chooses the controller that creates the cluster: the one with the most recent adopted log, or
+/// else the lowest id.
 fn choose_creator(
     me: &NodeInfo,
     adopted: Option<&Adopted>,
@@ -130,7 +132,8 @@ fn contradiction(
     belongs_elsewhere(me, other, &at).map(DiscoveryStep::OtherCluster)
 }
 
-/// Returns a controller's entry in the first membership. The address of a controller with a configured id comes from the configuration.
+/// Returns a controller's entry in the first membership. The address of a controller with a
+/// configured id comes from the configuration.
 fn founder(introduction: &NodeInfo, named: &ConfiguredController) -> Member {
     let advertises = named.id.is_none() && !introduction.endpoints.is_empty();
     let endpoints =

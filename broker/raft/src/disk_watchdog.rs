@@ -1,7 +1,8 @@
 //! A health check for the disk of the metadata log while this node leads.
 //!
-//! A hung disk reports no error, and Raft's heartbeats do not use the disk. Without this check the node would lead forever
-//! and could commit nothing, not even the failover of this broker's partitions.
+//! A hung disk reports no error, and Raft's heartbeats do not use the disk. Without this check the
+//! node would lead forever and could commit nothing, not even the failover of this broker's
+//! partitions.
 
 use std::time::Duration;
 
@@ -13,8 +14,8 @@ use super::commit::hand_over;
 use super::state_machine::Raft;
 use super::writer::Writer;
 
-/// Runs while this node leads in this term and has followers. It hands over within one broker session timeout, because the
-/// successor needs another one to fence this broker.
+/// Runs while this node leads in this term and has followers. It hands over within one broker
+/// session timeout, because the successor needs another one to fence this broker.
 pub(crate) async fn watch(raft: Raft, writer: Writer, term: u64, session: Duration) {
     let metrics = raft.metrics();
     let leads_others = || {

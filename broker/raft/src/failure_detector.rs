@@ -1,8 +1,9 @@
 //! The failure detector: detects that a process has died, without waiting for a timeout.
 //!
-//! A process that ends closes its connections and ports. So whenever a connection from another node ends, this node checks whether
-//! that node's ports are still open. If they refuse connections, there is no need to wait for a timeout: a broker is fenced,
-//! and an active controller is replaced. A machine without power or network does not respond, and the usual timeouts apply.
+//! A process that ends closes its connections and ports. So whenever a connection from another node
+//! ends, this node checks whether that node's ports are still open. If they refuse connections,
+//! there is no need to wait for a timeout: a broker is fenced, and an active controller is
+//! replaced. A machine without power or network does not respond, and the usual timeouts apply.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -22,7 +23,8 @@ use super::receiver::LocalMember;
 /// The timeout for reporting a dead broker to the active controller.
 const REPORT_WAIT_MAX: Duration = Duration::from_secs(5);
 
-/// The delays between probes of a port that is still open: an exiting process closes its connections before its ports.
+/// The delays between probes of a port that is still open: an exiting process closes its
+/// connections before its ports.
 const PROBE_DELAYS: [Duration; 5] = [
     Duration::ZERO,
     Duration::from_millis(10),
@@ -58,7 +60,8 @@ impl FailureDetector {
         }
     }
 
-    /// Checks all brokers after this node has become the active controller: its predecessor may have missed a dead broker.
+    /// Checks all brokers after this node has become the active controller: its predecessor may
+    /// have missed a dead broker.
     pub(crate) async fn check_all_brokers(&self) {
         let brokers = self.images.borrow().brokers().active().cloned().collect();
         self.check_brokers(brokers).await;

@@ -1,8 +1,9 @@
-//! Tests the metadata files as written by the first release (`tests/fixtures/metadata-30`). Every later release must read them.
+//! Tests the metadata files as written by the first release (`tests/fixtures/metadata-30`). Every
+//! later release must read them.
 //!
-//! When a format changes, these files stay as they are. Their tests still read them, but no longer compare them with
-//! newly written files. The new format gets its own directory, named after the `metadata.version` that introduced it.
-//! Missing files are written if `SAPWOOD_REGENERATE` is set.
+//! When a format changes, these files stay as they are. Their tests still read them, but no longer
+//! compare them with newly written files. The new format gets its own directory, named after the
+//! `metadata.version` that introduced it. Missing files are written if `SAPWOOD_REGENERATE` is set.
 
 #[path = "../../engine/src/metadata/samples.rs"]
 mod samples;
@@ -63,7 +64,8 @@ fn records() -> EntryPayload<Batch, DirectoryId, Member> {
     EntryPayload::Normal(Batch { records: records.into() })
 }
 
-/// Drops the records that the first level does not allow: credentials, ACLs, quotas and delegation tokens.
+/// Drops the records that the first level does not allow: credentials, ACLs, quotas and delegation
+/// tokens.
 fn known_to_the_first(records: Vec<Record>) -> Vec<Record> {
     let is_newer = |record: &Record| {
         matches!(

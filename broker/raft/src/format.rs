@@ -1,8 +1,8 @@
 //! The encoding of Raft's own data: log ids, votes, entries and memberships.
 //!
-//! openraft's types stay in memory. The files contain our own fields, in the codec of the metadata records, so a new
-//! release of openraft cannot change them. The version is in the enclosing journal record or snapshot. A membership,
-//! which can appear in either file, has its own version.
+//! openraft's types stay in memory. The files contain our own fields, in the codec of the metadata
+//! records, so a new release of openraft cannot change them. The version is in the enclosing
+//! journal record or snapshot. A membership, which can appear in either file, has its own version.
 
 use std::collections::{BTreeMap, BTreeSet};
 

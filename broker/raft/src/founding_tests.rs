@@ -1,4 +1,5 @@
-//! Tests of three controllers that found a cluster with adopted metadata, on one thread and in virtual time.
+//! Tests of three controllers that found a cluster with adopted metadata, on one thread and in
+//! virtual time.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -15,7 +16,8 @@ use super::quorum_tests::{MEMBERS, Quorum, endpoints};
 use super::test_support::{directory, make_log_dir};
 use super::*;
 
-/// The controller with the longest copy of Kafka's log. It has neither the lowest nor the highest id.
+/// The controller with the longest copy of Kafka's log. It has neither the lowest nor the highest
+/// id.
 const FOUNDER: i32 = 2;
 
 /// Returns a controller's copy of Kafka's metadata. The image shows where the copy ends.
@@ -29,7 +31,8 @@ fn adopted(id: i32) -> Adopted {
     Adopted { end, voters: MEMBERS.map(NodeId).to_vec(), image }
 }
 
-/// Starts a controller, and returns the task that joins the cluster. Returns `None` if the log cannot be opened.
+/// Starts a controller, and returns the task that joins the cluster. Returns `None` if the log
+/// cannot be opened.
 async fn start(quorum: &mut Quorum, id: i32) -> Option<JoinHandle<Result<(), StartError>>> {
     let options = RaftOptions {
         founders: BTreeMap::new(),
@@ -48,7 +51,8 @@ async fn start(quorum: &mut Quorum, id: i32) -> Option<JoinHandle<Result<(), Sta
     }))
 }
 
-/// Founds a cluster, and cuts the victim's power after this many changes to its disk. Returns false if it made fewer changes.
+/// Founds a cluster, and cuts the victim's power after this many changes to its disk. Returns false
+/// if it made fewer changes.
 async fn found_with_a_power_cut(victim: i32, cut: u64) -> bool {
     let mut quorum = Quorum::new(cut);
     quorum.disks = MEMBERS.map(|id| (id, MemDisk::new())).into();

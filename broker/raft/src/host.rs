@@ -37,9 +37,11 @@ pub struct RaftHost {
     pub(crate) is_participating: watch::Receiver<bool>,
     /// The clock readings of the other nodes.
     pub(crate) clocks: Clocks,
-    /// True once this node has joined the cluster in this run: the active controller has replied, and the changes are applied here.
+    /// True once this node has joined the cluster in this run: the active controller has replied,
+    /// and the changes are applied here.
     pub(crate) has_joined: AtomicBool,
-    /// The oldest count of applied entries that the active controller has reported and this node has not reached, with the time.
+    /// The oldest count of applied entries that the active controller has reported and this node
+    /// has not reached, with the time.
     pub(crate) awaited: Mutex<Option<(u64, Instant)>>,
     /// Stops the controller when set or dropped.
     pub(crate) close: watch::Sender<bool>,
@@ -53,14 +55,16 @@ const WAIT: Duration = Duration::from_secs(30);
 /// The timeout for the leader's description of the quorum.
 const DESCRIBE_WAIT: Duration = Duration::from_secs(2);
 
-/// The delay before retrying a request that no controller has accepted, in case this node has missed a change of leader.
+/// The delay before retrying a request that no controller has accepted, in case this node has
+/// missed a change of leader.
 const RETRY_DELAY: Duration = Duration::from_millis(100);
 /// The time that a replaced controller has left to respond.
 const LAST_RESPONSE_WAIT: Duration = Duration::from_secs(2);
 
 impl RaftHost {
-    /// Submits a request to the active controller, on whichever node it is. The reply comes after the changes are durable
-    /// and applied to this node's image. Times out after 30 seconds. Dropping the future does not cancel the request.
+    /// Submits a request to the active controller, on whichever node it is. The reply comes after
+    /// the changes are durable and applied to this node's image. Times out after 30 seconds.
+    /// Dropping the future does not cancel the request.
     pub async fn submit<R: TypedRequest>(&self, request: R) -> Result<R::Reply, SubmitError> {
         self.submit_within(request, WAIT).await
     }
@@ -142,7 +146,8 @@ impl RaftHost {
         sleep(LAST_RESPONSE_WAIT).await;
     }
 
-    /// Returns how long this node has known that its image is outdated: its metadata disk may hang, or its controller port be blocked.
+    /// Returns how long this node has known that its image is outdated: its metadata disk may hang,
+    /// or its controller port be blocked.
     pub fn stale_for(&self) -> Option<Duration> {
         let (awaited, since) = (*self.awaited.lock())?;
         (self.applied() < awaited).then(|| since.elapsed())
@@ -154,8 +159,8 @@ impl RaftHost {
         if !self.is_leader() {
             return self.local.hears_leader(Duration::from_millis(ELECTION_MS.0));
         }
-        // If most voters cannot reach the active controller, it will soon resign. It will then get no
-        // messages from the new leader either.
+        // If most voters cannot reach the active controller, it will soon resign. It will then get
+        // no messages from the new leader either.
         self.local.contact().is_recent(&self.quorum.borrow(), session)
     }
 
@@ -164,7 +169,8 @@ impl RaftHost {
         self.latest.load_full()
     }
 
-    /// Like [`Self::image`], but leaves alone the reference count that all threads share. For a brief look in a frequent request.
+    /// Like [`Self::image`], but leaves alone the reference count that all threads share. For a
+    /// brief look in a frequent request.
     pub fn peek_image(&self) -> Guard<Arc<Image>> {
         self.latest.load()
     }
@@ -190,18 +196,21 @@ impl RaftHost {
         Message::sender(message)
     }
 
-    /// Handles the end of a connection from another node. If its process has ended too, other nodes take over its roles.
+    /// Handles the end of a connection from another node. If its process has ended too, other nodes
+    /// take over its roles.
     #[boxed]
     pub async fn connection_closed(&self, node: NodeId) {
         self.failure_detector.connection_closed(node).await;
     }
 
-    /// Returns the leader and the voters. The progress of the members is available only on the leader.
+    /// Returns the leader and the voters. The progress of the members is available only on the
+    /// leader.
     pub fn quorum(&self) -> QuorumInfo {
         self.quorum.borrow().clone().reported_by(self.node)
     }
 
-    /// Returns the leader's view of the quorum, or this node's own view if the leader does not respond in time.
+    /// Returns the leader's view of the quorum, or this node's own view if the leader does not
+    /// respond in time.
     #[boxed]
     pub async fn describe_quorum(&self) -> QuorumInfo {
         let here = self.quorum();
@@ -227,8 +236,8 @@ impl RaftHost {
         self.leader() == Some(self.node)
     }
 
-    /// Waits until the host has stopped. Returns `Ok` after [`RaftHost::shutdown`], or an error if the metadata log has
-    /// failed, in which case the broker must stop too.
+    /// Waits until the host has stopped. Returns `Ok` after [`RaftHost::shutdown`], or an error if
+    /// the metadata log has failed, in which case the broker must stop too.
     pub async fn stopped(&self) -> Result<(), String> {
         let mut closed = self.closed.clone();
         let ended = closed.wait_for(Option::is_some).await;
@@ -236,8 +245,8 @@ impl RaftHost {
         ended.unwrap_or_else(|| Err("the controller's thread has panicked".into()))
     }
 
-    /// Stops the host. The current commit is completed, and all other requests fail with [`SubmitError::Stopped`].
-    /// Everything acknowledged is already durable.
+    /// Stops the host. The current commit is completed, and all other requests fail with
+    /// [`SubmitError::Stopped`]. Everything acknowledged is already durable.
     #[boxed]
     pub async fn shutdown(&self) {
         self.close.send_replace(true);
@@ -260,7 +269,8 @@ impl RaftHost {
             && self.image().brokers().iter().all(|broker| broker.id == self.node)
     }
 
-    /// Compares this node's wall clock with those of the other nodes, using the readings that the active controller has collected.
+    /// Compares this node's wall clock with those of the other nodes, using the readings that the
+    /// active controller has collected.
     #[boxed]
     pub async fn compare_clocks(&self, clock: Clock, wait: Duration) -> ClocksCompared {
         if self.is_alone() {
@@ -284,7 +294,8 @@ impl RaftHost {
             timeout(wait, answer).await.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()));
         match answer.map(|answer| Response::decode(&answer)) {
             Ok(Ok(Response::ClocksHeard(heard))) => {
-                // The controller is assumed to have read its clock halfway between request and response.
+                // The controller is assumed to have read its clock halfway between request and
+                // response.
                 let half = clock.instant().since(sent_at.instant).as_millis() / 2;
                 let ours =
                     sent_at.wall.get().saturating_add(i64::try_from(half).unwrap_or(i64::MAX));

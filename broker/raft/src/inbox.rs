@@ -17,14 +17,16 @@ pub(crate) type ReplyTo = oneshot::Sender<Result<Reply, SubmitError>>;
 pub(crate) struct ControllerInbox {
     pub(crate) clock: Clock,
     pub(crate) submissions: mpsc::Sender<Submission<ReplyTo>>,
-    /// Heartbeats have their own queue, so that they are never stuck behind requests that are waiting for the log.
+    /// Heartbeats have their own queue, so that they are never stuck behind requests that are
+    /// waiting for the log.
     pub(crate) heartbeats: mpsc::Sender<Submission<ReplyTo>>,
     /// The first entry that is not in this node's image yet.
     pub(crate) applied: Arc<AtomicU64>,
 }
 
 impl ControllerInbox {
-    /// Submits a request to this node's controller, which might not be active. The reply comes after the changes are in the image.
+    /// Submits a request to this node's controller, which might not be active. The reply comes
+    /// after the changes are in the image.
     pub(crate) async fn call(
         &self,
         request: Request,

@@ -1,7 +1,8 @@
-//! Raft: makes the controller's decisions durable, and delivers them to every broker in the same order.
+//! Raft: makes the controller's decisions durable, and delivers them to every broker in the same
+//! order.
 //!
-//! No other module uses openraft. The rest of the broker uses [`RaftHost`] to submit requests to the controller, and
-//! to read or watch the image.
+//! No other module uses openraft. The rest of the broker uses [`RaftHost`] to submit requests to
+//! the controller, and to read or watch the image.
 //!
 //! ```text
 //! submit ─► ActiveController: decides all waiting requests ─► one Raft entry
@@ -11,22 +12,27 @@
 //!
 //! # Rules
 //!
-//! - **A reply means that the change is durable and applied.** The reply is sent after a quorum has synced the entry and this node has
-//!   applied it to [`RaftHost::image`]. Nothing is acknowledged from memory alone. If there was nothing to write, a
-//!   quorum has confirmed that this node still leads.
-//! - **A member of the quorum is identified by its directory** (KIP-853): votes, entries and memberships contain the id of the log's
-//!   directory, never `node.id`. A node that returns without its log is a new member.
-//! - **A member with a stale disk must not join.** It asks the others for its last confirmed state, and stops if its disk is older.
-//! - **Every start triggers an election**, even for a single voter, so that each run of a node has its own term.
-//! - **Nothing here starts a thread, blocks on the disk, reads a clock or draws random numbers directly.** All of that
-//!   comes from [`platform`], and `runtime` restricts openraft to the same services, so the whole module can run in a simulation.
+//! - **A reply means that the change is durable and applied.** The reply is sent after a quorum has
+//!   synced the entry and this node has applied it to [`RaftHost::image`]. Nothing is acknowledged
+//!   from memory alone. If there was nothing to write, a quorum has confirmed that this node still
+//!   leads.
+//! - **A member of the quorum is identified by its directory** (KIP-853): votes, entries and
+//!   memberships contain the id of the log's directory, never `node.id`. A node that returns
+//!   without its log is a new member.
+//! - **A member with a stale disk must not join.** It asks the others for its last confirmed state,
+//!   and stops if its disk is older.
+//! - **Every start triggers an election**, even for a single voter, so that each run of a node has
+//!   its own term.
+//! - **Nothing here starts a thread, blocks on the disk, reads a clock or draws random numbers
+//!   directly.** All of that comes from [`platform`], and `runtime` restricts openraft to the same
+//!   services, so the whole module can run in a simulation.
 //!
-//! Raft has its own thread and small runtime, so neither a busy network nor a hung data disk delays it.
-//! [`engine::controller::ActiveController`] decides when to write an entry and which requests it answers. For the files
-//! see `journal` and `snapshot`.
+//! Raft has its own thread and small runtime, so neither a busy network nor a hung data disk delays
+//! it. [`engine::controller::ActiveController`] decides when to write an entry and which requests
+//! it answers. For the files see `journal` and `snapshot`.
 //!
-//! Members communicate over a [`Transport`], which is [`ControllerConnections`] between processes. `discovery` describes how a node
-//! joins or creates a cluster.
+//! Members communicate over a [`Transport`], which is [`ControllerConnections`] between processes.
+//! `discovery` describes how a node joins or creates a cluster.
 
 mod addresses;
 mod adopted;

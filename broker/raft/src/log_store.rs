@@ -1,12 +1,12 @@
 //! The log store: gives openraft access to the journal.
 //!
-//! Entries that are not purged are kept in memory, where openraft reads them: they take at most about twenty megabytes
-//! between two snapshots, and are readable as soon as `append` returns, as openraft requires. The journal is only read
-//! at the start.
+//! Entries that are not purged are kept in memory, where openraft reads them: they take at most
+//! about twenty megabytes between two snapshots, and are readable as soon as `append` returns, as
+//! openraft requires. The journal is only read at the start.
 //!
-//! openraft's core is blocked while it waits for its log. Only a vote has to be durable before it continues, and that
-//! wait is bounded. Truncations and purges are written in order with the entries, so they are durable by the time
-//! any later write is acknowledged.
+//! openraft's core is blocked while it waits for its log. Only a vote has to be durable before it
+//! continues, and that wait is bounded. Truncations and purges are written in order with the
+//! entries, so they are durable by the time any later write is acknowledged.
 
 use std::fmt::Debug;
 use std::io;
@@ -24,10 +24,12 @@ use super::snapshot::Saved;
 use super::types::{Entry, LogId, Types, Vote};
 use super::writer::{Done, Writer};
 
-/// The timeout for making a vote durable. If the disk hangs for longer, this voter stops, but the rest of the quorum continues.
+/// The timeout for making a vote durable. If the disk hangs for longer, this voter stops, but the
+/// rest of the quorum continues.
 const VOTE_WAIT_MAX: Duration = Duration::from_secs(60);
 
-/// The maximum size of the entries in a message to another controller, unless a single entry is larger.
+/// The maximum size of the entries in a message to another controller, unless a single entry is
+/// larger.
 const MESSAGE_BYTES: usize = 1 << 20;
 
 /// The entries and the vote, kept in memory, and written to disk by the writer.
@@ -45,8 +47,9 @@ impl LogStore {
         Self { contents: Arc::new(Mutex::new(contents)), writer, saved }
     }
 
-    /// Returns the entry up to which the log may be purged once a snapshot that ends with `last` is on disk. The newest
-    /// entries stay, up to `kept_bytes`, so that a node that was briefly offline needs no snapshot.
+    /// Returns the entry up to which the log may be purged once a snapshot that ends with `last` is
+    /// on disk. The newest entries stay, up to `kept_bytes`, so that a node that was briefly
+    /// offline needs no snapshot.
     pub(crate) fn purgeable(&self, last: u64, kept_bytes: usize) -> Option<u64> {
         let contents = self.contents.lock();
         let mut kept = 0;
@@ -85,7 +88,8 @@ impl RaftLogReader<Types> for LogStore {
         let mut taken = 0;
         let fits = |(_, entry): &(&u64, &Entry)| {
             let first = taken == 0;
-            // An entry without records counts as one byte, so that `taken` is zero only for the first entry.
+            // An entry without records counts as one byte, so that `taken` is zero only for the
+            // first entry.
             taken += bytes(entry).max(1);
             first || taken <= MESSAGE_BYTES
         };
@@ -140,7 +144,8 @@ impl RaftLogStorage<Types> for LogStore {
         Ok(())
     }
 
-    /// Fails if the entries are not in a snapshot on disk: losing them would delete topics with their data.
+    /// Fails if the entries are not in a snapshot on disk: losing them would delete topics with
+    /// their data.
     async fn purge(&mut self, upto: LogId) -> io::Result<()> {
         let saved = self.saved.lock().as_ref().and_then(|saved| saved.last_log_id);
         if saved.is_none_or(|saved| saved.index < upto.index) {

@@ -1,7 +1,8 @@
 //! Mailboxes: relay messages to members that controllers cannot connect to.
 //!
-//! As in Kafka, a node that is only a broker has no controller listener, and firewalls are configured accordingly: the broker
-//! connects to the controllers. So messages to the broker wait here until it fetches them. It sends each answer with the next fetch.
+//! As in Kafka, a node that is only a broker has no controller listener, and firewalls are
+//! configured accordingly: the broker connects to the controllers. So messages to the broker wait
+//! here until it fetches them. It sends each answer with the next fetch.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::io;
@@ -45,7 +46,8 @@ impl Mailboxes {
         Arc::clone(self.0.lock().entry(member).or_default())
     }
 
-    /// Queues a message for the member, and waits for its answer. Dropping the future removes the message, unless it was fetched already.
+    /// Queues a message for the member, and waits for its answer. Dropping the future removes the
+    /// message, unless it was fetched already.
     pub(crate) async fn send(&self, to: DirectoryId, message: Vec<u8>) -> io::Result<Vec<u8>> {
         let (reply_to, answer) = oneshot::channel();
         let mailbox = self.of(to);
@@ -54,14 +56,16 @@ impl Mailboxes {
         answer.await.map_err(|_| io::Error::other("the message was discarded"))
     }
 
-    /// Handles a member's restart: fails the messages that it has fetched but not answered, so that their senders retry at once.
+    /// Handles a member's restart: fails the messages that it has fetched but not answered, so that
+    /// their senders retry at once.
     pub(crate) fn restarted(&self, member: DirectoryId) {
         if let Some(mailbox) = self.0.lock().get(&member) {
             mailbox.state.lock().fetched.clear();
         }
     }
 
-    /// Accepts a member's answer, and returns the next message, or `None` if no message arrives within [`WAIT`].
+    /// Accepts a member's answer, and returns the next message, or `None` if no message arrives
+    /// within [`WAIT`].
     pub(crate) async fn fetch(
         &self,
         member: DirectoryId,
@@ -125,7 +129,8 @@ mod tests {
         assert_eq!((sent.expect("it is answered"), next), (b"yes".to_vec(), None));
     }
 
-    /// Regression: a broker-only node took ten seconds to restart, because the controller waited for its previous process.
+    /// Regression: a broker-only node took ten seconds to restart, because the controller waited
+    /// for its previous process.
     #[tokio::test(start_paused = true)]
     async fn a_message_fails_at_once_if_the_member_restarts_after_fetching_it() {
         let mailboxes = Mailboxes::default();

@@ -1,10 +1,11 @@
 //! The membership: how nodes join and leave the quorum. Only the active controller can change it.
 //!
-//! A new node first copies the whole log as an observer. A node that returns with an empty disk is a new member, because
-//! it has lost the votes and acknowledgements of its old identity. It replaces the old member in a
-//! single change, which a majority must accept.
+//! A new node first copies the whole log as an observer. A node that returns with an empty disk is
+//! a new member, because it has lost the votes and acknowledgements of its old identity. It
+//! replaces the old member in a single change, which a majority must accept.
 //!
-//! Raft allows one change at a time, so requests take [turns](MembershipPermit). A request gives up its turn while its node copies the log.
+//! Raft allows one change at a time, so requests take [turns](MembershipPermit). A request gives up
+//! its turn while its node copies the log.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -28,7 +29,8 @@ use super::types::{Member, Membership, Metrics, error_text};
 /// A node that was heard from within this time is considered alive, and cannot be replaced.
 pub(crate) const HEARD_WITHIN: Duration = Duration::from_secs(3);
 
-/// The time after which a request to become a voter expires. Waiting nodes repeat their request more often than this.
+/// The time after which a request to become a voter expires. Waiting nodes repeat their request
+/// more often than this.
 const CANDIDACY_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The time after which the active controller completes a pending change of voters by itself.
@@ -40,10 +42,12 @@ const TURN_WAIT_MAX: Duration = Duration::from_secs(10);
 /// The interval at which a request checks whether an abandoned change has been committed.
 const COMMIT_CHECK_INTERVAL: Duration = Duration::from_millis(50);
 
-/// The maximum time that a request waits for a new voter to copy the log. Kafka's tools wait 30 seconds for the response.
+/// The maximum time that a request waits for a new voter to copy the log. Kafka's tools wait 30
+/// seconds for the response.
 const CATCH_UP_WAIT_MAX: Duration = Duration::from_secs(20);
 
-/// The answer to a node that cannot join or leave, because only the active controller can change the membership.
+/// The answer to a node that cannot join or leave, because only the active controller can change
+/// the membership.
 const NO_CONTROLLER: &str =
     "there is no active controller, and nodes with empty disks cannot elect one";
 
@@ -56,7 +60,8 @@ pub(crate) struct Members {
     candidates: Mutex<Candidates>,
 }
 
-/// The nodes that wait to become voters, and when they last asked. They are promoted once that makes the number of voters odd.
+/// The nodes that wait to become voters, and when they last asked. They are promoted once that
+/// makes the number of voters odd.
 type Candidates = BTreeMap<DirectoryId, Instant>;
 
 /// The exclusive right to change the membership.
@@ -107,7 +112,8 @@ impl Members {
             }
             Leaving::Node(node) => {
                 let gone = &turn.directories_of(node) - &voters;
-                // A removed broker stops receiving the metadata log, so a live one would never learn that it has to register again.
+                // A removed broker stops receiving the metadata log, so a live one would never
+                // learn that it has to register again.
                 if is_alive(&self.metrics(), &gone) {
                     return Err(format!("node {node} is still running"));
                 }
@@ -119,7 +125,8 @@ impl Members {
         Ok(Response::Accepted)
     }
 
-    /// Completes a change of voters that was interrupted because the client or the active controller that started it is gone.
+    /// Completes a change of voters that was interrupted because the client or the active
+    /// controller that started it is gone.
     pub(crate) async fn complete_change(self: Arc<Self>) {
         loop {
             sleep(CHANGE_MAX).await;
@@ -134,7 +141,8 @@ impl Members {
         }
     }
 
-    /// Adds a node as an observer, or updates its entry. Returns the index of the entry that adds it, or `None` if it is a voter.
+    /// Adds a node as an observer, or updates its entry. Returns the index of the entry that adds
+    /// it, or `None` if it is a voter.
     async fn add_observer(
         &self,
         id: DirectoryId,
@@ -165,7 +173,8 @@ impl Members {
         Ok((!voters.contains(&id)).then_some(index))
     }
 
-    /// Waits until a member has the log up to `index`. A voter that is not running could leave the quorum without a majority.
+    /// Waits until a member has the log up to `index`. A voter that is not running could leave the
+    /// quorum without a majority.
     async fn wait_for_copy(&self, id: DirectoryId, node: NodeId, index: u64) -> Result<(), String> {
         let is_over = move |metrics: &Metrics| match &metrics.replication {
             Some(copies) if metrics.id != id => {
@@ -211,7 +220,8 @@ impl Members {
         Ok(Response::Accepted)
     }
 
-    /// Returns the other directories with this `node.id`. Fails if one of them is alive, since two nodes then have the same id.
+    /// Returns the other directories with this `node.id`. Fails if one of them is alive, since two
+    /// nodes then have the same id.
     fn replaced_by(
         &self,
         turn: &MembershipPermit<'_>,
@@ -229,12 +239,14 @@ impl Members {
         Ok(others)
     }
 
-    /// Waits for all earlier changes. A change outlives a request that is dropped, so the lock alone is not enough.
+    /// Waits for all earlier changes. A change outlives a request that is dropped, so the lock
+    /// alone is not enough.
     async fn turn(&self) -> Result<MembershipPermit<'_>, String> {
         let turn = async {
             let candidates = self.candidates.lock().await;
             loop {
-                // Read Raft's state directly, because its metrics may not reflect the last change yet.
+                // Read Raft's state directly, because its metrics may not reflect the last change
+                // yet.
                 let state = self.raft.with_raft_state(|state| state.membership_state.clone());
                 let state = state.await.map_err(error_text)?;
                 let membership = state.effective().membership().clone();
@@ -253,7 +265,8 @@ impl Members {
         })?
     }
 
-    /// Commits a change, and returns the index of its last entry. A voter that it removes becomes an observer.
+    /// Commits a change, and returns the index of its last entry. A voter that it removes becomes
+    /// an observer.
     async fn change(&self, change: ChangeMembers<DirectoryId, Member>) -> Result<u64, String> {
         match self.raft.change_membership(change, true).await {
             Ok(written) => Ok(written.log_id.index),
@@ -320,7 +333,8 @@ pub(crate) fn known_features(metrics: &Metrics) -> Vec<(NodeId, Vec<KnownFeature
     others.map(|(_, member)| (member.node_id, member.features.clone())).collect()
 }
 
-/// Returns whether a change of voters is pending. Until it is complete, entries need majorities of both the old and the new voters.
+/// Returns whether a change of voters is pending. Until it is complete, entries need majorities of
+/// both the old and the new voters.
 pub(crate) fn is_changing(metrics: &Metrics) -> bool {
     metrics.membership_config.membership().get_joint_config().len() > 1
 }

@@ -52,13 +52,15 @@ pub(crate) enum Message {
     Join(Joining),
     /// Asks to remove a member. Needs no directory id.
     Leave(Leaving),
-    /// Fetches a relayed message, for a member that accepts no connections. Includes the last message's answer. Needs no directory id.
+    /// Fetches a relayed message, for a member that accepts no connections. Includes the last
+    /// message's answer. Needs no directory id.
     Fetch(Fetch),
     /// Asks the leader for the progress of the quorum's members.
     Describe,
     /// Asks for the state that the member with this directory has confirmed. Any node may answer.
     Recall(DirectoryId),
-    /// Reports the state of the leader's own disk. The leader infers the state of a follower's disk from that follower's answers.
+    /// Reports the state of the leader's own disk. The leader infers the state of a follower's disk
+    /// from that follower's answers.
     Confirm(Confirmation),
     /// Compares the sender's clock with those of the other nodes.
     CompareClocks(ClockReading),
@@ -79,7 +81,8 @@ pub(crate) struct Joining {
 pub enum QuorumRole {
     /// It copies the log, but does not vote.
     Observer,
-    /// It becomes a voter once the number of voters would be odd. Two voters tolerate no more failures than one, and fail twice as often.
+    /// It becomes a voter once the number of voters would be odd. Two voters tolerate no more
+    /// failures than one, and fail twice as often.
     Voter,
     /// It votes at once.
     VoterNow,
@@ -124,7 +127,8 @@ pub(crate) struct NodeInfo {
     pub(crate) endpoints: Vec<Endpoint>,
     /// The features that its release supports.
     pub(crate) features: Vec<KnownFeature>,
-    /// The end of the Kafka log that it has adopted. Absent once it has the metadata of its cluster.
+    /// The end of the Kafka log that it has adopted. Absent once it has the metadata of its
+    /// cluster.
     pub(crate) adopted: Option<LogEnd>,
 }
 
@@ -189,7 +193,8 @@ pub(crate) enum Response {
     Redirect(Vec<Endpoint>),
     /// To `Fetch`: a relayed message, if there is one.
     Fetched(Option<RelayedMessage>),
-    /// To the last `SnapshotChunk`: the snapshot is installed, or this vote is newer than the sender's.
+    /// To the last `SnapshotChunk`: the snapshot is installed, or this vote is newer than the
+    /// sender's.
     Installed(Vote),
     /// To `TransferLeader`: the node stands for election.
     Campaigning,

@@ -1,6 +1,8 @@
-//! The network between the members of the quorum: sends openraft's messages, with limits on time and size.
+//! The network between the members of the quorum: sends openraft's messages, with limits on time
+//! and size.
 //!
-//! A [`Transport`] carries the bytes. [`super::message`] defines the messages, and [`super::receiver`] answers them.
+//! A [`Transport`] carries the bytes. [`super::message`] defines the messages, and
+//! [`super::receiver`] answers them.
 
 use std::fmt;
 use std::future::Future;
@@ -48,8 +50,9 @@ pub enum Lane {
 
 /// Sends messages to other controllers.
 pub trait Transport: Send + Sync + 'static {
-    /// Sends a message to these endpoints and returns the answer. Dropping the future cancels it. An
-    /// [`io::ErrorKind::ConnectionRefused`] error means that the message has not arrived and will not.
+    /// Sends a message to these endpoints and returns the answer. Dropping the future cancels it.
+    /// An [`io::ErrorKind::ConnectionRefused`] error means that the message has not arrived and
+    /// will not.
     fn call(
         &self,
         to: &Arc<[Endpoint]>,
@@ -57,8 +60,8 @@ pub trait Transport: Send + Sync + 'static {
         message: Vec<u8>,
     ) -> BoxFuture<'static, io::Result<Vec<u8>>>;
 
-    /// Returns whether all of these endpoints refuse connections. A silent machine may only be slow, but a refusal
-    /// proves that the process has closed its port.
+    /// Returns whether all of these endpoints refuse connections. A silent machine may only be
+    /// slow, but a refusal proves that the process has closed its port.
     fn is_refused(&self, to: &Arc<[Endpoint]>) -> BoxFuture<'static, bool>;
 }
 
@@ -82,8 +85,8 @@ impl Transport for NoTransport {
     }
 }
 
-/// The timeout for another node to write entries to disk. openraft uses the heartbeat timeout, which is too
-/// short for a slow disk.
+/// The timeout for another node to write entries to disk. openraft uses the heartbeat timeout,
+/// which is too short for a slow disk.
 const APPEND_WAIT_MAX: Duration = Duration::from_secs(10);
 
 /// The size of the chunks in which a snapshot is sent.
@@ -165,7 +168,8 @@ impl Peer {
         }
     }
 
-    /// Reports the state of this node's disk along with a heartbeat. Returns the last state that the member has received.
+    /// Reports the state of this node's disk along with a heartbeat. Returns the last state that
+    /// the member has received.
     async fn confirm(&self, wait: Duration) -> Option<DurableState> {
         let synced = self.network.writer.synced().filter(|_| self.lane == Lane::Urgent);
         let Some(confirmed) = synced.filter(|_| synced != self.reported) else {

@@ -28,10 +28,11 @@ pub struct RaftOptions {
     pub node_id: NodeId,
     /// The expected cluster; `None` accepts the one in the log, or creates a new one.
     pub cluster_id: Option<Arc<str>>,
-    /// The initial voters of a new cluster, including this node. If empty, this node creates no cluster, and waits
-    /// until it has joined an existing cluster. Ignored if there is a log.
+    /// The initial voters of a new cluster, including this node. If empty, this node creates no
+    /// cluster, and waits until it has joined an existing cluster. Ignored if there is a log.
     pub founders: BTreeMap<DirectoryId, Member>,
-    /// The metadata that this node has adopted from Apache Kafka or a backup. If this node creates the cluster, it begins with that.
+    /// The metadata that this node has adopted from Apache Kafka or a backup. If this node creates
+    /// the cluster, it begins with that.
     pub adopted: Option<Arc<Adopted>>,
     /// The addresses of this node's controller listener; empty if it has none.
     pub endpoints: Vec<Endpoint>,

@@ -1,4 +1,5 @@
-//! The parts of a controller: Raft, and everything else that the [loop](super::controller_loop) needs.
+//! The parts of a controller: Raft, and everything else that the [loop](super::controller_loop)
+//! needs.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -42,15 +43,15 @@ pub(crate) struct Parts {
 }
 
 impl Parts {
-    /// Joins the quorum, unless the disk is stale. The returned future repeats the check with controllers that
-    /// did not respond, and fails if one of them finds the disk stale.
+    /// Joins the quorum, unless the disk is stale. The returned future repeats the check with
+    /// controllers that did not respond, and fails if one of them finds the disk stale.
     pub(crate) async fn begin(
         &self,
         is_participating: &watch::Sender<bool>,
     ) -> Result<BoxFuture<'static, Result<(), String>>, String> {
         let silent = self.stale_disk.run().await?;
-        // Discovery waits for the signal, and may create a cluster if it finds the log empty. So the
-        // first entry must be written before it.
+        // Discovery waits for the signal, and may create a cluster if it finds the log empty. So
+        // the first entry must be written before it.
         begin(&self.raft, &self.founders, self.adopted.as_deref()).await?;
         is_participating.send_replace(true);
         let stale_disk = Arc::clone(&self.stale_disk);
@@ -58,7 +59,8 @@ impl Parts {
     }
 }
 
-/// Initializes an empty log with the initial voters. A single voter stands for election at once, without waiting for an election timeout.
+/// Initializes an empty log with the initial voters. A single voter stands for election at once,
+/// without waiting for an election timeout.
 async fn begin(
     raft: &Raft,
     founders: &BTreeMap<DirectoryId, Member>,
@@ -78,7 +80,8 @@ async fn begin(
     Ok(())
 }
 
-/// Writes the first entry of the log, which lists the voters of a new cluster, or the first snapshot if metadata was adopted.
+/// Writes the first entry of the log, which lists the voters of a new cluster, or the first
+/// snapshot if metadata was adopted.
 pub(crate) async fn initialize(
     raft: &Raft,
     voters: BTreeMap<DirectoryId, Member>,

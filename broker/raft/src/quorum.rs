@@ -16,11 +16,13 @@ use super::types::Metrics;
 
 type Instant = <Runtime as AsyncRuntime>::Instant;
 
-/// The maximum time without a response from a majority before this node stops acting as the active controller. After that the
-/// majority may have elected another controller, which fences the brokers that can reach only this node.
+/// The maximum time without a response from a majority before this node stops acting as the active
+/// controller. After that the majority may have elected another controller, which fences the
+/// brokers that can reach only this node.
 pub const QUORUM_SILENCE_MAX: Duration = Duration::from_secs(2);
 
-/// The maximum age of a timestamp in a message: one month. A greater age is capped when the message is decoded.
+/// The maximum age of a timestamp in a message: one month. A greater age is capped when the message
+/// is decoded.
 const AGE_MAX_MS: u64 = 30 * 24 * 60 * 60 * 1_000;
 
 /// The state of the quorum, as returned by DescribeQuorum.
@@ -91,7 +93,8 @@ impl QuorumInfo {
         self.voters.iter().any(|voter| voter.id == node)
     }
 
-    /// Returns the state to report to others. Omits a leader without a majority: it cannot decide anything, and may have been replaced.
+    /// Returns the state to report to others. Omits a leader without a majority: it cannot decide
+    /// anything, and may have been replaced.
     pub(crate) fn reported_by(mut self, node: NodeId) -> Self {
         if self.leader == Some(node) && !self.is_followed() {
             self.leader = None;
@@ -99,12 +102,14 @@ impl QuorumInfo {
         self
     }
 
-    /// Returns whether a majority of voters has recently responded to this node. Meaningful only on the leader.
+    /// Returns whether a majority of voters has recently responded to this node. Meaningful only on
+    /// the leader.
     pub(crate) fn is_followed(&self) -> bool {
         self.responsive_voters() * 2 > self.voters.len()
     }
 
-    /// Returns the number of voters that have recently responded to this node, including itself. Meaningful only on the leader.
+    /// Returns the number of voters that have recently responded to this node, including itself.
+    /// Meaningful only on the leader.
     pub fn responsive_voters(&self) -> usize {
         let answers = |voter: &&ReplicaInfo| Some(voter.id) == self.leader || voter.is_responsive();
         self.voters.iter().filter(answers).count()

@@ -1,10 +1,13 @@
-//! Quorum recovery: makes a stopped voter the only one, after a majority of the voters is lost for good.
+//! Quorum recovery: makes a stopped voter the only one, after a majority of the voters is lost for
+//! good.
 //!
-//! Raft needs a majority to change its voters, so the change is written straight to the journal, as an entry of a new term. This
-//! gives up Raft's guarantee: entries that only the lost voters had are gone. `docs/decisions/quorum-recovery.md` has the reasons.
+//! Raft needs a majority to change its voters, so the change is written straight to the journal, as
+//! an entry of a new term. This gives up Raft's guarantee: entries that only the lost voters had
+//! are gone. `docs/decisions/quorum-recovery.md` has the reasons.
 //!
-//! No other member may keep its disk, because it may have acted on those entries. A recovery is therefore limited to clusters in
-//! which the loss of the majority leaves a single node, and the metadata logs of all other members are refused from then on.
+//! No other member may keep its disk, because it may have acted on those entries. A recovery is
+//! therefore limited to clusters in which the loss of the majority leaves a single node, and the
+//! metadata logs of all other members are refused from then on.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -20,20 +23,23 @@ use super::stopped_log::StoppedLog;
 use super::types::{Batch, DurableState, Entry, LeaderId, LogId, Membership, Payload, Vote};
 use super::writer::CONFIRMED_FILE;
 
-/// The number of terms that a recovery skips, because the lost voters may have held elections that this node never saw.
+/// The number of terms that a recovery skips, because the lost voters may have held elections that
+/// this node never saw.
 const TERMS_SKIPPED: u64 = 1_000;
 
 /// The size of the largest cluster in which the loss of a majority leaves only one node.
 const MEMBERS_MAX: usize = 3;
 
 impl StoppedLog {
-    /// Returns whether the loss of a majority leaves no node but this one: all members are voters, and there are at most three.
+    /// Returns whether the loss of a majority leaves no node but this one: all members are voters,
+    /// and there are at most three.
     pub fn has_single_survivor(&self) -> bool {
         let members = self.membership.nodes().count();
         members <= MEMBERS_MAX && self.voters().len() == members
     }
 
-    /// Makes `me` the only voter. The membership changes last, so that a recovery can be repeated after a crash.
+    /// Makes `me` the only voter. The membership changes last, so that a recovery can be repeated
+    /// after a crash.
     pub fn keep_only(mut self, me: DirectoryId) -> io::Result<()> {
         let members: BTreeMap<_, _> =
             self.membership.nodes().map(|(id, member)| (*id, member.clone())).collect();
@@ -64,7 +70,8 @@ impl StoppedLog {
     }
 }
 
-/// Returns records that skip the producer ids and the leader epochs that the lost voters may have assigned.
+/// Returns records that skip the producer ids and the leader epochs that the lost voters may have
+/// assigned.
 fn skip_used_ids(image: &Image) -> Batch {
     let next = image.producer_ids().unused_id();
     let mut skips = vec![Record::from(ProducerIdsRecord { next })];

@@ -1,4 +1,5 @@
-//! Tests of a quorum of three, on one thread and in virtual time: members die, are cut off and return.
+//! Tests of a quorum of three, on one thread and in virtual time: members die, are cut off and
+//! return.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -209,7 +210,8 @@ impl Quorum {
         }
     }
 
-    /// Creates topics, each through a different member, whose image must contain the topic after the reply.
+    /// Creates topics, each through a different member, whose image must contain the topic after
+    /// the reply.
     async fn create(&self, names: impl IntoIterator<Item = String>) {
         let hosts = self.hosts();
         for (name, host) in names.into_iter().zip(hosts.iter().cycle()) {
@@ -302,7 +304,8 @@ async fn refusal(quorum: &mut Quorum, id: i32, disk: MemDisk) -> String {
     host.stopped().await.expect_err("it must not join the quorum")
 }
 
-/// A member with a stale disk could vote twice in a term, or elect a leader that lacks entries which it had acknowledged.
+/// A member with a stale disk could vote twice in a term, or elect a leader that lacks entries
+/// which it had acknowledged.
 #[tokio::test(start_paused = true)]
 async fn a_member_with_an_old_copy_of_its_disk_stops_with_an_error() {
     for seed in seeds() {
@@ -325,7 +328,8 @@ async fn a_member_with_an_old_copy_of_its_disk_stops_with_an_error() {
     }
 }
 
-/// After a power failure, the other members read the confirmed states from their disks. One disk was replaced during the outage.
+/// After a power failure, the other members read the confirmed states from their disks. One disk
+/// was replaced during the outage.
 #[tokio::test(start_paused = true)]
 async fn an_old_copy_is_detected_even_after_all_members_have_restarted() {
     for seed in seeds() {
@@ -420,7 +424,8 @@ async fn an_interrupted_change_of_voters_is_completed() {
     }
 }
 
-/// Regression: Raft refused a change while another was in progress, and each change started from an outdated set of voters.
+/// Regression: Raft refused a change while another was in progress, and each change started from an
+/// outdated set of voters.
 #[tokio::test(start_paused = true)]
 async fn concurrent_changes_all_take_effect_and_do_not_wait_for_a_dead_node() {
     for seed in seeds() {
@@ -449,7 +454,8 @@ async fn concurrent_changes_all_take_effect_and_do_not_wait_for_a_dead_node() {
     }
 }
 
-/// Regression: the node checked its membership in Raft's metrics, which lag behind, and so needed a second round of discovery.
+/// Regression: the node checked its membership in Raft's metrics, which lag behind, and so needed a
+/// second round of discovery.
 #[tokio::test(start_paused = true)]
 async fn the_only_controller_creates_its_cluster_in_one_round() {
     let mut quorum = Quorum::new(1);

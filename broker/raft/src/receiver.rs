@@ -41,18 +41,20 @@ pub(crate) trait LocalMember: Send + Sync {
         &self,
         voters: BTreeMap<DirectoryId, Member>,
     ) -> BoxFuture<'_, Result<(), String>>;
-    /// Stands for election to replace a leader whose process has ended. The other voters then need not wait for the
-    /// election timeout.
+    /// Stands for election to replace a leader whose process has ended. The other voters then need
+    /// not wait for the election timeout.
     fn take_over(&self) -> BoxFuture<'_, Result<(), String>>;
     /// Returns this node's introduction.
     fn introduction(&self) -> BoxFuture<'_, Result<NodeInfo, String>>;
-    /// Returns this node's entry in the membership and whether it votes, or `None` if it is not a member.
+    /// Returns this node's entry in the membership and whether it votes, or `None` if it is not a
+    /// member.
     fn membership_entry(&self) -> BoxFuture<'_, Result<Option<(Member, bool)>, String>>;
     /// Returns the metadata that this node has adopted from Apache Kafka or a backup.
     fn adopted(&self) -> Option<&Adopted>;
     /// Returns the controllers that have introduced themselves to this node.
     fn introduced(&self) -> Vec<NodeInfo>;
-    /// Returns whether the active controller has sent this node entries or a heartbeat within this time.
+    /// Returns whether the active controller has sent this node entries or a heartbeat within this
+    /// time.
     fn hears_leader(&self, within: Duration) -> bool;
     /// Returns the times at which other nodes last reached this one.
     fn contact(&self) -> &Contact;
@@ -89,7 +91,8 @@ struct Receiver {
     cluster_id: Option<Arc<str>>,
     adopted: Option<Arc<Adopted>>,
     introduced: Mutex<BTreeMap<DirectoryId, NodeInfo>>,
-    /// True if this node votes and accepts entries. False until its disk has passed the stale disk check.
+    /// True if this node votes and accepts entries. False until its disk has passed the stale disk
+    /// check.
     is_participating: watch::Receiver<bool>,
 }
 
@@ -175,7 +178,8 @@ impl LocalMember for Receiver {
         async move {
             // After startup, the image is empty until a leader reports the committed entries.
             let in_image = self.images.borrow().cluster_id().map(Arc::from);
-            // The image is read first. Otherwise, a founder could report no log at all, and another node would create a cluster too.
+            // The image is read first. Otherwise, a founder could report no log at all, and another
+            // node would create a cluster too.
             let has_log = self.raft.is_initialized().await.map_err(error_text)?;
             let adopted = self.adopted.as_ref().filter(|_| in_image.is_none());
             Ok(NodeInfo {

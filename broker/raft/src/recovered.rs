@@ -93,7 +93,8 @@ pub(crate) fn check_consistent(
             format!("starts after entry {}, and no snapshot covers earlier ones", purged.index);
         return Err(missing_file(dir, &what));
     }
-    // A node that has entries from a term has also recorded a vote in that term, either by voting or by following the term's leader.
+    // A node that has entries from a term has also recorded a vote in that term, either by voting
+    // or by following the term's leader.
     let voted = contents.vote.map(|vote| vote.leader_id.term);
     if voted < applied.map(|last| last.leader_id.term) {
         return Err(missing_file(dir, "has a journal that is older than its snapshot"));
@@ -109,7 +110,8 @@ fn missing_file(dir: &Path, what: &str) -> StartError {
     ))
 }
 
-/// Checks that the log belongs to this node. A node that was removed while it was down may rejoin, but not create a cluster.
+/// Checks that the log belongs to this node. A node that was removed while it was down may rejoin,
+/// but not create a cluster.
 fn check_owner(
     contents: &Contents,
     saved: Option<&AppliedState>,

@@ -1,8 +1,8 @@
 //! The runtime for openraft: tokio's tasks and timers, made deterministic.
 //!
-//! Election timeouts come from a seed, so that an election can be reproduced. Watch channels wake waiting tasks in order of
-//! arrival ([`super::watch`]), whereas tokio's channels use a random order. With tokio's clock paused, the same seed then
-//! gives the same run.
+//! Election timeouts come from a seed, so that an election can be reproduced. Watch channels wake
+//! waiting tasks in order of arrival ([`super::watch`]), whereas tokio's channels use a random
+//! order. With tokio's clock paused, the same seed then gives the same run.
 
 use std::future::Future;
 use std::io;
@@ -20,8 +20,8 @@ type Seeded = DeterministicRng<TokioRuntime>;
 #[derive(Debug)]
 pub(crate) struct Runtime(Seeded);
 
-/// Runs `future`, and every task that openraft starts in it, with random numbers from this seed. openraft can only be
-/// started within such a future.
+/// Runs `future`, and every task that openraft starts in it, with random numbers from this seed.
+/// openraft can only be started within such a future.
 pub(crate) fn seeded<F: Future>(seed: u64, future: F) -> impl Future<Output = F::Output> {
     Seeded::scope(seed, future)
 }
@@ -85,8 +85,8 @@ impl AsyncRuntime for Runtime {
         self.0.block_on(future)
     }
 
-    /// Always fails. Blocking disk access goes through [`platform::Workers`], and openraft has nothing else that
-    /// blocks. A separate thread would finish at a different time in each run.
+    /// Always fails. Blocking disk access goes through [`platform::Workers`], and openraft has
+    /// nothing else that blocks. A separate thread would finish at a different time in each run.
     fn spawn_blocking<F, T>(_: F) -> impl Future<Output = Result<T, io::Error>> + Send
     where
         F: FnOnce() -> T + Send + 'static,

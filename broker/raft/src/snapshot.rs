@@ -1,4 +1,5 @@
-//! A snapshot on disk: the minimal list of records that rebuilds an image, and the image's position in the log.
+//! A snapshot on disk: the minimal list of records that rebuilds an image, and the image's position
+//! in the log.
 //!
 //! ```text
 //! __cluster_metadata-0/00000000000000004711-0000000012.checkpoint      <last index>-<its term>
@@ -10,9 +11,10 @@
 //! records   to the end
 //! ```
 //!
-//! A snapshot is written under a temporary name, synced and renamed. The old snapshot is removed only after the
-//! directory has been synced too. So a complete snapshot exists whenever one is needed. An unreadable snapshot is never
-//! skipped silently, since the entries that it replaced may be gone.
+//! A snapshot is written under a temporary name, synced and renamed. The old snapshot is removed
+//! only after the directory has been synced too. So a complete snapshot exists whenever one is
+//! needed. An unreadable snapshot is never skipped silently, since the entries that it replaced may
+//! be gone.
 //!
 //! All of this blocks on the disk, and a large image takes a while to write or read. It must run on
 //! [`platform::Workers`].
@@ -91,7 +93,8 @@ pub(crate) fn seal(magic: u32, checked: &[u8]) -> Vec<u8> {
     bytes
 }
 
-/// Checks the magic number, the checksum and the version of a [sealed](seal) file, and returns the rest.
+/// Checks the magic number, the checksum and the version of a [sealed](seal) file, and returns the
+/// rest.
 pub(crate) fn unseal<'a>(
     bytes: &'a [u8],
     magic: u32,
@@ -144,7 +147,8 @@ impl fmt::Debug for SnapshotBytes {
     }
 }
 
-/// The snapshots in a node's directory: normally one, except while it is being replaced. Clones share their state.
+/// The snapshots in a node's directory: normally one, except while it is being replaced. Clones
+/// share their state.
 #[derive(Clone, Debug)]
 pub(crate) struct Snapshots {
     disk: AnyDisk,
@@ -152,7 +156,8 @@ pub(crate) struct Snapshots {
     saved: Saved,
     /// The size of the snapshot that was read or written last.
     bytes: Arc<AtomicU64>,
-    /// Locked while a snapshot is written or opened. False once the directory may be in use by another host.
+    /// Locked while a snapshot is written or opened. False once the directory may be in use by
+    /// another host.
     open: Arc<Mutex<bool>>,
 }
 
@@ -178,8 +183,8 @@ pub(crate) enum SnapshotError {
 }
 
 impl Snapshots {
-    /// Opens an existing directory, and returns the content of the newest snapshot. Removes leftovers of an
-    /// interrupted [`Snapshots::save`].
+    /// Opens an existing directory, and returns the content of the newest snapshot. Removes
+    /// leftovers of an interrupted [`Snapshots::save`].
     pub(crate) fn open(
         disk: AnyDisk,
         dir: &Path,

@@ -1,9 +1,10 @@
-//! The stale disk check: a starting member asks the other controllers whether its disk is older than the state that it has
-//! [confirmed](super::confirmed) to them.
+//! The stale disk check: a starting member asks the other controllers whether its disk is older
+//! than the state that it has [confirmed](super::confirmed) to them.
 //!
-//! A disk is stale if an operator has restored it from a backup. The check is the first step after the log is
-//! opened. It asks all controllers at once. Those that do not respond in time do not delay the start, since a cluster
-//! must be able to start with a machine missing, but they are asked again.
+//! A disk is stale if an operator has restored it from a backup. The check is the first step after
+//! the log is opened. It asks all controllers at once. Those that do not respond in time do not
+//! delay the start, since a cluster must be able to start with a machine missing, but they are
+//! asked again.
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
@@ -75,7 +76,8 @@ impl StaleDiskCheck {
         self.call_all(self.controllers.clone()).await
     }
 
-    /// Asks the silent controllers until they respond. This is needed after a power failure, when all members start at the same time.
+    /// Asks the silent controllers until they respond. This is needed after a power failure, when
+    /// all members start at the same time.
     ///
     /// # Errors
     /// As for [`StaleDiskCheck::run`].
@@ -87,8 +89,8 @@ impl StaleDiskCheck {
         Ok(())
     }
 
-    /// Returns the state of the disk, or `None` if this node has never voted. A snapshot received from a leader may be
-    /// ahead of the journal, so its entries count too.
+    /// Returns the state of the disk, or `None` if this node has never voted. A snapshot received
+    /// from a leader may be ahead of the journal, so its entries count too.
     fn on_disk(&self) -> Option<DurableState> {
         let next = self.next.load(Ordering::Acquire);
         let synced = self.writer.synced();

@@ -42,8 +42,9 @@ pub fn has_log(disk: &AnyDisk, log_dir: &Path) -> bool {
 type Started = oneshot::Sender<Result<Arc<RaftHost>, StartError>>;
 
 impl RaftHost {
-    /// Opens the metadata log on `disk` and runs it on its own thread. Returns when there is an active controller and the
-    /// cluster has an id. If this node is the active controller, its image has everything that was ever acknowledged.
+    /// Opens the metadata log on `disk` and runs it on its own thread. Returns when there is an
+    /// active controller and the cluster has an id. If this node is the active controller, its
+    /// image has everything that was ever acknowledged.
     #[boxed]
     pub async fn start(
         disk: AnyDisk,
@@ -62,7 +63,8 @@ impl RaftHost {
         }
     }
 
-    /// Runs the first half of startup: opens the log, and starts answering other controllers ([`RaftHost::receive`]).
+    /// Runs the first half of startup: opens the log, and starts answering other controllers
+    /// ([`RaftHost::receive`]).
     #[boxed]
     pub async fn open(
         disk: AnyDisk,
@@ -78,8 +80,8 @@ impl RaftHost {
         outcome.await.unwrap_or_else(|_| panicked())
     }
 
-    /// Runs the second half of startup: waits for an active controller, and creates or rejoins the cluster.
-    /// `cluster_id` is the expected one, if known. `users` are the users of a new cluster.
+    /// Runs the second half of startup: waits for an active controller, and creates or rejoins the
+    /// cluster. `cluster_id` is the expected one, if known. `users` are the users of a new cluster.
     #[boxed]
     pub async fn join_cluster(
         &self,
@@ -195,7 +197,8 @@ pub(crate) async fn open(
     Ok(ControllerLoop::new(parts, options, deps))
 }
 
-/// The heartbeat interval of a leader, and the range of the election timeout. Both exceed an ordinary disk's sync time.
+/// The heartbeat interval of a leader, and the range of the election timeout. Both exceed an
+/// ordinary disk's sync time.
 const HEARTBEAT_MS: u64 = 250;
 pub(crate) const ELECTION_MS: (u64, u64) = (1_000, 2_000);
 
@@ -205,14 +208,15 @@ fn config() -> Config {
         heartbeat_interval: HEARTBEAT_MS,
         election_timeout_min: ELECTION_MS.0,
         election_timeout_max: ELECTION_MS.1,
-        // The controller's loop enables these if there are other members. Without ticks, an idle broker uses no CPU.
+        // The controller's loop enables these if there are other members. Without ticks, an idle
+        // broker uses no CPU.
         enable_tick: false,
         enable_heartbeat: false,
         enable_elect: false,
         // A node that was offline must not disrupt the leader when it returns.
         enable_pre_vote: Some(true),
-        // A restarted leader must begin a new term. A leader that continued in its old term could reuse the ids of entries that a power
-        // failure had removed from its log.
+        // A restarted leader must begin a new term. A leader that continued in its old term could
+        // reuse the ids of entries that a power failure had removed from its log.
         enable_leader_restore: Some(false),
         // Snapshots and purges are triggered by size in bytes, which openraft does not track.
         snapshot_policy: SnapshotPolicy::Never,

@@ -54,7 +54,8 @@ pub enum StartError {
     /// The cluster uses a feature that this release does not support.
     #[error(transparent)]
     UnknownFeature(#[from] UnknownFeature),
-    /// The log or the snapshot is unreadable. Nothing was repaired, because missing metadata would cause data loss.
+    /// The log or the snapshot is unreadable. Nothing was repaired, because missing metadata would
+    /// cause data loss.
     #[error("the metadata log cannot be opened: {0}")]
     Unreadable(String),
     /// A thread or a runtime could not be started.

@@ -95,7 +95,8 @@ impl StateMachine {
     fn publish(&self, applied: &AppliedState) {
         self.next.store(applied.next(), Ordering::Release);
         let image = Arc::new(applied.image.clone());
-        // Both change under the channel's lock, so a reader of one never finds an older image in the other.
+        // Both change under the channel's lock, so a reader of one never finds an older image in
+        // the other.
         self.images.send_modify(|published| {
             self.latest.store(Arc::clone(&image));
             *published = image;
@@ -138,7 +139,8 @@ impl RaftStateMachine<Types> for StateMachine {
         let mut waiting = Vec::new();
         {
             let mut current = self.applied.lock();
-            // All entries change one copy, so the parts that it shares with the published image are copied once.
+            // All entries change one copy, so the parts that it shares with the published image are
+            // copied once.
             let mut applied = AppliedState::clone(&current);
             for (entry, responder) in entries {
                 self.apply_one(&mut applied, entry).map_err(io::Error::other)?;
@@ -161,8 +163,8 @@ impl RaftStateMachine<Types> for StateMachine {
         self.clone()
     }
 
-    /// Installs a snapshot once the truncation of conflicting entries is durable. Otherwise those entries could
-    /// reappear after a restart and contradict the snapshot.
+    /// Installs a snapshot once the truncation of conflicting entries is durable. Otherwise those
+    /// entries could reappear after a restart and contradict the snapshot.
     async fn install_snapshot(
         &mut self,
         _: &SnapshotMeta,
@@ -193,8 +195,9 @@ impl RaftStateMachine<Types> for StateMachine {
 impl RaftSnapshotBuilder<Types> for StateMachine {
     type SnapshotData = SnapshotBytes;
 
-    /// A failure to write a snapshot, for example on a full disk, is not fatal: the log is only purged up to an
-    /// existing snapshot. openraft then gets the previous snapshot, which changes nothing.
+    /// A failure to write a snapshot, for example on a full disk, is not fatal: the log is only
+    /// purged up to an existing snapshot. openraft then gets the previous snapshot, which changes
+    /// nothing.
     async fn build_snapshot(&mut self) -> io::Result<Snapshot> {
         let state = self.applied.lock().clone();
         let bytes_then = self.unsaved_bytes();
@@ -263,7 +266,8 @@ mod tests {
             let mut log = LogStore::new(contents, writer.clone(), snapshots.saved());
             let mut state_machine = StateMachine::new(snapshots, None, writer, &deps);
 
-            // A leader of a later term has different entries from index 3 on, and sends its snapshot.
+            // A leader of a later term has different entries from index 3 on, and sends its
+            // snapshot.
             disk.cut_power_after(cut);
             log.truncate_after(Some(at(1, 2))).await.expect("the truncation succeeds");
             let Snapshot { meta, snapshot } = snapshot_after(at(2, 5));

@@ -18,12 +18,14 @@ pub(crate) const ME: NodeId = NodeId(1);
 
 static CLOCK_ERROR: AtomicI64 = AtomicI64::new(0);
 
-/// Returns dependencies with one thread, virtual time, and a disk that takes two milliseconds for each operation.
+/// Returns dependencies with one thread, virtual time, and a disk that takes two milliseconds for
+/// each operation.
 pub(crate) fn deps() -> Deps {
     deps_with(Arc::new(AtomicU64::new(1)))
 }
 
-/// Like `deps`, but each disk operation sleeps for `delay` milliseconds before and after it takes effect.
+/// Like `deps`, but each disk operation sleeps for `delay` milliseconds before and after it takes
+/// effect.
 pub(crate) fn deps_with(delay: Arc<AtomicU64>) -> Deps {
     let options = controller::Options { local: Some(ME), ..controller::Options::default() };
     let platform = Platform {

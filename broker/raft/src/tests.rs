@@ -1,4 +1,5 @@
-//! Tests of `RaftHost`. They run the real Raft implementation on an in-memory disk that loses unsynced data in a crash.
+//! Tests of `RaftHost`. They run the real Raft implementation on an in-memory disk that loses
+//! unsynced data in a crash.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -242,7 +243,8 @@ async fn a_start_waits_a_minute_for_the_disk_to_store_a_vote() {
     assert!(refused.to_string().contains("the disk did not store a vote within 60s"), "{refused}");
 }
 
-/// A controller without a quorum cannot know whether the other controllers have changed the metadata in the meantime.
+/// A controller without a quorum cannot know whether the other controllers have changed the
+/// metadata in the meantime.
 #[tokio::test(start_paused = true)]
 async fn a_controller_without_a_quorum_does_not_answer_from_stale_metadata() {
     let disk = MemDisk::new();
@@ -329,7 +331,8 @@ async fn create_until_power_fails(host: &RaftHost, from: usize) -> Vec<String> {
     acknowledged
 }
 
-/// Cuts the power at about twenty points: while entries, segments and snapshots are written, during purges, and during startup.
+/// Cuts the power at about twenty points: while entries, segments and snapshots are written, during
+/// purges, and during startup.
 #[tokio::test(start_paused = true)]
 async fn after_a_power_cut_no_acknowledged_topic_is_missing_or_duplicated() {
     let small = RaftOptions { snapshot_bytes: 1_500, segment_bytes: 2_500, ..options() };

@@ -11,8 +11,9 @@ use storage::dir::DirectoryId;
 use super::runtime::Runtime;
 
 openraft::declare_raft_types!(
-    /// Entries are batches of metadata records. A member of the quorum is identified by its log's directory id
-    /// (KIP-853), never by `node.id`: a node that returns without its log is a new member.
+    /// Entries are batches of metadata records. A member of the quorum is identified by its log's
+    /// directory id (KIP-853), never by `node.id`: a node that returns without its log is a new
+    /// member.
     pub(crate) Types:
         D = Batch,
         R = (),
@@ -21,7 +22,8 @@ openraft::declare_raft_types!(
         AsyncRuntime = Runtime,
 );
 
-// The stored types are defined without `Types`, since their codec does not depend on the rest of the Raft configuration.
+// The stored types are defined without `Types`, since their codec does not depend on the rest of
+// the Raft configuration.
 pub(crate) type LeaderId = openraft::impls::leader_id_adv::LeaderId<u64, DirectoryId>;
 pub(crate) type LogId = openraft::LogId<LeaderId>;
 pub(crate) type Vote = openraft::Vote<LeaderId>;
@@ -56,7 +58,8 @@ impl fmt::Display for Batch {
 pub struct Member {
     /// `node.id`.
     pub node_id: NodeId,
-    /// The addresses of its controller listener; empty for a standalone broker, which has no such listener.
+    /// The addresses of its controller listener; empty for a standalone broker, which has no such
+    /// listener.
     pub endpoints: Vec<Endpoint>,
     /// The features that its release supports (KIP-584); empty if it has not reported them yet.
     pub features: Vec<KnownFeature>,
@@ -74,8 +77,8 @@ pub(crate) fn error_text(error: impl ToString) -> String {
     error.to_string()
 }
 
-/// The state of a member's disk. Later states compare greater: votes only move forward, and a log only shrinks when the member
-/// follows a new leader.
+/// The state of a member's disk. Later states compare greater: votes only move forward, and a log
+/// only shrinks when the member follows a new leader.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct DurableState {
     /// The term of the latest vote.
@@ -87,7 +90,8 @@ pub(crate) struct DurableState {
 }
 
 impl DurableState {
-    /// Returns a state that no disk can reach, for a member that `by` has given up in a [recovery](super::quorum_recovery).
+    /// Returns a state that no disk can reach, for a member that `by` has given up in a
+    /// [recovery](super::quorum_recovery).
     pub(crate) fn abandoned(by: DirectoryId) -> Self {
         Self { term: u64::MAX, leader: by, entries: 0 }
     }

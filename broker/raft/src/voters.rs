@@ -15,11 +15,13 @@ use super::membership::HEARD_WITHIN;
 use super::message::{Joining, Leaving, Message, QuorumRole};
 use super::types::Member;
 
-/// The interval at which the removal of a node is retried. A node that has just stopped may still count as alive.
+/// The interval at which the removal of a node is retried. A node that has just stopped may still
+/// count as alive.
 const REMOVE_RETRY_DELAY: Duration = Duration::from_millis(500);
 
 impl RaftHost {
-    /// Makes a controller a voter. The controller must be running, and receives the whole log before it becomes a voter.
+    /// Makes a controller a voter. The controller must be running, and receives the whole log
+    /// before it becomes a voter.
     #[boxed]
     pub async fn add_voter(&self, id: DirectoryId, member: Member) -> Result<(), ApiError> {
         let voters = self.describe_quorum().await.voters;
@@ -51,7 +53,8 @@ impl RaftHost {
 
     /// Removes a node that is permanently gone, unless it is a voter.
     ///
-    /// A node that has just stopped may still count as alive, so the request is retried for a few seconds.
+    /// A node that has just stopped may still count as alive, so the request is retried for a few
+    /// seconds.
     #[boxed]
     pub async fn forget(&self, node: NodeId) -> Result<(), ApiError> {
         let until = Instant::now() + 2 * HEARD_WITHIN;

@@ -1,7 +1,8 @@
 //! The writer: the only task that writes the journal.
 //!
-//! All waiting requests are written together and synced once, in order: openraft requires that votes and entries are
-//! never reordered. [`Workers`] do the blocking disk access, so a slow disk delays only this task.
+//! All waiting requests are written together and synced once, in order: openraft requires that
+//! votes and entries are never reordered. [`Workers`] do the blocking disk access, so a slow disk
+//! delays only this task.
 
 use std::io;
 use std::sync::Arc;
@@ -109,7 +110,8 @@ impl Writer {
         self.free_bytes.load(Ordering::Relaxed)
     }
 
-    /// Returns the number of allocated but unused bytes in the log. Allocates more if there are fewer than `wanted`.
+    /// Returns the number of allocated but unused bytes in the log. Allocates more if there are
+    /// fewer than `wanted`.
     pub(crate) async fn preallocate(&self, wanted: u64) -> u64 {
         if self.known_free_bytes() < wanted {
             let (reply, done) = oneshot::channel();
@@ -189,7 +191,8 @@ impl WriteBatch {
         }
     }
 
-    /// Executes the requests and reports the results. Returns the journal, or `None` if a panic has dropped it.
+    /// Executes the requests and reports the results. Returns the journal, or `None` if a panic has
+    /// dropped it.
     async fn write(
         self,
         mut journal: Journal,
@@ -209,7 +212,8 @@ impl WriteBatch {
             free_bytes.store(journal.preallocate(), Ordering::Relaxed);
         }
         if let (Ok(()), Some(journal)) = (&outcome, &journal) {
-            // Must precede the replies: other nodes must never learn of a state that is ahead of `synced`.
+            // Must precede the replies: other nodes must never learn of a state that is ahead of
+            // `synced`.
             *synced.lock() = journal.state();
         }
         for done in written {

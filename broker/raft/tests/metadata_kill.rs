@@ -1,7 +1,9 @@
-//! Repeatedly sends SIGKILL to a process that serves metadata, and checks that nothing it acknowledged is lost.
+//! Repeatedly sends SIGKILL to a process that serves metadata, and checks that nothing it
+//! acknowledged is lost.
 //!
-//! The test starts its own executable as the victim. The victim prints every acknowledged topic to its standard output. The test reads some
-//! lines, kills the victim while it works, and starts a new victim, which first prints the topics in its log.
+//! The test starts its own executable as the victim. The victim prints every acknowledged topic to
+//! its standard output. The test reads some lines, kills the victim while it works, and starts a
+//! new victim, which first prints the topics in its log.
 
 use std::collections::BTreeSet;
 use std::io::{BufRead, BufReader, Write};
@@ -79,7 +81,8 @@ impl Victim {
         self.process.wait().expect("the victim exits");
     }
 
-    /// Returns the acknowledged topics in the output that was still unread when the victim was killed. An incomplete line does not count.
+    /// Returns the acknowledged topics in the output that was still unread when the victim was
+    /// killed. An incomplete line does not count.
     fn last_words(mut self) -> Vec<String> {
         std::iter::from_fn(|| self.line()).filter_map(|line| acknowledged(&line)).collect()
     }

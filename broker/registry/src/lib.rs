@@ -1,7 +1,9 @@
-//! The schema registry: Confluent's REST API, stored in the topic `_schemas` (docs/decisions/schema-registry.md).
+//! The schema registry: Confluent's REST API, stored in the topic `_schemas`
+//! (docs/decisions/schema-registry.md).
 //!
-//! A broker keeps a whole copy of the topic. It decides a change on that copy, and the leader appends the change only if the topic has
-//! not grown meanwhile. So all changes have one order, although any broker makes them.
+//! A broker keeps a whole copy of the topic. It decides a change on that copy, and the leader
+//! appends the change only if the topic has not grown meanwhile. So all changes have one order,
+//! although any broker makes them.
 //!
 //! | module | subject |
 //! |---|---|

@@ -1,4 +1,5 @@
-//! The permissions of a caller. A request may be answered several times, but the audit log gets each decision once.
+//! The permissions of a caller. A request may be answered several times, but the audit log gets
+//! each decision once.
 
 use parking_lot::Mutex;
 use protocol::acl::{CLUSTER_NAME, Operation, ResourceType};

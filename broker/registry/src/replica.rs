@@ -1,4 +1,5 @@
-//! This broker's copy of `_schemas`. It is loaded on first use, and follows the leader only when a request needs that.
+//! This broker's copy of `_schemas`. It is loaded on first use, and follows the leader only when a
+//! request needs that.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -62,7 +63,8 @@ impl Replica {
         self.current().filter(|_| age < AGE_MAX)
     }
 
-    /// Returns a copy with every change that was acknowledged before this call. Callers that wait together share a pull.
+    /// Returns a copy with every change that was acknowledged before this call. Callers that wait
+    /// together share a pull.
     pub(crate) async fn pull(
         self: &Arc<Self>,
         broker: &Arc<Broker>,
@@ -102,7 +104,8 @@ async fn catch_up(broker: &Arc<Broker>, old: Option<Snapshot>) -> Result<Snapsho
             (snapshot, is_loading) = (Snapshot::default(), true);
         }
         if part.has_gap && !is_loading {
-            // Compaction has removed records that this copy has never seen. One of them may have been a deletion.
+            // Compaction has removed records that this copy has never seen. One of them may have
+            // been a deletion.
             (snapshot, is_loading) = (Snapshot::default(), true);
             part = read(broker, snapshot.cursor).await?;
             continue;

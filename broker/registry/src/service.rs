@@ -40,12 +40,14 @@ const TIMEOUT: Duration = Duration::from_secs(15);
 const FAILOVER: Duration = Duration::from_secs(5);
 /// The pause before the leader is asked again.
 const BACKOFF: Duration = Duration::from_millis(100);
-/// The longest pause, in microseconds, after another broker's change has come first. A random one lets brokers take turns.
+/// The longest pause, in microseconds, after another broker's change has come first. A random one
+/// lets brokers take turns.
 const YIELD_MICROS_MAX: u64 = 2_000;
 /// The numbers of requests that may parse at once: those of all tenants, and those of one.
 const WORKERS: usize = 8;
 const WORKERS_PER_TENANT: usize = 2;
-/// The rate at which a user may append. No storage quota applies to the topic, so compaction must keep up.
+/// The rate at which a user may append. No storage quota applies to the topic, so compaction must
+/// keep up.
 const USER_BYTES_PER_SECOND: f64 = 1e6;
 /// The number of copies of its body that a request holds while it waits.
 const BODY_COPIES: usize = 3;
@@ -83,7 +85,8 @@ struct Job {
     tenant: Tenant,
     request: Request,
     caller_permissions: AuditedPermissions,
-    /// The principal that pays for new records. An administrator of the cluster has no limit of its own.
+    /// The principal that pays for new records. An administrator of the cluster has no limit of its
+    /// own.
     owner: Option<Arc<str>>,
     checks: Mutex<Checks>,
 }
@@ -113,7 +116,8 @@ impl SchemaService for Service {
                 Ok(request) => self.serve(&Job::new(broker, caller, request)).await,
                 Err(reply) => reply,
             };
-            // Other methods may have made a change, and their replies are not much larger than their requests.
+            // Other methods may have made a change, and their replies are not much larger than
+            // their requests.
             if call.method == "GET" && !has_headroom(&memory_pool, reply.body.len()) {
                 return error_reply(42901, TOO_MUCH);
             }
@@ -168,13 +172,15 @@ impl Service {
         }
     }
 
-    /// Falls back to the old copy if there is no leader. That copy may be stale, so all requests except lookups by id wait for a failover.
+    /// Falls back to the old copy if there is no leader. That copy may be stale, so all requests
+    /// except lookups by id wait for a failover.
     async fn fall_back(&self, job: &Arc<Job>, waited: Duration) -> Option<RegistryReply> {
         let is_due = job.request.is_by_id() || (!job.request.may_change() && waited >= FAILOVER);
         self.find(job, self.replica.current().filter(|_| is_due)?).await
     }
 
-    /// Returns a reply that has found something. An old copy cannot tell that something does not exist.
+    /// Returns a reply that has found something. An old copy cannot tell that something does not
+    /// exist.
     async fn find(&self, job: &Arc<Job>, old: Arc<Snapshot>) -> Option<RegistryReply> {
         let Answer { reply, entries } = self.answer(job, old).await.ok()?;
         (reply.status == 200 && entries.is_empty()).then_some(reply)
@@ -237,7 +243,8 @@ impl Service {
                     return Ok(reply);
                 }
                 Ok(false) => {}
-                // The append may have happened. A second deletion of the latest version would then delete another one.
+                // The append may have happened. A second deletion of the latest version would then
+                // delete another one.
                 Err(SchemaLogError::Unavailable(why)) if job.request.is_deletion() => {
                     let why = format!("The deletion may or may not have happened: {why}");
                     return Ok(error_reply(50002, why));

@@ -111,7 +111,8 @@ impl Broker {
         GroupSettings::within_limits(&self.config(), values)
     }
 
-    /// Applies dynamic configuration on top of this broker's own settings. Returns the values that were rejected.
+    /// Applies dynamic configuration on top of this broker's own settings. Returns the values that
+    /// were rejected.
     pub(crate) fn set_dynamic_config(
         &self,
         all: &ConfigValues,
@@ -220,7 +221,8 @@ impl Broker {
         &self.partitions.registry
     }
 
-    /// Returns the recent rate at which producers write to a partition that this broker leads, in bytes per second.
+    /// Returns the recent rate at which producers write to a partition that this broker leads, in
+    /// bytes per second.
     pub fn write_rate(&self, hosted: &HostedPartition) -> u64 {
         hosted.traffic.rates(self.platform.clock.instant()).map_or(0, |rates| rates.bytes_in)
     }

@@ -9,10 +9,12 @@ use client::admin::Admin;
 use crate::commands::own_client;
 use crate::process::start::StartArguments;
 
-/// Check that the node with this configuration can stop without affecting clients; uses the node's own credentials
+/// Check that the node with this configuration can stop without affecting clients; uses the node's
+/// own credentials
 ///
-/// The command takes the arguments and environment variables that the node was started with. It makes the checks of `sapwood cluster
-/// health --can-stop`, except that the only node of a cluster may always stop, because waiting would not help its clients.
+/// The command takes the arguments and environment variables that the node was started with. It
+/// makes the checks of `sapwood cluster health --can-stop`, except that the only node of a cluster
+/// may always stop, because waiting would not help its clients.
 #[derive(Debug, Args)]
 #[command(
     after_help = "Exit codes: 0 it can stop, 10 it cannot; with any other code, the answer is unknown."

@@ -1,4 +1,5 @@
-//! `sapwood server check-config`: checks whether a broker would start with a configuration, and prints the resulting values.
+//! `sapwood server check-config`: checks whether a broker would start with a configuration, and
+//! prints the resulting values.
 
 use std::io::Write;
 use std::path::PathBuf;

@@ -31,7 +31,8 @@ impl Completion {
         })
     }
 
-    /// Writes a script that calls `sapwood` for each completion, since topic and group names must be fetched from the cluster.
+    /// Writes a script that calls `sapwood` for each completion, since topic and group names must
+    /// be fetched from the cluster.
     fn write(self, script: &mut Vec<u8>) -> io::Result<()> {
         let name = self.shell.to_string();
         let shells = Shells::builtins();

@@ -1,6 +1,8 @@
-//! `sapwood generate`: writes configuration files for monitoring tools, matching the metrics that this binary exports.
+//! `sapwood generate`: writes configuration files for monitoring tools, matching the metrics that
+//! this binary exports.
 //!
-//! The files from `packaging/` are embedded in the binary. A test checks them against a running broker.
+//! The files from `packaging/` are embedded in the binary. A test checks them against a running
+//! broker.
 
 use std::fs;
 use std::path::PathBuf;
@@ -42,7 +44,8 @@ pub struct OutputFile {
 /// The arguments of `alerts`.
 #[derive(Clone, Debug, Args)]
 pub struct Alerts {
-    /// The address of the runbooks: /runbooks on a node's HTTP port, or your copy of docs/operating/runbooks.md [default: any node that is up]
+    /// The address of the runbooks: /runbooks on a node's HTTP port, or your copy of
+    /// docs/operating/runbooks.md [default: any node that is up]
     #[arg(long, value_name = "URL", value_parser = page_url)]
     runbook_url: Option<String>,
     #[command(flatten)]
@@ -52,7 +55,8 @@ pub struct Alerts {
 /// The arguments of `prometheus-config`.
 #[derive(Clone, Debug, Default, Args)]
 pub struct PrometheusConfig {
-    /// The address of a node's `http.listener`, as Prometheus reaches it; repeat it for each broker and controller
+    /// The address of a node's `http.listener`, as Prometheus reaches it; repeat it for each broker
+    /// and controller
     #[arg(long = "target", value_name = "HOST:PORT", default_value = TARGET, value_delimiter = ',')]
     targets: Vec<String>,
     /// The value of the label `cluster`, which tells several clusters in one Prometheus apart
@@ -96,7 +100,8 @@ impl Alerts {
     }
 }
 
-/// Accepts a URL to which an alert can append its anchor. Prometheus would read braces as a template.
+/// Accepts a URL to which an alert can append its anchor. Prometheus would read braces as a
+/// template.
 fn page_url(text: &str) -> Result<String, &'static str> {
     if text.contains("://") && !text.contains(['#', ' ', '{']) {
         Ok(text.to_owned())
@@ -108,7 +113,8 @@ fn page_url(text: &str) -> Result<String, &'static str> {
 impl PrometheusConfig {
     fn text(&self) -> String {
         let targets: Vec<String> = self.targets.iter().map(|target| quoted(target)).collect();
-        // The file ends with the targets, so the first line below continues their entry, and the others continue the job.
+        // The file ends with the targets, so the first line below continues their entry, and the
+        // others continue the job.
         let mut text = SCRAPES.replace(&quoted(TARGET), &targets.join(", "));
         if let Some(cluster) = &self.cluster {
             text += &format!("        labels: {{cluster: {}}}\n", quoted(cluster));
@@ -128,7 +134,8 @@ impl PrometheusConfig {
     }
 }
 
-/// Returns the names and contents of all files that monitor a secured cluster. Prometheus logs in as the user `prometheus`.
+/// Returns the names and contents of all files that monitor a secured cluster. Prometheus logs in
+/// as the user `prometheus`.
 pub(super) fn monitoring_files(
     targets: Vec<String>,
     password: &str,

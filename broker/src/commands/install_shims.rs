@@ -1,4 +1,5 @@
-//! `sapwood install-shims`: creates links that let this binary run under the names of Kafka's scripts.
+//! `sapwood install-shims`: creates links that let this binary run under the names of Kafka's
+//! scripts.
 
 use std::fs;
 use std::io::{self, Write};

@@ -1,4 +1,5 @@
-//! `sapwood link`: the commands of the client, and `link users`, which reads the metadata files of Kafka.
+//! `sapwood link`: the commands of the client, and `link users`, which reads the metadata files of
+//! Kafka.
 
 use std::collections::BTreeSet;
 use std::io::Write;
@@ -41,7 +42,8 @@ pub struct ImportUsers {
     /// Name of the link
     #[arg(value_name = "LINK")]
     name: String,
-    /// A copy of the directory __cluster_metadata-0 of a Kafka node, or one .checkpoint file from it
+    /// A copy of the directory __cluster_metadata-0 of a Kafka node, or one .checkpoint file from
+    /// it
     #[arg(long, value_name = "PATH")]
     from: PathBuf,
     /// Also replace the passwords of users that already exist here
@@ -68,7 +70,8 @@ impl ImportUsers {
         }
         let admin = Admin::new(self.brokers.cluster()?);
         cli::commands::require_link(&admin, &self.name).await?;
-        // Both clusters often have a user such as "admin". Replacing its password by accident would lock the operator out.
+        // Both clusters often have a user such as "admin". Replacing its password by accident would
+        // lock the operator out.
         let existing: BTreeSet<String> =
             admin.describe_users(&[]).await?.into_iter().map(|(name, _)| name).collect();
         let mut imported = Vec::new();

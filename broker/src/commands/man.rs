@@ -1,4 +1,5 @@
-//! `sapwood man`: prints the manual pages, one for each command, from the same definition as `--help`.
+//! `sapwood man`: prints the manual pages, one for each command, from the same definition as
+//! `--help`.
 
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;

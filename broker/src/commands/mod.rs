@@ -1,18 +1,27 @@
-//! Commands that an operator runs on the machine of a broker: they read its configuration or files on disk, or describe this binary.
+//! Commands that an operator runs on the machine of a broker: they read its configuration or files
+//! on disk, or describe this binary.
 //!
-//! Commands that connect to a cluster are in the client (`client/cli/`), which never reads a broker's files.
+//! Commands that connect to a cluster are in the client (`client/cli/`), which never reads a
+//! broker's files.
 //!
 //! - [`log`]: `sapwood log dump|verify`, which read partitions, and change nothing.
-//! - [`kafka_scripts`]: the replacements for Kafka's scripts, from all crates. The name that the binary was invoked with selects one.
-//! - [`install_shims`]: `sapwood install-shims`, which creates links with the names of those scripts.
-//! - [`CheckConfig`] and [`ConfigCommand`]: `sapwood server check-config` and `sapwood server config explain|list`.
+//! - [`kafka_scripts`]: the replacements for Kafka's scripts, from all crates. The name that the
+//!   binary was invoked with selects one.
+//! - [`install_shims`]: `sapwood install-shims`, which creates links with the names of those
+//!   scripts.
+//! - [`CheckConfig`] and [`ConfigCommand`]: `sapwood server check-config` and
+//!   `sapwood server config explain|list`.
 //! - [`LinkCommand`]: `sapwood link`, which adds `link users` to the commands of the client.
 //! - [`Probe`]: `sapwood server probe`, the health check of a container.
-//! - [`CanStop`]: `sapwood server can-stop`, which passes a connection with the credentials of a node to the checks of the client.
-//! - [`Secure`]: `sapwood server secure`, which creates certificates and the configuration of a broker on a public network.
+//! - [`CanStop`]: `sapwood server can-stop`, which passes a connection with the credentials of a
+//!   node to the checks of the client.
+//! - [`Secure`]: `sapwood server secure`, which creates certificates and the configuration of a
+//!   broker on a public network.
 //! - [`Kubernetes`]: `sapwood kubernetes`, the parts of the Helm chart that need a program.
-//! - [`Generate`]: `sapwood generate`, which writes a dashboard, alert rules and a configuration for Prometheus.
-//! - [`Completion`] and [`Manual`]: `sapwood completion` and `sapwood man`, generated from the definition of the command line.
+//! - [`Generate`]: `sapwood generate`, which writes a dashboard, alert rules and a configuration
+//!   for Prometheus.
+//! - [`Completion`] and [`Manual`]: `sapwood completion` and `sapwood man`, generated from the
+//!   definition of the command line.
 
 mod can_stop;
 mod check_config;

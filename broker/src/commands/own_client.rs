@@ -1,4 +1,5 @@
-//! A client that connects to a node in the same way as the other nodes do, for commands that run on the node's machine.
+//! A client that connects to a node in the same way as the other nodes do, for commands that run on
+//! the node's machine.
 
 use std::time::Duration;
 
@@ -12,8 +13,9 @@ use server::net::tls_error::TlsError;
 /// The time limit for each operation, including retries.
 const TIMEOUT: Duration = Duration::from_secs(15);
 
-/// Returns a client with the certificate and the credentials of the node that has this configuration. It connects to the node's
-/// inter-broker listener, or to its controller listener if the node is only a controller.
+/// Returns a client with the certificate and the credentials of the node that has this
+/// configuration. It connects to the node's inter-broker listener, or to its controller listener if
+/// the node is only a controller.
 pub(crate) fn own_client(config: &BrokerConfig) -> Result<Cluster, TlsError> {
     let cluster = &config.cluster;
     let is_broker = config.node.process_roles.broker;

@@ -1,4 +1,5 @@
-//! `sapwood server probe`: a liveness check for containers, whose image contains no other program that could do it.
+//! `sapwood server probe`: a liveness check for containers, whose image contains no other program
+//! that could do it.
 
 use std::io::{self, Read, Write};
 use std::net::{Shutdown, TcpStream};
@@ -11,14 +12,16 @@ use config::{HostPort, RegistryContainer, load};
 
 use super::process::{Process, brokers};
 
-/// The time within which a broker must respond. It is less than the timeout of the container's health check.
+/// The time within which a broker must respond. It is less than the timeout of the container's
+/// health check.
 const TIMEOUT: Duration = Duration::from_secs(4);
 
 /// Check that the current user's brokers on this machine respond; needs no credentials
 ///
-/// The command finds the broker processes, and reads their addresses from the configuration file, environment and flags that they were
-/// started with. The state of the cluster does not affect the result; `sapwood cluster health` checks that. In a container that
-/// replaces a schema registry, the command checks that the registry answers.
+/// The command finds the broker processes, and reads their addresses from the configuration file,
+/// environment and flags that they were started with. The state of the cluster does not affect the
+/// result; `sapwood cluster health` checks that. In a container that replaces a schema registry,
+/// the command checks that the registry answers.
 #[derive(Debug, Args)]
 #[command(
     after_help = "Exit codes: 0 they respond, 1 no broker is running or one does not respond."
@@ -60,8 +63,9 @@ fn check(address: &HostPort, path: Option<&str>) -> Result<(), Failure> {
         .map_err(|error| Failure::other(&format!("get a response from {address}"), &error))
 }
 
-/// Requests `path` from a plain HTTP port. On any other port, closes this side of the connection and waits for the broker to do
-/// the same. Connecting alone would prove nothing, because the kernel accepts connections for a process that hangs.
+/// Requests `path` from a plain HTTP port. On any other port, closes this side of the connection
+/// and waits for the broker to do the same. Connecting alone would prove nothing, because the
+/// kernel accepts connections for a process that hangs.
 fn check_response(address: &HostPort, path: Option<&str>) -> io::Result<()> {
     let host = if address.host.is_empty() { "127.0.0.1" } else { &address.host };
     let mut stream = TcpStream::connect((host, address.port))?;

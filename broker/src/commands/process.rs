@@ -1,4 +1,5 @@
-//! Finds the current user's processes that run this binary as a broker, and the settings that they were started with.
+//! Finds the current user's processes that run this binary as a broker, and the settings that they
+//! were started with.
 
 use std::path::{Path, PathBuf};
 
@@ -72,7 +73,8 @@ impl Process {
         })
     }
 
-    /// Returns whether the process is `sapwood server start`, `sapwood dev`, or the script that starts a broker.
+    /// Returns whether the process is `sapwood server start`, `sapwood dev`, or the script that
+    /// starts a broker.
     fn is_broker(&self) -> bool {
         self.is_script()
             || matches!(self.command().as_slice(), ["dev", ..] | ["server", "start", ..])
@@ -84,7 +86,8 @@ impl Process {
         name.trim_end_matches(".sh") == "kafka-server-start"
     }
 
-    /// Returns the arguments after the program's name, without the terminal flags, which may precede the command.
+    /// Returns the arguments after the program's name, without the terminal flags, which may
+    /// precede the command.
     fn command(&self) -> Vec<&str> {
         let pairs = self.words.iter().zip(self.words.iter().skip(1));
         let words = pairs.filter(|(before, _)| *before != "--color").map(|(_, word)| word.as_str());
@@ -93,7 +96,8 @@ impl Process {
             .collect()
     }
 
-    /// Returns the sources of the broker's settings, read the way the broker reads them, or `None` if its file is gone.
+    /// Returns the sources of the broker's settings, read the way the broker reads them, or `None`
+    /// if its file is gone.
     pub(super) fn sources(&self) -> Option<Sources> {
         let (file, overrides) = self.command_line_settings()?;
         let read = |file: PathBuf| {
@@ -109,7 +113,8 @@ impl Process {
         })
     }
 
-    /// Returns the configuration file on the command line, and the settings that take precedence over it.
+    /// Returns the configuration file on the command line, and the settings that take precedence
+    /// over it.
     fn command_line_settings(&self) -> Option<(Option<PathBuf>, Vec<String>)> {
         if self.is_script() {
             let line = server_start::parse(self.words.iter().skip(1).cloned().collect()).ok()?;
@@ -159,7 +164,8 @@ mod tests {
 
     #[test]
     fn a_brokers_settings_are_read_from_the_same_sources() {
-        // Regression: `--node-id=2` was ignored if the file had id 1, so a command to stop broker 1 stopped broker 2.
+        // Regression: `--node-id=2` was ignored if the file had id 1, so a command to stop broker 1
+        // stopped broker 2.
         let working_dir = tempfile::tempdir().expect("a directory");
         fs::write(working_dir.path().join("one"), "node.id=1\n").expect("a file is written");
         let node = |line: &str, environment: &[(&str, &str)]| {

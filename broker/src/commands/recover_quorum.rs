@@ -1,4 +1,5 @@
-//! `sapwood server recover-quorum`: the last resort after a majority of the controllers is lost for good.
+//! `sapwood server recover-quorum`: the last resort after a majority of the controllers is lost for
+//! good.
 
 use std::collections::BTreeSet;
 use std::io::Write;
@@ -23,11 +24,13 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Make a stopped controller the only voter, after a majority of the controllers is lost for good
 ///
-/// Use this only if the disks of the lost nodes cannot be brought back. Changes and records that only they had are lost. The command
-/// supports clusters of up to three nodes that are all controllers; restore other clusters from backups.
+/// Use this only if the disks of the lost nodes cannot be brought back. Changes and records that
+/// only they had are lost. The command supports clusters of up to three nodes that are all
+/// controllers; restore other clusters from backups.
 ///
-/// Stop all nodes, and run the command on the survivor, with the arguments that the node is started with. Then start the survivor,
-/// and the replacements with empty disks. The old metadata logs of the other nodes are refused from then on.
+/// Stop all nodes, and run the command on the survivor, with the arguments that the node is started
+/// with. Then start the survivor, and the replacements with empty disks. The old metadata logs of
+/// the other nodes are refused from then on.
 #[derive(Debug, clap::Args)]
 pub struct RecoverQuorum {
     #[command(flatten)]
@@ -100,7 +103,8 @@ fn directory_id(dir: &Path) -> Result<DirectoryId, Failure> {
     id.ok_or_else(|| Failure::failed(format!("cannot read directory.id from {}", file.display())))
 }
 
-/// Fails if a controller accepts connections. It may belong to a working quorum, whose log the recovered node would overwrite.
+/// Fails if a controller accepts connections. It may belong to a working quorum, whose log the
+/// recovered node would overwrite.
 async fn refuse_running(controllers: BTreeSet<(&str, u16)>) -> Result<(), Failure> {
     let attempts = controllers.iter().map(|at| timeout(CONNECT_TIMEOUT, TcpStream::connect(*at)));
     let results = join_all(attempts).await;

@@ -1,4 +1,5 @@
-//! The groups in partitions of `__consumer_offsets`. Every key there begins with the kind of its record and the group id.
+//! The groups in partitions of `__consumer_offsets`. Every key there begins with the kind of its
+//! record and the group id.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -20,7 +21,8 @@ impl GroupKeys {
         self.names(|_, exists| exists).len()
     }
 
-    /// Returns the share groups (KIP-932) and the streams groups (KIP-1071). A deleted one has records until the log is compacted.
+    /// Returns the share groups (KIP-932) and the streams groups (KIP-1071). A deleted one has
+    /// records until the log is compacted.
     pub(super) fn share_and_streams(&self, with_deleted: bool) -> BTreeSet<String> {
         self.names(|kind, exists| matches!(kind, 10..=15 | 17..=23) && (exists || with_deleted))
     }

@@ -1,4 +1,5 @@
-//! Histories: the records that only an object store has. Kafka and Sapwood cannot read each other's objects.
+//! Histories: the records that only an object store has. Kafka and Sapwood cannot read each other's
+//! objects.
 
 use std::collections::BTreeSet;
 use std::io;

@@ -1,4 +1,5 @@
-//! Moving a cluster: planning, adopting Apache Kafka's data, giving it back, and restoring a backup.
+//! Moving a cluster: planning, adopting Apache Kafka's data, giving it back, and restoring a
+//! backup.
 
 mod adopt;
 mod groups;

@@ -1,4 +1,5 @@
-//! Checks that a release of Kafka can continue the share groups and streams groups in a node's replicas.
+//! Checks that a release of Kafka can continue the share groups and streams groups in a node's
+//! replicas.
 
 use std::collections::BTreeSet;
 use std::io;
@@ -18,8 +19,8 @@ use super::groups::GroupKeys;
 use super::kraft::releases::Release;
 use super::segment::Segment;
 
-/// The first level whose release has drafts of their record layouts: 4.0-IV0. Kafka 3 skips these records, but one of them is enough to
-/// stop Kafka 4.0 from loading any group in its partition.
+/// The first level whose release has drafts of their record layouts: 4.0-IV0. Kafka 3 skips these
+/// records, but one of them is enough to stop Kafka 4.0 from loading any group in its partition.
 const DRAFTS_LEVEL: i16 = 22;
 /// The first level of `metadata.version` with both types of groups: 4.2-IV1.
 const GROUPS_LEVEL: i16 = 29;
@@ -67,7 +68,8 @@ pub(super) fn check(dirs: &[PathBuf], image: &Image, target: Release) -> Result<
     })
 }
 
-/// Replays a partition of `__share_group_state`, and returns the groups with records that wait for their dead letter topic.
+/// Replays a partition of `__share_group_state`, and returns the groups with records that wait for
+/// their dead letter topic.
 fn archiving_groups(path: &Path, image: &Image) -> io::Result<BTreeSet<String>> {
     let mut states =
         Coordinator::new(ShareConfig { updates_max: 0, reply_timeout: Duration::ZERO });

@@ -1,4 +1,5 @@
-//! `sapwood server release`: gives the data of a stopped node to Apache Kafka. [`storage::dir::begin_release`] changes the files.
+//! `sapwood server release`: gives the data of a stopped node to Apache Kafka.
+//! [`storage::dir::begin_release`] changes the files.
 
 use std::collections::BTreeSet;
 use std::io::{self, Write};
@@ -23,7 +24,8 @@ use crate::migration::kraft::releases::{self, LATEST};
 use crate::migration::kraft::{self, Export, OLDEST_TARGET, Position, Voter};
 use crate::process::start::StartArguments;
 
-/// The directories that Kafka accepts in a log dir besides partitions, or that the release moves away.
+/// The directories that Kafka accepts in a log dir besides partitions, or that the release moves
+/// away.
 const OTHER_DIRS: [&str; 3] = [METADATA_DIR, KEPT_METADATA_DIR, "remote-log-index-cache"];
 
 /// The advice for a cluster. With this order, no controller is ahead of the one that Kafka elects.
@@ -33,11 +35,13 @@ including the one whose snapshot name sorts last. Start the others once these ha
 
 /// Give the data of a stopped node to Apache Kafka
 ///
-/// The partitions are already in Kafka's format. This command converts the metadata: topics, settings, users, ACLs, quotas and voters.
-/// It lists the settings that Kafka does not have, and keeps Sapwood's metadata log in a subdirectory.
+/// The partitions are already in Kafka's format. This command converts the metadata: topics,
+/// settings, users, ACLs, quotas and voters. It lists the settings that Kafka does not have, and
+/// keeps Sapwood's metadata log in a subdirectory.
 ///
-/// Stop all nodes, and run the command on each one, with the arguments that the node is started with: first with --dry-run on all of
-/// them, and then without. Then start Kafka with the same configuration.
+/// Stop all nodes, and run the command on each one, with the arguments that the node is started
+/// with: first with --dry-run on all of them, and then without. Then start Kafka with the same
+/// configuration.
 ///
 /// If the command is interrupted, run it again.
 #[derive(Debug, clap::Args)]
@@ -211,7 +215,8 @@ impl StoppedNode {
         &self.home.path
     }
 
-    /// Returns Sapwood's metadata log, or `None` if the node was adopted and has not joined a cluster since.
+    /// Returns Sapwood's metadata log, or `None` if the node was adopted and has not joined a
+    /// cluster since.
     fn log(&self) -> Result<Option<StoppedLog>, Failure> {
         let home = self.home();
         if raft::has_log(&AnyDisk::OS, home) {
@@ -309,7 +314,8 @@ fn check_folders(log_dir: &Path) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Returns the voters for the snapshot. There are none if Kafka takes them from `controller.quorum.voters`.
+/// Returns the voters for the snapshot. There are none if Kafka takes them from
+/// `controller.quorum.voters`.
 fn voters(config: &BrokerConfig, log: &StoppedLog) -> Result<Vec<Voter>, Failure> {
     let actual = log.voters();
     if config.cluster.voters.is_empty() {
@@ -334,7 +340,8 @@ fn voters(config: &BrokerConfig, log: &StoppedLog) -> Result<Vec<Voter>, Failure
     Ok(Vec::new())
 }
 
-/// Returns the position of the snapshot. Voters get the same one if and only if their logs end with the same entry.
+/// Returns the position of the snapshot. Voters get the same one if and only if their logs end with
+/// the same entry.
 fn position(node: NodeId, log: &StoppedLog) -> Result<Position, Failure> {
     let (term, index) = log.end();
     let position = Position::of_voter(term, index).ok_or_else(|| {

@@ -39,7 +39,8 @@ impl Segment {
         Ok(Batches::new(Arc::new(file), 0, self.bytes.min(bytes_max)))
     }
 
-    /// Passes the key and the value of each record that has a key to `visit`. Damaged data is skipped, since recovery deals with it.
+    /// Passes the key and the value of each record that has a key to `visit`. Damaged data is
+    /// skipped, since recovery deals with it.
     pub(super) fn read(&self, mut visit: impl FnMut(Bytes, Option<Bytes>)) -> io::Result<()> {
         let mut batches = self.batches(u64::MAX)?;
         while let Some(Piece::Batch { batch, .. }) = batches.next()? {

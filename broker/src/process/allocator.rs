@@ -1,7 +1,8 @@
 //! Returns freed memory to the system while memory is scarce.
 //!
-//! The allocator keeps freed memory for a second, because reusing it avoids page faults. Under a flood of large requests, that is more
-//! than the accounts hold, and a small container has no room for it (docs/decisions/memory-pools.md).
+//! The allocator keeps freed memory for a second, because reusing it avoids page faults. Under a
+//! flood of large requests, that is more than the accounts hold, and a small container has no room
+//! for it (docs/decisions/memory-pools.md).
 
 use std::ffi::c_int;
 use std::fs::File;
@@ -11,7 +12,8 @@ use std::time::Duration;
 
 use mimalloc as _;
 
-/// The memory of this process, in pages: its size, the resident part, and the part of that which files back.
+/// The memory of this process, in pages: its size, the resident part, and the part of that which
+/// files back.
 const STATM: &str = "/proc/self/statm";
 
 /// The interval between two checks while memory is plentiful.
@@ -21,15 +23,17 @@ const CALM_INTERVAL: Duration = Duration::from_millis(250);
 const SCARCE_INTERVAL: Duration = Duration::from_millis(20);
 
 #[expect(unsafe_code, reason = "no crate wraps these functions in a way that we can use")]
-// SAFETY: these are the signatures in mimalloc.h and unistd.h, and any thread may call them at any time.
+// SAFETY: these are the signatures in mimalloc.h and unistd.h, and any thread may call them at any
+// time.
 unsafe extern "C" {
     safe fn mi_collect(force: bool);
-    /// The function of rustix asks the kernel for the address of the vDSO, and crashes under Valgrind, which unmaps that.
+    /// The function of rustix asks the kernel for the address of the vDSO, and crashes under
+    /// Valgrind, which unmaps that.
     safe fn getpagesize() -> c_int;
 }
 
-/// Starts a thread that purges freed memory whenever the process has more than a quarter of `memory_bytes`. It does nothing on a system
-/// without `/proc`.
+/// Starts a thread that purges freed memory whenever the process has more than a quarter of
+/// `memory_bytes`. It does nothing on a system without `/proc`.
 #[expect(clippy::disallowed_methods, reason = "it must run even if all other threads are busy")]
 pub(super) fn purge_when_scarce(memory_bytes: usize) {
     // The file stays open, because the process may have no descriptor left when memory is scarce.

@@ -1,7 +1,8 @@
 //! `sapwood dev`: a broker for a laptop.
 //!
-//! It is the same broker as any other, with settings for development: it only listens on the loopback address, keeps
-//! its data in the user's data directory (or in a temporary directory with `--ephemeral`), and prints example commands.
+//! It is the same broker as any other, with settings for development: it only listens on the
+//! loopback address, keeps its data in the user's data directory (or in a temporary directory with
+//! `--ephemeral`), and prints example commands.
 
 use std::io;
 use std::net::TcpListener;
@@ -23,8 +24,9 @@ pub struct DevOptions {
     /// The port to listen on, at 127.0.0.1; 0 picks a free one
     #[arg(long, default_value_t = 9092)]
     pub port: u16,
-    /// The number of brokers; several form a cluster, each in its own process, on this port and the following ones. Their
-    /// controllers listen 1000 ports higher, and their consoles on the port of http.listener and the following ones
+    /// The number of brokers; several form a cluster, each in its own process, on this port and the
+    /// following ones. Their controllers listen 1000 ports higher, and their consoles on the port
+    /// of http.listener and the following ones
     #[arg(short, long, default_value_t = 1, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=9))]
     pub nodes: u16,
     /// The directory for the data [default: the user's data directory]
@@ -36,10 +38,12 @@ pub struct DevOptions {
     /// Reject unknown topics instead of creating them on first use
     #[arg(long)]
     pub no_auto_create: bool,
-    /// Run a sample web shop: JSON logs with two consumer groups, orders with a schema, and a queue of emails
+    /// Run a sample web shop: JSON logs with two consumer groups, orders with a schema, and a queue
+    /// of emails
     #[arg(long)]
     pub demo: bool,
-    /// Set a configuration key, as in server.properties; schema.registry.listener=HOST:PORT moves the schema registry from port 8081
+    /// Set a configuration key, as in server.properties; schema.registry.listener=HOST:PORT moves
+    /// the schema registry from port 8081
     #[arg(long = "override", value_name = "KEY=VALUE")]
     pub overrides: Vec<String>,
     /// The format of the log
@@ -65,7 +69,8 @@ impl DevOptions {
         settings
     }
 
-    /// Turns off the registry's port if another program has its default address. The broker works without it.
+    /// Turns off the registry's port if another program has its default address. The broker works
+    /// without it.
     pub(super) fn avoiding_busy_registry_port(mut self) -> Self {
         let is_chosen = self.overrides.iter().any(|it| it.starts_with(REGISTRY_LISTENER));
         if !is_chosen && let Err(error) = TcpListener::bind(REGISTRY_ADDRESS) {

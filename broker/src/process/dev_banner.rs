@@ -1,6 +1,7 @@
 //! The banner of `sapwood dev`: the text that it prints once it serves, with commands to try.
 //!
-//! Every suggested command succeeds however often it is repeated, because the data outlives the broker.
+//! Every suggested command succeeds however often it is repeated, because the data outlives the
+//! broker.
 
 use std::fmt::{self, Display};
 use std::net::SocketAddr;
@@ -83,7 +84,8 @@ impl Banner<'_> {
     }
 }
 
-/// Returns the flag that suggested commands need in order to reach this address. Without it, they could run on a profile's cluster.
+/// Returns the flag that suggested commands need in order to reach this address. Without it, they
+/// could run on a profile's cluster.
 fn brokers_flag(address: &str, selects_default: bool) -> String {
     if selects_default && address.ends_with(":9092") {
         String::new()

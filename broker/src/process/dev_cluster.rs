@@ -1,7 +1,8 @@
-//! `sapwood dev -n 3`: a cluster of several brokers on a laptop, each in its own process, to see what happens when one dies.
+//! `sapwood dev -n 3`: a cluster of several brokers on a laptop, each in its own process, to see
+//! what happens when one dies.
 //!
-//! This process only manages them: it starts them, prints how to reach and how to kill them, restarts those that have ended,
-//! and stops all of them when it is stopped.
+//! This process only manages them: it starts them, prints how to reach and how to kill them,
+//! restarts those that have ended, and stops all of them when it is stopped.
 
 use std::io;
 use std::net::{Ipv4Addr, TcpListener};
@@ -89,8 +90,8 @@ async fn serve(
 
 /// Writes the demo's history, if the demo is on. It uses temporary brokers on random ports.
 ///
-/// The brokers that the user watches would count an hour of events as the traffic of a few seconds. That peak would flatten their
-/// charts for the next hour.
+/// The brokers that the user watches would count an hour of events as the traffic of a few seconds.
+/// That peak would flatten their charts for the next hour.
 pub(super) async fn prepare_demo(options: &DevOptions, dir: &Path) -> io::Result<()> {
     if !options.demo {
         return Ok(());
@@ -114,7 +115,8 @@ pub(super) async fn prepare_demo(options: &DevOptions, dir: &Path) -> io::Result
     stop_all(&mut members).await;
     match failure {
         Some(Error::Invalid(why)) => Err(io::Error::other(why)),
-        // The real start meets the cause of any other failure too, and the demo then writes what is missing.
+        // The real start meets the cause of any other failure too, and the demo then writes what is
+        // missing.
         _ => Ok(()),
     }
 }
@@ -125,7 +127,8 @@ fn free_ports(count: u16) -> io::Result<Vec<u16>> {
     listeners.iter().map(|listener| Ok(listener.local_addr()?.port())).collect()
 }
 
-/// Returns the directory of the cluster with this many brokers. `dir` is also the log dir of the single broker, which ignores it.
+/// Returns the directory of the cluster with this many brokers. `dir` is also the log dir of the
+/// single broker, which ignores it.
 fn cluster_dir(dir: &Path, nodes: u16) -> PathBuf {
     dir.join(DEV_CLUSTERS_DIR).join(format!("of-{nodes}"))
 }
@@ -160,7 +163,8 @@ async fn supervise(members: &mut [Member]) -> io::Result<()> {
     }
 }
 
-/// Asks the brokers to stop, and waits for them. Those that take too long are killed when they are dropped.
+/// Asks the brokers to stop, and waits for them. Those that take too long are killed when they are
+/// dropped.
 async fn stop_all(members: &mut [Member]) {
     members.iter_mut().for_each(Member::request_stop);
     let until = Instant::now() + STOP_MAX;

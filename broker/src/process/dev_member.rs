@@ -88,7 +88,8 @@ impl Member {
         let mut command = Command::new(std::env::current_exe()?);
         command.args(["server", "start", "--quiet"]).stdin(Stdio::null()).stdout(Stdio::null());
         command.args(self.settings.iter().flat_map(|setting| ["--override", setting]));
-        // By default only errors are logged: this process prints the status messages for all brokers.
+        // By default only errors are logged: this process prints the status messages for all
+        // brokers.
         let levels = std::env::var(VARIABLE).unwrap_or_else(|_| usual_levels("error"));
         command.env(VARIABLE, levels);
         if self.is_hidden {
@@ -162,7 +163,8 @@ fn cluster_settings(id: u16, port: u16, options: &DevOptions, dir: &Path) -> Vec
         "group.initial.rebalance.delay.ms=0".to_owned(),
         "schema.registry.enable=true".to_owned(),
     ];
-    // The following ports are the defaults of Confluent's REST proxy and of Kafka Connect, so the other brokers leave them free.
+    // The following ports are the defaults of Confluent's REST proxy and of Kafka Connect, so the
+    // other brokers leave them free.
     if id == 1 {
         settings.push(format!("{REGISTRY_LISTENER}{REGISTRY_ADDRESS}"));
     }
@@ -171,7 +173,8 @@ fn cluster_settings(id: u16, port: u16, options: &DevOptions, dir: &Path) -> Vec
     settings
 }
 
-/// Gives a broker its own port if this setting names a fixed one for the console or the registry. The first broker keeps that port.
+/// Gives a broker its own port if this setting names a fixed one for the console or the registry.
+/// The first broker keeps that port.
 fn own_port(setting: &str, id: u16) -> Option<String> {
     let is_for_port = setting.starts_with(HTTP_LISTENER) || setting.starts_with(REGISTRY_LISTENER);
     let (start, port) = setting.rsplit_once(':').filter(|_| is_for_port)?;

@@ -1,5 +1,5 @@
-//! The process of a broker: it joins the server, the console, the schema registry and the ZooKeeper service, and
-//! handles logging and signals.
+//! The process of a broker: it joins the server, the console, the schema registry and the ZooKeeper
+//! service, and handles logging and signals.
 
 mod allocator;
 mod demo;

@@ -9,8 +9,8 @@ use platform::watch;
 use server::lifecycle::StartError;
 use server::net::tls::ServerTls;
 
-/// Starts the HTTP port and the Graphite reporter, if they are configured. The console exists even without them, because it
-/// reports to the consoles of the other brokers.
+/// Starts the HTTP port and the Graphite reporter, if they are configured. The console exists even
+/// without them, because it reports to the consoles of the other brokers.
 pub(super) async fn serve_console(
     config: &BrokerConfig,
     shutdown: &watch::Sender<bool>,

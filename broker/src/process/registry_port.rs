@@ -11,7 +11,8 @@ use server::net::tls::ServerTls;
 
 const KEY: &str = "schema.registry.listener";
 
-/// Binds the address in `schema.registry.listener`, if there is one. A node that is only a controller serves no clients.
+/// Binds the address in `schema.registry.listener`, if there is one. A node that is only a
+/// controller serves no clients.
 pub(super) async fn bind(
     config: &BrokerConfig,
     listeners: &[Bound],

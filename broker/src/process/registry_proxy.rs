@@ -1,5 +1,5 @@
-//! The process of a container that replaces a schema registry. It runs no broker: it enables the registry of its cluster, and forwards
-//! HTTP requests to the brokers.
+//! The process of a container that replaces a schema registry. It runs no broker: it enables the
+//! registry of its cluster, and forwards HTTP requests to the brokers.
 
 use std::time::Duration;
 
@@ -19,7 +19,8 @@ use super::signals::StopSignals;
 
 const ENABLE: &str = "schema.registry.enable";
 
-/// The time for which the container waits for its cluster. The container engine may then restart it.
+/// The time for which the container waits for its cluster. The container engine may then restart
+/// it.
 const START_MAX: Duration = Duration::from_secs(600);
 
 const RETRY_PAUSE: Duration = Duration::from_millis(250);
@@ -43,7 +44,8 @@ impl From<Error> for NotReady {
 /// Serves until the process is told to stop.
 pub(super) async fn run(container: RegistryContainer) -> Result<(), String> {
     let mut stop = StopSignals::listen().map_err(|error| error.to_string())?;
-    // A health check may only connect, or ignore the status. So the ports stay closed until the registry is ready, as Confluent's do.
+    // A health check may only connect, or ignore the status. So the ports stay closed until the
+    // registry is ready, as Confluent's do.
     tokio::select! {
         prepared = Box::pin(await_registry(&container)) => prepared?,
         _ = stop.recv() => return Ok(()),
@@ -85,7 +87,8 @@ async fn await_registry(container: &RegistryContainer) -> Result<(), String> {
 }
 
 async fn prepare(admin: &Admin, level: Option<&str>) -> Result<(), NotReady> {
-    // Apache Kafka would store the setting too, so this first proves that the brokers have a registry.
+    // Apache Kafka would store the setting too, so this first proves that the brokers have a
+    // registry.
     admin.ask_any(&request("GET", "/", None), "reach the schema registry").await?;
     enable(admin).await?;
     let Some(level) = level else { return call(admin, request("GET", "/", None)).await.map(drop) };
@@ -95,7 +98,8 @@ async fn prepare(admin: &Admin, level: Option<&str>) -> Result<(), NotReady> {
     Ok(())
 }
 
-/// Enables the registry on all brokers. A user who may not do that can still use a registry that an operator has enabled.
+/// Enables the registry on all brokers. A user who may not do that can still use a registry that an
+/// operator has enabled.
 async fn enable(admin: &Admin) -> Result<(), Error> {
     let change = [(ENABLE.to_owned(), ConfigChange::Set("true".into()))];
     match admin.alter_configs(&Resource::Broker(None), &change, false).await {
@@ -112,7 +116,8 @@ fn request(method: &str, target: &str, body: Option<Value>) -> CallRegistry {
     CallRegistry { method: method.into(), target: target.into(), body }
 }
 
-/// Returns the body of a successful reply. A broker refuses requests until it has learned that the registry is enabled.
+/// Returns the body of a successful reply. A broker refuses requests until it has learned that the
+/// registry is enabled.
 async fn call(admin: &Admin, request: CallRegistry) -> Result<Value, NotReady> {
     let reply = admin.ask_any(&request, "reach the schema registry").await?;
     let body: Value = serde_json::from_slice(&reply.body).unwrap_or_default();

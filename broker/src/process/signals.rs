@@ -1,4 +1,5 @@
-//! The signals that a broker or a development cluster receives. By default, each of them would kill the process without a word.
+//! The signals that a broker or a development cluster receives. By default, each of them would kill
+//! the process without a word.
 
 use std::task::Poll;
 use std::{future, io};
@@ -15,8 +16,8 @@ const STOPPING: &[(&str, Number)] = &[
     ("SIGXCPU", Number::XCPU),
 ];
 
-/// The signals that are only logged. Operators send SIGQUIT to Kafka for a thread dump, and log rotation often sends SIGUSR1.
-/// With SIGXFSZ, the write that has exceeded the limit fails too.
+/// The signals that are only logged. Operators send SIGQUIT to Kafka for a thread dump, and log
+/// rotation often sends SIGUSR1. With SIGXFSZ, the write that has exceeded the limit fails too.
 const HARMLESS: &[(&str, Number)] = &[
     ("SIGQUIT", Number::QUIT),
     ("SIGUSR1", Number::USR1),

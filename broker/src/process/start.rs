@@ -1,8 +1,9 @@
 //! Starting and stopping: turns a command line into a running broker, and shuts the broker down.
 //!
-//! The startup order is: configuration; log dirs (locked, and verified to belong to this node); the Raft log, from which the metadata is
-//! rebuilt; registration, which raises the leader epochs; partitions; serving clients. Only then does the broker report that it
-//! is ready. Shutdown uses the reverse order. A clean shutdown leaves a marker, so that the next start can skip recovery.
+//! The startup order is: configuration; log dirs (locked, and verified to belong to this node); the
+//! Raft log, from which the metadata is rebuilt; registration, which raises the leader epochs;
+//! partitions; serving clients. Only then does the broker report that it is ready. Shutdown uses
+//! the reverse order. A clean shutdown leaves a marker, so that the next start can skip recovery.
 
 use std::fmt::Display;
 use std::io;
@@ -58,7 +59,8 @@ pub struct StartArguments {
 }
 
 impl StartArguments {
-    /// Returns the settings that take precedence over the file: those of the short flags, then those of `--override`.
+    /// Returns the settings that take precedence over the file: those of the short flags, then
+    /// those of `--override`.
     pub(crate) fn settings(&self) -> Vec<String> {
         let plaintext = |key: &str, at: &String| format!("{key}=PLAINTEXT://{at}");
         let short = [
@@ -155,7 +157,8 @@ pub fn run(arguments: &StartArguments) -> ExitCode {
     }
 }
 
-/// Prints the phrases that Testcontainers and start-up scripts wait for in the log of Kafka's images.
+/// Prints the phrases that Testcontainers and start-up scripts wait for in the log of Kafka's
+/// images.
 fn announce_as_kafka(sources: &Sources) {
     let id = load(sources).config().cluster.node_id;
     note(format!(
@@ -164,7 +167,8 @@ fn announce_as_kafka(sources: &Sources) {
     ));
 }
 
-/// Raises the limit on file descriptors as far as the system allows. Connections would soon use up a shell's usual 1,024.
+/// Raises the limit on file descriptors as far as the system allows. Connections would soon use up
+/// a shell's usual 1,024.
 fn raise_file_limit() {
     let limit = getrlimit(Resource::Nofile);
     let set = |current| setrlimit(Resource::Nofile, Rlimit { current, ..limit });
@@ -181,7 +185,8 @@ const OPEN_MAX: u64 = 10_240;
 const EVENT_INTERVAL: u32 = 4;
 
 /// The minimum number of threads that serve connections, even with fewer processors: while some are
-/// busy with large requests, the remaining threads handle the other requests (docs/decisions/turns.md).
+/// busy with large requests, the remaining threads handle the other requests
+/// (docs/decisions/turns.md).
 const THREADS_MIN: usize = 8;
 
 fn runtime() -> io::Result<tokio::runtime::Runtime> {
@@ -195,7 +200,8 @@ fn runtime() -> io::Result<tokio::runtime::Runtime> {
         .build()
 }
 
-/// Tells the Kerberos library where the keytab is. The library reads the path from the environment, but Kafka configures it in JAAS.
+/// Tells the Kerberos library where the keytab is. The library reads the path from the environment,
+/// but Kafka configures it in JAAS.
 #[cfg(feature = "gssapi")]
 #[expect(unsafe_code, reason = "changes the environment")]
 fn name_keytab(settings: &Settings) {
@@ -207,7 +213,8 @@ fn name_keytab(settings: &Settings) {
     }
 }
 
-/// Awaits `prepare`, and then serves until asked to stop. If `announce` begins a demo, that stops before the broker.
+/// Awaits `prepare`, and then serves until asked to stop. If `announce` begins a demo, that stops
+/// before the broker.
 fn serve(
     sources: &Sources,
     prepare: impl Future<Output = io::Result<()>>,
@@ -230,8 +237,9 @@ fn run_to_end<E: Display>(task: impl Future<Output = Result<(), E>>) -> ExitCode
         Err(error) => return fail(exit::FAILED, &format!("cannot start threads: {error}")),
     };
     let ended = cli::block_on(&runtime, task);
-    // After a clean shutdown there is nothing left to wait for, and an interrupted startup must not delay the exit.
-    // `shutdown_background` would detach the threads while they end, which can crash the process (glibc bug 19951).
+    // After a clean shutdown there is nothing left to wait for, and an interrupted startup must not
+    // delay the exit. `shutdown_background` would detach the threads while they end, which can
+    // crash the process (glibc bug 19951).
     std::mem::forget(runtime);
     match ended {
         Ok(()) => ExitCode::SUCCESS,
@@ -262,7 +270,8 @@ async fn run_until_asked(
     };
     supervisor::serving(&running.addresses());
     allocator::purge_when_scarce(running.memory_bytes());
-    // The watchdog task runs until the runtime ends: closing many logs may take longer than the watchdog's timeout.
+    // The watchdog task runs until the runtime ends: closing many logs may take longer than the
+    // watchdog's timeout.
     let _watchdog = supervisor::watchdog();
     if let Some(text) = cli::unoptimized_note() {
         note(text);

@@ -1,7 +1,8 @@
 //! The supervisor: reports the state of the broker to systemd (`Type=notify`, `WatchdogSec=`).
 //!
-//! sd_notify(3) sends one datagram per message, to the socket in `NOTIFY_SOCKET`. Outside of a service the variable is not set,
-//! and nothing is sent. A failure to send is only logged, because it must not stop a running broker.
+//! sd_notify(3) sends one datagram per message, to the socket in `NOTIFY_SOCKET`. Outside of a
+//! service the variable is not set, and nothing is sent. A failure to send is only logged, because
+//! it must not stop a running broker.
 
 use std::time::Duration;
 
@@ -25,11 +26,13 @@ pub(super) fn stopping(why: &str) {
     notify(&[NotifyState::Stopping, NotifyState::Status(&format!("stopping: {why}"))]);
 }
 
-/// Notifies the watchdog as long as the runtime is responsive, if systemd has enabled the watchdog (`WATCHDOG_USEC`).
+/// Notifies the watchdog as long as the runtime is responsive, if systemd has enabled the watchdog
+/// (`WATCHDOG_USEC`).
 ///
-/// Each notification proves that the timer has fired, and that a worker has run a newly spawned task. If all workers
-/// hang in handlers, no notification is sent, and the process is killed and restarted. Disks are not checked: a slow
-/// disk must not get a broker killed, since recovery would put even more load on that disk.
+/// Each notification proves that the timer has fired, and that a worker has run a newly spawned
+/// task. If all workers hang in handlers, no notification is sent, and the process is killed and
+/// restarted. Disks are not checked: a slow disk must not get a broker killed, since recovery would
+/// put even more load on that disk.
 pub(super) fn watchdog() -> Option<JoinHandle<()>> {
     let limit = sd_notify::watchdog_enabled()?;
     Some(tokio::spawn(beat_every(limit / 3)))

@@ -1,4 +1,5 @@
-//! The writes with which Kafka's old tools administer a cluster. Each becomes a request to the controller, and is answered after it.
+//! The writes with which Kafka's old tools administer a cluster. Each becomes a request to the
+//! controller, and is answered after it.
 
 use std::collections::BTreeMap;
 
@@ -15,7 +16,8 @@ use crate::zookeeper::tree::{Failure, LOG_TOPIC};
 /// The maximum size of the settings of a new topic, which a connection keeps in memory.
 const CONFIG_BYTES_MAX: usize = 16 << 10;
 
-/// The settings of a topic that does not exist yet. Tools write them first, and the topic's partitions next.
+/// The settings of a topic that does not exist yet. Tools write them first, and the topic's
+/// partitions next.
 #[derive(Debug)]
 pub(super) struct NewTopicConfig {
     topic: String,
@@ -66,7 +68,8 @@ pub(super) async fn create(
             Ok(())
         }
         ["brokers", "topics", name] => {
-            // Without this check, a tool that reconnects between its two writes would create a topic without its settings.
+            // Without this check, a tool that reconnects between its two writes would create a
+            // topic without its settings.
             let Some(new) = new_topic.take().filter(|new| new.topic == name) else {
                 let why = format!("create /config/topics/{name} first, on the same connection");
                 return Err(Failure::invalid(why));
@@ -76,7 +79,8 @@ pub(super) async fn create(
             let topics = [NewTopic { assignment, configs, ..NewTopic::new(topic(name)?.as_str()) }];
             admin.create_topics(&topics, false).await.and_then(all)
         }
-        // This node told Kafka's brokers to read a changed setting, which has already taken effect here.
+        // This node told Kafka's brokers to read a changed setting, which has already taken effect
+        // here.
         ["config", "changes", _] => Ok(()),
         ["admin", "delete_topics", name] => {
             admin.delete_topics(&[topic(name)?]).await.and_then(all)

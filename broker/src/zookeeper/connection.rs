@@ -1,4 +1,5 @@
-//! A client's connection: reads frames, and writes responses and events. It handles one request at a time.
+//! A client's connection: reads frames, and writes responses and events. It handles one request at
+//! a time.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -23,7 +24,8 @@ const HANDSHAKE_TIME: Duration = Duration::from_secs(5);
 const HANDSHAKE_LIMITS: FrameLimits = FrameLimits { frame_len_max: 128 };
 /// The maximum size of a request.
 const REQUEST_LIMITS: FrameLimits = FrameLimits { frame_len_max: 512 << 10 };
-/// A connection that holds no more than this is served however short the budget is, so health checks always are.
+/// A connection that holds no more than this is served however short the budget is, so health
+/// checks always are.
 const ASSURED_BYTES: usize = 64 << 10;
 
 /// The reason why a connection ends; `None` if it is not worth a log message.
@@ -129,7 +131,8 @@ impl Socket {
         if matches!(written, Ok(Ok(()))) { Ok(()) } else { Err(Closed(None)) }
     }
 
-    /// Updates the reservation. A large connection ends if its address holds too much; its client then reconnects and resumes its session.
+    /// Updates the reservation. A large connection ends if its address holds too much; its client
+    /// then reconnects and resumes its session.
     fn hold(&mut self, unsent_bytes: usize) -> Result<(), Closed> {
         self.reservation.resize(self.frames.reserved() + self.watch_bytes + unsent_bytes);
         if self.reservation.bytes() <= ASSURED_BYTES || self.reservation.memory_pool().can_keep(0) {

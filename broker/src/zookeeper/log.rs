@@ -1,7 +1,9 @@
-//! The tasks that work on the log: they apply it, protect it, end silent sessions, and shorten it with snapshots.
+//! The tasks that work on the log: they apply it, protect it, end silent sessions, and shorten it
+//! with snapshots.
 //!
-//! A snapshot of the records before offset N is itself a record, somewhere after N. The log is only ever cut at the N of a committed
-//! snapshot. A broker that finds the log beginning at N therefore reads ahead to a snapshot, restores it, and continues from its N.
+//! A snapshot of the records before offset N is itself a record, somewhere after N. The log is only
+//! ever cut at the N of a committed snapshot. A broker that finds the log beginning at N therefore
+//! reads ahead to a snapshot, restores it, and continues from its N.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -22,14 +24,16 @@ const TICK: Duration = Duration::from_millis(250);
 const POLL_TIME: Duration = Duration::from_secs(1);
 /// The time within which the log must commit an entry to count as available.
 const PROBE_TIME: Duration = Duration::from_secs(2);
-/// The time that other brokers get to read the records before a snapshot. A slower broker has to drop its connections and reload.
+/// The time that other brokers get to read the records before a snapshot. A slower broker has to
+/// drop its connections and reload.
 const DELETION_DELAY: Duration = Duration::from_secs(2);
 /// The minimum size of the log between two snapshots.
 const SNAPSHOT_INTERVAL_BYTES: usize = 1 << 20;
 /// The size of a record from which decoding it would delay other tasks.
 const LARGE_RECORD_BYTES: usize = 256 << 10;
 
-/// Applies the log to the store. Starts again if the topic is replaced, or if records were deleted before this broker read them.
+/// Applies the log to the store. Starts again if the topic is replaced, or if records were deleted
+/// before this broker read them.
 pub(super) async fn follow(service: &Service) {
     let mut images = service.broker.controller().subscribe();
     while images.wait_for(|image| image.topic(LOG_TOPIC).is_some()).await.is_ok() {
@@ -117,7 +121,8 @@ fn topic_id(service: &Service) -> Option<TopicId> {
     service.broker.image().topic(LOG_TOPIC).map(|topic| topic.id)
 }
 
-/// Creates the ACL of the log when the service starts. Restores it, and the settings of the topic, whenever they have been changed.
+/// Creates the ACL of the log when the service starts. Restores it, and the settings of the topic,
+/// whenever they have been changed.
 pub(super) async fn protect(service: &Service) {
     let mut images = service.broker.controller().subscribe();
     loop {
@@ -142,7 +147,8 @@ pub(super) async fn expire_sessions(service: &Service) {
         if due.is_empty() {
             continue;
         }
-        // No client can renew its session while the log is unavailable, so all sessions get their full timeout again.
+        // No client can renew its session while the log is unavailable, so all sessions get their
+        // full timeout again.
         if service.submit(Command::Sync, PROBE_TIME).await.is_err() {
             expiry = Expiry::default();
             continue;
@@ -153,7 +159,8 @@ pub(super) async fn expire_sessions(service: &Service) {
     }
 }
 
-/// Writes a snapshot whenever the log has outgrown the store, and deletes the records that it replaces.
+/// Writes a snapshot whenever the log has outgrown the store, and deletes the records that it
+/// replaces.
 pub(super) async fn shorten(service: &Service) {
     loop {
         sleep(TICK).await;

@@ -1,4 +1,5 @@
-//! The ZooKeeper service, for clients and tools of Kafka 0.8 to 2.8. It is off unless `zookeeper.listener` is set.
+//! The ZooKeeper service, for clients and tools of Kafka 0.8 to 2.8. It is off unless
+//! `zookeeper.listener` is set.
 //!
 //! ```text
 //! port ─► connection ─► handler ─┬─► service   stored nodes: read here, changed through the log (topic `__zookeeper`)
@@ -6,7 +7,8 @@
 //!                                └─► offsets   the offsets of groups, with OffsetFetch and OffsetCommit
 //! ```
 //!
-//! The rules are in [`crate::zookeeper::tree`]. docs/decisions/zookeeper-service.md explains the design.
+//! The rules are in [`crate::zookeeper::tree`]. docs/decisions/zookeeper-service.md explains the
+//! design.
 
 mod admin;
 mod connection;

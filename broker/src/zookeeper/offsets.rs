@@ -1,6 +1,7 @@
 //! The nodes `/consumers/GROUP/offsets/TOPIC/PARTITION`, which are the group's committed offsets.
 //!
-//! The nodes above an offset exist while it does. Creating or deleting them succeeds without effect.
+//! The nodes above an offset exist while it does. Creating or deleting them succeeds without
+//! effect.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -17,7 +18,8 @@ use crate::zookeeper::tree::{Failure, View};
 
 /// The bytes that a peer is charged for each offset that is fetched for it.
 const OFFSET_BYTES: usize = 4;
-/// The time for which an offset is kept. Old consumers only commit an offset when it changes, because ZooKeeper kept it forever.
+/// The time for which an offset is kept. Old consumers only commit an offset when it changes,
+/// because ZooKeeper kept it forever.
 const RETENTION: Duration = Duration::from_secs(100 * 365 * 24 * 3600);
 
 /// Returns the part of a node that the group coordinators know, if there is any.
@@ -63,7 +65,8 @@ pub(super) async fn view(peer: &Peer, names: &[&str]) -> Result<Option<View>, Fa
     Ok(Some(view).filter(|view| !view.children.is_empty()))
 }
 
-/// Commits the first offset of a partition. Some clients create an empty node first, which has no effect.
+/// Commits the first offset of a partition. Some clients create an empty node first, which has no
+/// effect.
 pub(super) async fn create(
     service: &Service,
     peer: &Peer,
@@ -88,7 +91,8 @@ pub(super) async fn commit(
     let Some(offset) = str::from_utf8(data).ok().and_then(|text| text.trim().parse().ok()) else {
         return Err(Failure::invalid(format!("the offset of {of} must be a decimal number")));
     };
-    // A consumer still commits after its topic was deleted, and an error would make its next rebalance fail.
+    // A consumer still commits after its topic was deleted, and an error would make its next
+    // rebalance fail.
     if service.broker.image().partition(&of.topic, of.partition).is_none() {
         let rights = peer.rights(&service.broker);
         rights

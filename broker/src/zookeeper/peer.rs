@@ -1,6 +1,7 @@
 //! A peer: the ZooKeeper clients at one address, which share their permissions and their limits.
 //!
-//! The protocol has no login that old clients use, so every client is `User:ANONYMOUS`, as on a PLAINTEXT listener.
+//! The protocol has no login that old clients use, so every client is `User:ANONYMOUS`, as on a
+//! PLAINTEXT listener.
 
 use std::net::IpAddr;
 use std::time::Duration;
@@ -29,8 +30,8 @@ pub(super) struct Peer {
     pub(super) address: IpAddr,
     /// A client whose requests are authorized, metered and audited as the peer's own.
     pub(super) admin: Admin,
-    /// Like `admin`, for changes of the metadata. It only connects to this broker, which responds once it has applied a change, so
-    /// that a client reads its own writes.
+    /// Like `admin`, for changes of the metadata. It only connects to this broker, which responds
+    /// once it has applied a change, so that a client reads its own writes.
     pub(super) local_admin: Admin,
     /// The time at which all reservations are paid.
     paid_at: Mutex<Instant>,

@@ -28,7 +28,8 @@ impl Port {
         Ok(Self(port))
     }
 
-    /// Serves until the broker begins to stop. Its clients can then resume their sessions on another broker.
+    /// Serves until the broker begins to stop. Its clients can then resume their sessions on
+    /// another broker.
     pub(crate) fn serve(self, node: &Node, mut stopping: watch::Receiver<bool>) -> JoinHandle<()> {
         let config = node.broker.config();
         let listener = config.zookeeper.client_listener(&config.cluster);

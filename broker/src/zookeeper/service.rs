@@ -102,8 +102,9 @@ impl Service {
         Box::pin(self.producer.write(record)).await.map(drop)
     }
 
-    /// Denies all access to the log's topic, unless that ACL exists. Only super users, such as the brokers, can then read or forge
-    /// records, because a denial overrides every other ACL. Brokers without the service enforce it too.
+    /// Denies all access to the log's topic, unless that ACL exists. Only super users, such as the
+    /// brokers, can then read or forge records, because a denial overrides every other ACL. Brokers
+    /// without the service enforce it too.
     pub(super) async fn protect_log(&self) -> Result<(), Failure> {
         let resource = ResourceType::Topic;
         let operation = Operation::All;
@@ -176,7 +177,8 @@ impl Service {
     }
 }
 
-/// Returns the settings of the log's topic. They ensure that a snapshot fits into a record, and that only snapshots shorten the log.
+/// Returns the settings of the log's topic. They ensure that a snapshot fits into a record, and
+/// that only snapshots shorten the log.
 fn log_settings() -> Vec<(String, String)> {
     let record_bytes = RECORD_BYTES_MAX.to_string();
     let settings = [

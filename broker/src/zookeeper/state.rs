@@ -1,4 +1,5 @@
-//! The state of the service on one broker. One lock covers the nodes and the watches, so no change falls between a read and its watch.
+//! The state of the service on one broker. One lock covers the nodes and the watches, so no change
+//! falls between a read and its watch.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -14,7 +15,8 @@ use crate::zookeeper::tree::{ConnectionId, Entry, Failure, Outcome, Store, Watch
 #[derive(Debug, Default)]
 pub(super) struct State {
     pub(super) store: Store,
-    /// Counts the times that the store was replaced. Older connections may have missed events, and must reconnect.
+    /// Counts the times that the store was replaced. Older connections may have missed events, and
+    /// must reconnect.
     pub(super) generation: u64,
     pub(super) watches: Watches,
     /// Wakes each connection when it has events to send.
@@ -50,7 +52,8 @@ impl State {
         }
     }
 
-    /// Applies an entry, fires its watches, and passes its outcome to the request that waits for it.
+    /// Applies an entry, fires its watches, and passes its outcome to the request that waits for
+    /// it.
     pub(super) fn apply(&mut self, offset: i64, entry: Entry) {
         let waiter = self.waiting.remove(&entry.id);
         let mut events = Vec::new();

@@ -1,7 +1,7 @@
 //! The object store at `remote.store.url`: a bucket of a cloud, or a folder.
 //!
-//! Only this crate uses the library `object_store`. The binary passes the store to the server, which
-//! knows only the trait [`Store`].
+//! Only this crate uses the library `object_store`. The binary passes the store to the server,
+//! which knows only the trait [`Store`].
 
 mod cloud;
 mod failure;

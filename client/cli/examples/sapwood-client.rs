@@ -1,4 +1,5 @@
-//! Runs the client commands without the broker: `cargo run -p sapwood-cli --example sapwood-client -- topic list`.
+//! Runs the client commands without the broker:
+//! `cargo run -p sapwood-cli --example sapwood-client -- topic list`.
 
 use std::process::ExitCode;
 

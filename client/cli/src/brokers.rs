@@ -1,8 +1,9 @@
 //! The arguments that select a cluster, shared by all commands.
 //!
-//! In order of precedence: `-b`; `bootstrap.servers` in `-X` or in the file of `--command-config`; the profile given by
-//! `--profile`; `SAPWOOD_BROKERS`, then `KAFKA_BOOTSTRAP_SERVERS`; the profile in use; `127.0.0.1:9092`. Settings from
-//! `-X` override those from the file, which override those of the profile.
+//! In order of precedence: `-b`; `bootstrap.servers` in `-X` or in the file of `--command-config`;
+//! the profile given by `--profile`; `SAPWOOD_BROKERS`, then `KAFKA_BOOTSTRAP_SERVERS`; the profile
+//! in use; `127.0.0.1:9092`. Settings from `-X` override those from the file, which override those
+//! of the profile.
 
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
@@ -28,7 +29,8 @@ const DEFAULT_BROKERS: &str = "127.0.0.1:9092";
 #[derive(Clone, Debug, Args)]
 #[command(next_help_heading = "Cluster")]
 pub struct BrokerArgs {
-    /// Bootstrap brokers [default: $SAPWOOD_BROKERS, $KAFKA_BOOTSTRAP_SERVERS, the profile in use, or 127.0.0.1:9092]
+    /// Bootstrap brokers [default: $SAPWOOD_BROKERS, $KAFKA_BOOTSTRAP_SERVERS, the profile in use,
+    /// or 127.0.0.1:9092]
     #[arg(
         short = 'b',
         long,
@@ -78,14 +80,15 @@ impl BrokerArgs {
         Ok(Admin::new(self.cluster()?))
     }
 
-    /// Returns an admin client for the controllers at these addresses. Controllers only serve admin requests.
+    /// Returns an admin client for the controllers at these addresses. Controllers only serve admin
+    /// requests.
     pub(super) fn admin_of_controllers(&self, controllers: &str) -> Result<Admin, Failure> {
         let named = Self { brokers: Some(controllers.to_owned()), ..self.clone() };
         Ok(Admin::new(named.cluster_of(EndpointType::Controllers)?))
     }
 
-    /// Returns the arguments for a second cluster, given by its addresses or by the name of a profile. It gets none of this cluster's
-    /// settings, which may include a password.
+    /// Returns the arguments for a second cluster, given by its addresses or by the name of a
+    /// profile. It gets none of this cluster's settings, which may include a password.
     pub fn of_another(&self, cluster: &str) -> Self {
         let is_address = cluster.contains(':');
         Self {
@@ -105,7 +108,8 @@ impl BrokerArgs {
         }
     }
 
-    /// Returns the flags with which a suggested command reaches this cluster. They leave out `-X`, which may include a password.
+    /// Returns the flags with which a suggested command reaches this cluster. They leave out `-X`,
+    /// which may include a password.
     pub fn flags(&self) -> Result<String, Failure> {
         let flags = [
             ("-b", Some(self.bootstrap()?)),
@@ -128,7 +132,8 @@ impl BrokerArgs {
         Ok(self.resolve(&Profiles::load()?, |name| std::env::var_os(name))?.brokers)
     }
 
-    /// Returns whether a command without flags connects to the default address, and not to that of a profile or of the environment.
+    /// Returns whether a command without flags connects to the default address, and not to that of
+    /// a profile or of the environment.
     pub fn selects_default() -> bool {
         let timeout = DurationArg(Duration::ZERO);
         let none = Self {
@@ -261,7 +266,8 @@ mod tests {
 
     #[test]
     fn a_profile_without_brokers_does_not_use_those_of_the_current_profile() {
-        // Regression test: `topic delete orders --profile local` deleted the topic on the cluster in use.
+        // Regression test: `topic delete orders --profile local` deleted the topic on the cluster
+        // in use.
         let mut all = profiles();
         all.profiles.insert("local".into(), Profile::default());
         assert_eq!(brokers(&["--profile", "local"], &all, &[]), DEFAULT_BROKERS);

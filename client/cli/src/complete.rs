@@ -1,7 +1,9 @@
-//! Shell completion for names that must be fetched from the cluster: topics, groups, transactional ids and subjects.
+//! Shell completion for names that must be fetched from the cluster: topics, groups, transactional
+//! ids and subjects.
 //!
-//! The shell runs this program with the incomplete command line. The user is waiting, so brokers get little time to
-//! respond, and an error yields no completions: an error message would garble the line being typed.
+//! The shell runs this program with the incomplete command line. The user is waiting, so brokers
+//! get little time to respond, and an error yields no completions: an error message would garble
+//! the line being typed.
 
 use std::ffi::{OsStr, OsString};
 use std::time::Duration;

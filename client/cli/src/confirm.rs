@@ -25,8 +25,8 @@ impl ConfirmArgs {
         !self.yes
     }
 
-    /// Asks the user to confirm a destructive operation. Without a terminal (in a script, a pipe, or a command over
-    /// ssh) there is no way to ask, so `--yes` is required.
+    /// Asks the user to confirm a destructive operation. Without a terminal (in a script, a pipe,
+    /// or a command over ssh) there is no way to ask, so `--yes` is required.
     pub(super) fn ask(self, brokers: &BrokerArgs, what: &str) -> Result<(), Failure> {
         if self.yes {
             return Ok(());

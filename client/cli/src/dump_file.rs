@@ -1,4 +1,5 @@
-//! The files of `sapwood topic dump` and `sapwood topic load`. `docs/reference/command-line.md` describes the format.
+//! The files of `sapwood topic dump` and `sapwood topic load`. `docs/reference/command-line.md`
+//! describes the format.
 
 use std::io::{self, Read, Write};
 
@@ -13,9 +14,11 @@ const HEAD_LEN: usize = 12;
 /// The tags of the frames that hold no records.
 const START: i32 = -1;
 const END: i32 = -2;
-/// The maximum size of a frame, before and after decompression. It exceeds the default limit of a broker's requests.
+/// The maximum size of a frame, before and after decompression. It exceeds the default limit of a
+/// broker's requests.
 const FRAME_BYTES_MAX: usize = 128 << 20;
-/// The maximum number of records and headers in a frame. Each takes about 100 bytes once it is decoded, however short it is.
+/// The maximum number of records and headers in a frame. Each takes about 100 bytes once it is
+/// decoded, however short it is.
 const ITEMS_MAX: usize = 1 << 20;
 
 /// Writes a dump.

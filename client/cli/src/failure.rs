@@ -34,7 +34,8 @@ pub enum Exit {
 }
 
 impl Exit {
-    /// `cluster diff` found a difference. That command reports invalid usage as [`Exit::Failed`] instead.
+    /// `cluster diff` found a difference. That command reports invalid usage as [`Exit::Failed`]
+    /// instead.
     pub(super) const DIFFERENT: Self = Self::Usage;
 }
 
@@ -95,7 +96,8 @@ impl Failure {
         Self::new(what, Exit::Failed)
     }
 
-    /// Creates a failure from a local error, such as an I/O error. The message is "cannot" followed by `doing`.
+    /// Creates a failure from a local error, such as an I/O error. The message is "cannot" followed
+    /// by `doing`.
     pub fn other(doing: &str, error: &dyn std::error::Error) -> Self {
         Self::failed(format!("cannot {doing}")).because(error.to_string())
     }
@@ -144,7 +146,8 @@ impl Failure {
         }
     }
 
-    /// Converts an error to a failure. If something does not exist, suggests the names most similar to `typed`.
+    /// Converts an error to a failure. If something does not exist, suggests the names most similar
+    /// to `typed`.
     pub(super) async fn with_nearest(
         error: Error,
         typed: &str,
@@ -197,7 +200,8 @@ impl From<InvalidSetting> for Failure {
 }
 
 impl From<io::Error> for Failure {
-    /// Converts an error from writing to standard output. It is not a failure if the reader closed the pipe, as `head` does.
+    /// Converts an error from writing to standard output. It is not a failure if the reader closed
+    /// the pipe, as `head` does.
     fn from(error: io::Error) -> Self {
         match error.kind() {
             io::ErrorKind::BrokenPipe => Self::silent(Exit::Done),
@@ -219,7 +223,8 @@ impl fmt::Display for Failure {
     }
 }
 
-/// The outcome of a command that handles several items. The command returns the first failure, and later ones are printed as they occur.
+/// The outcome of a command that handles several items. The command returns the first failure, and
+/// later ones are printed as they occur.
 #[derive(Debug, Default)]
 pub(super) struct Outcome {
     first: Option<Failure>,

@@ -15,7 +15,8 @@ use crate::parse::header;
 #[derive(Debug, Args)]
 #[command(next_help_heading = "Filters")]
 pub(super) struct FilterArgs {
-    /// Only records whose JSON fields and headers meet these conditions, such as 'log.level=error status>=500'
+    /// Only records whose JSON fields and headers meet these conditions, such as 'log.level=error
+    /// status>=500'
     #[arg(long = "where", value_name = "CONDITIONS")]
     conditions: Option<Conditions>,
     /// Only records whose value contains this text
@@ -65,7 +66,8 @@ impl FilterArgs {
         parts
     }
 
-    /// Checks the arguments that only the commands have. A missing key or value does not match any expression.
+    /// Checks the arguments that only the commands have. A missing key or value does not match any
+    /// expression.
     fn matches_patterns(&self, record: &Record) -> bool {
         let matches = |pattern: &Option<Regex>, bytes: Option<&[u8]>| {
             pattern.as_ref().is_none_or(|p| bytes.is_some_and(|bytes| p.is_match(bytes)))

@@ -1,8 +1,8 @@
 //! Leading options, which precede the command that they apply to.
 //!
-//! `sapwood -b h:1 topic list` means `sapwood topic list -b h:1`, as with rpk and kubectl. Each command only accepts
-//! the options that affect it, so that its help is accurate and `dev` rejects `-b h:1`. Leading options are
-//! therefore moved after the command before parsing.
+//! `sapwood -b h:1 topic list` means `sapwood topic list -b h:1`, as with rpk and kubectl. Each
+//! command only accepts the options that affect it, so that its help is accurate and `dev` rejects
+//! `-b h:1`. Leading options are therefore moved after the command before parsing.
 
 use std::ffi::OsString;
 
@@ -33,7 +33,8 @@ pub fn move_leading_flags(
         } else if let Some(takes_next) = takes_next(program, &text) {
             (&mut line, takes_next)
         } else {
-            // Help, the command's own argument or an invalid one: leave the rest unchanged, so that an error message is accurate.
+            // Help, the command's own argument or an invalid one: leave the rest unchanged, so that
+            // an error message is accurate.
             unknown = Some(word);
             break;
         };
@@ -48,7 +49,8 @@ pub fn move_leading_flags(
     line
 }
 
-/// Returns whether the next word is the option's value, or `None` if the command has no such option.
+/// Returns whether the next word is the option's value, or `None` if the command has no such
+/// option.
 fn takes_next(command: &Command, word: &str) -> Option<bool> {
     let (flag, is_joined) = if let Some(long) = word.strip_prefix("--") {
         let (name, value) = long.split_once('=').map_or((long, None), |(n, v)| (n, Some(v)));

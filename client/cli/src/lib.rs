@@ -4,8 +4,8 @@
 //! - [`kafka_scripts`]: `kafka-topics.sh` and similar tools, with the same output as Kafka's;
 //! - the rest is shared by commands: arguments, output, failures.
 //!
-//! A command must start in about a millisecond. It uses one thread, one connection if possible, and only requests data
-//! that it prints.
+//! A command must start in about a millisecond. It uses one thread, one connection if possible, and
+//! only requests data that it prints.
 
 mod args;
 mod brokers;
@@ -60,7 +60,8 @@ pub fn run(commands: Commands) -> ExitCode {
     })
 }
 
-/// Runs an operation on its own runtime, with standard output for text. Prints a failure to standard error.
+/// Runs an operation on its own runtime, with standard output for text. Prints a failure to
+/// standard error.
 pub fn perform(act: impl AsyncFnOnce(&mut (dyn Write + Send)) -> Result<(), Failure>) -> ExitCode {
     perform_raw(async |out| act(&mut output::Escaping(out)).await)
 }
@@ -87,8 +88,8 @@ fn perform_raw(act: impl AsyncFnOnce(&mut (dyn Write + Send)) -> Result<(), Fail
 
 /// Runs the main future of a process to completion.
 ///
-/// tokio's own `block_on` is compiled three times for each future, and a command's future takes about 100 KB. Boxing the
-/// future avoids that, which makes the program two megabytes smaller.
+/// tokio's own `block_on` is compiled three times for each future, and a command's future takes
+/// about 100 KB. Boxing the future avoids that, which makes the program two megabytes smaller.
 pub fn block_on<T>(runtime: &Runtime, act: impl Future<Output = T>) -> T {
     let act: Pin<Box<dyn Future<Output = T> + '_>> = Box::pin(act);
     runtime.block_on(act)
@@ -96,12 +97,14 @@ pub fn block_on<T>(runtime: &Runtime, act: impl Future<Output = T>) -> T {
 
 /// Ends a runtime without waiting long for a thread that may still be reading standard input.
 ///
-/// The other threads must end first: detaching a thread while it ends can crash the process (glibc bug 19951).
+/// The other threads must end first: detaching a thread while it ends can crash the process (glibc
+/// bug 19951).
 fn shut_down(runtime: Runtime) {
     runtime.shutdown_timeout(Duration::from_millis(100));
 }
 
-/// Returns the exit code for a command line that cannot be parsed. For `cluster diff`, the usual code means a difference.
+/// Returns the exit code for a command line that cannot be parsed. For `cluster diff`, the usual
+/// code means a difference.
 pub fn usage_exit(words: &[OsString]) -> Exit {
     let is_diff = words.iter().skip_while(|word| *word != "cluster").any(|word| word == "diff");
     if is_diff { Exit::Failed } else { Exit::Usage }

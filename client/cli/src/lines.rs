@@ -1,5 +1,5 @@
-//! Reading records from standard input or a file, on a separate thread. Each record ends with a line break, or with the terminator
-//! that the input format specifies.
+//! Reading records from standard input or a file, on a separate thread. Each record ends with a
+//! line break, or with the terminator that the input format specifies.
 
 use std::fs::File;
 use std::io::{self, BufRead, Read};

@@ -18,7 +18,8 @@ pub(super) struct Progress {
 }
 
 impl Progress {
-    /// Creates a progress bar for reading a file. The bar is hidden if there is no file or no terminal.
+    /// Creates a progress bar for reading a file. The bar is hidden if there is no file or no
+    /// terminal.
     pub(super) fn over(file: Option<&Path>) -> Self {
         let length = file.and_then(|path| std::fs::metadata(path).ok()).map(|file| file.len());
         let bar = match length.filter(|_| shows_progress()) {
@@ -42,7 +43,8 @@ impl Drop for Progress {
     }
 }
 
-/// The status of a long operation. On a terminal, each line replaces the previous one. Elsewhere, a line is printed now and then.
+/// The status of a long operation. On a terminal, each line replaces the previous one. Elsewhere, a
+/// line is printed now and then.
 #[derive(Debug)]
 pub struct Status {
     line: Option<Progress>,

@@ -26,7 +26,8 @@ impl Signals {
         }
     }
 
-    /// Also listens for SIGHUP, except under `nohup`. It counts only as the first signal, so a terminal that closes never interrupts a cleanup.
+    /// Also listens for SIGHUP, except under `nohup`. It counts only as the first signal, so a
+    /// terminal that closes never interrupts a cleanup.
     pub fn with_hangup() -> Self {
         let hangup = if may_ignore_hangup() { None } else { signal(SignalKind::hangup()).ok() };
         Self { hangup, ..Self::new() }
@@ -43,7 +44,8 @@ impl Signals {
         code
     }
 
-    /// Waits for Ctrl-C only. It may cut a cleanup short, unlike SIGTERM, which `timeout` sends twice.
+    /// Waits for Ctrl-C only. It may cut a cleanup short, unlike SIGTERM, which `timeout` sends
+    /// twice.
     pub(crate) async fn interrupt(&mut self) {
         received(self.interrupt.as_mut()).await;
     }
@@ -56,7 +58,8 @@ async fn received(signal: Option<&mut Signal>) {
     }
 }
 
-/// Returns whether the process may have been started with SIGHUP ignored, as by `nohup`. A listener would undo that.
+/// Returns whether the process may have been started with SIGHUP ignored, as by `nohup`. A listener
+/// would undo that.
 pub fn may_ignore_hangup() -> bool {
     let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
     let mask = status.lines().find_map(|line| line.strip_prefix("SigIgn:"));

@@ -1,6 +1,7 @@
 //! Terminal output: notes, progress and colours.
 //!
-//! The settings are chosen once, before a command begins. Kafka's scripts have their own options and do not use these settings.
+//! The settings are chosen once, before a command begins. Kafka's scripts have their own options
+//! and do not use these settings.
 
 use std::ffi::OsString;
 use std::fmt::Display;
@@ -81,7 +82,8 @@ pub fn note(text: impl Display) {
     }
 }
 
-/// Prints to standard error. Unlike `eprintln!`, it does not panic if the terminal has closed, so the command can still clean up.
+/// Prints to standard error. Unlike `eprintln!`, it does not panic if the terminal has closed, so
+/// the command can still clean up.
 pub fn print_error(text: impl Display) {
     drop(try_print_error(text));
 }
@@ -91,7 +93,8 @@ pub(crate) fn try_print_error(text: impl Display) -> io::Result<()> {
     writeln!(io::stderr(), "{}", printable_lines(text))
 }
 
-/// Returns the colour choice for help and usage errors, which are printed before the arguments have been parsed.
+/// Returns the colour choice for help and usage errors, which are printed before the arguments have
+/// been parsed.
 pub fn color_of(arguments: impl Iterator<Item = OsString>) -> ColorChoice {
     let mut arguments = arguments.map_while(|argument| {
         Some(argument.to_string_lossy().into_owned()).filter(|argument| argument != "--")

@@ -1,7 +1,7 @@
 //! Records that a poll has returned but that were not printed.
 //!
-//! A commit covers all records that polls have returned. A command that stops before it has printed all of them must
-//! therefore seek back, so that the rest are delivered to the group again.
+//! A commit covers all records that polls have returned. A command that stops before it has printed
+//! all of them must therefore seek back, so that the rest are delivered to the group again.
 
 use std::collections::BTreeSet;
 

@@ -32,8 +32,8 @@ impl WatchArgs {
         self.watch
     }
 
-    /// Repeats `command` until it returns `Break` or standard output is closed. A failure is printed and does not end
-    /// the loop, since the cluster may be available again the next time.
+    /// Repeats `command` until it returns `Break` or standard output is closed. A failure is
+    /// printed and does not end the loop, since the cluster may be available again the next time.
     pub(super) async fn repeat(
         self,
         out: &mut (dyn Write + Send),
@@ -66,7 +66,8 @@ fn show(out: &mut (dyn Write + Send), output: &[u8]) -> io::Result<()> {
     out.flush()
 }
 
-/// Keeps the first lines of output that would scroll the headings off a terminal with this many rows.
+/// Keeps the first lines of output that would scroll the headings off a terminal with this many
+/// rows.
 fn clipped(output: &str, rows: usize) -> String {
     let count = output.lines().count();
     if count < rows {

@@ -1,7 +1,8 @@
 //! The subset of YAML that corresponds to JSON: documents are converted from and to [`Value`]s.
 //!
-//! Reading uses a library. Writing is simple enough to do here: strings are written without quotes only if every version of YAML
-//! reads them as strings. All others are written as in JSON, which is valid YAML.
+//! Reading uses a library. Writing is simple enough to do here: strings are written without quotes
+//! only if every version of YAML reads them as strings. All others are written as in JSON, which is
+//! valid YAML.
 
 use std::collections::BTreeMap;
 use std::fmt::Write;
@@ -10,7 +11,8 @@ use serde_json::{Number, Value};
 use yaml_rust2::parser::Parser;
 use yaml_rust2::{Event, Yaml, YamlLoader};
 
-/// The maximum depth of a document, which is that of serde_json. Deeper ones could overflow the stack.
+/// The maximum depth of a document, which is that of serde_json. Deeper ones could overflow the
+/// stack.
 const DEPTH_MAX: usize = 128;
 /// The maximum size of all copies that aliases make, in bytes.
 const ALIASED_BYTES_MAX: usize = 256 << 20;
@@ -36,7 +38,8 @@ pub fn read(text: &str) -> Result<Value, String> {
     }
 }
 
-/// Rejects a document that is nested too deeply, or whose aliases would fill the memory. Syntax errors are left to the loader.
+/// Rejects a document that is nested too deeply, or whose aliases would fill the memory. Syntax
+/// errors are left to the loader.
 fn check_size(text: &str) -> Result<(), String> {
     let mut parser = Parser::new_from_str(text);
     // Each open collection has its anchor, and the size of the document where it began.
@@ -99,7 +102,8 @@ fn value(yaml: Yaml) -> Result<Value, String> {
     })
 }
 
-/// Parses a number that is not an `i64`. Returns `None` for values that JSON cannot represent, such as infinity.
+/// Parses a number that is not an `i64`. Returns `None` for values that JSON cannot represent, such
+/// as infinity.
 fn number(text: &str) -> Option<Number> {
     let whole = text.parse::<u64>().ok().map(Number::from);
     whole.or_else(|| Number::from_f64(text.parse().ok()?))
@@ -195,7 +199,8 @@ fn is_keyword(text: &str) -> bool {
     words.iter().any(|word| text.eq_ignore_ascii_case(word))
 }
 
-/// Returns whether the text resembles a number in any base, or a YAML 1.1 time, date or number with digit separators.
+/// Returns whether the text resembles a number in any base, or a YAML 1.1 time, date or number with
+/// digit separators.
 fn looks_like_a_number(text: &str) -> bool {
     let text = text.trim_start_matches('-');
     let based = ["0x", "0o", "0b"].iter().find_map(|base| text.strip_prefix(base));

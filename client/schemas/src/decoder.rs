@@ -1,6 +1,7 @@
 //! Decodes the keys and values that name their schemas, in Confluent's wire format.
 //!
-//! The data begins with a zero and the schema's id. Newer serializers can put a guid into a header instead.
+//! The data begins with a zero and the schema's id. Newer serializers can put a guid into a header
+//! instead.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -26,7 +27,8 @@ const IDS_MAX: usize = 1_000;
 const BYTES_MAX: usize = 4 << 20;
 /// The memory of a typical parsed schema, as a multiple of its text.
 const PARSED_FACTOR: usize = 8;
-/// The number of unknown ids after which a batch asks for no more. Binary data may begin with a zero by chance.
+/// The number of unknown ids after which a batch asks for no more. Binary data may begin with a
+/// zero by chance.
 const MISSES_MAX: usize = 20;
 /// The time for which the decoder does not repeat a request that has failed.
 const RETRY_INTERVAL: Duration = Duration::from_secs(30);
@@ -69,7 +71,8 @@ pub struct Decoder {
     failure: Option<Arc<RegistryError>>,
 }
 
-/// An id, and the place where it occurs. Each context has its own ids, so the subject of that place decides on its schema.
+/// An id, and the place where it occurs. Each context has its own ids, so the subject of that place
+/// decides on its schema.
 type Lookup = (SchemaId, TopicName, Part);
 
 #[derive(Clone, Debug)]
@@ -102,7 +105,8 @@ impl Decoder {
         Self { registry, cache, guesses, bytes: 0, paused_until: None, failure: None }
     }
 
-    /// Fetches the schemas that these records name. A record whose schema cannot be fetched is not decoded.
+    /// Fetches the schemas that these records name. A record whose schema cannot be fetched is not
+    /// decoded.
     pub async fn prepare(&mut self, records: &[Record]) {
         if self.paused_until.is_some_and(|until| Instant::now() < until) {
             return;
@@ -137,7 +141,8 @@ impl Decoder {
         self.failure.as_deref()
     }
 
-    /// Returns the ids that have different schemas in several contexts, each with the subject whose schema it uses.
+    /// Returns the ids that have different schemas in several contexts, each with the subject whose
+    /// schema it uses.
     pub fn guesses(&self) -> &BTreeMap<SchemaId, String> {
         &self.guesses
     }
@@ -147,7 +152,8 @@ impl Decoder {
         PARSED_FACTOR * self.bytes
     }
 
-    /// Decodes a record's key. Returns `None` unless it names a known schema, and an error if it does not match that.
+    /// Decodes a record's key. Returns `None` unless it names a known schema, and an error if it
+    /// does not match that.
     pub fn key(&self, record: &Record) -> Option<Result<Decoded, String>> {
         self.decode(Part::Key, record)
     }
@@ -157,8 +163,8 @@ impl Decoder {
         self.decode(Part::Value, record)
     }
 
-    /// Returns the record with JSON text in place of its key and its value, if either of them can be
-    /// decoded. The text is on one line, and safe for a terminal.
+    /// Returns the record with JSON text in place of its key and its value, if either of them can
+    /// be decoded. The text is on one line, and safe for a terminal.
     pub fn as_json(&self, record: &Record) -> Option<Record> {
         let key = self.part_as_json(Part::Key, record);
         let value = self.part_as_json(Part::Value, record);
@@ -191,7 +197,8 @@ impl Decoder {
     fn part_as_json(&self, part: Part, record: &Record) -> Option<Bytes> {
         let Decoded { value, format, .. } = self.decode(part, record)?.ok()?;
         let (_, [_, data]) = part.unframe(record)?;
-        // Parsing rounds long numbers, so JSON stays as it was written, unless it has several lines.
+        // Parsing rounds long numbers, so JSON stays as it was written, unless it has several
+        // lines.
         let is_one_line = || !data.contains(&b'\n') && !data.contains(&b'\r');
         let text = if format == Format::Json && is_one_line() {
             String::from_utf8_lossy(data).into_owned()
@@ -271,7 +278,8 @@ impl Decoder {
         })
     }
 
-    /// Each context has its own ids, and the subject finds the right one. But a serializer may name its subjects in another way.
+    /// Each context has its own ids, and the subject finds the right one. But a serializer may name
+    /// its subjects in another way.
     async fn fetch_by_number(&self, id: i32, subject: &str) -> Result<Version, RegistryError> {
         match self.registry.get(&format!("/schemas/ids/{id}?subject={}", escape(subject))).await {
             Err(RegistryError::Refused { status: 400..500, .. }) => {
@@ -330,7 +338,8 @@ impl Part {
         }
     }
 
-    /// Returns the id that this part of a record names, and the bytes after it: those in the header, and those in the data.
+    /// Returns the id that this part of a record names, and the bytes after it: those in the
+    /// header, and those in the data.
     fn unframe(self, record: &Record) -> Option<(SchemaId, [&[u8]; 2])> {
         let (data, header) = match self {
             Self::Key => (record.key.as_deref()?, "__key_schema_id"),

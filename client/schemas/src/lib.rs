@@ -1,4 +1,5 @@
-//! Avro, JSON Schema and Protobuf, as schema registries treat them. The registry, the command line and the console share this crate.
+//! Avro, JSON Schema and Protobuf, as schema registries treat them. The registry, the command line
+//! and the console share this crate.
 //!
 //! docs/decisions/schema-registry.md says which parts come from libraries.
 

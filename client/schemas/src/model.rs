@@ -53,7 +53,8 @@ pub struct Source {
     pub text: Arc<str>,
     /// Its direct and indirect references, each once, and after those that it refers to.
     pub imports: Vec<Import>,
-    /// True if a registry has accepted it before. Faults that do not affect its data, such as an invalid default, are then ignored.
+    /// True if a registry has accepted it before. Faults that do not affect its data, such as an
+    /// invalid default, are then ignored.
     pub is_stored: bool,
 }
 
@@ -86,9 +87,11 @@ pub enum Form {
     Stored,
     /// As it is stored with `normalize=true`.
     Normalized,
-    /// With the definitions of its references, for `format=resolved`. Only Avro has this form; the others return the stored one.
+    /// With the definitions of its references, for `format=resolved`. Only Avro has this form; the
+    /// others return the stored one.
     Resolved,
-    /// As a descriptor in base64, for `format=serialized`. Only Protobuf has this form; the others return the stored one.
+    /// As a descriptor in base64, for `format=serialized`. Only Protobuf has this form; the others
+    /// return the stored one.
     Serialized,
 }
 
@@ -109,7 +112,8 @@ pub struct Incompatibility {
     pub kind: &'static str,
     /// The place in the schema, in Confluent's notation for the format.
     pub path: String,
-    /// A sentence that names the field, the fault and the remedy. `{reader}` and `{writer}` stand for "new" and "old", in either order.
+    /// A sentence that names the field, the fault and the remedy. `{reader}` and `{writer}` stand
+    /// for "new" and "old", in either order.
     pub description: String,
 }
 

@@ -1,4 +1,5 @@
-//! A client of a schema registry: Sapwood's over a connection to the cluster, or any registry over HTTP.
+//! A client of a schema registry: Sapwood's over a connection to the cluster, or any registry over
+//! HTTP.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -36,7 +37,8 @@ enum Transport {
     Http(reqwest::Client, Url),
 }
 
-/// A version of a subject. A schema that was fetched by its id has no subject, and its numbers are zero.
+/// A version of a subject. A schema that was fetched by its id has no subject, and its numbers are
+/// zero.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
 #[serde(default)]
 pub struct Version {
@@ -99,7 +101,8 @@ impl Registry {
         Self(Transport::Cluster(cluster))
     }
 
-    /// Returns the registry at a URL, which may have `user:password@`. An error does not repeat the URL.
+    /// Returns the registry at a URL, which may have `user:password@`. An error does not repeat the
+    /// URL.
     pub fn at_url(url: &str) -> Result<Self, String> {
         let url = Url::parse(url).ok().filter(|url| matches!(url.scheme(), "http" | "https"));
         let url = url.ok_or("the URL of a registry begins with http:// or https://")?;
@@ -161,7 +164,8 @@ impl Registry {
             Source { format: version.format, text, imports: Vec::new(), is_stored: true };
         let mut names = BTreeSet::new();
         let mut bytes = version.schema.len();
-        // The path from the version to the current reference. An import is complete after its own references.
+        // The path from the version to the current reference. An import is complete after its own
+        // references.
         let mut path = vec![(None, version.qualified_references())];
         while let Some((_, pending)) = path.last_mut() {
             let Some(Reference { name, subject, version }) = pending.pop() else {

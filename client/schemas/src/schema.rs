@@ -7,7 +7,8 @@ use crate::{avro, json, protobuf};
 
 /// A valid schema, with its references resolved.
 ///
-/// Neither schemas nor values are trusted. Each method has limits for its time and its memory, and needs less than 2 MiB of stack.
+/// Neither schemas nor values are trusted. Each method has limits for its time and its memory, and
+/// needs less than 2 MiB of stack.
 #[derive(Debug)]
 pub struct Schema(Parsed);
 
@@ -44,7 +45,8 @@ impl Schema {
         }
     }
 
-    /// Writes it in a form. Parsing the stored or the normalized text, and writing it again, gives the same text.
+    /// Writes it in a form. Parsing the stored or the normalized text, and writing it again, gives
+    /// the same text.
     pub fn text(&self, form: Form) -> String {
         match &self.0 {
             Parsed::Avro(schema) => schema.text(form),
@@ -53,7 +55,8 @@ impl Schema {
         }
     }
 
-    /// Returns the reasons why this schema cannot read the data of `writer`. Fails if that takes more than `steps`.
+    /// Returns the reasons why this schema cannot read the data of `writer`. Fails if that takes
+    /// more than `steps`.
     pub fn check_reading(
         &self,
         writer: &Self,
@@ -82,7 +85,8 @@ impl Schema {
         }
     }
 
-    /// Decodes the bytes after the schema's id to plain JSON. In Protobuf, they begin with the indexes of the message.
+    /// Decodes the bytes after the schema's id to plain JSON. In Protobuf, they begin with the
+    /// indexes of the message.
     pub fn decode(&self, payload: &[u8]) -> Result<Value, String> {
         match &self.0 {
             Parsed::Avro(schema) => schema.decode(payload),
@@ -91,7 +95,8 @@ impl Schema {
         }
     }
 
-    /// Validates plain JSON, and returns the bytes after the schema's id. `message` names a Protobuf message other than the first.
+    /// Validates plain JSON, and returns the bytes after the schema's id. `message` names a
+    /// Protobuf message other than the first.
     pub fn encode(&self, value: &Value, message: Option<&str>) -> Result<Vec<u8>, String> {
         match &self.0 {
             Parsed::Avro(schema) => schema.encode(value),

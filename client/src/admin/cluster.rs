@@ -78,7 +78,8 @@ impl Admin {
         }
     }
 
-    /// Describes a cluster from before Kafka 2.8, which has neither DescribeCluster nor fenced brokers.
+    /// Describes a cluster from before Kafka 2.8, which has neither DescribeCluster nor fenced
+    /// brokers.
     async fn describe_from_metadata(&self) -> Result<ClusterDescription, Error> {
         let view = self.cluster.refresh(TopicSelection::Brokers).await?;
         let brokers = view.brokers.values().map(|broker| RegisteredBroker {

@@ -11,7 +11,8 @@ impl Admin {
     /// Lists the names of all resources of a kind that have their own configuration.
     ///
     /// # Errors
-    /// [`Error::Unsupported`] if the broker cannot list this kind. Kafka before 4.1 lists only client metrics.
+    /// [`Error::Unsupported`] if the broker cannot list this kind. Kafka before 4.1 lists only
+    /// client metrics.
     #[boxed]
     pub async fn config_resources(&self, kind: ConfigResourceKind) -> Result<Vec<String>, Error> {
         let connection = self.cluster.any().await?;

@@ -20,7 +20,8 @@ pub use protocol::ConfigSource;
 use protocol::ids::NodeId;
 use protocol::{ConfigOperation, ConfigResourceKind, ErrorCode};
 
-/// The resources in one DescribeConfigs request. A broker needs about 10 KB for each, and refuses a request that needs too much.
+/// The resources in one DescribeConfigs request. A broker needs about 10 KB for each, and refuses a
+/// request that needs too much.
 const DESCRIBED_MAX: usize = 500;
 
 /// A resource that has a configuration.
@@ -126,7 +127,8 @@ impl ConfigChange {
 }
 
 impl Admin {
-    /// Describes the configuration of each resource. A broker's own configuration comes from that broker.
+    /// Describes the configuration of each resource. A broker's own configuration comes from that
+    /// broker.
     #[boxed]
     pub async fn describe_configs(
         &self,
@@ -205,7 +207,8 @@ impl Admin {
         };
         let is_one_broker = matches!(resource, Resource::Broker(Some(_)));
         match self.on_controller(send).await {
-            // Sapwood accepts the change on any broker, even while the changed one is down. Kafka requires that broker itself.
+            // Sapwood accepts the change on any broker, even while the changed one is down. Kafka
+            // requires that broker itself.
             Err(error) if is_one_broker && error.code() == Some(ErrorCode::InvalidRequest) => {
                 send(self.connection_for(resource).await.map_err(|_| error)?).await
             }
@@ -213,7 +216,8 @@ impl Admin {
         }
     }
 
-    /// Makes the same changes to several topics or groups with one request. Returns the outcome for each, in their order.
+    /// Makes the same changes to several topics or groups with one request. Returns the outcome for
+    /// each, in their order.
     #[boxed]
     pub async fn alter_configs_of(
         &self,

@@ -1,4 +1,5 @@
-//! Descriptions of topics, including the eligible leader replicas that only DescribeTopicPartitions reports (KIP-966).
+//! Descriptions of topics, including the eligible leader replicas that only DescribeTopicPartitions
+//! reports (KIP-966).
 
 use protocol::ids::{NodeId, PartitionIndex, TopicId, TopicName};
 use protocol::messages::describe_topic_partitions_request::{Cursor, TopicRequest};
@@ -37,7 +38,8 @@ pub struct PartitionDescription {
     pub replicas: Vec<NodeId>,
     /// Its in-sync replicas.
     pub in_sync: Vec<NodeId>,
-    /// The replicas outside the ISR that can become leader without data loss; `None` if the broker does not report them.
+    /// The replicas outside the ISR that can become leader without data loss; `None` if the broker
+    /// does not report them.
     pub eligible: Option<Vec<NodeId>>,
     /// The last known eligible leader replicas; `None` if the broker does not report them.
     pub last_known_eligible: Option<Vec<NodeId>>,

@@ -22,12 +22,14 @@ const PENDING_WAIT: Duration = Duration::from_secs(10);
 pub enum Election {
     /// Elects the preferred leader, if it is in sync.
     Preferred,
-    /// Elects any live replica if no in-sync replica is available. Records that the new leader lacks are lost.
+    /// Elects any live replica if no in-sync replica is available. Records that the new leader
+    /// lacks are lost.
     Unclean,
 }
 
 impl Election {
-    /// Returns whether the error of a partition only means that its election takes longer, as when it waits for share groups.
+    /// Returns whether the error of a partition only means that its election takes longer, as when
+    /// it waits for share groups.
     pub fn is_pending(error: &Error) -> bool {
         error.code() == Some(ErrorCode::RequestTimedOut)
     }
@@ -41,8 +43,9 @@ impl Election {
 }
 
 impl Admin {
-    /// Elects leaders for these partitions, or for all partitions that need an election if `None`. A partition that
-    /// needs no election fails with `ElectionNotNeeded` if it is in `partitions`, and is omitted from the result otherwise.
+    /// Elects leaders for these partitions, or for all partitions that need an election if `None`.
+    /// A partition that needs no election fails with `ElectionNotNeeded` if it is in `partitions`,
+    /// and is omitted from the result otherwise.
     #[boxed]
     pub async fn elect_leaders(
         &self,

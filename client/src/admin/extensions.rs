@@ -1,4 +1,5 @@
-//! The requests that only Sapwood has: clients, the use of quotas, the lag of groups as a time, and deleted topics.
+//! The requests that only Sapwood has: clients, the use of quotas, the lag of groups as a time, and
+//! deleted topics.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -38,7 +39,8 @@ impl Admin {
         call_extension(&self.cluster.any().await?, request, doing).await
     }
 
-    /// Sends an extension to all live brokers, and returns each item with its broker. Fails if none of them responds.
+    /// Sends an extension to all live brokers, and returns each item with its broker. Fails if none
+    /// of them responds.
     pub async fn ask_all<T, E: Extension<Response = Vec<T>>>(
         &self,
         request: &E,
@@ -57,7 +59,8 @@ impl Admin {
         }
     }
 
-    /// Lists the topics that can be undeleted, oldest deletion first. Their sizes include the replicas on all brokers that respond.
+    /// Lists the topics that can be undeleted, oldest deletion first. Their sizes include the
+    /// replicas on all brokers that respond.
     #[boxed]
     pub async fn deleted_topics(&self) -> Result<Vec<DeletedTopic>, Error> {
         let mut topics = BTreeMap::new();
@@ -73,8 +76,8 @@ impl Admin {
         Ok(topics.into_values().collect())
     }
 
-    /// Like [`Admin::deleted_topics`], but asks only the broker that takes this client's changes, and so knows of its deletions. The
-    /// sizes are those on that broker.
+    /// Like [`Admin::deleted_topics`], but asks only the broker that takes this client's changes,
+    /// and so knows of its deletions. The sizes are those on that broker.
     #[boxed]
     pub async fn deleted_topics_on_one_broker(&self) -> Result<Vec<DeletedTopic>, Error> {
         call_extension(&self.cluster.any().await?, &ListDeletedTopics {}, "list the deleted topics")
@@ -115,7 +118,8 @@ impl Admin {
     }
 }
 
-/// Sends an extension over a connection. `doing` names the purpose in an error, such as `list failures`.
+/// Sends an extension over a connection. `doing` names the purpose in an error, such as
+/// `list failures`.
 ///
 /// # Errors
 ///
@@ -132,7 +136,8 @@ pub async fn call_extension<E: Extension>(
     call_if_known(connection, request, doing, Duration::ZERO).await?.ok_or_else(unsupported)
 }
 
-/// Sends an extension, on which the broker may spend `wait` beyond the request timeout. Returns `None` if the broker does not know it.
+/// Sends an extension, on which the broker may spend `wait` beyond the request timeout. Returns
+/// `None` if the broker does not know it.
 pub(super) async fn call_if_known<E: Extension>(
     connection: &Connection,
     request: &E,
@@ -145,8 +150,8 @@ pub(super) async fn call_if_known<E: Extension>(
     Ok(reply.content)
 }
 
-/// Adds up what several brokers report about the same clients, and keeps only their traffic with `topic`, if it is given. The busiest
-/// client comes first, as does each client's busiest topic.
+/// Adds up what several brokers report about the same clients, and keeps only their traffic with
+/// `topic`, if it is given. The busiest client comes first, as does each client's busiest topic.
 pub fn merge_clients(
     reports: impl IntoIterator<Item = ClientActivity>,
     topic: Option<&str>,

@@ -113,7 +113,8 @@ pub struct GroupMember {
 }
 
 impl Admin {
-    /// Lists the groups of all coordinators. Fails if one has no broker, and the user may describe their topic.
+    /// Lists the groups of all coordinators. Fails if one has no broker, and the user may describe
+    /// their topic.
     #[boxed]
     pub async fn list_groups(&self) -> Result<Vec<ListedGroup>, Error> {
         self.known_groups().await?.complete()
@@ -141,8 +142,8 @@ impl Admin {
             .await
     }
 
-    /// Describes classic and consumer groups. Any other group, or one that does not exist, fails with GROUP_ID_NOT_FOUND, even with brokers older than 4.0,
-    /// which describe it as `Dead`.
+    /// Describes classic and consumer groups. Any other group, or one that does not exist, fails
+    /// with GROUP_ID_NOT_FOUND, even with brokers older than 4.0, which describe it as `Dead`.
     #[boxed]
     pub async fn describe_groups(
         &self,
@@ -247,7 +248,8 @@ async fn describe_group(
     }
 }
 
-/// Describes a group that uses the consumer protocol. Returns `None` if it does not exist or the broker does not support that protocol.
+/// Describes a group that uses the consumer protocol. Returns `None` if it does not exist or the
+/// broker does not support that protocol.
 async fn describe_consumers(
     connection: &Connection,
     group: &str,
@@ -313,7 +315,8 @@ fn description(group: &DescribedGroup, coordinator: NodeId) -> Result<GroupDescr
 }
 
 fn member(member: &DescribedGroupMember) -> GroupMember {
-    // Only consumers store an assignment in a format that we can parse. Other groups are reported without assignments.
+    // Only consumers store an assignment in a format that we can parse. Other groups are reported
+    // without assignments.
     let assignment = group_protocol::Assignment::decode(&member.member_assignment);
     GroupMember {
         member_id: member.member_id.to_string(),

@@ -1,7 +1,8 @@
 //! Hanging transactions: open in a partition, with no coordinator that will end them (KIP-664).
 //!
-//! A hanging transaction blocks consumers that read committed records until it is aborted. A coordinator ends every transaction
-//! that it tracks, so a transaction hangs if no coordinator tracks its producer id, or if its coordinator does not list that partition.
+//! A hanging transaction blocks consumers that read committed records until it is aborted. A
+//! coordinator ends every transaction that it tracks, so a transaction hangs if no coordinator
+//! tracks its producer id, or if its coordinator does not list that partition.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -43,7 +44,8 @@ pub fn open_transactions(
 }
 
 impl Admin {
-    /// Returns the transactional ids of these producers. Omits producers that no coordinator tracks.
+    /// Returns the transactional ids of these producers. Omits producers that no coordinator
+    /// tracks.
     #[boxed]
     pub async fn transactional_ids(
         &self,
@@ -63,7 +65,8 @@ impl Admin {
         Ok(ids)
     }
 
-    /// Returns those open transactions that are hanging, given the transactional ids of their producers.
+    /// Returns those open transactions that are hanging, given the transactional ids of their
+    /// producers.
     #[boxed]
     pub async fn hanging(
         &self,

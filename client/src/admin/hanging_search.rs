@@ -1,8 +1,9 @@
 //! The search for [hanging transactions](super::hanging), including recent ones.
 //!
-//! A transaction can hang from its first second, for example after a link has lost its source. But a healthy one looks the same if it
-//! has just ended, if the user may not see its transactional id, or if its coordinator is at the source of a link. A recent transaction
-//! is reported only if all three are ruled out.
+//! A transaction can hang from its first second, for example after a link has lost its source. But
+//! a healthy one looks the same if it has just ended, if the user may not see its transactional id,
+//! or if its coordinator is at the source of a link. A recent transaction is reported only if all
+//! three are ruled out.
 
 use std::collections::BTreeSet;
 
@@ -15,7 +16,8 @@ use crate::boxed;
 use crate::error::Error;
 
 impl Admin {
-    /// Returns those open transactions that are hanging. One with writes since `recent_since` is included only if that is certain.
+    /// Returns those open transactions that are hanging. One with writes since `recent_since` is
+    /// included only if that is certain.
     #[boxed]
     pub async fn find_hanging(
         &self,
@@ -43,7 +45,8 @@ impl Admin {
         Ok(untracked)
     }
 
-    /// Returns whether the user may describe an arbitrary transactional id. A broker checks that before it looks for the coordinator.
+    /// Returns whether the user may describe an arbitrary transactional id. A broker checks that
+    /// before it looks for the coordinator.
     async fn may_see_all_ids(&self) -> Result<bool, Error> {
         let id = text(&self.cluster.options().platform.random.text());
         let request =

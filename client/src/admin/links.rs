@@ -18,7 +18,8 @@ use crate::cluster::{Lane, TopicSelection};
 use crate::connection::Connection;
 use crate::error::Error;
 
-/// The time that a broker may spend on a change, in addition to the request timeout. It has to wait for the source.
+/// The time that a broker may spend on a change, in addition to the request timeout. It has to wait
+/// for the source.
 const CHANGE_WAIT: Duration = Duration::from_secs(90);
 
 /// The maximum number of credentials in one request.
@@ -39,14 +40,16 @@ impl Admin {
         self.change_links(&DefineLink { spec, is_new: false }, &doing).await
     }
 
-    /// Changes the state of linked topics, and returns the checks. If one of them has failed, nothing was changed.
+    /// Changes the state of linked topics, and returns the checks. If one of them has failed,
+    /// nothing was changed.
     #[boxed]
     pub async fn change_link(&self, change: LinkChange) -> Result<Vec<LinkCheck>, Error> {
         let doing = format!("{} link \"{}\"", change.action, change.link);
         self.change_links(&ChangeLink { change }, &doing).await
     }
 
-    /// Stores SCRAM credentials that were read from the metadata of another cluster. They replace existing ones.
+    /// Stores SCRAM credentials that were read from the metadata of another cluster. They replace
+    /// existing ones.
     #[boxed]
     pub async fn import_users(&self, users: &[LinkUser]) -> Result<(), Error> {
         for users in users.chunks(USERS_PER_REQUEST) {
@@ -55,7 +58,8 @@ impl Admin {
         Ok(())
     }
 
-    /// Describes one link, or all of them. Asks every broker, and lists those that do not respond among the problems.
+    /// Describes one link, or all of them. Asks every broker, and lists those that do not respond
+    /// among the problems.
     #[boxed]
     pub async fn describe_links(&self, name: Option<&str>) -> Result<Vec<LinkDescription>, Error> {
         let request = DescribeLinks { name: name.map(str::to_owned) };
@@ -92,7 +96,8 @@ impl Admin {
         call(&connection, request, "describe links", Duration::ZERO).await
     }
 
-    /// Sends a change to any broker. It is not retried, because the first attempt may have succeeded.
+    /// Sends a change to any broker. It is not retried, because the first attempt may have
+    /// succeeded.
     async fn change_links<E: Extension>(
         &self,
         request: &E,

@@ -57,7 +57,8 @@ pub struct LogDirPartition {
     pub offset_lag: i64,
     /// True if it is being moved here from another directory.
     pub is_future: bool,
-    /// The records that were on disk before the broker restarted, but are now missing. Only Sapwood reports them.
+    /// The records that were on disk before the broker restarted, but are now missing. Only Sapwood
+    /// reports them.
     pub lost: Option<LostRecords>,
     /// The end of its log. Only Sapwood reports it.
     pub end: Option<LogEnd>,
@@ -66,7 +67,8 @@ pub struct LogDirPartition {
 }
 
 impl Admin {
-    /// Describes the log directories of every live broker. A failed directory appears in the list as a KAFKA_STORAGE_ERROR.
+    /// Describes the log directories of every live broker. A failed directory appears in the list
+    /// as a KAFKA_STORAGE_ERROR.
     #[boxed]
     pub async fn log_dirs(&self) -> Result<Each<NodeId, Vec<Result<LogDir, Error>>>, Error> {
         let each = self.log_dirs_by_path().await?.into_iter();
@@ -89,7 +91,8 @@ impl Admin {
         self.described(broker, None).await
     }
 
-    /// Returns the sizes of these partitions on one broker. Leaves out those that are missing or in a failed directory.
+    /// Returns the sizes of these partitions on one broker. Leaves out those that are missing or in
+    /// a failed directory.
     #[boxed]
     pub async fn sizes_on(
         &self,
@@ -127,8 +130,9 @@ impl Admin {
         Ok(results.map(|result| (result.log_dir.to_string(), log_dir(id, result))).collect())
     }
 
-    /// Starts to move replicas of one broker to the log directories with these paths. Naming a replica's current directory
-    /// cancels its move. If the broker does not have a replica yet, it returns REPLICA_NOT_AVAILABLE and creates the replica there later.
+    /// Starts to move replicas of one broker to the log directories with these paths. Naming a
+    /// replica's current directory cancels its move. If the broker does not have a replica yet, it
+    /// returns REPLICA_NOT_AVAILABLE and creates the replica there later.
     #[boxed]
     pub async fn move_replicas(
         &self,

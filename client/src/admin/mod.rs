@@ -1,7 +1,7 @@
 //! The admin client: administrative operations on a cluster.
 //!
-//! Most calls return an outcome per item: the outer `Result` is about the request as a whole (no broker answered), the
-//! inner ones are about each topic, group or partition.
+//! Most calls return an outcome per item: the outer `Result` is about the request as a whole (no
+//! broker answered), the inner ones are about each topic, group or partition.
 
 mod acls;
 mod cluster;
@@ -103,8 +103,9 @@ impl Admin {
         millis(self.change_timeout)
     }
 
-    /// Makes a change that only a controller can make. Current brokers forward it, so any connected broker is asked
-    /// first. If it answers NOT_CONTROLLER (as brokers with ZooKeeper do), the controller is looked up in the metadata and asked instead.
+    /// Makes a change that only a controller can make. Current brokers forward it, so any connected
+    /// broker is asked first. If it answers NOT_CONTROLLER (as brokers with ZooKeeper do), the
+    /// controller is looked up in the metadata and asked instead.
     async fn on_controller<T, F>(&self, change: impl Fn(Connection) -> F) -> Result<T, Error>
     where
         F: Future<Output = Result<T, Error>>,
@@ -114,7 +115,8 @@ impl Admin {
             done => return done,
         };
         if first.code() != Some(ErrorCode::NotController) {
-            // Do not retry: the first attempt may have succeeded, and a retry could then fail with a conflict.
+            // Do not retry: the first attempt may have succeeded, and a retry could then fail with
+            // a conflict.
             return Err(first);
         }
         self.cluster

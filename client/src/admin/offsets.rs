@@ -113,7 +113,8 @@ impl Admin {
             .try_for_each(|(_, altered)| altered)
     }
 
-    /// Like [`Admin::committed_offsets`], with the times of the commits. It needs Sapwood, or Kafka 3.0, which reports no times.
+    /// Like [`Admin::committed_offsets`], with the times of the commits. It needs Sapwood, or Kafka
+    /// 3.0, which reports no times.
     #[boxed]
     pub async fn timed_offsets(&self, group: &str) -> Result<(GroupOffsets, CommitTimes), Error> {
         self.cluster
@@ -123,13 +124,15 @@ impl Admin {
             .await
     }
 
-    /// Commits offsets for a group, and creates the group if necessary. Fails with UNKNOWN_MEMBER_ID if the group has members.
+    /// Commits offsets for a group, and creates the group if necessary. Fails with
+    /// UNKNOWN_MEMBER_ID if the group has members.
     #[boxed]
     pub async fn commit_offsets(&self, group: &str, offsets: &Committed) -> Result<(), Error> {
         self.commit_offsets_for(group, offsets, None).await
     }
 
-    /// Like [`Admin::commit_offsets`], but `retention` can replace the broker's `offsets.retention.minutes` for these offsets.
+    /// Like [`Admin::commit_offsets`], but `retention` can replace the broker's
+    /// `offsets.retention.minutes` for these offsets.
     #[boxed]
     pub async fn commit_offsets_for(
         &self,

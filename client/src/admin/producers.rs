@@ -32,7 +32,8 @@ pub struct ActiveProducer {
     pub last_sequence: Sequence,
     /// The timestamp of its last record.
     pub last_timestamp: TimestampMs,
-    /// The epoch of the coordinator that last ended one of its transactions in this partition, if any.
+    /// The epoch of the coordinator that last ended one of its transactions in this partition, if
+    /// any.
     pub coordinator_epoch: Option<i32>,
     /// The first offset of its open transaction in this partition, if any.
     pub open_since: Option<Offset>,
@@ -48,12 +49,14 @@ pub struct TransactionInPartition {
     pub producer: ProducerId,
     /// The producer epoch.
     pub epoch: ProducerEpoch,
-    /// The epoch of the coordinator that ends it. A partition rejects markers with an older epoch than the last one it saw.
+    /// The epoch of the coordinator that ends it. A partition rejects markers with an older epoch
+    /// than the last one it saw.
     pub coordinator_epoch: i32,
 }
 
 impl ActiveProducer {
-    /// Identifies the open transaction. The coordinator epoch defaults to 0, since a partition accepts any epoch before the first marker.
+    /// Identifies the open transaction. The coordinator epoch defaults to 0, since a partition
+    /// accepts any epoch before the first marker.
     pub fn transaction(&self) -> TransactionInPartition {
         TransactionInPartition {
             producer: self.id,
@@ -85,7 +88,8 @@ impl Admin {
         .await
     }
 
-    /// Asks one broker for the producers of these partitions. The broker must have a replica of each.
+    /// Asks one broker for the producers of these partitions. The broker must have a replica of
+    /// each.
     #[boxed]
     pub async fn describe_producers_on(
         &self,
@@ -117,7 +121,8 @@ impl Admin {
         Ok(answers)
     }
 
-    /// Aborts a transaction in one partition without asking its coordinator, for hanging transactions that no coordinator tracks.
+    /// Aborts a transaction in one partition without asking its coordinator, for hanging
+    /// transactions that no coordinator tracks.
     #[boxed]
     pub async fn abort_transaction(
         &self,

@@ -14,7 +14,8 @@ use crate::error::Error;
 pub struct QueueState {
     /// The progress that the share coordinator has stored.
     pub offset: ShareOffset,
-    /// The leader's count of the unfinished records; `None` unless it is delivering them, and reports them.
+    /// The leader's count of the unfinished records; `None` unless it is delivering them, and
+    /// reports them.
     pub records: Option<Queue>,
 }
 
@@ -30,8 +31,8 @@ pub struct Queues {
 }
 
 impl Admin {
-    /// Returns what the coordinators and the leaders know about a share group. Either may be the cause of a problem, so one's failure
-    /// does not hide the answers of the others.
+    /// Returns what the coordinators and the leaders know about a share group. Either may be the
+    /// cause of a problem, so one's failure does not hide the answers of the others.
     #[boxed]
     pub async fn queues(&self, group: &str) -> Queues {
         let (offsets, records) =
@@ -73,7 +74,8 @@ impl Queues {
             .filter(|_| self.error.is_none())
     }
 
-    /// Explains in sentences why records are unfinished. A sentence about the whole group has no partition. Failures and limits come first.
+    /// Explains in sentences why records are unfinished. A sentence about the whole group has no
+    /// partition. Failures and limits come first.
     pub fn reasons(&self, group: &GroupDescription) -> Vec<(Option<&TopicPartition>, String)> {
         let mut reasons = Vec::from_iter(
             self.error

@@ -69,8 +69,9 @@ impl Admin {
         .await
     }
 
-    /// Returns the active controller. The Metadata response does not identify it: in a KRaft cluster, the response names a broker,
-    /// since any broker forwards requests to the controller (KIP-590).
+    /// Returns the active controller. The Metadata response does not identify it: in a KRaft
+    /// cluster, the response names a broker, since any broker forwards requests to the controller
+    /// (KIP-590).
     #[boxed]
     pub async fn active_controller(&self) -> Result<Option<NodeId>, Error> {
         match self.quorum().await {
@@ -90,7 +91,8 @@ pub struct RaftVoter {
 }
 
 impl Admin {
-    /// Adds a running controller to the voters. `endpoints` are its listeners for other controllers, each with a listener name.
+    /// Adds a running controller to the voters. `endpoints` are its listeners for other
+    /// controllers, each with a listener name.
     #[boxed]
     pub async fn add_voter(
         &self,

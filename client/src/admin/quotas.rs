@@ -9,14 +9,16 @@ use super::{Admin, text};
 use crate::boxed;
 use crate::error::Error;
 
-/// The entity that a quota applies to, as pairs of a type (`user`, `client-id`, `ip` or `topic`) and a name (`None` for the default).
+/// The entity that a quota applies to, as pairs of a type (`user`, `client-id`, `ip` or `topic`)
+/// and a name (`None` for the default).
 pub type QuotaEntity = Vec<(String, Option<String>)>;
 
 /// The quotas of an entity: pairs of Kafka's name for the quota and its value.
 pub type QuotaValues = Vec<(String, f64)>;
 
 impl Admin {
-    /// Returns the quotas of all entities that consist of exactly these types and names. An empty filter matches every quota.
+    /// Returns the quotas of all entities that consist of exactly these types and names. An empty
+    /// filter matches every quota.
     #[boxed]
     pub async fn describe_quotas(
         &self,

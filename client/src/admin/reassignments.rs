@@ -18,7 +18,8 @@ use crate::error::Error;
 /// The number of partitions per request. Controllers reject requests that are too large.
 const PARTITIONS_MAX: usize = 1_000;
 
-/// The new replicas of a partition, with the preferred leader first; `None` cancels the reassignment in progress.
+/// The new replicas of a partition, with the preferred leader first; `None` cancels the
+/// reassignment in progress.
 pub type Target = Option<Vec<NodeId>>;
 
 /// Controls whether a reassignment may change the replication factor.
@@ -42,8 +43,9 @@ pub struct Reassignment {
 }
 
 impl Admin {
-    /// Starts reassignments; each list of replicas begins with the preferred leader. Returns as soon as the controller
-    /// has accepted them. Old replicas are removed when the new ones are in sync.
+    /// Starts reassignments; each list of replicas begins with the preferred leader. Returns as
+    /// soon as the controller has accepted them. Old replicas are removed when the new ones are in
+    /// sync.
     #[boxed]
     pub async fn reassign(&self, moves: &[(TopicPartition, Vec<NodeId>)]) -> Result<(), Error> {
         for moves in moves.chunks(PARTITIONS_MAX) {
@@ -134,7 +136,8 @@ impl Admin {
     }
 }
 
-/// Returns the partition named in a response, or `None` if the topic name is invalid. The client never requests such a name.
+/// Returns the partition named in a response, or `None` if the topic name is invalid. The client
+/// never requests such a name.
 pub(super) fn named(topic: &str, partition: i32) -> Option<TopicPartition> {
     let topic = TopicName::new(topic).ok()?;
     Some(TopicPartition { topic, partition: PartitionIndex(partition) })

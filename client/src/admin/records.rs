@@ -13,8 +13,8 @@ use crate::error::Error;
 use crate::wire::by_topic;
 
 impl Admin {
-    /// Deletes the records before the given offset of each partition, or all records if it is `None`. Returns the new
-    /// start offset of each partition.
+    /// Deletes the records before the given offset of each partition, or all records if it is
+    /// `None`. Returns the new start offset of each partition.
     #[boxed]
     pub async fn delete_records(
         &self,

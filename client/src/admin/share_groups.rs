@@ -92,7 +92,8 @@ impl Admin {
             .await
     }
 
-    /// Sets the start offsets of a share group, and creates the group if necessary. A group with members is refused (NON_EMPTY_GROUP).
+    /// Sets the start offsets of a share group, and creates the group if necessary. A group with
+    /// members is refused (NON_EMPTY_GROUP).
     #[boxed]
     pub async fn alter_share_offsets(
         &self,
@@ -126,7 +127,8 @@ impl Admin {
             .await
     }
 
-    /// Deletes the progress of a share group in whole topics. A group with members is refused (NON_EMPTY_GROUP).
+    /// Deletes the progress of a share group in whole topics. A group with members is refused
+    /// (NON_EMPTY_GROUP).
     #[boxed]
     pub async fn delete_share_offsets(
         &self,
@@ -153,8 +155,9 @@ impl Admin {
             .await
     }
 
-    /// Asks all brokers about the unfinished records of a share group, and returns each answer with the leader that gave it. A leader
-    /// knows only the partitions that it is delivering. Fails with Apache Kafka.
+    /// Asks all brokers about the unfinished records of a share group, and returns each answer with
+    /// the leader that gave it. A leader knows only the partitions that it is delivering. Fails
+    /// with Apache Kafka.
     #[boxed]
     pub async fn describe_queues(
         &self,

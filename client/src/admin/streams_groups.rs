@@ -38,8 +38,8 @@ impl Admin {
 }
 
 impl GroupDescription {
-    /// Returns the process of a member of a streams group, and its active, standby and warm-up tasks. Kafka Streams names a task after
-    /// its subtopology and its partition: `0_2`.
+    /// Returns the process of a member of a streams group, and its active, standby and warm-up
+    /// tasks. Kafka Streams names a task after its subtopology and its partition: `0_2`.
     pub fn tasks_of(&self, member: &GroupMember) -> Option<(&str, [Vec<String>; 3])> {
         let GroupType::Streams(group) = &self.group_type else { return None };
         let Member { process_id, assignment, .. } =

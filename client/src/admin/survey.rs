@@ -1,4 +1,5 @@
-//! A survey: the state of a cluster, as input for the planners in [`protocol::placement`]. The command line and the brokers both use it.
+//! A survey: the state of a cluster, as input for the planners in [`protocol::placement`]. The
+//! command line and the brokers both use it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -27,14 +28,16 @@ pub struct Survey {
 pub struct SurveyedBroker {
     /// `broker.rack`.
     pub rack: Option<Arc<str>>,
-    /// Its working log directories. A broker that did not respond has none, and so gets no replicas.
+    /// Its working log directories. A broker that did not respond has none, and so gets no
+    /// replicas.
     pub dirs: Vec<LogDir>,
     /// The free space that each directory keeps in reserve.
     pub reserve: u64,
 }
 
 impl Survey {
-    /// Returns a planner for the cluster as it will be when the reassignments in progress have ended.
+    /// Returns a planner for the cluster as it will be when the reassignments in progress have
+    /// ended.
     pub fn planner(&self) -> Planner {
         let mut brokers: Vec<_> = self.brokers.iter().map(|(id, one)| one.broker(*id)).collect();
         let sizes = self.sizes();
@@ -68,8 +71,8 @@ impl Survey {
         sizes
     }
 
-    /// Returns the traffic of each partition, or `None` if a broker or a replica has not reported it. With partial figures, the planner
-    /// would take busy brokers for idle ones.
+    /// Returns the traffic of each partition, or `None` if a broker or a replica has not reported
+    /// it. With partial figures, the planner would take busy brokers for idle ones.
     pub fn traffic(&self) -> Option<BTreeMap<&TopicPartition, Traffic>> {
         if self.brokers.values().any(|broker| broker.dirs.is_empty()) {
             return None;
@@ -120,7 +123,8 @@ impl SurveyedBroker {
         open.map(|dir| self.disk(dir, &stays)).collect()
     }
 
-    /// Plans the moves that empty the directories that `leaves` accepts. Replicas that are on their way out already are left alone.
+    /// Plans the moves that empty the directories that `leaves` accepts. Replicas that are on their
+    /// way out already are left alone.
     ///
     /// # Errors
     /// A replica for which no other open directory has room.

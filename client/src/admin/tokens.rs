@@ -12,8 +12,8 @@ use super::{Admin, text};
 use crate::boxed;
 use crate::error::Error;
 
-/// A delegation token. To authenticate with it, use SCRAM with the `tokenauth` extension. The user name is the token's id, and the
-/// password is its secret in base64.
+/// A delegation token. To authenticate with it, use SCRAM with the `tokenauth` extension. The user
+/// name is the token's id, and the password is its secret in base64.
 #[derive(Clone, PartialEq, Eq)]
 #[expect(missing_debug_implementations, reason = "it would reveal the secret")]
 pub struct DelegationToken {
@@ -41,7 +41,8 @@ fn parts(principal: &str) -> (&str, &str) {
 }
 
 impl Admin {
-    /// Creates a token for the caller or another owner. `lifetime` is its maximum lifetime in milliseconds, or −1 for the brokers' maximum.
+    /// Creates a token for the caller or another owner. `lifetime` is its maximum lifetime in
+    /// milliseconds, or −1 for the brokers' maximum.
     #[boxed]
     pub async fn create_token(
         &self,
@@ -78,7 +79,8 @@ impl Admin {
         })
     }
 
-    /// Renews a token for `period` milliseconds, or for the brokers' default if −1. Returns the new expiry time.
+    /// Renews a token for `period` milliseconds, or for the brokers' default if −1. Returns the new
+    /// expiry time.
     #[boxed]
     pub async fn renew_token(&self, secret: Vec<u8>, period: i64) -> Result<i64, Error> {
         let request = RenewDelegationTokenRequest::default()
@@ -100,7 +102,8 @@ impl Admin {
         Ok(response.expiry_timestamp_ms)
     }
 
-    /// Lists the tokens of these owners, or of all owners if `owners` is empty. Includes only tokens that the caller may describe.
+    /// Lists the tokens of these owners, or of all owners if `owners` is empty. Includes only
+    /// tokens that the caller may describe.
     #[boxed]
     pub async fn describe_tokens(&self, owners: &[String]) -> Result<Vec<DelegationToken>, Error> {
         let owner = |principal: &String| {

@@ -27,7 +27,8 @@ pub struct NewTopic {
     pub partitions: Option<i32>,
     /// The replication factor; `None` for the cluster's `default.replication.factor`.
     pub replicas: Option<i16>,
-    /// The replicas of each partition, by partition index. If not empty, it is used instead of `partitions` and `replicas`.
+    /// The replicas of each partition, by partition index. If not empty, it is used instead of
+    /// `partitions` and `replicas`.
     pub assignment: Vec<Vec<NodeId>>,
     /// Its configuration.
     pub configs: Vec<(String, String)>,
@@ -120,7 +121,8 @@ impl Admin {
         Ok(each.into_iter().map(|(name, done)| (name, done.map(drop))).collect())
     }
 
-    /// Like [`Admin::delete_topics`], but returns the id of each deleted topic. It is zero from brokers older than 2.8.
+    /// Like [`Admin::delete_topics`], but returns the id of each deleted topic. It is zero from
+    /// brokers older than 2.8.
     #[boxed]
     pub async fn delete_and_identify_topics(
         &self,
@@ -153,13 +155,15 @@ impl Admin {
         .await
     }
 
-    /// Increases the number of partitions to `count`. Records with the same key may then be in two partitions.
+    /// Increases the number of partitions to `count`. Records with the same key may then be in two
+    /// partitions.
     #[boxed]
     pub async fn create_partitions(&self, topic: &TopicName, count: i32) -> Result<(), Error> {
         self.create_partitions_at(topic, count, None).await
     }
 
-    /// Like [`Admin::create_partitions`], but `brokers` can specify the replicas of each new partition.
+    /// Like [`Admin::create_partitions`], but `brokers` can specify the replicas of each new
+    /// partition.
     #[boxed]
     pub async fn create_partitions_at(
         &self,

@@ -142,7 +142,8 @@ impl Admin {
             .await
     }
 
-    /// Fences the producer of a transactional id, which aborts its open transaction. Creates the id if it is unknown.
+    /// Fences the producer of a transactional id, which aborts its open transaction. Creates the id
+    /// if it is unknown.
     #[boxed]
     pub async fn fence_producer(&self, id: &str) -> Result<(), Error> {
         let request = &InitProducerIdRequest::default()

@@ -66,8 +66,8 @@ impl Admin {
         Ok(results.collect())
     }
 
-    /// Changes a user's credentials. Sapwood applies the changes atomically. Kafka with KRaft accepts only one change for a user in each
-    /// request, so it gets them one by one.
+    /// Changes a user's credentials. Sapwood applies the changes atomically. Kafka with KRaft
+    /// accepts only one change for a user in each request, so it gets them one by one.
     #[boxed]
     pub async fn alter_user(&self, user: &str, changes: &[CredentialChange]) -> Result<(), Error> {
         let count = |hash| changes.iter().filter(|change| change.hash() == hash).count();

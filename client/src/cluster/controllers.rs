@@ -8,7 +8,8 @@ use super::{EndpointType, TopicSelection};
 use crate::connection::Connection;
 use crate::error::Error;
 
-/// Asks a controller to list all controllers. Controllers have no Metadata API, so this builds a Metadata response without topics.
+/// Asks a controller to list all controllers. Controllers have no Metadata API, so this builds a
+/// Metadata response without topics.
 pub(super) async fn fetch_metadata(
     connection: &Connection,
     wanted: &TopicSelection,

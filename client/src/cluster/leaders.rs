@@ -11,7 +11,8 @@ use crate::error::Error;
 /// The result for each partition.
 pub(crate) type Answers<A> = Vec<(TopicPartition, Result<A, Error>)>;
 
-/// Asks each leader about the partitions that it leads. If a leader fails, all of its partitions fail.
+/// Asks each leader about the partitions that it leads. If a leader fails, all of its partitions
+/// fail.
 pub(crate) async fn call_leaders<Q: Clone, A, F>(
     cluster: &Cluster,
     questions: &BTreeMap<TopicPartition, Q>,
@@ -43,7 +44,8 @@ where
     answers
 }
 
-/// Like [`call_leaders`], but retries partitions with a retriable error until the operation timeout.
+/// Like [`call_leaders`], but retries partitions with a retriable error until the operation
+/// timeout.
 pub(crate) async fn call_leaders_with_retries<Q: Clone, A, F>(
     cluster: &Cluster,
     questions: &BTreeMap<TopicPartition, Q>,

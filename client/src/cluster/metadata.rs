@@ -53,7 +53,8 @@ impl Cluster {
         Ok(self.fetch_metadata(&wanted).await?.0)
     }
 
-    /// Fetches metadata of topics that must exist. Fails if one is missing, or if the client is not authorized to describe it.
+    /// Fetches metadata of topics that must exist. Fails if one is missing, or if the client is not
+    /// authorized to describe it.
     #[boxed]
     pub async fn require(&self, topics: &[TopicName]) -> Result<Arc<ClusterView>, Error> {
         let (view, response) =
@@ -65,7 +66,8 @@ impl Cluster {
         Ok(view)
     }
 
-    /// Fetches metadata of a topic that the broker may create, and waits until at least one of its partitions has a leader.
+    /// Fetches metadata of a topic that the broker may create, and waits until at least one of its
+    /// partitions has a leader.
     #[boxed]
     pub async fn require_or_create(&self, topic: &TopicName) -> Result<Arc<ClusterView>, Error> {
         self.retrying(|| async {
@@ -85,13 +87,15 @@ impl Cluster {
         .await
     }
 
-    /// Refreshes the topics in the view. Ignores failures: the next request that needs metadata will report them.
+    /// Refreshes the topics in the view. Ignores failures: the next request that needs metadata
+    /// will report them.
     #[boxed]
     pub(crate) async fn refresh_known(&self) {
         self.refresh_known_and(Vec::new()).await;
     }
 
-    /// Like `refresh_known`, but also requests the `lost` topics. A topic can drop out of the view while it is being recreated.
+    /// Like `refresh_known`, but also requests the `lost` topics. A topic can drop out of the view
+    /// while it is being recreated.
     #[boxed]
     pub(crate) async fn refresh_known_and(&self, lost: Vec<TopicName>) {
         let mut known = lost;
@@ -105,8 +109,9 @@ impl Cluster {
         }
     }
 
-    /// Refreshes the view. If the broker that answers omits itself, the next request goes to another
-    /// one, as it does in Kafka's clients. Such a broker is cut off, and does not know the new leaders.
+    /// Refreshes the view. If the broker that answers omits itself, the next request goes to
+    /// another one, as it does in Kafka's clients. Such a broker is cut off, and does not know the
+    /// new leaders.
     pub(crate) async fn refresh_or_move_on(
         &self,
         wanted: TopicSelection,

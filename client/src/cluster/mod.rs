@@ -1,13 +1,14 @@
 //! A cluster: the connections to its brokers, and its metadata.
 //!
-//! Producers, consumers and the admin client get their connections from a [`Cluster`]. It connects to one of the bootstrap
-//! addresses, discovers the brokers, and connects to each when it is first needed. A closed connection is replaced by the next
-//! call that needs it.
+//! Producers, consumers and the admin client get their connections from a [`Cluster`]. It connects
+//! to one of the bootstrap addresses, discovers the brokers, and connects to each when it is first
+//! needed. A closed connection is replaced by the next call that needs it.
 //!
-//! The client opens one connection per broker and [`Lane`] (kind of request). A broker answers a connection's requests in order, and a
-//! fetch that waits for records must not block a heartbeat. For the same reason each consumer has its own lanes for
-//! requests that may wait ([`Cluster::with_own_lanes`]): a JoinGroup that waits for another member must not block
-//! that member's heartbeat.
+//! The client opens one connection per broker and [`Lane`] (kind of request). A broker answers a
+//! connection's requests in order, and a fetch that waits for records must not block a heartbeat.
+//! For the same reason each consumer has its own lanes for requests that may wait
+//! ([`Cluster::with_own_lanes`]): a JoinGroup that waits for another member must not block that
+//! member's heartbeat.
 
 mod controllers;
 pub(crate) mod leaders;
@@ -43,7 +44,8 @@ pub enum EndpointType {
     /// Brokers.
     #[default]
     Brokers,
-    /// Controllers, which only serve admin requests (KIP-919). They take the place of the brokers in a [`Cluster`].
+    /// Controllers, which only serve admin requests (KIP-919). They take the place of the brokers
+    /// in a [`Cluster`].
     Controllers,
 }
 
@@ -52,7 +54,8 @@ pub enum EndpointType {
 pub struct ClusterOptions {
     /// The addresses to try first (`bootstrap.servers`, or `bootstrap.controllers`), in this order.
     pub bootstrap: Vec<Address>,
-    /// True if requests that any broker can answer keep their own connection to the bootstrap address.
+    /// True if requests that any broker can answer keep their own connection to the bootstrap
+    /// address.
     pub keeps_bootstrap: bool,
     /// The kind of node at these addresses.
     pub endpoint_type: EndpointType,
@@ -85,7 +88,8 @@ impl ClusterOptions {
 #[derive(Clone, Debug)]
 pub struct Cluster {
     shared: Arc<Shared>,
-    /// The connections for requests that may wait at the broker. They close with the last handle that uses them.
+    /// The connections for requests that may wait at the broker. They close with the last handle
+    /// that uses them.
     waiting: Arc<Mutex<Nodes>>,
 }
 
@@ -94,10 +98,12 @@ struct Shared {
     options: ClusterOptions,
     view: RwLock<Arc<ClusterView>>,
     nodes: Mutex<Nodes>,
-    /// The known coordinators. An entry is removed when its broker turns out not to be the coordinator.
+    /// The known coordinators. An entry is removed when its broker turns out not to be the
+    /// coordinator.
     coordinators: Mutex<BTreeMap<(CoordinatorType, String), NodeId>>,
-    /// One lock per broker (`None` for any broker), so that only one caller connects at a time and the others reuse its
-    /// connection. A broker that is down does not block connections to other brokers.
+    /// One lock per broker (`None` for any broker), so that only one caller connects at a time and
+    /// the others reuse its connection. A broker that is down does not block connections to other
+    /// brokers.
     connecting: Mutex<BTreeMap<Option<NodeId>, Arc<tokio::sync::Mutex<()>>>>,
 }
 
@@ -122,8 +128,8 @@ impl Cluster {
         Self { shared: Arc::new(shared), waiting: Arc::default() }
     }
 
-    /// Returns a handle with its own connections for requests that may wait at the broker. It shares the view and the
-    /// ordinary connections.
+    /// Returns a handle with its own connections for requests that may wait at the broker. It
+    /// shares the view and the ordinary connections.
     pub fn with_own_lanes(&self) -> Self {
         Self { shared: Arc::clone(&self.shared), waiting: Arc::default() }
     }
@@ -154,8 +160,8 @@ impl Cluster {
         Attempts::within(options.backoff, limit, options.platform.random.clone())
     }
 
-    /// Retries `attempt` until it succeeds, fails permanently, or reaches the operation timeout. Refreshes the metadata
-    /// between attempts if the error indicates that it is stale.
+    /// Retries `attempt` until it succeeds, fails permanently, or reaches the operation timeout.
+    /// Refreshes the metadata between attempts if the error indicates that it is stale.
     pub async fn retrying<T, F>(&self, mut attempt: impl FnMut() -> F) -> Result<T, Error>
     where
         F: Future<Output = Result<T, Error>>,
@@ -271,15 +277,17 @@ impl Cluster {
         Err(Error::none_of(failures))
     }
 
-    /// Explains a connection failure. If the client has never reached an advertised address, and none is a bootstrap address,
-    /// the advertised addresses are assumed to be wrong. Otherwise the broker is down.
+    /// Explains a connection failure. If the client has never reached an advertised address, and
+    /// none is a bootstrap address, the advertised addresses are assumed to be wrong. Otherwise the
+    /// broker is down.
     fn advertised(&self, node: NodeId, advertised: &Address, error: Error) -> Error {
         let view = self.view();
         let given = &self.options().bootstrap;
         let bootstrap = {
             let nodes = self.shared.nodes.lock();
             nodes.bootstrap_address().filter(|_| {
-                // Include this address explicitly, since the latest view may no longer list this broker, or may be empty.
+                // Include this address explicitly, since the latest view may no longer list this
+                // broker, or may be empty.
                 let mut all = view.brokers.values().map(|one| &one.address).chain([advertised]);
                 !all.any(|address| given.contains(address) || nodes.has_reached(address))
             })
@@ -297,8 +305,9 @@ impl Cluster {
     }
 }
 
-/// Runs `work` in its own task, so that it continues even if the caller stops polling. Other callers may be waiting for it. For example,
-/// a consumer does not poll its fetches during a commit. If a fetch held the lock for connecting, the commit would wait forever.
+/// Runs `work` in its own task, so that it continues even if the caller stops polling. Other
+/// callers may be waiting for it. For example, a consumer does not poll its fetches during a
+/// commit. If a fetch held the lock for connecting, the commit would wait forever.
 async fn detached<T: Send + 'static>(
     work: impl Future<Output = Result<T, Error>> + Send + 'static,
 ) -> Result<T, Error> {
@@ -324,8 +333,8 @@ impl Error {
         }
     }
 
-    /// Combines the failures of all addresses into one: a rejected login if there is one, or else the last error. If that is
-    /// `Unreachable`, it lists every address that was tried.
+    /// Combines the failures of all addresses into one: a rejected login if there is one, or else
+    /// the last error. If that is `Unreachable`, it lists every address that was tried.
     fn none_of(mut failures: Vec<(&Address, Self)>) -> Self {
         let tried: Vec<String> = failures.iter().map(|(address, _)| address.to_string()).collect();
         failures

@@ -8,7 +8,8 @@ use super::view::ClusterView;
 use crate::address::Address;
 use crate::connection::Connection;
 
-/// The purpose of a connection. Requests wait for earlier ones in the same lane, but not in other lanes.
+/// The purpose of a connection. Requests wait for earlier ones in the same lane, but not in other
+/// lanes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Lane {
     /// Metadata, admin requests, offsets, and Produce.
@@ -27,7 +28,8 @@ pub(super) struct Nodes {
     bootstrap: Option<Connection>,
     /// The bootstrap address that answered last, for error messages about other addresses.
     answered: Option<Address>,
-    /// The advertised addresses that have been reached before. If one fails later, its broker is down, not misconfigured.
+    /// The advertised addresses that have been reached before. If one fails later, its broker is
+    /// down, not misconfigured.
     reached: BTreeSet<Address>,
     /// The addresses that a new connection to any broker tries last, in this order.
     avoided: Vec<Address>,
@@ -49,7 +51,8 @@ impl Nodes {
         self.open.retain(|_, connection| !connection.is_spent());
         self.bootstrap.take_if(|connection| connection.is_spent());
         let ordinary = self.open.iter().filter(|((_, lane), _)| *lane == Lane::Ordinary);
-        // The caller may have chosen its bootstrap broker because another one is cut off, and has outdated metadata.
+        // The caller may have chosen its bootstrap broker because another one is cut off, and has
+        // outdated metadata.
         let is_other =
             |connection: &&Connection| Some(connection.address()) != self.answered.as_ref();
         let preferred = ordinary.map(|(_, connection)| connection).min_by_key(is_other);

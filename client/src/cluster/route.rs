@@ -40,7 +40,8 @@ impl CoordinatorType {
 }
 
 impl Cluster {
-    /// Returns the coordinator of a group or transactional id, from the cache or the cluster. Retries temporary failures.
+    /// Returns the coordinator of a group or transactional id, from the cache or the cluster.
+    /// Retries temporary failures.
     pub async fn coordinator_of(&self, of: CoordinatorType, id: &str) -> Result<NodeId, Error> {
         if let Some(known) = self.shared.coordinators.lock().get(&(of, id.to_owned())) {
             return Ok(*known);
@@ -73,7 +74,8 @@ impl Cluster {
         Ok(node)
     }
 
-    /// Sends a request to the coordinator of a group or transactional id. Finds the new coordinator if it has moved.
+    /// Sends a request to the coordinator of a group or transactional id. Finds the new coordinator
+    /// if it has moved.
     pub(crate) async fn on_coordinator<T, F>(
         &self,
         of: CoordinatorType,

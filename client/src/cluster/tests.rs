@@ -29,7 +29,8 @@ struct Behaviour {
     advertised: Address,
     /// The number of connections that it drops after the handshake, at the first request.
     drops: usize,
-    /// The API whose request makes it drop a connection; `None` for the first request after the handshake.
+    /// The API whose request makes it drop a connection; `None` for the first request after the
+    /// handshake.
     drops_at: Option<ApiKey>,
     /// The number of times that it reports the coordinator as unavailable.
     unready: usize,
@@ -50,8 +51,8 @@ fn honest() -> Behaviour {
     Behaviour { advertised: here(), drops: 0, drops_at: None, unready: 0 }
 }
 
-/// Creates a cluster of one broker that answers ApiVersions, Metadata and FindCoordinator. Also returns the number of
-/// connections that it has accepted.
+/// Creates a cluster of one broker that answers ApiVersions, Metadata and FindCoordinator. Also
+/// returns the number of connections that it has accepted.
 fn cluster(mut behaviour: Behaviour) -> (Cluster, Arc<AtomicUsize>) {
     let network = Network::default();
     let mut listener = network.listen(&here());
@@ -68,7 +69,8 @@ fn cluster(mut behaviour: Behaviour) -> (Cluster, Arc<AtomicUsize>) {
     (Cluster::lazily(network.options(vec![here()])), connections)
 }
 
-/// Serves one connection until it closes. If `dropped` is true, drops the connection at the request that `behaviour` specifies.
+/// Serves one connection until it closes. If `dropped` is true, drops the connection at the request
+/// that `behaviour` specifies.
 async fn serve(mut stream: DuplexStream, mut behaviour: Behaviour, dropped: bool) {
     let mut decoder = FrameDecoder::new(FrameLimits::default());
     loop {
@@ -176,8 +178,8 @@ async fn the_first_request_may_be_for_a_specific_broker() {
 
 #[tokio::test(start_paused = true)]
 async fn separate_group_connections_do_not_block_each_other() {
-    // Regression test: with two members of a group in one process, the JoinGroup of one blocked the heartbeat of the
-    // other until the request timed out.
+    // Regression test: with two members of a group in one process, the JoinGroup of one blocked the
+    // heartbeat of the other until the request timed out.
     let (cluster, connections) = cluster(honest());
     let leader = cluster.leader_of(&partition()).await.expect("the partition has a leader");
     let one = cluster.with_own_lanes();
@@ -193,8 +195,8 @@ async fn separate_group_connections_do_not_block_each_other() {
 
 #[tokio::test(start_paused = true)]
 async fn a_caller_that_stops_polling_while_connecting_blocks_no_other() {
-    // Regression test: after a broker was killed, each consumer's commit waited for its own fetch, which held the lock
-    // for connecting but was not polled.
+    // Regression test: after a broker was killed, each consumer's commit waited for its own fetch,
+    // which held the lock for connecting but was not polled.
     let (cluster, _) = cluster(honest());
     let leader = cluster.leader_of(&partition()).await.expect("the partition has a leader");
     let mut kept = std::pin::pin!(cluster.node(leader, Lane::Fetch));
@@ -220,8 +222,8 @@ async fn a_broker_that_advertises_a_dead_address_is_explained() {
     assert!(!error.is_retriable(), "waiting does not change a configuration");
 }
 
-/// Regression test (found by simulation): all brokers were fenced while a consumer connected to one of them,
-/// and the consumer failed permanently.
+/// Regression test (found by simulation): all brokers were fenced while a consumer connected to one
+/// of them, and the consumer failed permanently.
 #[tokio::test(start_paused = true)]
 async fn a_view_without_brokers_does_not_imply_a_wrong_advertised_address() {
     let (cluster, _) = cluster(honest());
@@ -252,7 +254,8 @@ async fn finding_a_coordinator_is_retried_and_the_result_is_cached() {
     assert!(cluster.shared.coordinators.lock().is_empty());
 }
 
-/// Regression test: the first response found no classic group, the second was lost, and an active group was reported as dead.
+/// Regression test: the first response found no classic group, the second was lost, and an active
+/// group was reported as dead.
 #[tokio::test(start_paused = true)]
 async fn a_lost_group_description_is_requested_again() {
     let drops_at = Some(ApiKey::ConsumerGroupDescribe);

@@ -1,6 +1,7 @@
 //! A view: the metadata of a cluster at the time of the last request.
 //!
-//! Views are immutable. A refresh creates a new one and keeps the topics that the response does not mention.
+//! Views are immutable. A refresh creates a new one and keeps the topics that the response does not
+//! mention.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -79,7 +80,8 @@ impl ClusterView {
         self.topics.get(topic).map_or(TopicId::ZERO, |topic| topic.id)
     }
 
-    /// Returns the name of a topic in a response. Depending on its version, a response identifies topics by name or by id.
+    /// Returns the name of a topic in a response. Depending on its version, a response identifies
+    /// topics by name or by id.
     pub(crate) fn topic_name(&self, name: &str, id: TopicId) -> Option<TopicName> {
         TopicName::new(name).ok().or_else(|| {
             let known = self.topics.values().find(|known| known.id == id && id != TopicId::ZERO);
@@ -87,7 +89,8 @@ impl ClusterView {
         })
     }
 
-    /// Applies a Metadata response. If it covers all topics, topics that it does not mention are removed.
+    /// Applies a Metadata response. If it covers all topics, topics that it does not mention are
+    /// removed.
     pub(super) fn updated(&self, response: &MetadataResponse, of_all: bool) -> Self {
         let brokers = response.brokers.iter().map(|broker| {
             let id = NodeId(broker.node_id.0);

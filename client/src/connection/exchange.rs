@@ -9,8 +9,9 @@ use super::{Connection, Outgoing, Waiting};
 use crate::error::Error;
 
 impl Connection {
-    /// Sends a request for a non-Kafka API, and returns the body of the response. Only the framing and the
-    /// headers follow the Kafka protocol; both sides must agree on the format of the bodies.
+    /// Sends a request for a non-Kafka API, and returns the body of the response. Only the framing
+    /// and the headers follow the Kafka protocol; both sides must agree on the format of the
+    /// bodies.
     pub async fn exchange(
         &self,
         api_key: i16,

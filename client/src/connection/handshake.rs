@@ -1,8 +1,9 @@
 //! The handshake, which negotiates the versions of each API.
 //!
-//! The first request of a connection is ApiVersions, in the client's highest version. A broker that does not support
-//! that version answers in version 0 with UNSUPPORTED_VERSION and its own range (KIP-511). The client then retries with a
-//! version that the broker supports. If the range is missing, the client falls back to version 0.
+//! The first request of a connection is ApiVersions, in the client's highest version. A broker that
+//! does not support that version answers in version 0 with UNSUPPORTED_VERSION and its own range
+//! (KIP-511). The client then retries with a version that the broker supports. If the range is
+//! missing, the client falls back to version 0.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -27,7 +28,8 @@ pub struct Versions {
 }
 
 impl Versions {
-    /// Returns the broker's versions of an API, if it supports it. Includes APIs that this client does not know.
+    /// Returns the broker's versions of an API, if it supports it. Includes APIs that this client
+    /// does not know.
     pub fn of(&self, key: i16) -> Option<RangeInclusive<i16>> {
         self.ranges.get(&key).cloned()
     }
@@ -37,7 +39,8 @@ impl Versions {
         self.ranges.iter().map(|(key, range)| (*key, range.clone()))
     }
 
-    /// Returns the finalized level of a feature as of the handshake, or 0 if the feature is disabled.
+    /// Returns the finalized level of a feature as of the handshake, or 0 if the feature is
+    /// disabled.
     pub fn level(&self, feature: &str) -> i16 {
         self.features.get(feature).copied().unwrap_or(0)
     }
@@ -119,8 +122,9 @@ pub(super) async fn negotiate(connection: &Connection) -> Result<Versions, Error
     Ok(Versions { ranges, features })
 }
 
-/// Switches the connection to the user in its options, if there is one. Fails unless the broker confirms the switch: a broker that
-/// ignores the request would leave the connection with the permissions of its login.
+/// Switches the connection to the user in its options, if there is one. Fails unless the broker
+/// confirms the switch: a broker that ignores the request would leave the connection with the
+/// permissions of its login.
 pub(super) async fn impersonate(connection: &Connection) -> Result<(), Error> {
     let Some(user) = &connection.shared.options.impersonation else { return Ok(()) };
     let request =
@@ -136,7 +140,8 @@ pub(super) async fn impersonate(connection: &Connection) -> Result<(), Error> {
     Err(Error::Unsupported { address, what: "it cannot act on behalf of another user".into() })
 }
 
-/// Returns the version for the second attempt: the highest one below `refused` that the broker supports.
+/// Returns the version for the second attempt: the highest one below `refused` that the broker
+/// supports.
 fn fallback_version(refusal: &ApiVersionsResponse, refused: i16) -> i16 {
     let key = ApiKey::ApiVersions as i16;
     let theirs = refusal.api_keys.iter().find(|api| api.api_key == key);

@@ -6,12 +6,14 @@
 //!                       └── waiting (in order) ◄── reader task ──► the caller's response
 //! ```
 //!
-//! Kafka answers the requests of a connection in the order in which they were sent, so the pending requests form a
-//! queue. A response that does not match the head of the queue is a protocol error and ends the connection, so that no
-//! caller gets the wrong response. A request enters this queue and the writer's queue under one lock, so both have the same order.
+//! Kafka answers the requests of a connection in the order in which they were sent, so the pending
+//! requests form a queue. A response that does not match the head of the queue is a protocol error
+//! and ends the connection, so that no caller gets the wrong response. A request enters this queue
+//! and the writer's queue under one lock, so both have the same order.
 //!
-//! When a connection ends, all pending callers get the same error, and later calls fail immediately. A request that
-//! times out also ends it, since the requests behind it would be stuck too.
+//! When a connection ends, all pending callers get the same error, and later calls fail
+//! immediately. A request that times out also ends it, since the requests behind it would be stuck
+//! too.
 //!
 //! [`crate::cluster`] handles reconnecting, and the stream handles TLS ([`crate::tls`]).
 
@@ -56,7 +58,8 @@ pub struct ConnectionOptions {
     pub client_id: StrBytes,
     /// The time limit for connecting, including the handshake.
     pub connect_timeout: Duration,
-    /// The time limit for a response (`request.timeout.ms`), in addition to the time that a request asks the broker to wait.
+    /// The time limit for a response (`request.timeout.ms`), in addition to the time that a request
+    /// asks the broker to wait.
     pub request_timeout: Duration,
     /// The limit on the total size of unanswered requests, in bytes. Above it, `send` waits.
     pub in_flight_bytes_max: usize,
@@ -88,7 +91,8 @@ impl Default for ConnectionOptions {
 /// The fraction of a SASL session's lifetime after which its connection is replaced.
 const USABLE_LIFETIME: f64 = 0.8;
 
-/// A handle to a connection. Clones share it. It closes when the last handle and the last pending response are gone.
+/// A handle to a connection. Clones share it. It closes when the last handle and the last pending
+/// response are gone.
 #[derive(Clone)]
 pub struct Connection {
     shared: Arc<Shared>,
@@ -133,7 +137,8 @@ struct Pipeline {
 /// A request to write to the socket.
 struct Outgoing {
     chunks: Vec<Bytes>,
-    /// For requests without a response: the channel to notify when the bytes are written, and their share of `in_flight_bytes_max`.
+    /// For requests without a response: the channel to notify when the bytes are written, and their
+    /// share of `in_flight_bytes_max`.
     unanswered: Option<(oneshot::Sender<()>, OwnedSemaphorePermit)>,
 }
 
@@ -229,8 +234,8 @@ impl Connection {
         self.shared.pipeline.lock().ended.clone()
     }
 
-    /// Returns whether the connection must be replaced for new requests, because it has ended or its SASL session expires soon.
-    /// Pending requests continue.
+    /// Returns whether the connection must be replaced for new requests, because it has ended or
+    /// its SASL session expires soon. Pending requests continue.
     pub fn is_spent(&self) -> bool {
         self.replace_at.is_some_and(|until| until <= Instant::now()) || self.ended().is_some()
     }
@@ -241,9 +246,10 @@ impl Connection {
         self.send(request, version, Duration::ZERO).await?.await
     }
 
-    /// Queues a request. Requests of one caller are sent in the order in which these calls return. The response is a
-    /// separate future, so more requests can be sent before it arrives. Dropping that future discards the response, not
-    /// the request. `broker_wait` is the time that the request asks the broker to wait.
+    /// Queues a request. Requests of one caller are sent in the order in which these calls return.
+    /// The response is a separate future, so more requests can be sent before it arrives. Dropping
+    /// that future discards the response, not the request. `broker_wait` is the time that the
+    /// request asks the broker to wait.
     pub async fn send<R: Call>(
         &self,
         request: &R,
@@ -271,8 +277,8 @@ impl Connection {
         })
     }
 
-    /// Like [`Connection::send`], for a request without a response (Produce with acks=0). The future completes when the
-    /// bytes have been written to the socket.
+    /// Like [`Connection::send`], for a request without a response (Produce with acks=0). The
+    /// future completes when the bytes have been written to the socket.
     pub async fn send_unanswered<R: Call>(
         &self,
         request: &R,
@@ -301,7 +307,8 @@ impl Connection {
         Ok((correlation, chunks))
     }
 
-    /// Waits until these bytes fit within `in_flight_bytes_max`. A request larger than the limit waits until no other is in flight.
+    /// Waits until these bytes fit within `in_flight_bytes_max`. A request larger than the limit
+    /// waits until no other is in flight.
     async fn room_for(&self, chunks: &[Bytes]) -> Result<OwnedSemaphorePermit, Error> {
         let bytes: usize = chunks.iter().map(Bytes::len).sum();
         let share = bytes.min(self.shared.options.in_flight_bytes_max);
@@ -310,7 +317,8 @@ impl Connection {
         let after = self.shared.options.request_timeout;
         match tokio::time::timeout(after, room).await {
             Ok(room) => room.map_err(|_| self.shared.why_ended()),
-            // No response has arrived for a whole request timeout. Report it here, since no other caller may be waiting.
+            // No response has arrived for a whole request timeout. Report it here, since no other
+            // caller may be waiting.
             Err(_) => {
                 let doing = format!("waiting for a response from {}", self.shared.address);
                 let error = Error::TimedOut { doing, after };

@@ -9,7 +9,8 @@ use tokio::time::Instant;
 use super::{Shared, describe};
 use crate::error::Error;
 
-/// Delivers frames to the pending requests until the socket closes or the peer violates the protocol.
+/// Delivers frames to the pending requests until the socket closes or the peer violates the
+/// protocol.
 pub(super) async fn run(
     mut socket: impl AsyncRead + Unpin,
     frame_len_max: usize,

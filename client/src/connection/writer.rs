@@ -1,7 +1,7 @@
 //! The writer task, which owns the sending half of a socket.
 //!
-//! It sends all queued requests in one vectored write, so that a burst of small requests costs one system call and
-//! large record batches are not copied.
+//! It sends all queued requests in one vectored write, so that a burst of small requests costs one
+//! system call and large record batches are not copied.
 
 use std::io::{self, IoSlice};
 use std::sync::Weak;

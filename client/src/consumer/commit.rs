@@ -18,10 +18,12 @@ use crate::offsets::{self, Committed, Isolation};
 const AUTO_COMMIT_TIMEOUT: Duration = Duration::from_secs(5);
 
 impl Consumer {
-    /// Commits the position of every partition, which marks all records returned by polls as processed.
+    /// Commits the position of every partition, which marks all records returned by polls as
+    /// processed.
     ///
-    /// Errors: [`Error::Invalid`] without a group; ILLEGAL_GENERATION, UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID or
-    /// REBALANCE_IN_PROGRESS if the group has rebalanced or is about to. Records may then be delivered again.
+    /// Errors: [`Error::Invalid`] without a group; ILLEGAL_GENERATION, UNKNOWN_MEMBER_ID,
+    /// FENCED_INSTANCE_ID or REBALANCE_IN_PROGRESS if the group has rebalanced or is about to.
+    /// Records may then be delivered again.
     #[boxed]
     pub async fn commit(&mut self) -> Result<(), Error> {
         self.commit_offsets(&self.positions.to_commit()).await
@@ -55,7 +57,8 @@ impl Consumer {
                 for partition in partitions {
                     let doing = || format!("commit the offsets of group \"{group}\"");
                     match Error::check(partition.error_code, None, doing) {
-                        // Retrying does not help for a deleted topic. The offsets of the other topics are committed.
+                        // Retrying does not help for a deleted topic. The offsets of the other
+                        // topics are committed.
                         Err(error) if error.code() == Some(ErrorCode::UnknownTopicOrPartition) => {
                             gone = Some(error);
                         }
@@ -86,7 +89,8 @@ impl Consumer {
         }
     }
 
-    /// Makes the final commit. First applies any changes to the member's identity from group events since the last poll.
+    /// Makes the final commit. First applies any changes to the member's identity from group events
+    /// since the last poll.
     pub(super) async fn commit_on_close(&mut self) -> Result<(), Error> {
         while let Some(event) = self.next_event() {
             self.handle_while_closing(event);
@@ -145,7 +149,8 @@ fn is_generation_over(error: &Error) -> bool {
     )
 }
 
-/// Returns an ordinary connection to the coordinator. On the [`Lane::Group`] connection, a JoinGroup could block a commit.
+/// Returns an ordinary connection to the coordinator. On the [`Lane::Group`] connection, a
+/// JoinGroup could block a commit.
 async fn coordinator(cluster: &Cluster, group: &StrBytes) -> Result<Connection, Error> {
     let node = cluster.coordinator_of(CoordinatorType::Group, group).await?;
     cluster.node(node, Lane::Ordinary).await

@@ -1,8 +1,10 @@
-//! A completed fetch: the records that one fetch returned for one partition, decoded as they are read.
+//! A completed fetch: the records that one fetch returned for one partition, decoded as they are
+//! read.
 //!
-//! It may begin before the position, since brokers return whole batches. It also contains records that the application
-//! never sees: control records and, under read_committed, the records of aborted transactions. The broker lists each aborted
-//! transaction by producer id and first offset. The transaction ends at that producer's abort marker.
+//! It may begin before the position, since brokers return whole batches. It also contains records
+//! that the application never sees: control records and, under read_committed, the records of
+//! aborted transactions. The broker lists each aborted transaction by producer id and first offset.
+//! The transaction ends at that producer's abort marker.
 
 use std::collections::BTreeSet;
 use std::collections::VecDeque;
@@ -38,7 +40,8 @@ pub(super) struct CompletedFetch {
     pub(super) unpacked_bytes_max: usize,
     /// The number of headers after which those of a record are ignored.
     pub(super) headers_max: usize,
-    /// A lower limit than `unpacked_bytes_max`. The records end before a larger batch, until this is `None`.
+    /// A lower limit than `unpacked_bytes_max`. The records end before a larger batch, until this
+    /// is `None`.
     pub(super) pause_above: Option<usize>,
     /// That larger batch.
     pub(super) paused: Option<Box<RecordBatch>>,
@@ -57,7 +60,8 @@ pub(super) struct CompletedFetch {
 #[derive(Debug)]
 struct OpenBatch {
     records: Records,
-    /// The offset after the batch. After compaction it may be higher than the last record's offset plus one.
+    /// The offset after the batch. After compaction it may be higher than the last record's offset
+    /// plus one.
     end: Offset,
     epoch: LeaderEpoch,
     timestamp_type: TimestampType,
@@ -90,7 +94,8 @@ impl CompletedFetch {
         }
     }
 
-    /// Returns the next visible record, or `None` at the end. [`CompletedFetch::next`] is then the offset to fetch next.
+    /// Returns the next visible record, or `None` at the end. [`CompletedFetch::next`] is then the
+    /// offset to fetch next.
     pub(super) fn take(&mut self) -> Result<Option<Record>, Error> {
         loop {
             if let Some(open) = &mut self.open {
@@ -172,7 +177,8 @@ impl CompletedFetch {
             self.aborting.extend(begun.map(|aborted| aborted.producer));
         }
         if header.is_control() {
-            // The transaction ends here, committed or aborted. Later records of this producer belong to another one.
+            // The transaction ends here, committed or aborted. Later records of this producer
+            // belong to another one.
             self.aborting.remove(&producer);
             return true;
         }

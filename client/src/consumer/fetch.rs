@@ -1,10 +1,11 @@
 //! The fetcher, which keeps track of the fetches in flight and of the fetched records.
 //!
-//! Each leader has at most one fetch in flight, on its own connection. A fetch only includes partitions without buffered records,
-//! so a slow application never buffers more than one response per partition. A fast application does not have to wait, because
-//! the next fetch is sent before the records of the previous one are returned. While some partitions of a leader have buffered
-//! records, its other partitions are only fetched if they are known to have new records. Otherwise the fetch might wait at the
-//! broker and block the busy partitions.
+//! Each leader has at most one fetch in flight, on its own connection. A fetch only includes
+//! partitions without buffered records, so a slow application never buffers more than one response
+//! per partition. A fast application does not have to wait, because the next fetch is sent before
+//! the records of the previous one are returned. While some partitions of a leader have buffered
+//! records, its other partitions are only fetched if they are known to have new records. Otherwise
+//! the fetch might wait at the broker and block the busy partitions.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
@@ -75,7 +76,8 @@ impl Fetcher {
         self.in_flight.next().await
     }
 
-    /// Returns a response that has already arrived, if any. Also polls newly added fetches, which starts them.
+    /// Returns a response that has already arrived, if any. Also polls newly added fetches, which
+    /// starts them.
     pub(super) fn answer_now(&mut self) -> Option<Response> {
         futures::FutureExt::now_or_never(self.in_flight.next()).flatten()
     }
@@ -85,8 +87,8 @@ impl Fetcher {
         self.late_error.get_or_insert(error);
     }
 
-    /// Sends a fetch to every leader that has a fetchable partition and no fetch in flight. Returns whether any
-    /// partition has no known leader.
+    /// Sends a fetch to every leader that has a fetchable partition and no fetch in flight. Returns
+    /// whether any partition has no known leader.
     pub(super) fn send(&mut self, positions: &Positions, now: Instant) -> bool {
         let view = self.cluster.view();
         let ready: BTreeSet<&TopicPartition> =
@@ -179,9 +181,11 @@ impl Fetcher {
             .with_topics(topics.collect())
     }
 
-    /// Processes a response: buffers its records, and resets positions that are out of range. Returns whether the metadata is stale.
+    /// Processes a response: buffers its records, and resets positions that are out of range.
+    /// Returns whether the metadata is stale.
     ///
-    /// Errors: those that the application must handle, such as a missing permission, or an offset out of range without a reset policy.
+    /// Errors: those that the application must handle, such as a missing permission, or an offset
+    /// out of range without a reset policy.
     pub(super) fn handle_response(
         &mut self,
         answer: Response,
@@ -297,7 +301,8 @@ impl Fetcher {
             }
             let drained = self.drain_fetch(&mut fetched, &mut records);
             positions.advance(&fetched.partition, fetched.next, fetched.epoch);
-            // Record which leader returned these records. A newer leader may have overwritten them, so it must validate the position.
+            // Record which leader returned these records. A newer leader may have overwritten them,
+            // so it must validate the position.
             positions.validated(&fetched.partition, fetched.leader);
             match drained {
                 Ok(true) => {}

@@ -7,10 +7,11 @@
 //! | member | REBALANCE_IN_PROGRESS → asked to rejoin; fenced, removed or not polled in time → outside |
 //! | asked to rejoin | `Command::Join` → joining, after the consumer has revoked any partitions that it must give up |
 //!
-//! The task sends heartbeats in the states "member" and "asked to rejoin", but not while it is joining. It never changes
-//! the positions: it sends events to the consumer, which revokes and takes over partitions when it is next polled, and
-//! then sends the next command. So a consumer that is not polled delays a rebalance by at most `poll_interval_max`;
-//! then the task leaves the group.
+//! The task sends heartbeats in the states "member" and "asked to rejoin", but not while it is
+//! joining. It never changes the positions: it sends events to the consumer, which revokes and
+//! takes over partitions when it is next polled, and then sends the next command. So a consumer
+//! that is not polled delays a rebalance by at most `poll_interval_max`; then the task leaves the
+//! group.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -118,7 +119,8 @@ impl Task {
             };
             match command {
                 Some(Command::Join { topics, owned }) => {
-                    // Joining takes as long as the slowest member. A request to leave must not wait for that.
+                    // Joining takes as long as the slowest member. A request to leave must not wait
+                    // for that.
                     tokio::select! {
                         biased;
                         joined = self.join(&topics, &owned) => self.joined(joined),
@@ -157,7 +159,8 @@ impl Task {
         let _ = self.events.send(event);
     }
 
-    /// Sends a heartbeat, and handles a rebalance or the loss of the membership. Leaves if the consumer was not polled in time.
+    /// Sends a heartbeat, and handles a rebalance or the loss of the membership. Leaves if the
+    /// consumer was not polled in time.
     async fn beat(&mut self) {
         let silent = self.polled.lock().elapsed();
         if silent > self.options.poll_interval_max {
@@ -212,7 +215,8 @@ impl Task {
                 Err(error) => error,
             };
             match error.code() {
-                // The coordinator has assigned an id to rejoin with (KIP-394), or another rebalance has begun.
+                // The coordinator has assigned an id to rejoin with (KIP-394), or another rebalance
+                // has begun.
                 Some(ErrorCode::MemberIdRequired | ErrorCode::RebalanceInProgress) => continue,
                 _ if is_evicted(&error) => {
                     self.forget();
@@ -379,7 +383,8 @@ impl Task {
         self.cluster.forget_coordinator(CoordinatorType::Group, &self.group);
     }
 
-    /// Connects to the coordinator that also receives the commits. A stale coordinator could keep this member in a group of its own.
+    /// Connects to the coordinator that also receives the commits. A stale coordinator could keep
+    /// this member in a group of its own.
     async fn connection(&mut self) -> Result<Connection, Error> {
         let coordinator = self.cluster.coordinator_of(CoordinatorType::Group, &self.group).await?;
         self.coordinator = Some(coordinator);

@@ -10,7 +10,8 @@ use crate::error::Error;
 use crate::offsets::{self, Committed};
 
 impl Consumer {
-    /// Sets the initial position of each new partition to the group's committed offset. If there is none, applies the reset policy.
+    /// Sets the initial position of each new partition to the group's committed offset. If there is
+    /// none, applies the reset policy.
     pub(super) async fn init_positions(&mut self) -> Result<(), Error> {
         let unplaced = self.positions.unplaced();
         if unplaced.is_empty() {
@@ -67,7 +68,8 @@ impl Consumer {
             };
             let position = match listed.offset {
                 Some(offset) => Position::At { offset, epoch: listed.leader_epoch },
-                // No record has this timestamp or a later one, so continue with the next new record.
+                // No record has this timestamp or a later one, so continue with the next new
+                // record.
                 None => Position::Resetting(offsets::OffsetAt::End),
             };
             self.positions.place(&partition, position);

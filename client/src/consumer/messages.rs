@@ -28,7 +28,8 @@ pub(super) enum Event {
     Rebalancing,
     /// The group has removed this member, which has lost its partitions and must rejoin.
     Lost(Error),
-    /// Joining failed permanently, or another member with the same `group.instance.id` has fenced this member.
+    /// Joining failed permanently, or another member with the same `group.instance.id` has fenced
+    /// this member.
     Failed(Error),
 }
 

@@ -7,11 +7,12 @@
 //!                    revoke     read next    per leader
 //! ```
 //!
-//! A [`Consumer`] belongs to one task. Its assignment and positions only change within [`Consumer::poll`], and each
-//! call marks the records of the previous one as processed. Between polls, only heartbeats and pending fetches
-//! continue.
+//! A [`Consumer`] belongs to one task. Its assignment and positions only change within
+//! [`Consumer::poll`], and each call marks the records of the previous one as processed. Between
+//! polls, only heartbeats and pending fetches continue.
 //!
-//! The application either chooses the partitions ([`Consumer::assign`]) or has a group assign them ([`Consumer::subscribe`]).
+//! The application either chooses the partitions ([`Consumer::assign`]) or has a group assign them
+//! ([`Consumer::subscribe`]).
 
 pub mod assignors;
 mod commit;
@@ -63,11 +64,13 @@ pub struct Consumer {
     /// The requests that no broker has answered yet.
     pending: PendingRequests,
     membership: Option<Membership>,
-    /// The group event being handled. It is kept until it has been fully handled, since the application may cancel a poll midway.
+    /// The group event being handled. It is kept until it has been fully handled, since the
+    /// application may cancel a poll midway.
     unfinished: Option<Event>,
     /// The member id and generation that came with the last assignment.
     identity: Option<Identity>,
-    /// True if this member is the group's leader, which assigns the partitions and has to notice new ones.
+    /// True if this member is the group's leader, which assigns the partitions and has to notice
+    /// new ones.
     leads: bool,
     /// True if the topics or partitions have changed since the last assignment.
     is_outdated: bool,
@@ -114,8 +117,8 @@ impl Consumer {
         self.listener = Box::new(listener);
     }
 
-    /// Assigns exactly these partitions. Each starts at the group's committed offset. If there is none, the reset policy applies.
-    /// [`Consumer::seek`] overrides both.
+    /// Assigns exactly these partitions. Each starts at the group's committed offset. If there is
+    /// none, the reset policy applies. [`Consumer::seek`] overrides both.
     pub fn assign(&mut self, partitions: impl IntoIterator<Item = TopicPartition>) {
         self.subscribed = Subscribed::Nothing;
         (self.membership, self.unfinished) = (None, None);
@@ -126,7 +129,8 @@ impl Consumer {
         }
     }
 
-    /// Joins the group to consume its share of these topics. Topics that do not exist yet are included once they do.
+    /// Joins the group to consume its share of these topics. Topics that do not exist yet are
+    /// included once they do.
     ///
     /// Errors: [`Error::Invalid`] without a group in the options.
     pub fn subscribe(&mut self, topics: impl IntoIterator<Item = TopicName>) -> Result<(), Error> {
@@ -140,11 +144,12 @@ impl Consumer {
         self.start_subscription(Subscribed::pattern(pattern))
     }
 
-    /// Waits up to `max_wait` for records, which are in order within each partition. The result is empty if none arrive in time.
-    /// Each call marks the records from the previous call as processed.
+    /// Waits up to `max_wait` for records, which are in order within each partition. The result is
+    /// empty if none arrive in time. Each call marks the records from the previous call as
+    /// processed.
     ///
-    /// An error applies to the consumer as a whole or to the first partition that fails. Temporary failures are not reported.
-    /// The consumer can be polled again after any error.
+    /// An error applies to the consumer as a whole or to the first partition that fails. Temporary
+    /// failures are not reported. The consumer can be polled again after any error.
     #[boxed]
     pub async fn poll(&mut self, max_wait: Duration) -> Result<Vec<Record>, Error> {
         let deadline = Instant::now() + max_wait;
@@ -156,7 +161,8 @@ impl Consumer {
             self.take_events().await?;
             let in_time = match tokio::time::timeout_at(deadline, self.prepare()).await {
                 Ok(Ok(())) => true,
-                // A broker that is down may come back: return the records that are available, and retry the failed step later.
+                // A broker that is down may come back: return the records that are available, and
+                // retry the failed step later.
                 Ok(Err(error)) if error.is_retriable() => {
                     tracing::debug!(%error, "cannot determine yet what to fetch");
                     self.wants_metadata = true;
@@ -171,7 +177,8 @@ impl Consumer {
             let records = self.fetcher.drain(&mut self.positions)?;
             if !records.is_empty() || !in_time || Instant::now() >= deadline {
                 return match self.fetch_ahead() {
-                    // Defer the error. The positions have already advanced, so returning it now would lose the records.
+                    // Defer the error. The positions have already advanced, so returning it now
+                    // would lose the records.
                     Err(error) if !records.is_empty() => {
                         self.fetcher.defer_error(error);
                         Ok(records)
@@ -191,12 +198,15 @@ impl Consumer {
         self.positions.partitions()
     }
 
-    /// The generation that this consumer belongs to; `None` without a group, or if the group has removed it.
+    /// The generation that this consumer belongs to; `None` without a group, or if the group has
+    /// removed it.
     pub fn generation(&self) -> Option<i32> {
         self.identity.as_ref().map(|identity| identity.generation)
     }
 
-    /// Returns the identity for [`send_offsets_to_transaction`](crate::producer::Producer::send_offsets_to_transaction) (KIP-447).
+    /// Returns the identity for
+    /// [`send_offsets_to_transaction`](crate::producer::Producer::send_offsets_to_transaction)
+    /// (KIP-447).
     ///
     /// Errors: [`Error::Invalid`] without a group.
     pub fn group_metadata(&self) -> Result<GroupMetadata, Error> {
@@ -214,12 +224,14 @@ impl Consumer {
         self.positions.offset(partition)
     }
 
-    /// Returns the end of the partition as of the last fetch: the high watermark, or the last stable offset.
+    /// Returns the end of the partition as of the last fetch: the high watermark, or the last
+    /// stable offset.
     pub fn end(&self, partition: &TopicPartition) -> Option<Offset> {
         self.positions.get(partition)?.end
     }
 
-    /// Returns the last temporary failure of a fetch from a partition, unless records have arrived since.
+    /// Returns the last temporary failure of a fetch from a partition, unless records have arrived
+    /// since.
     pub fn last_error(&self, partition: &TopicPartition) -> Option<&Error> {
         self.positions.get(partition)?.last_error.as_ref()
     }
@@ -230,8 +242,8 @@ impl Consumer {
         self.positions.place(partition, Position::At { offset, epoch });
     }
 
-    /// Seeks to a record that was read earlier. If log truncation has removed it (KIP-320), resumes where its leader epoch
-    /// ends, so that records written in its place are not skipped.
+    /// Seeks to a record that was read earlier. If log truncation has removed it (KIP-320), resumes
+    /// where its leader epoch ends, so that records written in its place are not skipped.
     pub fn read_again(&mut self, record: &Record) {
         let position = Position::At { offset: record.offset, epoch: record.leader_epoch };
         self.positions.place(&record.partition, position);
@@ -258,11 +270,13 @@ impl Consumer {
         }
     }
 
-    /// Commits if automatic commits are enabled, and leaves the group. If the consumer is dropped instead, it only sends
-    /// LeaveGroup if the runtime lives long enough. Otherwise the group waits for the member until `session_timeout`.
+    /// Commits if automatic commits are enabled, and leaves the group. If the consumer is dropped
+    /// instead, it only sends LeaveGroup if the runtime lives long enough. Otherwise the group
+    /// waits for the member until `session_timeout`.
     ///
-    /// Errors: those of [`Consumer::commit`], unless the group is rebalancing or has removed this member. In that case
-    /// other members may read some records again, which every group must be prepared for.
+    /// Errors: those of [`Consumer::commit`], unless the group is rebalancing or has removed this
+    /// member. In that case other members may read some records again, which every group must be
+    /// prepared for.
     #[boxed]
     pub async fn close(mut self) -> Result<(), Error> {
         let committed = match self.options.auto_commit {
@@ -274,7 +288,8 @@ impl Consumer {
             let sent = membership.commands.send(group::Command::Leave(done));
             if sent.is_ok() {
                 let limit = self.cluster.options().connection.request_timeout;
-                // If leaving times out, the coordinator removes this member when its session expires.
+                // If leaving times out, the coordinator removes this member when its session
+                // expires.
                 let _ = tokio::time::timeout(limit, left).await;
             }
         }
@@ -299,7 +314,8 @@ impl Consumer {
         }
     }
 
-    /// Waits for a response, a group event, or the time of a retry. Returns `false` after the deadline.
+    /// Waits for a response, a group event, or the time of a retry. Returns `false` after the
+    /// deadline.
     async fn wait(&mut self, deadline: Instant) -> Result<bool, Error> {
         // Partitions that failed or wait for metadata are checked again after a moment.
         let backoff = self.cluster.options().backoff.initial;
@@ -346,7 +362,8 @@ impl Consumer {
             return Some(event);
         }
         if std::mem::take(&mut self.is_outdated) {
-            // Treat the change as if the coordinator had started a rebalance. Rejoining will trigger one.
+            // Treat the change as if the coordinator had started a rebalance. Rejoining will
+            // trigger one.
             Some(Event::Rebalancing)
         } else {
             membership.events.try_recv().ok()
@@ -388,7 +405,8 @@ mod tests {
         assert!(began.elapsed() >= max_wait, "it waits");
     }
 
-    /// Creates a member of a group whose brokers are down, and returns it with the task's ends of the channels.
+    /// Creates a member of a group whose brokers are down, and returns it with the task's ends of
+    /// the channels.
     fn member() -> (Consumer, mpsc::UnboundedReceiver<group::Command>, mpsc::UnboundedSender<Event>)
     {
         let options = crate::ClusterOptions::new(vec![crate::Address::new("127.0.0.1", 1)]);
@@ -400,7 +418,8 @@ mod tests {
         (consumer, heard, teller)
     }
 
-    /// Regression test: a dropped poll stalled the rebalance until the poll interval expired, and all records were then read again.
+    /// Regression test: a dropped poll stalled the rebalance until the poll interval expired, and
+    /// all records were then read again.
     #[tokio::test(start_paused = true)]
     async fn a_rebalance_continues_in_the_next_poll_if_one_is_dropped() {
         let (mut consumer, mut heard, group) = member();

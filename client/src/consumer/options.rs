@@ -11,24 +11,26 @@ use crate::offsets::OffsetAt;
 pub struct ConsumerOptions {
     /// The group that offsets are committed to; required for a subscription.
     pub group: Option<String>,
-    /// The id of a static member, which survives restarts: the group waits for the member to come back instead of
-    /// rebalancing immediately (`group.instance.id`, KIP-345).
+    /// The id of a static member, which survives restarts: the group waits for the member to come
+    /// back instead of rebalancing immediately (`group.instance.id`, KIP-345).
     pub instance: Option<String>,
-    /// The starting point if there is no committed offset or it is out of range; `None` makes that an error.
+    /// The starting point if there is no committed offset or it is out of range; `None` makes that
+    /// an error.
     pub reset: Option<OffsetAt>,
     /// Controls whether records of open and aborted transactions are returned.
     pub isolation: Isolation,
-    /// The interval of automatic commits, which [`Consumer::poll`](super::Consumer::poll) makes; `None` disables them.
-    /// Each poll marks the records of the previous one as processed.
+    /// The interval of automatic commits, which [`Consumer::poll`](super::Consumer::poll) makes;
+    /// `None` disables them. Each poll marks the records of the previous one as processed.
     pub auto_commit: Option<Duration>,
-    /// The assignors in order of preference. The group uses one that all members support. If all of these are
-    /// cooperative, the member keeps consuming during a rebalance (KIP-429).
+    /// The assignors in order of preference. The group uses one that all members support. If all of
+    /// these are cooperative, the member keeps consuming during a rebalance (KIP-429).
     pub assignors: Vec<Assignor>,
     /// The time without heartbeats after which the group removes the member (`session.timeout.ms`).
     pub session_timeout: Duration,
     /// The interval of heartbeats (`heartbeat.interval.ms`).
     pub heartbeat_interval: Duration,
-    /// The time without a poll after which the member leaves (`max.poll.interval.ms`); also the rebalance timeout.
+    /// The time without a poll after which the member leaves (`max.poll.interval.ms`); also the
+    /// rebalance timeout.
     pub poll_interval_max: Duration,
     /// The maximum number of records that one poll returns.
     pub poll_records_max: usize,

@@ -1,4 +1,5 @@
-//! A single fetch from one partition, for tools that jump around in a log and need neither a position nor a group.
+//! A single fetch from one partition, for tools that jump around in a log and need neither a
+//! position nor a group.
 
 use std::time::Duration;
 
@@ -20,8 +21,8 @@ use crate::wire::by_topic;
 /// The time for which a broker may hold a fetch that has no records.
 const WAIT: Duration = Duration::from_millis(250);
 
-/// The committed records that one fetch returned, decoded as they are read. A batch that cannot be decoded yields one error, and the
-/// iteration continues with the next batch.
+/// The committed records that one fetch returned, decoded as they are read. A batch that cannot be
+/// decoded yields one error, and the iteration continues with the next batch.
 #[derive(Debug)]
 pub struct Peek {
     fetched: CompletedFetch,
@@ -34,10 +35,12 @@ pub struct Peek {
 impl Peek {
     /// The maximum size of a batch after decompression.
     pub const UNPACKED_BYTES_MAX: usize = 16 << 20;
-    /// The maximum number of headers that are returned with a record. Each takes 64 bytes, however short it is.
+    /// The maximum number of headers that are returned with a record. Each takes 64 bytes, however
+    /// short it is.
     pub const HEADERS_MAX: usize = 1 << 16;
 
-    /// Fetches up to `bytes_max` from the partition's leader, and waits only briefly for them. A larger first batch is returned anyway.
+    /// Fetches up to `bytes_max` from the partition's leader, and waits only briefly for them. A
+    /// larger first batch is returned anyway.
     #[boxed]
     pub async fn fetch(
         cluster: &Cluster,
@@ -53,7 +56,8 @@ impl Peek {
         });
         let records = data.records.unwrap_or_default();
         let bytes = records.len();
-        // A topic's quota or a slow object store withholds records without throttling the connection.
+        // A topic's quota or a slow object store withholds records without throttling the
+        // connection.
         let is_withheld = bytes == 0 && from.get() < data.last_stable_offset;
         let throttle = if is_withheld { throttle.max(WAIT) } else { throttle };
         let last = batches(records.clone()).map_while(Result::ok).last();
@@ -64,8 +68,9 @@ impl Peek {
         Ok(Self { fetched, bytes, end, high_watermark: Offset(data.high_watermark), throttle })
     }
 
-    /// Returns the header of the batch that contains an offset, or else of the next one, even if its transaction is open or aborted.
-    /// Returns `None` if the offset is outside the log, and a retriable error while a quota or a slow object store withholds the batch.
+    /// Returns the header of the batch that contains an offset, or else of the next one, even if
+    /// its transaction is open or aborted. Returns `None` if the offset is outside the log, and a
+    /// retriable error while a quota or a slow object store withholds the batch.
     #[boxed]
     pub async fn batch_header(
         cluster: &Cluster,
@@ -86,8 +91,8 @@ impl Peek {
         Ok(BatchHeader::read(&records).ok())
     }
 
-    /// Makes the iteration pause before a batch that decompresses to more than this many bytes, so that the caller can make room for it.
-    /// `None` resumes it.
+    /// Makes the iteration pause before a batch that decompresses to more than this many bytes, so
+    /// that the caller can make room for it. `None` resumes it.
     pub fn pause_above(&mut self, unpacked_bytes: Option<usize>) {
         self.fetched.pause_above = unpacked_bytes;
     }
@@ -102,7 +107,8 @@ impl Peek {
         self.bytes
     }
 
-    /// Returns the offset after the fetched batches. The next fetch can begin there before these are decoded.
+    /// Returns the offset after the fetched batches. The next fetch can begin there before these
+    /// are decoded.
     pub fn end_offset(&self) -> Offset {
         self.end
     }
@@ -112,7 +118,8 @@ impl Peek {
         self.high_watermark
     }
 
-    /// Returns the time for which a quota delays the next fetch. Unless it is zero, an empty fetch does not mean the end of the log.
+    /// Returns the time for which a quota delays the next fetch. Unless it is zero, an empty fetch
+    /// does not mean the end of the log.
     pub fn throttle(&self) -> Duration {
         self.throttle
     }

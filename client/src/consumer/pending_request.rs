@@ -1,8 +1,8 @@
 //! Pending requests, which stay in flight between polls.
 //!
-//! [`Consumer::poll`](super::Consumer::poll) has a time limit, and a broker may take longer to respond. The request
-//! then stays in flight, and the next poll waits for it. If every poll sent a new request, a consumer that is polled
-//! more often than its brokers respond would never start.
+//! [`Consumer::poll`](super::Consumer::poll) has a time limit, and a broker may take longer to
+//! respond. The request then stays in flight, and the next poll waits for it. If every poll sent a
+//! new request, a consumer that is polled more often than its brokers respond would never start.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -20,16 +20,18 @@ use crate::offsets::{Committed, EpochEnds, ListedOffsets, OffsetAt, ReadEpoch};
 pub(super) struct PendingRequests {
     /// The cluster's metadata.
     pub(super) view: PendingRequest<TopicSelection, Arc<ClusterView>>,
-    /// The group's committed offsets. The key includes the member's identity, so that a rebalance discards a stale request.
+    /// The group's committed offsets. The key includes the member's identity, so that a rebalance
+    /// discards a stale request.
     pub(super) commits: PendingRequest<(Option<Identity>, Vec<TopicPartition>), Committed>,
-    /// The start offsets, end offsets or offsets by timestamp of the partitions that are being reset.
+    /// The start offsets, end offsets or offsets by timestamp of the partitions that are being
+    /// reset.
     pub(super) places: PendingRequest<BTreeMap<TopicPartition, OffsetAt>, ListedOffsets>,
     /// The end offset of the leader epoch of the last record read from each partition.
     pub(super) epochs: PendingRequest<BTreeMap<TopicPartition, ReadEpoch>, EpochEnds>,
 }
 
-/// A request in flight, if any, and the task that makes it. The task processes the response when it arrives, even if no
-/// poll is waiting.
+/// A request in flight, if any, and the task that makes it. The task processes the response when it
+/// arrives, even if no poll is waiting.
 pub(super) struct PendingRequest<Q, A>(Option<(Q, JoinSet<Result<A, Error>>)>);
 
 impl<Q, A> Default for PendingRequest<Q, A> {
@@ -39,7 +41,8 @@ impl<Q, A> Default for PendingRequest<Q, A> {
 }
 
 impl<Q: Clone + PartialEq, A: Send + 'static> PendingRequest<Q, A> {
-    /// Sends the request unless it is already in flight, and waits for the response. If the caller stops waiting, it can call again.
+    /// Sends the request unless it is already in flight, and waits for the response. If the caller
+    /// stops waiting, it can call again.
     pub(super) async fn answer<F>(
         &mut self,
         question: Q,
@@ -88,7 +91,8 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_slow_response_is_returned_by_a_later_poll() {
-        // Regression test: if brokers took over 0.1 s to respond, each poll dropped the request of the previous one.
+        // Regression test: if brokers took over 0.1 s to respond, each poll dropped the request of
+        // the previous one.
         let mut pending = PendingRequest::default();
         let mut calls = 0;
         let mut polls = 1;

@@ -19,7 +19,8 @@ use crate::offsets::{Committed, CommittedOffset, OffsetAt};
 pub(super) enum Position {
     Unplaced,
     Resetting(OffsetAt),
-    /// The offset of the next record to read, and the leader epoch of the last one ([`LeaderEpoch::NONE`] if unknown).
+    /// The offset of the next record to read, and the leader epoch of the last one
+    /// ([`LeaderEpoch::NONE`] if unknown).
     At {
         offset: Offset,
         epoch: LeaderEpoch,
@@ -33,9 +34,11 @@ pub(super) struct Slot {
     pub(super) paused: bool,
     /// The earliest time at which to fetch again after a failure.
     pub(super) not_before: Option<Instant>,
-    /// The end of the partition as of the last fetch: the high watermark, or the last stable offset.
+    /// The end of the partition as of the last fetch: the high watermark, or the last stable
+    /// offset.
     pub(super) end: Option<Offset>,
-    /// The epoch of the latest leader whose log is known to contain the records before the position.
+    /// The epoch of the latest leader whose log is known to contain the records before the
+    /// position.
     pub(super) validated: LeaderEpoch,
     /// The time at which an outdated leader first reported the position as out of range.
     pub(super) doubted_since: Option<Instant>,
@@ -93,8 +96,8 @@ impl Positions {
         }
     }
 
-    /// Sets a position, which makes pending fetches for the old one obsolete. Does nothing if the partition is not
-    /// assigned.
+    /// Sets a position, which makes pending fetches for the old one obsolete. Does nothing if the
+    /// partition is not assigned.
     pub(super) fn place(&mut self, partition: &TopicPartition, position: Position) {
         if let Some(slot) = self.slots.get_mut(partition) {
             slot.position = position;

@@ -1,7 +1,8 @@
 //! Rebalances: revoking partitions and taking over new ones.
 //!
-//! An eager member revokes all partitions before it rejoins. A cooperative one rejoins with its partitions, revokes
-//! those that are missing from the new assignment, and then rejoins once more so that others can get them (KIP-429).
+//! An eager member revokes all partitions before it rejoins. A cooperative one rejoins with its
+//! partitions, revokes those that are missing from the new assignment, and then rejoins once more
+//! so that others can get them (KIP-429).
 
 use std::collections::BTreeSet;
 
@@ -18,8 +19,8 @@ pub trait RebalanceListener: Send {
         let _ = partitions;
     }
 
-    /// Called after partitions have been revoked, before any other member gets them. Records that polls returned count as
-    /// processed, and are committed if automatic commits are enabled.
+    /// Called after partitions have been revoked, before any other member gets them. Records that
+    /// polls returned count as processed, and are committed if automatic commits are enabled.
     fn revoked(&mut self, partitions: &[TopicPartition]) {
         let _ = partitions;
     }
@@ -68,8 +69,9 @@ impl Consumer {
         }
     }
 
-    /// Handles an event while the consumer is closing: it updates the identity but neither rejoins nor takes over partitions.
-    /// The consumer can still commit offsets for partitions that it must revoke, since no other member gets them until it rejoins.
+    /// Handles an event while the consumer is closing: it updates the identity but neither rejoins
+    /// nor takes over partitions. The consumer can still commit offsets for partitions that it must
+    /// revoke, since no other member gets them until it rejoins.
     pub(super) fn handle_while_closing(&mut self, event: Event) {
         match event {
             Event::Assigned { identity, .. } => self.identity = Some(identity),

@@ -6,8 +6,8 @@ use protocol::ids::{LeaderEpoch, Offset, TimestampMs, TopicPartition};
 
 /// A record.
 ///
-/// Keys, values and headers are slices of a fetch response. Copy them if you keep them for a long time, or the whole response
-/// stays in memory.
+/// Keys, values and headers are slices of a fetch response. Copy them if you keep them for a long
+/// time, or the whole response stays in memory.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Record {
     /// The partition.

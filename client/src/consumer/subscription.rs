@@ -72,7 +72,8 @@ impl Subscribed {
         }
     }
 
-    /// Records the matching topics and their partition counts at the time of an assignment, so that later changes can be detected.
+    /// Records the matching topics and their partition counts at the time of an assignment, so that
+    /// later changes can be detected.
     pub(super) fn joined(&mut self, view: &ClusterView) {
         let now = self.matching(view);
         self.set_seen(now);
@@ -85,8 +86,8 @@ impl Subscribed {
         }
     }
 
-    /// Returns whether the group has to rebalance: the set of matching topics has changed, or this member is the leader and a topic has
-    /// been created, deleted or given more partitions.
+    /// Returns whether the group has to rebalance: the set of matching topics has changed, or this
+    /// member is the leader and a topic has been created, deleted or given more partitions.
     fn is_outdated(&self, now: &TopicCounts, leads: bool) -> bool {
         match self {
             Self::Nothing => false,

@@ -1,9 +1,11 @@
 //! Validation: checking whether a new leader's log contains the records that were read (KIP-320).
 //!
-//! A log can lose records that consumers have read: records that only the leader had when it lost power, or that the winner of an
-//! unclean leader election lacked. New records then take their offsets, and a consumer that continued at its position would miss
-//! them. Leader epochs reveal this. Before fetching from a new leader, the consumer asks for the end offset of the epoch of the
-//! last record that it read. If that offset is before its position, the consumer moves back to it.
+//! A log can lose records that consumers have read: records that only the leader had when it lost
+//! power, or that the winner of an unclean leader election lacked. New records then take their
+//! offsets, and a consumer that continued at its position would miss them. Leader epochs reveal
+//! this. Before fetching from a new leader, the consumer asks for the end offset of the epoch of
+//! the last record that it read. If that offset is before its position, the consumer moves back to
+//! it.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -22,16 +24,18 @@ use crate::offsets::{self, EpochEnd, OffsetAt, ReadEpoch};
 const DOUBT_MAX: Duration = Duration::from_secs(60);
 
 impl Slot {
-    /// Returns the epoch to validate against a leader before fetching from it, or `None` if its log is known to contain
-    /// the records that were read. A leader never truncates its own records while it leads.
+    /// Returns the epoch to validate against a leader before fetching from it, or `None` if its log
+    /// is known to contain the records that were read. A leader never truncates its own records
+    /// while it leads.
     pub(super) fn to_validate(&self, leader: LeaderEpoch) -> Option<ReadEpoch> {
         let Position::At { epoch: read, .. } = self.position else { return None };
         let is_due = read != LeaderEpoch::NONE && leader > read.max(self.validated);
         is_due.then_some(ReadEpoch { read, leader })
     }
 
-    /// Returns whether to ignore a leader that reports the position as out of range. A leader whose epoch is below that of the last
-    /// record has been replaced without noticing it, unless the topic was recreated.
+    /// Returns whether to ignore a leader that reports the position as out of range. A leader whose
+    /// epoch is below that of the last record has been replaced without noticing it, unless the
+    /// topic was recreated.
     pub(super) fn doubts(&mut self, leader: LeaderEpoch, now: Instant) -> bool {
         let Position::At { epoch: read, .. } = self.position else { return false };
         let is_outdated = leader != LeaderEpoch::NONE && leader < read;
@@ -49,8 +53,8 @@ impl Positions {
         self.iter().filter_map(to_validate).collect()
     }
 
-    /// Moves the position back to the end of the last record's epoch, if that is lower. A leader that has no such
-    /// epoch has an unrelated log, so the reset policy applies.
+    /// Moves the position back to the end of the last record's epoch, if that is lower. A leader
+    /// that has no such epoch has an unrelated log, so the reset policy applies.
     fn apply_epoch_end(
         &mut self,
         of: &TopicPartition,
@@ -81,7 +85,8 @@ fn unknown(of: &TopicPartition) -> Error {
 }
 
 impl Consumer {
-    /// Validates the position of each partition whose leader epoch has increased since the last fetch or validation.
+    /// Validates the position of each partition whose leader epoch has increased since the last
+    /// fetch or validation.
     pub(super) async fn validate_positions(&mut self) -> Result<(), Error> {
         let unvalidated = self.positions.unvalidated(&self.cluster.view());
         if unvalidated.is_empty() {
@@ -94,7 +99,8 @@ impl Consumer {
             let Some(request) = unvalidated.get(&of) else { continue };
             match end {
                 Ok(end) => self.positions.apply_epoch_end(&of, end, self.options.reset)?,
-                // Brokers before Kafka 2.3 do not support OffsetForLeaderEpoch requests from clients.
+                // Brokers before Kafka 2.3 do not support OffsetForLeaderEpoch requests from
+                // clients.
                 Err(Error::Unsupported { .. }) => {}
                 Err(error) if error.is_retriable() => {
                     self.wants_metadata = true;
@@ -114,7 +120,8 @@ mod tests {
 
     use super::*;
 
-    /// Returns a partition, and the positions of a consumer whose last record from it had offset 109 and epoch 3.
+    /// Returns a partition, and the positions of a consumer whose last record from it had offset
+    /// 109 and epoch 3.
     fn reader() -> (TopicPartition, Positions) {
         let topic = TopicName::new("t").expect("a valid name");
         let of = TopicPartition { topic, partition: PartitionIndex(0) };
@@ -146,7 +153,8 @@ mod tests {
         assert!(!needs_validation(&positions, &of, 6), "no record was read before this position");
     }
 
-    /// Regression: a former leader with a hung disk reset a committed offset, and a transactional copier copied its records again.
+    /// Regression: a former leader with a hung disk reset a committed offset, and a transactional
+    /// copier copied its records again.
     #[test]
     fn an_outdated_leader_resets_the_position_only_if_no_other_appears() {
         let (of, mut positions) = reader();

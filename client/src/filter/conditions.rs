@@ -1,4 +1,5 @@
-//! Conditions on the JSON fields and the headers of records, such as `log.level=error message~"timed out" header:source!=web`.
+//! Conditions on the JSON fields and the headers of records, such as
+//! `log.level=error message~"timed out" header:source!=web`.
 
 use std::cmp::Ordering;
 use std::fmt;
@@ -14,11 +15,13 @@ use crate::consumer::Record;
 
 /// The maximum number of conditions.
 const CONDITIONS_MAX: usize = 20;
-/// The limit for the memory of one `~` condition: once for its program, and once for the cache of each thread.
+/// The limit for the memory of one `~` condition: once for its program, and once for the cache of
+/// each thread.
 const PATTERN_BYTES_MAX: usize = 256 << 10;
 /// The operators, the longer ones first.
 const OPERATORS: [&str; 8] = ["!=", "!~", ">=", "<=", "=", "~", ">", "<"];
-/// The operators of other languages. Each would otherwise be read as a shorter one, whose value begins with the rest.
+/// The operators of other languages. Each would otherwise be read as a shorter one, whose value
+/// begins with the rest.
 const FOREIGN_OPERATORS: [&str; 7] = ["==", "!==", "=>", "=<", "=~", "~=", "<>"];
 /// The characters with which operators begin.
 const OPERATOR_STARTS: [char; 5] = ['!', '=', '~', '>', '<'];
@@ -27,8 +30,9 @@ const HEADER: &str = "header:";
 
 /// Conditions that a record must all meet.
 ///
-/// Each is a name, an operator and a value, and spaces separate them. A name or value may be in double quotes, within which a backslash
-/// escapes a quote or a backslash. The error of [`str::parse`] says what is wrong.
+/// Each is a name, an operator and a value, and spaces separate them. A name or value may be in
+/// double quotes, within which a backslash escapes a quote or a backslash. The error of
+/// [`str::parse`] says what is wrong.
 #[derive(Clone, Debug, Default)]
 pub struct Conditions(Vec<Condition>);
 
@@ -63,7 +67,8 @@ impl Conditions {
         self.push(name.into(), if is_equal { "=" } else { "!=" }, value.into())
     }
 
-    /// Returns the byte ranges in the text of a field that a condition looks for. `name` may be the last part of the field's path.
+    /// Returns the byte ranges in the text of a field that a condition looks for. `name` may be the
+    /// last part of the field's path.
     pub fn marks(&self, name: &str, text: &str) -> Vec<Range<usize>> {
         let is_about = |condition: &&Condition| {
             let parent = condition.name.strip_suffix(name);
@@ -143,7 +148,8 @@ impl Condition {
         self.operator.starts_with('!')
     }
 
-    /// Returns false if no text of the record can pass the test. This is much faster than finding the field.
+    /// Returns false if no text of the record can pass the test. This is much faster than finding
+    /// the field.
     fn may_pass(&self, record: &Record) -> bool {
         match &self.test {
             Test::Equals(clues) if !self.name.starts_with(HEADER) => record
@@ -154,7 +160,8 @@ impl Condition {
         }
     }
 
-    /// Judges the texts of the field or header. One that passes is enough, and a negated condition needs none.
+    /// Judges the texts of the field or header. One that passes is enough, and a negated condition
+    /// needs none.
     fn holds_for(&self, record: &Record) -> bool {
         if self.is_negated() && !self.may_pass(record) {
             return true;
@@ -166,7 +173,8 @@ impl Condition {
         has_passed != self.is_negated()
     }
 
-    /// Judges one text. A string equals only the same text, because the version `1.10` is not `1.1`.
+    /// Judges one text. A string equals only the same text, because the version `1.10` is not
+    /// `1.1`.
     fn passes(&self, text: &[u8], is_string: bool) -> bool {
         let operand = self.operand.as_bytes();
         let as_numbers = || {
@@ -186,7 +194,8 @@ impl Condition {
     }
 }
 
-/// Returns up to `count_max` texts of a header (`header:NAME`), of a JSON field, or of the elements of a field that is an array.
+/// Returns up to `count_max` texts of a header (`header:NAME`), of a JSON field, or of the elements
+/// of a field that is an array.
 pub fn texts(name: &str, record: &Record, count_max: usize) -> Vec<String> {
     let mut texts = Vec::new();
     visit(name, record, &mut |text, _| {
@@ -197,7 +206,8 @@ pub fn texts(name: &str, record: &Record, count_max: usize) -> Vec<String> {
     texts
 }
 
-/// Calls `each` with every text of a field or header, and with whether it is a string. A header always is.
+/// Calls `each` with every text of a field or header, and with whether it is a string. A header
+/// always is.
 fn visit(name: &str, record: &Record, each: &mut dyn FnMut(&[u8], bool)) {
     if let Some(name) = name.strip_prefix(HEADER) {
         let named = record.headers.iter().filter(|header| header.key == name.as_bytes());
@@ -232,7 +242,8 @@ fn take_condition(text: &mut &str) -> Option<(String, &'static str, String)> {
     (!name.is_empty()).then_some((name, operator, operand))
 }
 
-/// Takes a word or a quoted text from the front of the text, with the spaces after it. Returns `None` if a quote is not closed.
+/// Takes a word or a quoted text from the front of the text, with the spaces after it. Returns
+/// `None` if a quote is not closed.
 fn take_word(text: &mut &str, is_end: fn(char) -> bool) -> Option<String> {
     let Some(content) = text.strip_prefix('"') else {
         let (word, rest) = text.split_at(text.find(is_end).unwrap_or(text.len()));

@@ -1,7 +1,7 @@
 //! The text of a JSON value, which is read in place.
 //!
-//! The reader follows quotes and brackets, and validates nothing else. It finds the fields before the damage in a truncated document,
-//! and returns numbers as they were written.
+//! The reader follows quotes and brackets, and validates nothing else. It finds the fields before
+//! the damage in a truncated document, and returns numbers as they were written.
 
 use std::borrow::Cow;
 
@@ -23,7 +23,8 @@ impl<'a> Json<'a> {
 
     /// Calls `each` with the value of a field, or with each element if it is an array.
     ///
-    /// A dot in the path either separates two names, or belongs to one, as in the events of many loggers.
+    /// A dot in the path either separates two names, or belongs to one, as in the events of many
+    /// loggers.
     pub(super) fn visit(self, path: &str, each: &mut dyn FnMut(Self)) {
         self.visit_within(path.as_bytes(), DEPTH_MAX, each);
     }
@@ -85,7 +86,8 @@ impl<'a> Json<'a> {
         self.0.starts_with(b"[")
     }
 
-    /// Returns the elements of an array, with those of inner arrays in their place. It reads the text once, however deep they are.
+    /// Returns the elements of an array, with those of inner arrays in their place. It reads the
+    /// text once, however deep they are.
     fn flattened(self) -> impl Iterator<Item = Self> {
         let mut rest = self.0;
         let mut depth = 0_usize;
@@ -134,7 +136,8 @@ fn is_separator(byte: u8) -> bool {
     matches!(byte, b',' | b':') || byte.is_ascii_whitespace()
 }
 
-/// Returns the length of the value with which the text begins; `None` if it has no value, or an incomplete one that is not a string.
+/// Returns the length of the value with which the text begins; `None` if it has no value, or an
+/// incomplete one that is not a string.
 fn value_len(text: &[u8]) -> Option<usize> {
     match text.first()? {
         b'"' => string_len(text).or(Some(text.len())),
@@ -155,8 +158,8 @@ fn string_len(text: &[u8]) -> Option<usize> {
     }
 }
 
-/// Returns the position of the first `"` or `\`. Most strings end before a call of `memchr2` has paid off, so it first tests two words
-/// (Warren, "Hacker's Delight", 6-1).
+/// Returns the position of the first `"` or `\`. Most strings end before a call of `memchr2` has
+/// paid off, so it first tests two words (Warren, "Hacker's Delight", 6-1).
 #[inline]
 fn quote_or_backslash(text: &[u8]) -> Option<usize> {
     const ONES: u64 = u64::MAX / 0xff;

@@ -1,8 +1,9 @@
-//! Filters, which select records by their text, their JSON fields, their headers and their time. The commands and the web console
-//! share them.
+//! Filters, which select records by their text, their JSON fields, their headers and their time.
+//! The commands and the web console share them.
 //!
-//! A filter may see every record of a large topic, so it builds no tree of a JSON value. It first looks for a piece of literal text
-//! that every match has. Only a value with that text is walked, and only as far as the field.
+//! A filter may see every record of a large topic, so it builds no tree of a JSON value. It first
+//! looks for a piece of literal text that every match has. Only a value with that text is walked,
+//! and only as far as the field.
 
 mod conditions;
 mod json;
@@ -33,8 +34,9 @@ pub struct Filter {
 
 /// A range of timestamps.
 ///
-/// Timestamps need not increase with offsets. A reader may begin at the first record from `from` on, which ListOffsets finds. But it
-/// must read to the end of the log, because a record in the range can follow any number of later ones.
+/// Timestamps need not increase with offsets. A reader may begin at the first record from `from`
+/// on, which ListOffsets finds. But it must read to the end of the log, because a record in the
+/// range can follow any number of later ones.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct TimeRange {
     /// The first timestamp in the range.
@@ -52,7 +54,8 @@ impl Filter {
             && self.conditions.hold_for(record)
     }
 
-    /// Returns the byte ranges in the text of a field that the filter looks for. They are in no order, and may overlap.
+    /// Returns the byte ranges in the text of a field that the filter looks for. They are in no
+    /// order, and may overlap.
     pub fn marks_in_field(&self, name: &str, text: &str) -> Vec<Range<usize>> {
         [self.value.marks(text), self.conditions.marks(name, text)].concat()
     }

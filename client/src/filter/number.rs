@@ -7,7 +7,8 @@ use std::cmp::Ordering;
 pub(super) struct Number<'a> {
     sign: i8,
     exponent: i64,
-    /// The text from the first to the last digit that is not zero. It may contain the decimal point.
+    /// The text from the first to the last digit that is not zero. It may contain the decimal
+    /// point.
     significant: &'a [u8],
 }
 
@@ -45,7 +46,8 @@ impl<'a> Number<'a> {
         self.sign.cmp(&other.sign).then(if self.sign < 0 { size.reverse() } else { size })
     }
 
-    /// Returns the halves of its digits. However it is written, the decimal point leaves one of them whole.
+    /// Returns the halves of its digits. However it is written, the decimal point leaves one of
+    /// them whole.
     pub(super) fn halves(self) -> [String; 2] {
         let mut first = String::from_iter(self.digits().map(char::from));
         let second = first.split_off(first.len() / 2);

@@ -50,7 +50,8 @@ impl Text {
         self.0.as_ref().is_none_or(|needle| needle.whole.find(bytes).is_some())
     }
 
-    /// Like [`Self::is_in`], but also finds text that was copied from JSON as it is displayed: indented, and without escapes.
+    /// Like [`Self::is_in`], but also finds text that was copied from JSON as it is displayed:
+    /// indented, and without escapes.
     pub(super) fn is_in_value(&self, value: &[u8]) -> bool {
         let Some(needle) = &self.0 else { return true };
         if !needle.clue.may_be_in(value) {

@@ -1,4 +1,5 @@
-//! The rules for groups that make no progress, or have lost records. [`Backlog::pace`] decides when progress is overdue.
+//! The rules for groups that make no progress, or have lost records. [`Backlog::pace`] decides when
+//! progress is overdue.
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
@@ -16,7 +17,8 @@ const REPAIRED_AFTER_MS: i64 = 60_000;
 /// The prefix of the groups of kafka-console-consumer.sh, which never commit.
 const CONSOLE_CONSUMER: &str = "console-consumer-";
 
-/// Returns the worst problem of each group, beginning with the groups that have lost the most or waited the longest.
+/// Returns the worst problem of each group, beginning with the groups that have lost the most or
+/// waited the longest.
 pub(super) fn problems(reports: &[Pipelines]) -> Vec<Problem> {
     let backlogs = reports.iter().flat_map(|report| &report.backlogs);
     let mut found = Vec::from_iter(backlogs.filter_map(|it| Some((judge(it)?, it))));
@@ -47,7 +49,8 @@ pub(super) fn slow_commits(wait: &CommitWait) -> Problem {
     Problem { kind: ProblemKind::SlowCommits, variant: 0, subject, finding }
 }
 
-/// A group that has run only briefly was probably somebody's experiment, so its problems are one step less severe.
+/// A group that has run only briefly was probably somebody's experiment, so its problems are one
+/// step less severe.
 fn judge(backlog: &Backlog) -> Option<(Severity, ProblemKind)> {
     use {ProblemKind as K, Severity as S};
     if !backlog.is_troubled() || backlog.group.ends_with(COPY_SUFFIX) {
@@ -70,7 +73,8 @@ fn judge(backlog: &Backlog) -> Option<(Severity, ProblemKind)> {
     })
 }
 
-/// The lost records never come back. The loss is over once the group has moved past them, and loses no more.
+/// The lost records never come back. The loss is over once the group has moved past them, and loses
+/// no more.
 fn is_losing(backlog: &Backlog) -> bool {
     backlog.is_in_gap || backlog.lost_ms.is_some_and(|ago| ago < REPAIRED_AFTER_MS)
 }
@@ -151,7 +155,8 @@ fn standstill(backlog: &Backlog) -> (String, String) {
     (statement, format!("Its lag is {}{expiry}. {remedy}", words::records(backlog.lag)))
 }
 
-/// Returns the remedy for a group without members. Deleting the position of a replay would repeat its jobs.
+/// Returns the remedy for a group without members. Deleting the position of a replay would repeat
+/// its jobs.
 fn restart_or_delete(group: &str) -> String {
     match group.strip_suffix(POSITION_SUFFIX) {
         Some(queue) => format!(

@@ -4,8 +4,9 @@ use protocol::ids::Offset;
 
 use crate::admin::Extent;
 
-/// Returns the lag at a committed offset. A share group passes the number of its `unfinished` records too, and needs no offset.
-/// The lag is `None` if the end of the partition is unknown, or if it has records and the group has no position in it.
+/// Returns the lag at a committed offset. A share group passes the number of its `unfinished`
+/// records too, and needs no offset. The lag is `None` if the end of the partition is unknown, or
+/// if it has records and the group has no position in it.
 pub fn lag(committed: Option<Offset>, unfinished: Option<i64>, extent: Extent) -> Option<i64> {
     let end = extent.end?;
     if extent.start == Some(end) {
@@ -16,7 +17,8 @@ pub fn lag(committed: Option<Offset>, unfinished: Option<i64>, extent: Extent) -
     Some(unread(from, (start, end)).min(unfinished.unwrap_or(i64::MAX)))
 }
 
-/// Returns the number of records from an offset to the end of a log. Deleted records do not count, and the offset may be past the end.
+/// Returns the number of records from an offset to the end of a log. Deleted records do not count,
+/// and the offset may be past the end.
 pub fn unread(from: Offset, (start, end): (Offset, Offset)) -> i64 {
     (end.get() - from.max(start).get()).max(0)
 }

@@ -1,8 +1,9 @@
-//! The rules for outages, the health of partitions, the lag of groups and the [`HealthReport`] about pipelines, which the commands, the web console
-//! and the metrics share.
+//! The rules for outages, the health of partitions, the lag of groups and the [`HealthReport`]
+//! about pipelines, which the commands, the web console and the metrics share.
 //!
-//! The rules are pure: a caller collects the facts from a [`Cluster`](crate::Cluster) or from a broker's own metadata. Brokers measure
-//! the lag as a time, and [`Backlog::pace`](protocol::extension::Backlog::pace) judges it.
+//! The rules are pure: a caller collects the facts from a [`Cluster`](crate::Cluster) or from a
+//! broker's own metadata. Brokers measure the lag as a time, and
+//! [`Backlog::pace`](protocol::extension::Backlog::pace) judges it.
 
 mod groups;
 mod lag;

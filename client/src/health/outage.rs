@@ -50,7 +50,8 @@ pub struct UnavailableBroker {
     pub address: String,
     /// `broker.rack`.
     pub rack: Option<String>,
-    /// True if the active controller has fenced it. An observer within the cluster also needs a refused connection to be sure.
+    /// True if the active controller has fenced it. An observer within the cluster also needs a
+    /// refused connection to be sure.
     pub is_fenced: bool,
     /// True if it responds to the observer, so that it is not down.
     pub responds: bool,
@@ -124,7 +125,8 @@ impl NodeFacts {
         outages
     }
 
-    /// Returns the failures between nodes that are running. A node that is down explains the others.
+    /// Returns the failures between nodes that are running. A node that is down explains the
+    /// others.
     pub fn broken_links(&self) -> Vec<BrokenLink> {
         let controller =
             self.controller.filter(|_| !no_broker_reaches_controller(&self.peer_failures));
@@ -205,7 +207,8 @@ impl NodeFacts {
     }
 }
 
-/// Returns whether all responding brokers lack a controller. The one that they still name is probably down.
+/// Returns whether all responding brokers lack a controller. The one that they still name is
+/// probably down.
 pub fn no_broker_reaches_controller(peer_failures: &BTreeMap<NodeId, Vec<PeerFailure>>) -> bool {
     let lacks_controller =
         |failures: &Vec<PeerFailure>| failures.iter().any(|failure| failure.broker.is_none());

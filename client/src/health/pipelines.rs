@@ -1,4 +1,5 @@
-//! The facts about pipelines from all brokers. docs/decisions/health-report.md explains the rules that judge them.
+//! The facts about pipelines from all brokers. docs/decisions/health-report.md explains the rules
+//! that judge them.
 
 use std::collections::BTreeSet;
 
@@ -18,7 +19,8 @@ pub struct PipelineFacts {
 }
 
 impl PipelineFacts {
-    /// Returns the problems, the most severe first, and causes before their effects. A kind has one problem for each subject.
+    /// Returns the problems, the most severe first, and causes before their effects. A kind has one
+    /// problem for each subject.
     pub fn problems(&self) -> Vec<Problem> {
         let mut refused = refusals::lasting(&self.reports);
         let mut problems = Vec::from_iter(refused.iter().copied().map(refusals::problem));
@@ -56,7 +58,8 @@ impl PipelineFacts {
         summary
     }
 
-    /// Returns the time since the last write to a topic, in milliseconds. Brokers know only the writes since they started.
+    /// Returns the time since the last write to a topic, in milliseconds. Brokers know only the
+    /// writes since they started.
     pub fn last_write_ms(&self, topic: &str) -> Option<i64> {
         let topics = self.reports.iter().flat_map(|report| &report.topics);
         let times = topics.filter(|it| it.topic == topic).map(|it| it.rhythm.idle_ms);

@@ -102,8 +102,9 @@ impl ProblemKind {
 }
 
 impl Problem {
-    /// Merges neighbours of the same kind, variant and severity, so that any number of problems gives a few findings. A merged finding
-    /// names the first subjects with their causes, and has the advice for the very first.
+    /// Merges neighbours of the same kind, variant and severity, so that any number of problems
+    /// gives a few findings. A merged finding names the first subjects with their causes, and has
+    /// the advice for the very first.
     pub fn merged(problems: &[Self]) -> Vec<(ProblemKind, Finding)> {
         let alike = problems.chunk_by(|a, b| a.rank() == b.rank());
         alike.map(|alike| (alike[0].kind, merge(alike))).collect()

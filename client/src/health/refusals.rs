@@ -1,4 +1,5 @@
-//! The rule for clients that are refused. A program keeps trying, whereas a person or a port scanner soon gives up.
+//! The rule for clients that are refused. A program keeps trying, whereas a person or a port
+//! scanner soon gives up.
 
 use protocol::batch::validate::MISSING_KEY;
 use protocol::extension::{Pipelines, Refusal};
@@ -10,7 +11,8 @@ use super::{rhythm, words};
 
 /// The shortest span of refusals that is a problem.
 const SPAN_MIN_MS: i64 = 30_000;
-/// The fewest seconds with a refusal that are a problem. A client that doubles its delay from one second has six within that span.
+/// The fewest seconds with a refusal that are a problem. A client that doubles its delay from one
+/// second has six within that span.
 const SECONDS_MIN: i64 = 5;
 
 const LIST: &str = "`sapwood client list --errors` lists the refused clients.";
@@ -45,7 +47,8 @@ pub(super) fn problem(refusal: &Refusal) -> Problem {
         K::RefusedTopic => missing_topic(refusal),
         _ => records(refusal, code),
     };
-    // Anyone who reaches the port can be refused without the name of a user, or with one that every cluster has, such as `admin`.
+    // Anyone who reaches the port can be refused without the name of a user, or with one that every
+    // cluster has, such as `admin`.
     let is_stranger = refusal.client.principal.is_empty() || refusal.is_configured_user;
     let subject = words::client(&refusal.client);
     let span = words::duration(refusal.rhythm.span_ms);
@@ -84,8 +87,8 @@ fn kind(refusal: &Refusal) -> ProblemKind {
     }
 }
 
-/// Returns whether the client waits for its group, or for a topic to exist. It may be a consumer, or a producer that has nothing more to
-/// send.
+/// Returns whether the client waits for its group, or for a topic to exist. It may be a consumer,
+/// or a producer that has nothing more to send.
 pub(super) fn only_waits(refusal: &Refusal) -> bool {
     match kind(refusal) {
         ProblemKind::RefusedJoin => true,

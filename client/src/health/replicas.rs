@@ -1,6 +1,7 @@
 //! The replicas of a partition, and the condition that follows from them.
 //!
-//! Only an active controller removes a dead broker from the metadata. Some rules therefore ask the caller whether a broker `is_down`.
+//! Only an active controller removes a dead broker from the metadata. Some rules therefore ask the
+//! caller whether a broker `is_down`.
 
 use protocol::ids::NodeId;
 use protocol::replication::required_in_sync;
@@ -23,13 +24,15 @@ pub struct Replicas<'a> {
 }
 
 impl<'a> Replicas<'a> {
-    /// Returns the replicas of a partition in a Metadata response, which does not show reassignments.
+    /// Returns the replicas of a partition in a Metadata response, which does not show
+    /// reassignments.
     pub fn of(partition: &'a Partition) -> Self {
         let Partition { leader, replicas, in_sync, .. } = partition;
         Self { leader: *leader, assigned: replicas, in_sync, ..Self::default() }
     }
 
-    /// Returns the replication factor. A reassignment does not raise it until it completes (KIP-352).
+    /// Returns the replication factor. A reassignment does not raise it until it completes
+    /// (KIP-352).
     pub fn factor(self) -> usize {
         self.assigned.iter().filter(|id| !self.adding.contains(id)).count()
     }
@@ -54,7 +57,8 @@ impl<'a> Replicas<'a> {
         self.in_sync.iter().filter(|id| !is_down(**id)).count() < self.factor()
     }
 
-    /// Returns whether too few replicas are in sync for `acks=all`. The replication factor caps `min_isr` (`min.insync.replicas`).
+    /// Returns whether too few replicas are in sync for `acks=all`. The replication factor caps
+    /// `min_isr` (`min.insync.replicas`).
     pub fn is_under_min_isr(self, min_isr: i32) -> bool {
         self.in_sync.len() < required_in_sync(min_isr, self.factor())
     }
@@ -64,7 +68,8 @@ impl<'a> Replicas<'a> {
         self.in_sync.len() == required_in_sync(min_isr, self.factor())
     }
 
-    /// Returns the worst condition, or `None` if the partition is healthy. Calls `min_isr` only if it is under-replicated.
+    /// Returns the worst condition, or `None` if the partition is healthy. Calls `min_isr` only if
+    /// it is under-replicated.
     pub fn condition(
         self,
         min_isr: impl FnOnce() -> i32,
@@ -92,7 +97,8 @@ pub enum Condition {
     Offline,
     /// Its leader's log dir is full. Only the leader knows this.
     Full,
-    /// An in-sync replica is down, and no controller can remove it from the ISR. Writes with `acks=all` time out.
+    /// An in-sync replica is down, and no controller can remove it from the ISR. Writes with
+    /// `acks=all` time out.
     Stalled,
     /// Fewer than `min.insync.replicas` replicas are in sync. Writes with `acks=all` are rejected.
     BelowMinIsr,
@@ -116,7 +122,8 @@ mod tests {
 
     const NODES: [NodeId; 4] = [NodeId(1), NodeId(2), NodeId(3), NodeId(4)];
 
-    /// Returns a partition on brokers 1 to 3, to which a reassignment may add broker 4. The first brokers are in sync.
+    /// Returns a partition on brokers 1 to 3, to which a reassignment may add broker 4. The first
+    /// brokers are in sync.
     fn replicas(leader: Option<i32>, in_sync: usize, adding: usize) -> Replicas<'static> {
         Replicas {
             leader: leader.map(NodeId),

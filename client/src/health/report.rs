@@ -5,7 +5,8 @@
 pub struct HealthReport {
     /// The findings, the most severe first.
     pub findings: Vec<Finding>,
-    /// The text for a cluster without problems, such as `The cluster is healthy. No client is writing records at the moment.`
+    /// The text for a cluster without problems, such as
+    /// `The cluster is healthy. No client is writing records at the moment.`
     pub summary: String,
 }
 

@@ -9,13 +9,16 @@ const PAUSES_MAX: i64 = 3;
 
 /// The shortest span of steady writes.
 const STEADY_SPAN_MS: i64 = 45_000;
-/// The fewest seconds with writes that are steady, if they are at most [`BRISK_INTERVAL_MS`] apart on average.
+/// The fewest seconds with writes that are steady, if they are at most [`BRISK_INTERVAL_MS`] apart
+/// on average.
 const STEADY_SECONDS: i64 = 20;
 const BRISK_INTERVAL_MS: i64 = 10_000;
-/// The number of seconds with writes that are steady at any interval. Nobody writes so many records by hand.
+/// The number of seconds with writes that are steady at any interval. Nobody writes so many records
+/// by hand.
 const SLOW_STEADY_SECONDS: i64 = 200;
 
-/// Returns whether writes come from a program that is expected to continue, and not from a person or a short load.
+/// Returns whether writes come from a program that is expected to continue, and not from a person
+/// or a short load.
 pub fn is_steady(writes: &Rhythm) -> bool {
     let Rhythm { span_ms, active_seconds, .. } = *writes;
     let is_brisk = span_ms <= active_seconds.saturating_mul(BRISK_INTERVAL_MS);

@@ -1,4 +1,5 @@
-//! The rule for topics and clients that have gone silent: their writes were steady, and the next one is overdue on all brokers.
+//! The rule for topics and clients that have gone silent: their writes were steady, and the next
+//! one is overdue on all brokers.
 
 use std::collections::BTreeMap;
 
@@ -9,14 +10,16 @@ use super::report::{Finding, Severity};
 use super::rhythm::{has_ended, is_steady, max_wait_ms};
 use super::words;
 
-/// A silence is reported for this many times as long as the writes have lasted, so that a finished load is soon forgotten.
+/// A silence is reported for this many times as long as the writes have lasted, so that a finished
+/// load is soon forgotten.
 const REPORTED_SPANS: i64 = 10;
 /// The longest time for which a silence is reported, in milliseconds.
 pub const SILENCE_REPORTED_MS_MAX: i64 = 24 * 3_600_000;
 /// The longest time for which a client and its replacement write side by side.
 const OVERLAP_MS_MAX: i64 = 300_000;
 
-/// Returns the silent topics, and the silent clients of the other topics. It leaves out those that a refusal explains.
+/// Returns the silent topics, and the silent clients of the other topics. It leaves out those that
+/// a refusal explains.
 pub(super) fn problems(reports: &[Pipelines], refused: &[&Refusal]) -> Vec<Problem> {
     let mut topics = BTreeMap::<&str, Vec<&TopicWrites>>::new();
     for it in reports.iter().flat_map(|report| &report.topics) {
@@ -64,7 +67,8 @@ impl<'a> Topic<'a> {
         silent.map(|(client, rhythm)| self.silent_client(client, rhythm)).collect()
     }
 
-    /// A former leader may have taken the latest writes with it, so writers first get the time to reach the new one.
+    /// A former leader may have taken the latest writes with it, so writers first get the time to
+    /// reach the new one.
     fn is_silent(&self, writes: &Rhythm) -> bool {
         let reported_ms = writes.span_ms.saturating_mul(REPORTED_SPANS);
         is_steady(writes)
@@ -72,7 +76,8 @@ impl<'a> Topic<'a> {
             && writes.idle_ms < reported_ms.min(SILENCE_REPORTED_MS_MAX)
     }
 
-    /// Returns whether the same user has begun to write under another name, as after a restart with a new address.
+    /// Returns whether the same user has begun to write under another name, as after a restart with
+    /// a new address.
     fn is_replaced(&self, client: &ClientName, old: &Rhythm) -> bool {
         let overlap_ms = (old.span_ms / 2).min(OVERLAP_MS_MAX);
         self.writers.iter().any(|(other, new)| {

@@ -30,7 +30,8 @@ fn read(reports: Vec<Pipelines>) -> Vec<String> {
     merged.into_iter().map(|(_, it)| format!("{} {}", it.cause, it.advice)).collect()
 }
 
-/// Returns events that came every `interval` seconds for `span` seconds, and ended `idle` seconds ago.
+/// Returns events that came every `interval` seconds for `span` seconds, and ended `idle` seconds
+/// ago.
 fn every(interval: i64, span: i64, idle: i64) -> Rhythm {
     Rhythm {
         idle_ms: idle * 1000,

@@ -1,4 +1,5 @@
-//! The words of findings. Clients choose most names, so no name may control a terminal, forge a command, or fill the screen.
+//! The words of findings. Clients choose most names, so no name may control a terminal, forge a
+//! command, or fill the screen.
 
 use protocol::extension::ClientName;
 
@@ -13,12 +14,14 @@ pub(super) fn name(text: &str) -> String {
     if is_plain_word(text) { phrase(text) } else { format!("\"{}\"", phrase(text)) }
 }
 
-/// Returns text from a client or a broker for a sentence, in which backticks would enclose a command.
+/// Returns text from a client or a broker for a sentence, in which backticks would enclose a
+/// command.
 pub(super) fn phrase(text: &str) -> String {
     printable(&text[..text.floor_char_boundary(NAME_BYTES_MAX)]).replace('`', "'")
 }
 
-/// Returns a name for a command. A name that a shell or the command would interpret gives way to the placeholder.
+/// Returns a name for a command. A name that a shell or the command would interpret gives way to
+/// the placeholder.
 pub(super) fn argument<'a>(name: &'a str, placeholder: &'a str) -> &'a str {
     let is_safe = is_plain_word(name) && !name.starts_with('-') && name.len() <= NAME_BYTES_MAX;
     if is_safe { name } else { placeholder }

@@ -23,7 +23,8 @@ use crate::wire::by_topic;
 pub struct CommittedOffset {
     /// The offset of the next record to read: one more than that of the last processed record.
     pub offset: Offset,
-    /// The leader epoch of the last processed record, which consumers use to detect truncation (KIP-320).
+    /// The leader epoch of the last processed record, which consumers use to detect truncation
+    /// (KIP-320).
     pub leader_epoch: LeaderEpoch,
     /// Application-defined metadata.
     pub metadata: String,
@@ -39,8 +40,8 @@ impl CommittedOffset {
 /// The committed offsets of a group. Partitions without one are missing.
 pub type Committed = BTreeMap<TopicPartition, CommittedOffset>;
 
-/// All committed offsets of a group. `None` marks an invalid offset: brokers also store −1 and −2, which some clients commit
-/// for partitions that they have not read.
+/// All committed offsets of a group. `None` marks an invalid offset: brokers also store −1 and −2,
+/// which some clients commit for partitions that they have not read.
 pub type GroupOffsets = BTreeMap<TopicPartition, Option<CommittedOffset>>;
 
 /// The times at which a group has committed its offsets. Only Sapwood reports them.
@@ -76,8 +77,9 @@ pub(crate) async fn fetch_timed(
     Ok((from_wire(group, &response)?, times.collect()))
 }
 
-/// Fetches a group's committed offsets for these partitions. With [`Isolation::ReadCommitted`], this fails with a
-/// retriable error while a pending transaction may change them (UNSTABLE_OFFSET_COMMIT, KIP-447).
+/// Fetches a group's committed offsets for these partitions. With [`Isolation::ReadCommitted`],
+/// this fails with a retriable error while a pending transaction may change them
+/// (UNSTABLE_OFFSET_COMMIT, KIP-447).
 pub(crate) async fn fetch_some(
     connection: &Connection,
     group: &str,
@@ -135,7 +137,8 @@ fn single(group: &str, topics: Option<BTreeMap<&TopicName, Vec<i32>>>) -> Offset
         .with_topics(topics.map(|topics| topics.into_iter().map(topic).collect()))
 }
 
-/// Reads a response in either the single-group or the batched format. Partitions without a committed offset have offset −1.
+/// Reads a response in either the single-group or the batched format. Partitions without a
+/// committed offset have offset −1.
 fn from_wire(group: &str, response: &OffsetFetchResponse) -> Result<GroupOffsets, Error> {
     let doing = || format!("read the offsets of group \"{group}\"");
     Error::check(response.error_code, None, doing)?;

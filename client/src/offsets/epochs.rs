@@ -24,7 +24,8 @@ pub struct EpochEnd {
 }
 
 impl EpochEnd {
-    /// Converts a response. Returns `None` for −1, which means that the requested epoch is newer than every epoch in the leader's log.
+    /// Converts a response. Returns `None` for −1, which means that the requested epoch is newer
+    /// than every epoch in the leader's log.
     pub(crate) fn from_wire(epoch: i32, end: i64) -> Option<Self> {
         (epoch >= 0 && end >= 0).then_some(Self { epoch: LeaderEpoch(epoch), end: Offset(end) })
     }

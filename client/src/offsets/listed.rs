@@ -46,7 +46,8 @@ pub struct ListedOffset {
     pub offset: Option<Offset>,
     /// The timestamp of the record at that offset, if the request was for a timestamp.
     pub timestamp: Option<TimestampMs>,
-    /// The leader epoch of the record at that offset; [`LeaderEpoch::NONE`] if the broker does not report it.
+    /// The leader epoch of the record at that offset; [`LeaderEpoch::NONE`] if the broker does not
+    /// report it.
     pub leader_epoch: LeaderEpoch,
 }
 

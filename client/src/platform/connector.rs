@@ -18,7 +18,8 @@ pub trait Connector: fmt::Debug + Send + Sync {
     /// Users see the error as the reason why the broker is unreachable.
     fn connect(&self, address: &Address) -> BoxFuture<'static, io::Result<Stream>>;
 
-    /// Returns when the peer's certificate expires, as the time since 1970, or `None` if there is none.
+    /// Returns when the peer's certificate expires, as the time since 1970, or `None` if there is
+    /// none.
     fn certificate_ends(&self, _: &Address) -> BoxFuture<'static, Option<Duration>> {
         async { None }.boxed()
     }

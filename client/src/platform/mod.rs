@@ -1,8 +1,9 @@
 //! The platform: the client's access to the outside world.
 //!
-//! It provides streams to brokers, wall-clock time and randomness. All other time comes from tokio's clock. So the same client
-//! runs over sockets and in a simulation, where streams are in-memory pipes, the clock jumps from event to event, and a
-//! seed determines all random choices, which makes every run reproducible.
+//! It provides streams to brokers, wall-clock time and randomness. All other time comes from
+//! tokio's clock. So the same client runs over sockets and in a simulation, where streams are
+//! in-memory pipes, the clock jumps from event to event, and a seed determines all random choices,
+//! which makes every run reproducible.
 
 mod clock;
 mod connector;

@@ -1,4 +1,5 @@
-//! An in-memory network for tests, with a client and scripted brokers on one thread and tokio's clock paused.
+//! An in-memory network for tests, with a client and scripted brokers on one thread and tokio's
+//! clock paused.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -22,7 +23,8 @@ const PIPE_BYTES: usize = 1 << 20;
 pub(crate) struct Network(Arc<Mutex<BTreeMap<Address, mpsc::UnboundedSender<DuplexStream>>>>);
 
 impl Network {
-    /// Listens at an address until the receiver is dropped. The receiver gets the broker's end of each connection.
+    /// Listens at an address until the receiver is dropped. The receiver gets the broker's end of
+    /// each connection.
     pub(crate) fn listen(&self, address: &Address) -> mpsc::UnboundedReceiver<DuplexStream> {
         let (sender, receiver) = mpsc::unbounded_channel();
         self.0.lock().insert(address.clone(), sender);

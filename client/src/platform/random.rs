@@ -24,7 +24,8 @@ impl Random {
         Self(Some(Arc::new(Mutex::new(SmallRng::seed_from_u64(seed)))))
     }
 
-    /// Returns an unguessable string (unless seeded) for an id, a nonce, a salt or a password. It never begins with a dash.
+    /// Returns an unguessable string (unless seeded) for an id, a nonce, a salt or a password. It
+    /// never begins with a dash.
     pub fn text(&self) -> String {
         let bytes: [u8; 18] = match &self.0 {
             None => rand::rng().random(),

@@ -11,7 +11,8 @@ use super::record::Record;
 use super::watch::Note;
 use crate::error::Error;
 
-/// The identity of a producer: its id and epoch. Brokers use it to detect duplicate batches (KIP-98).
+/// The identity of a producer: its id and epoch. Brokers use it to detect duplicate batches
+/// (KIP-98).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Identity {
     /// The producer id.
@@ -42,7 +43,8 @@ enum Body {
 #[derive(Debug)]
 pub(super) struct Batch {
     pub(super) partition: TopicPartition,
-    /// The batch number, which increases within the partition in the order in which records were appended.
+    /// The batch number, which increases within the partition in the order in which records were
+    /// appended.
     pub(super) number: u64,
     /// The time of its first record.
     pub(super) opened: Instant,
@@ -87,8 +89,8 @@ impl Batch {
         }
     }
 
-    /// Returns whether a record of this size fits: the batch has not been sent and stays below the limit. A record too
-    /// large for any batch gets its own.
+    /// Returns whether a record of this size fits: the batch has not been sent and stays below the
+    /// limit. A record too large for any batch gets its own.
     pub(super) fn takes(&self, bytes: usize, batch_bytes: usize) -> bool {
         let is_open = self.sent == 0 && self.stamp.is_none() && matches!(self.body, Body::Open(_));
         is_open && (self.count == 0 || self.bytes + bytes <= batch_bytes)

@@ -1,7 +1,7 @@
 //! Batches: all records that a producer has accepted and that are still waiting for an outcome.
 //!
-//! There is one [`Queue`] per partition. The producer's handles append to it, and the sender takes batches from it;
-//! both hold a lock for a short time. The logic is pure: time is an argument.
+//! There is one [`Queue`] per partition. The producer's handles append to it, and the sender takes
+//! batches from it; both hold a lock for a short time. The logic is pure: time is an argument.
 
 use std::collections::BTreeMap;
 
@@ -41,7 +41,8 @@ pub(super) struct SendContext<'a> {
     pub(super) is_free: &'a dyn Fn(NodeId) -> bool,
     /// The producer's identity; `Err` while it is unknown and nothing can be sent.
     pub(super) identity: Result<Option<Identity>, ()>,
-    /// Returns whether records can be sent to a partition: it must have been added to the transaction.
+    /// Returns whether records can be sent to a partition: it must have been added to the
+    /// transaction.
     pub(super) is_registered: &'a dyn Fn(&TopicPartition) -> bool,
     /// The maximum size of a request.
     pub(super) request_bytes: usize,
@@ -54,7 +55,8 @@ pub(super) struct Batches {
     queues: IndexMap<TopicPartition, Queue>,
     /// The number of callers that are waiting for a flush.
     pub(super) flushes: usize,
-    /// The queue at which the next plan begins. It rotates, so that full requests do not always leave out the same partitions.
+    /// The queue at which the next plan begins. It rotates, so that full requests do not always
+    /// leave out the same partitions.
     first_queue: usize,
     /// The index of the queue that got the last record.
     recent: usize,
@@ -79,8 +81,8 @@ impl Batches {
         queue.append(now, timestamp, record, note, &self.limits)
     }
 
-    /// Returns the index of the partition's queue, which is created for its first record. Records without a key come in
-    /// long runs for one partition, so this checks the last queue first.
+    /// Returns the index of the partition's queue, which is created for its first record. Records
+    /// without a key come in long runs for one partition, so this checks the last queue first.
     fn place(&mut self, partition: &TopicPartition) -> usize {
         if self.queues.get_index(self.recent).is_some_and(|(known, _)| known == partition) {
             return self.recent;
@@ -97,7 +99,8 @@ impl Batches {
         self.queues.get_mut(partition).expect("batches come from queues, which are never removed")
     }
 
-    /// Decides which batches to send now: at most one batch per partition and one request per broker.
+    /// Decides which batches to send now: at most one batch per partition and one request per
+    /// broker.
     pub(super) fn plan(&mut self, now: Instant, context: &SendContext<'_>) -> Plan {
         let mut plan = Plan::default();
         let mut weights: BTreeMap<NodeId, usize> = BTreeMap::new();

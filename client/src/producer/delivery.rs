@@ -1,6 +1,7 @@
 //! Deliveries: the outcomes of records that were handed to a producer.
 //!
-//! The records of a batch share one outcome and one channel. A delivery holds that channel and the record's index in the batch.
+//! The records of a batch share one outcome and one channel. A delivery holds that channel and the
+//! record's index in the batch.
 
 use std::future::Future;
 use std::pin::Pin;
@@ -15,7 +16,8 @@ use crate::error::Error;
 /// The broker's response for a batch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Acked {
-    /// The offset of its first record; `None` if the broker does not report it (acks=0, or a duplicate batch).
+    /// The offset of its first record; `None` if the broker does not report it (acks=0, or a
+    /// duplicate batch).
     pub(super) base_offset: Option<Offset>,
     /// The time of the append, if the topic uses that instead of the record's own timestamp.
     pub(super) append_time: Option<TimestampMs>,
@@ -29,13 +31,15 @@ pub(super) type SharedOutcome = Shared<oneshot::Receiver<Outcome>>;
 pub struct Delivered {
     /// The partition that the record specified, or that the partitioner chose.
     pub partition: TopicPartition,
-    /// Its offset; `None` with acks=0, and if a batch was sent again although the first attempt had succeeded.
+    /// Its offset; `None` with acks=0, and if a batch was sent again although the first attempt had
+    /// succeeded.
     pub offset: Option<Offset>,
     /// Its timestamp in the log.
     pub timestamp: TimestampMs,
 }
 
-/// A future that resolves to the position of a record in the log. The record is sent even if the future is dropped.
+/// A future that resolves to the position of a record in the log. The record is sent even if the
+/// future is dropped.
 #[derive(Clone, Debug)]
 #[must_use = "delivery errors are only reported here"]
 pub struct Delivery {

@@ -35,7 +35,8 @@ pub(super) fn request(
         .with_producer_epoch(before.map_or(-1, |before| before.epoch.get()))
 }
 
-/// Sends the request to a broker. For a transactional id, that broker must be the transaction coordinator.
+/// Sends the request to a broker. For a transactional id, that broker must be the transaction
+/// coordinator.
 pub(super) async fn fetch_identity(
     connection: &Connection,
     mut request: InitProducerIdRequest,

@@ -6,11 +6,13 @@
 //!   └── Delivery ◄─────────────────── outcome of the batch ◄──────────┘
 //! ```
 //!
-//! [`Producer::send`] returns as soon as the record is in a batch. The [`Delivery`] that it returns completes when the
-//! broker has responded. Records of one partition are written in the order in which `send` accepted them, unless the
-//! producer is not idempotent and allows several requests in flight.
+//! [`Producer::send`] returns as soon as the record is in a batch. The [`Delivery`] that it returns
+//! completes when the broker has responded. Records of one partition are written in the order in
+//! which `send` accepted them, unless the producer is not idempotent and allows several requests in
+//! flight.
 //!
-//! Batching is pure logic: `batches` decides what to send, given the time and the available brokers, and the sender task sends it.
+//! Batching is pure logic: `batches` decides what to send, given the time and the available
+//! brokers, and the sender task sends it.
 
 mod batch;
 mod batches;
@@ -58,7 +60,8 @@ const IDEMPOTENT_IN_FLIGHT_MAX: usize = 5;
 
 /// A producer. Its methods take `&self`: share it in an `Arc` between tasks.
 ///
-/// If it is dropped, pending records are still sent in the background. [`Producer::close`] waits for them.
+/// If it is dropped, pending records are still sent in the background. [`Producer::close`] waits
+/// for them.
 #[derive(Debug)]
 pub struct Producer {
     shared: Arc<Shared>,
@@ -75,7 +78,8 @@ struct Shared {
     room: Semaphore,
     /// Wakes the sender.
     wake: Notify,
-    /// Callers that send offsets to the transaction hold a read lock. Ending the transaction takes the write lock.
+    /// Callers that send offsets to the transaction hold a read lock. Ending the transaction takes
+    /// the write lock.
     offsets: RwLock<()>,
     closed: AtomicBool,
     watcher: Option<Arc<dyn Watcher>>,
@@ -91,7 +95,8 @@ struct State {
 }
 
 impl Producer {
-    /// Creates a producer for the cluster. It must be called on a tokio runtime, which runs the sender.
+    /// Creates a producer for the cluster. It must be called on a tokio runtime, which runs the
+    /// sender.
     pub fn new(cluster: Cluster, options: ProducerOptions) -> Result<Self, Error> {
         Self::with(cluster, options, None)
     }
@@ -115,10 +120,11 @@ impl Producer {
         Ok(Self { shared, sender })
     }
 
-    /// Accepts a record. Waits until the topic is known and the buffer has room, and returns a future of the delivery.
+    /// Accepts a record. Waits until the topic is known and the buffer has room, and returns a
+    /// future of the delivery.
     ///
-    /// Errors: [`Error::Invalid`] for a record over the size limits, UNKNOWN_TOPIC_OR_PARTITION for a topic or
-    /// partition that does not exist, [`Error::Closed`] after [`Producer::close`].
+    /// Errors: [`Error::Invalid`] for a record over the size limits, UNKNOWN_TOPIC_OR_PARTITION for
+    /// a topic or partition that does not exist, [`Error::Closed`] after [`Producer::close`].
     pub async fn send(&self, record: Record) -> Result<Delivery, Error> {
         let delivery = self.take(&record, None).await?;
         Ok(delivery.expect("there is a delivery for a record without a note"))
@@ -129,8 +135,9 @@ impl Producer {
         self.take(record, Some(note)).await.map(drop)
     }
 
-    /// Like [`Producer::post`], but never waits: if it would have to, it returns `false` and does not accept the record. Can be called
-    /// from any thread. `now` is an argument so that callers that send millions of records need not read the clock twice.
+    /// Like [`Producer::post`], but never waits: if it would have to, it returns `false` and does
+    /// not accept the record. Can be called from any thread. `now` is an argument so that callers
+    /// that send millions of records need not read the clock twice.
     pub fn try_post(&self, record: &Record, note: Note, now: Instant) -> Result<bool, Error> {
         let view = self.shared.cluster.view();
         let Some(topic) = view.topics.get(&record.topic) else { return Ok(false) };
@@ -163,13 +170,14 @@ impl Producer {
         result
     }
 
-    /// Sends a record and waits for the broker's response. This is slow for many records: use [`Producer::send`] instead.
+    /// Sends a record and waits for the broker's response. This is slow for many records: use
+    /// [`Producer::send`] instead.
     pub async fn write(&self, record: Record) -> Result<Delivered, Error> {
         self.send(record).await?.await
     }
 
-    /// Immediately sends all records that were accepted before this call, and waits until each is written or has failed. If a
-    /// record fails, its [`Delivery`] reports the error.
+    /// Immediately sends all records that were accepted before this call, and waits until each is
+    /// written or has failed. If a record fails, its [`Delivery`] reports the error.
     pub async fn flush(&self) {
         let guard = FlushGuard::new(&self.shared);
         let shares = self.shared.state.lock().batches.shares();
@@ -180,7 +188,8 @@ impl Producer {
     /// Sends the remaining records, waits for their outcome, and stops the sender.
     pub async fn close(mut self) {
         self.shared.close();
-        // An error means that the sender has panicked, which the `Delivery` futures have already reported.
+        // An error means that the sender has panicked, which the `Delivery` futures have already
+        // reported.
         let _ = (&mut self.sender).await;
     }
 
@@ -202,7 +211,8 @@ impl Producer {
         view.topics.get(name).cloned().ok_or_else(missing)
     }
 
-    /// Returns the number of permits for a record of this size, or an error if it exceeds the limits.
+    /// Returns the number of permits for a record of this size, or an error if it exceeds the
+    /// limits.
     fn permits(&self, bytes: usize) -> Result<u32, Error> {
         let options = &self.shared.options;
         let request_bytes =
@@ -219,13 +229,15 @@ impl Producer {
         Ok(u32::try_from(bytes).expect("records are smaller than requests"))
     }
 
-    /// Reserves buffer space for a record. The space is released when the record's batch is written or fails.
+    /// Reserves buffer space for a record. The space is released when the record's batch is written
+    /// or fails.
     async fn room_for(&self, bytes: usize) -> Result<(), Error> {
         let permits = self.permits(bytes)?;
         match self.shared.room.try_acquire_many(permits) {
             Ok(room) => room.forget(),
             Err(_) => {
-                // A caller that waits for space should not have to wait for the linger time as well.
+                // A caller that waits for space should not have to wait for the linger time as
+                // well.
                 let _guard = FlushGuard::new(&self.shared);
                 let room = self.shared.room.acquire_many(permits).await;
                 room.map_err(|_| Error::Closed)?.forget();
@@ -314,8 +326,8 @@ impl Shared {
         self.wake.notify_one();
     }
 
-    /// Notifies the callers that wait for a batch, and releases its space. A failure has already been reported to the transaction:
-    /// see [`State::fail_batch`].
+    /// Notifies the callers that wait for a batch, and releases its space. A failure has already
+    /// been reported to the transaction: see [`State::fail_batch`].
     fn settle(&self, batch: Batch, outcome: Outcome) {
         if let Some(watcher) = &self.watcher {
             let outcome = outcome.as_ref().map(|acked| acked.base_offset);
@@ -342,7 +354,8 @@ impl Shared {
 }
 
 impl State {
-    /// Returns the partition that the record specifies, else the partition for its key, else the current sticky partition.
+    /// Returns the partition that the record specifies, else the partition for its key, else the
+    /// current sticky partition.
     fn partition_for(
         &mut self,
         topic: &Topic,

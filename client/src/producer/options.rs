@@ -12,7 +12,8 @@ pub struct ProducerOptions {
     pub acks: Acks,
     /// True if brokers detect duplicate batches (`enable.idempotence`). Requires [`Acks::All`].
     pub idempotent: bool,
-    /// The transactional id, which identifies the producer across restarts (`transactional.id`). Requires [`ProducerOptions::idempotent`].
+    /// The transactional id, which identifies the producer across restarts (`transactional.id`).
+    /// Requires [`ProducerOptions::idempotent`].
     pub transactional_id: Option<String>,
     /// The time after which the coordinator aborts an open transaction (`transaction.timeout.ms`).
     pub transaction_timeout: Duration,
@@ -22,12 +23,13 @@ pub struct ProducerOptions {
     pub batch_bytes: usize,
     /// The time after which a batch is sent even if it is not full (`linger.ms`).
     pub linger: Duration,
-    /// The maximum number of unanswered requests per broker. With more than one, retries can change the order of
-    /// batches unless the producer is [`ProducerOptions::idempotent`].
+    /// The maximum number of unanswered requests per broker. With more than one, retries can change
+    /// the order of batches unless the producer is [`ProducerOptions::idempotent`].
     pub in_flight_max: usize,
     /// The maximum size of a request (`max.request.size`). A single larger batch is sent alone.
     pub request_bytes: usize,
-    /// The size up to which a single record may exceed `request_bytes`. `max.request.size` resets it.
+    /// The size up to which a single record may exceed `request_bytes`. `max.request.size` resets
+    /// it.
     pub record_bytes: usize,
     /// The time limit from `send` to the broker's response (`delivery.timeout.ms`).
     pub delivery_timeout: Duration,

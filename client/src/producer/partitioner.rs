@@ -1,8 +1,9 @@
 //! The partitioner, which chooses the partition of a record.
 //!
-//! A record with a key goes to the same partition as with the Java client, so that programs in several languages can
-//! write to one topic and each key still has one partition. Records without a key all go to one partition, so that
-//! batches fill up (KIP-480), and switch to another one every `batch_bytes` (KIP-794).
+//! A record with a key goes to the same partition as with the Java client, so that programs in
+//! several languages can write to one topic and each key still has one partition. Records without a
+//! key all go to one partition, so that batches fill up (KIP-480), and switch to another one every
+//! `batch_bytes` (KIP-794).
 
 use protocol::ids::PartitionIndex;
 
@@ -46,7 +47,8 @@ pub(super) struct Sticky {
 }
 
 impl Sticky {
-    /// Returns the partition for a record of this size. `random` returns a random number below its argument.
+    /// Returns the partition for a record of this size. `random` returns a random number below its
+    /// argument.
     pub(super) fn choose(
         &mut self,
         topic: &Topic,
@@ -101,7 +103,8 @@ mod tests {
 
     #[test]
     fn keys_go_to_the_same_partitions_as_with_javas_client() {
-        // Generated with org.apache.kafka.common.utils.Utils.murmur2 and BuiltInPartitioner.partitionForKey(_, 12) of 4.3.1.
+        // Generated with org.apache.kafka.common.utils.Utils.murmur2 and
+        // BuiltInPartitioner.partitionForKey(_, 12) of 4.3.1.
         let golden = [
             ("", 275_646_681, 9),
             ("a", -1_563_381_124, 4),

@@ -8,10 +8,12 @@
 //!                                              └── gave up ──► failed
 //! ```
 //!
-//! One rule preserves the order of records: once a batch is requeued for a retry ("came back" above) or is abandoned, nothing more is sent
-//! until all batches in flight have been answered. Requeued batches return to their old places in the queue.
+//! One rule preserves the order of records: once a batch is requeued for a retry ("came back"
+//! above) or is abandoned, nothing more is sent until all batches in flight have been answered.
+//! Requeued batches return to their old places in the queue.
 //!
-//! For an idempotent producer, each batch also has a sequence number, which follows the previous one without a gap:
+//! For an idempotent producer, each batch also has a sequence number, which follows the previous
+//! one without a gap:
 //!
 //! | event | effect on the sequence |
 //! |---|---|
@@ -20,16 +22,19 @@
 //! | it is abandoned, and an attempt had no response | the broker's sequence is unknown: a new epoch starts from 0 (KIP-360) |
 //! | the broker has lost the producer's state | a new epoch starts as well, unless another broker may have written the batch |
 //!
-//! A broker without any state for a producer accepts any first sequence number (KIP-360). If the very first batch needed a
-//! retry and the second did not, the second would be written first. So only one batch is in flight until a batch with the current
-//! identity (producer id and epoch) has been acknowledged.
+//! A broker without any state for a producer accepts any first sequence number (KIP-360). If the
+//! very first batch needed a retry and the second did not, the second would be written first. So
+//! only one batch is in flight until a batch with the current identity (producer id and epoch) has
+//! been acknowledged.
 //!
-//! Brokers detect duplicates among a producer's last five batches. The oldest batch in flight may be stuck at a former leader while
-//! the new leader accepts later ones. So the queue limits the distance from the oldest batch to the next one, not the number in flight.
+//! Brokers detect duplicates among a producer's last five batches. The oldest batch in flight may
+//! be stuck at a former leader while the new leader accepts later ones. So the queue limits the
+//! distance from the oldest batch to the next one, not the number in flight.
 //!
-//! A new epoch starts once no batch is in flight or stamped with the old epoch. If a batch is abandoned without a response,
-//! the batches behind it get new stamps. If the broker has already written one of them without acknowledging it, that batch is
-//! written twice. Without transactions, idempotence cannot prevent that.
+//! A new epoch starts once no batch is in flight or stamped with the old epoch. If a batch is
+//! abandoned without a response, the batches behind it get new stamps. If the broker has already
+//! written one of them without acknowledging it, that batch is written twice. Without transactions,
+//! idempotence cannot prevent that.
 //!
 //! The logic is pure: time is an argument, and the next action is a return value.
 
@@ -54,7 +59,8 @@ pub(super) struct Limits {
     pub(super) batch_bytes: usize,
     /// The time after which a batch is sent even if it is not full.
     pub(super) linger: Duration,
-    /// The maximum span of batch numbers in flight, counted from the oldest. Brokers remember the last five batches (KIP-98).
+    /// The maximum span of batch numbers in flight, counted from the oldest. Brokers remember the
+    /// last five batches (KIP-98).
     pub(super) in_flight_max: usize,
     /// The time limit from the first record of a batch to its outcome.
     pub(super) delivery_timeout: Duration,
@@ -81,12 +87,14 @@ pub(super) struct Queue {
     in_flight: BTreeMap<u64, SharedOutcome>,
     /// True after a batch was requeued or has failed, until no batch is in flight.
     unwinding: bool,
-    /// The number and sequence of a permanently rejected batch: the next batch reuses that sequence.
+    /// The number and sequence of a permanently rejected batch: the next batch reuses that
+    /// sequence.
     gap: Option<(u64, Sequence)>,
     /// True if the sequence under the current identity is no longer usable.
     broken: bool,
     identity: Option<Identity>,
-    /// True if the broker has accepted a batch with this identity, so that it can detect a gap in the sequence.
+    /// True if the broker has accepted a batch with this identity, so that it can detect a gap in
+    /// the sequence.
     established: bool,
     next_sequence: Sequence,
     next_number: u64,
@@ -143,7 +151,8 @@ impl Queue {
         Appended { delivery, wake: !fits || (is_full && !was_full) }
     }
 
-    /// Returns when the first batch can be sent, or `None` if there is none or it must wait for batches in flight.
+    /// Returns when the first batch can be sent, or `None` if there is none or it must wait for
+    /// batches in flight.
     pub(super) fn due(&self, limits: &Limits, is_flushing: bool) -> Option<Instant> {
         let head = self.waiting.front()?;
         let ahead_max = if self.is_unestablished() { 1 } else { limits.in_flight_max };
@@ -162,7 +171,8 @@ impl Queue {
         self.broken && self.identity == current && !self.waiting.is_empty()
     }
 
-    /// Takes the first batch, to be sent under the `current` identity if the producer is idempotent.
+    /// Takes the first batch, to be sent under the `current` identity if the producer is
+    /// idempotent.
     pub(super) fn take(&mut self, current: Option<Identity>) -> Option<Batch> {
         if !self.has_in_flight() {
             self.unwinding = false;
@@ -194,7 +204,8 @@ impl Queue {
         self.last_error = None;
     }
 
-    /// Requeues a batch. `lost_track` means that the broker has lost or no longer accepts the sequence.
+    /// Requeues a batch. `lost_track` means that the broker has lost or no longer accepts the
+    /// sequence.
     pub(super) fn requeue(
         &mut self,
         now: Instant,
@@ -208,21 +219,24 @@ impl Queue {
         self.unwinding = true;
         self.broken |= lost_track;
         self.failures += 1;
-        // Use a fixed value from the middle of the jitter range, since a single partition gains little from randomness.
+        // Use a fixed value from the middle of the jitter range, since a single partition gains
+        // little from randomness.
         self.not_before = Some(now + limits.backoff.wait(self.failures.min(8), 0.5));
         self.last_error = Some(error);
         let place = self.waiting.partition_point(|waiting| waiting.number < batch.number);
         self.waiting.insert(place, batch);
     }
 
-    /// Handles a batch that has failed permanently. `is_rejected` means that the broker did not write the latest attempt.
+    /// Handles a batch that has failed permanently. `is_rejected` means that the broker did not
+    /// write the latest attempt.
     pub(super) fn fail_batch(&mut self, batch: &Batch, is_rejected: bool) {
         self.remove_in_flight(batch);
         self.forget(batch, is_rejected && !batch.may_be_written);
     }
 
-    /// Returns whether a sequence error for this batch means that the broker has lost the producer's state. Returns `false` if an earlier
-    /// batch is still pending, or if an earlier attempt may have written this batch, since the error may then come from a former leader.
+    /// Returns whether a sequence error for this batch means that the broker has lost the
+    /// producer's state. Returns `false` if an earlier batch is still pending, or if an earlier
+    /// attempt may have written this batch, since the error may then come from a former leader.
     pub(super) fn has_lost_track(&self, batch: &Batch) -> bool {
         !batch.may_be_written && !self.is_behind_another(batch)
     }
@@ -252,7 +266,8 @@ impl Queue {
         expired
     }
 
-    /// Returns the deadline of the first batch, or `None` while batches are in flight: their responses trigger a new check anyway.
+    /// Returns the deadline of the first batch, or `None` while batches are in flight: their
+    /// responses trigger a new check anyway.
     pub(super) fn expires_at(&self, limits: &Limits) -> Option<Instant> {
         let head = self.waiting.front().filter(|_| !self.has_in_flight());
         head.map(|head| head.opened + limits.delivery_timeout)
@@ -315,7 +330,8 @@ impl Queue {
         }
     }
 
-    /// Switches to the producer's current identity if no batch has the old one, or if the old one is unusable.
+    /// Switches to the producer's current identity if no batch has the old one, or if the old one
+    /// is unusable.
     fn adopt(&mut self, current: Option<Identity>) {
         if self.identity == current {
             return;
@@ -448,7 +464,8 @@ mod tests {
 
     #[test]
     fn only_one_batch_is_in_flight_until_the_broker_knows_the_producer() {
-        // Regression test: on a new topic, the first batch failed with UNKNOWN_TOPIC_OR_PARTITION and the second was written first.
+        // Regression test: on a new topic, the first batch failed with UNKNOWN_TOPIC_OR_PARTITION
+        // and the second was written first.
         let mut story = Story::new();
         for _ in 0..7 {
             drop(story.append());
@@ -497,7 +514,8 @@ mod tests {
         assert_eq!(stamps(&story.take_all()), [(0, 1), (0, 2), (0, 3), (0, 4)]);
     }
 
-    /// Regression test (found by simulation): the leader wrote a batch and died, and a former leader reported a gap.
+    /// Regression test (found by simulation): the leader wrote a batch and died, and a former
+    /// leader reported a gap.
     #[test]
     fn a_batch_that_may_have_been_written_keeps_its_sequence() {
         let mut story = Story::established();
@@ -529,7 +547,8 @@ mod tests {
         assert_eq!(stamps(&story.take_all()), [(0, 1)]);
     }
 
-    /// Regression test: the next batch reused the sequence, and the broker acknowledged it as a duplicate without writing it.
+    /// Regression test: the next batch reused the sequence, and the broker acknowledged it as a
+    /// duplicate without writing it.
     #[test]
     fn the_sequence_of_a_rejected_retry_is_not_reused_if_an_earlier_attempt_may_be_written() {
         let mut story = Story::established();
@@ -604,8 +623,8 @@ mod tests {
         use super::*;
 
         proptest! {
-            /// For any order of responses, the broker gets what idempotence requires: sequences without
-            /// gaps, and records in the order in which they were appended.
+            /// For any order of responses, the broker gets what idempotence requires: sequences
+            /// without gaps, and records in the order in which they were appended.
             #[test]
             fn a_broker_that_checks_sequences_gets_every_record_once_and_in_order(
                 steps in proptest::collection::vec(0u8..7, 1..120),

@@ -59,7 +59,8 @@ impl Record {
 
     /// Returns the maximum size of the record in a batch before compression.
     pub(super) fn size_in_bytes(&self) -> usize {
-        /// The maximum overhead of a record: the attributes byte, and six varints of up to five or ten bytes each.
+        /// The maximum overhead of a record: the attributes byte, and six varints of up to five or
+        /// ten bytes each.
         const FRAME: usize = 1 + 5 + 10 + 5 + 5 + 5 + 5;
         let length = |bytes: &Option<Bytes>| bytes.as_ref().map_or(0, Bytes::len);
         let header = |header: &Header| 10 + header.key.len() + length(&header.value);

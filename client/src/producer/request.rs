@@ -19,7 +19,8 @@ use crate::wire::millis;
 /// The last version that uses topic names. Later ones use topic ids.
 const BY_NAME_MAX: i16 = 12;
 
-/// Returns the Produce version for these batches, at most `limit`. A version with topic ids is only used if all ids are known.
+/// Returns the Produce version for these batches, at most `limit`. A version with topic ids is only
+/// used if all ids are known.
 pub(super) fn version(
     connection: &Connection,
     view: &ClusterView,

@@ -1,7 +1,9 @@
-//! Watchers, which are notified once per batch, whereas a [`Delivery`](super::Delivery) tracks a single record.
+//! Watchers, which are notified once per batch, whereas a [`Delivery`](super::Delivery) tracks a
+//! single record.
 //!
-//! A load generator must measure delivery times for two million records per second. A future for each would cost more than
-//! the record itself. A few bytes of user data that come back with the batch are much cheaper.
+//! A load generator must measure delivery times for two million records per second. A future for
+//! each would cost more than the record itself. A few bytes of user data that come back with the
+//! batch are much cheaper.
 
 use std::fmt;
 
@@ -25,7 +27,8 @@ pub struct Settled<'a> {
 
 /// Receives the outcomes of batches.
 pub trait Watcher: fmt::Debug + Send + Sync {
-    /// Called by the producer's sender for each batch. It must return quickly, since it blocks the sender.
+    /// Called by the producer's sender for each batch. It must return quickly, since it blocks the
+    /// sender.
     fn settled(&self, settled: Settled<'_>);
 
     /// Called when a batch has failed, and will be sent again.

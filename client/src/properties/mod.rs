@@ -1,9 +1,11 @@
 //! Reads `.properties` files as Java does.
 //!
-//! Users reuse files written for Java, so the full grammar is supported: comments with `#` and `!`, keys that end at the first
-//! `=`, `:` or blank, escapes with a backslash, and continued lines. There are two differences from Java. First, files are read as UTF-8,
-//! which is what editors write. Only a file that is not valid UTF-8 is read as ISO-8859-1, the encoding that Java uses. Second, a single
-//! backslash at the end of the file is ignored, whereas Java reads it as an empty key.
+//! Users reuse files written for Java, so the full grammar is supported: comments with `#` and `!`,
+//! keys that end at the first `=`, `:` or blank, escapes with a backslash, and continued lines.
+//! There are two differences from Java. First, files are read as UTF-8, which is what editors
+//! write. Only a file that is not valid UTF-8 is read as ISO-8859-1, the encoding that Java uses.
+//! Second, a single backslash at the end of the file is ignored, whereas Java reads it as an empty
+//! key.
 //!
 //! Use [`parse`] for line numbers, and [`Properties`] to look up keys.
 
@@ -58,7 +60,8 @@ fn logical_lines(text: &str) -> impl Iterator<Item = (usize, String)> {
         let mut joined = String::new();
         while let Some((at, line)) = lines.next() {
             let line = line.trim_start_matches(is_blank);
-            // Skip comments until the logical line has content, even if the previous line was only a backslash.
+            // Skip comments until the logical line has content, even if the previous line was only
+            // a backslash.
             if joined.is_empty() {
                 if line.is_empty() || line.starts_with(['#', '!']) {
                     continue;
@@ -83,7 +86,8 @@ fn natural_lines(text: &str) -> impl Iterator<Item = &str> {
     text.split('\n').flat_map(|line| line.strip_suffix('\r').unwrap_or(line).split('\r'))
 }
 
-/// Returns whether the line ends with an odd number of backslashes. An even number consists only of escaped backslashes.
+/// Returns whether the line ends with an odd number of backslashes. An even number consists only of
+/// escaped backslashes.
 fn is_continued(line: &str) -> bool {
     line.bytes().rev().take_while(|byte| *byte == b'\\').count() % 2 == 1
 }

@@ -1,8 +1,10 @@
-//! Configuration providers, which replace variables such as `${file:/etc/secrets.properties:password}` in values (KIP-297, KIP-421).
+//! Configuration providers, which replace variables such as
+//! `${file:/etc/secrets.properties:password}` in values (KIP-297, KIP-421).
 //!
-//! The three providers that come with Kafka are supported, with the limits of KIP-887 and KIP-993. As in Kafka, a variable that
-//! names no configured provider is plain text, and a provided value is not searched for further variables. Kafka also keeps a variable
-//! that its provider cannot resolve, so that it becomes the password. Here, that is an error.
+//! The three providers that come with Kafka are supported, with the limits of KIP-887 and KIP-993.
+//! As in Kafka, a variable that names no configured provider is plain text, and a provided value is
+//! not searched for further variables. Kafka also keeps a variable that its provider cannot
+//! resolve, so that it becomes the password. Here, that is an error.
 //!
 //! Errors name files and variables, but never contain a provided value.
 
@@ -33,11 +35,13 @@ enum Provider {
     File(AllowedPaths),
     /// `${name:directory:file}` is the content of a file.
     Directory(AllowedPaths),
-    /// `${name:variable}` is an environment variable whose name matches the pattern, if there is one.
+    /// `${name:variable}` is an environment variable whose name matches the pattern, if there is
+    /// one.
     Environment(Option<Regex>),
 }
 
-/// The files and directories that a provider may read, without symbolic links. All are allowed if the list is empty.
+/// The files and directories that a provider may read, without symbolic links. All are allowed if
+/// the list is empty.
 #[derive(Debug)]
 struct AllowedPaths(Vec<PathBuf>);
 
@@ -203,7 +207,8 @@ impl AllowedPaths {
         members(list).map(real).collect::<Result<_, _>>().map(Self)
     }
 
-    /// Reads a file, unless it is outside these paths after `..` and symbolic links have been followed.
+    /// Reads a file, unless it is outside these paths after `..` and symbolic links have been
+    /// followed.
     fn read(&self, variable: Variable<'_>, path: &Path) -> Result<Vec<u8>, ProviderError> {
         let unreadable = |error: io::Error| {
             let why = format!("cannot read {}: {error}", path.display());
@@ -236,7 +241,8 @@ fn members(list: &str) -> impl Iterator<Item = &str> {
 }
 
 impl<'a> Variable<'a> {
-    /// Returns the variables in a value. The path ends at the first colon, and the key at the first closing brace.
+    /// Returns the variables in a value. The path ends at the first colon, and the key at the first
+    /// closing brace.
     pub fn all_in(value: &'a str) -> impl Iterator<Item = Self> {
         let mut end = 0;
         std::iter::from_fn(move || {

@@ -73,8 +73,8 @@ impl Backlog {
         Err(Error::Invalid(format!("topic \"{topic}\" was deleted during the replay: repeat it")))
     }
 
-    /// Drops the offsets before the stored position. `waits` makes it wait for a transaction that may change the position.
-    /// Returns the number of offsets after it that are deleted.
+    /// Drops the offsets before the stored position. `waits` makes it wait for a transaction that
+    /// may change the position. Returns the number of offsets after it that are deleted.
     pub(super) async fn resume(
         &mut self,
         admin: &Admin,

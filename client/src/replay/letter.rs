@@ -21,16 +21,19 @@ pub(super) struct DeadLetterRecord {
     pub(super) origin: TopicPartition,
     /// The offset of the original record.
     pub(super) offset: Offset,
-    /// The id of its topic, and the leader epoch when the letter was written. Kafka's letters lack them, as do those with content.
+    /// The id of its topic, and the leader epoch when the letter was written. Kafka's letters lack
+    /// them, as do those with content.
     identity: Option<(TopicId, LeaderEpoch)>,
     /// The letter without the broker's headers.
     pub(super) record: consumer::Record,
 }
 
-/// The rule for the partition of a replayed job. A job without a key always returns to its partition.
+/// The rule for the partition of a replayed job. A job without a key always returns to its
+/// partition.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Partitioning {
-    /// The recorded partition if a well-known partitioner maps the key to it, and otherwise [`Partitioning::Murmur2`].
+    /// The recorded partition if a well-known partitioner maps the key to it, and otherwise
+    /// [`Partitioning::Murmur2`].
     #[default]
     Auto,
     /// The partition that the job was in.
@@ -42,7 +45,8 @@ pub enum Partitioning {
 }
 
 impl DeadLetterRecord {
-    /// Returns `None` for any other record. The broker's headers follow those of the job, so only the last one of each name counts.
+    /// Returns `None` for any other record. The broker's headers follow those of the job, so only
+    /// the last one of each name counts.
     pub(super) fn parse(mut record: consumer::Record) -> Option<Self> {
         let headers = &mut record.headers;
         let topic = TopicName::new(&take::<String>(headers, "topic")?).ok()?;
@@ -59,7 +63,8 @@ impl DeadLetterRecord {
         Some(Self { group, origin: TopicPartition { topic, partition }, offset, identity, record })
     }
 
-    /// Returns whether the record at the letter's offset is its job. A topic reuses offsets if it is recreated, or has lost records.
+    /// Returns whether the record at the letter's offset is its job. A topic reuses offsets if it
+    /// is recreated, or has lost records.
     pub(super) fn is_about(&self, record: &consumer::Record, topic: TopicId) -> bool {
         match self.identity {
             Some((id, epoch)) => id == topic && record.leader_epoch <= epoch,
@@ -75,7 +80,8 @@ impl DeadLetterRecord {
             || headers.iter().any(|header| !header.key.starts_with(PREFIX.as_bytes()))
     }
 
-    /// Returns the record to write to a topic with `count` partitions. It is a copy, so that it does not keep a whole batch in memory.
+    /// Returns the record to write to a topic with `count` partitions. It is a copy, so that it
+    /// does not keep a whole batch in memory.
     pub(super) fn into_job(self, partitioning: Partitioning, count: usize) -> Record {
         let copy = |bytes: &Bytes| Bytes::copy_from_slice(bytes);
         let header =
@@ -93,7 +99,8 @@ impl DeadLetterRecord {
 }
 
 impl Partitioning {
-    /// Returns `None` to leave the choice to the producer, which uses murmur2. `recorded` is below `count`.
+    /// Returns `None` to leave the choice to the producer, which uses murmur2. `recorded` is below
+    /// `count`.
     fn choose(
         self,
         key: Option<&[u8]>,

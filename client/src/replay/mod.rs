@@ -1,11 +1,14 @@
 //! A replay, which writes the dead letters of a share group back to their topics (KIP-1191).
 //!
-//! A replay works in rounds. Each reads some letters, and then writes their jobs and its new position in one transaction. A repetition
-//! therefore continues exactly where the last round has ended, and a second replay fences the first.
+//! A replay works in rounds. Each reads some letters, and then writes their jobs and its new
+//! position in one transaction. A repetition therefore continues exactly where the last round has
+//! ended, and a second replay fences the first.
 //!
-//! The position passes a letter of the group only if it was replayed, or if the user has chosen to [skip failures](Replay::skips_failures).
+//! The position passes a letter of the group only if it was replayed, or if the user has chosen to
+//! [skip failures](Replay::skips_failures).
 //!
-//! Anybody who may write to the dead letter topic can forge a letter. A replay therefore writes only to topics that the group reads.
+//! Anybody who may write to the dead letter topic can forge a letter. A replay therefore writes
+//! only to topics that the group reads.
 
 mod backlog;
 mod letter;
@@ -48,11 +51,13 @@ pub struct Replay {
     pub is_dry_run: bool,
     /// The number of replayed letters at which it ends.
     pub replayed_max: usize,
-    /// True if the position passes the letters that cannot be replayed. Otherwise, the replay ends before the first one.
+    /// True if the position passes the letters that cannot be replayed. Otherwise, the replay ends
+    /// before the first one.
     pub skips_failures: bool,
     /// The number of skipped failures at which it ends, so that the report can name each one.
     pub failures_max: usize,
-    /// Tells the user of a failure before the position passes it, since a crash would lose the report. An error ends the replay.
+    /// Tells the user of a failure before the position passes it, since a crash would lose the
+    /// report. An error ends the replay.
     pub announce: fn(&FailedDeadLetter) -> io::Result<()>,
     /// The size of the largest batch that it reads, after decompression. It fails at a larger one.
     pub batch_bytes_max: usize,
@@ -95,7 +100,8 @@ impl Replay {
         self.start(admin, report).await?.replay_all().await
     }
 
-    /// Fences any earlier replay and finds the position. A caller that may interrupt the replay uses this instead of [`Replay::run`].
+    /// Fences any earlier replay and finds the position. A caller that may interrupt the replay
+    /// uses this instead of [`Replay::run`].
     #[boxed]
     pub async fn start<'a>(
         &'a self,
@@ -152,7 +158,8 @@ pub struct Run<'a> {
 }
 
 impl Run<'_> {
-    /// Replays the letters that existed at the start. If the future is dropped, call [`Run::abort`].
+    /// Replays the letters that existed at the start. If the future is dropped, call
+    /// [`Run::abort`].
     #[boxed]
     pub async fn replay_all(&mut self) -> Result<(), Error> {
         self.report.remaining = Some(self.backlog.offsets());
@@ -179,7 +186,8 @@ impl Run<'_> {
         }
     }
 
-    /// Aborts the open transaction, which would hold back `read_committed` groups. A replay that has taken over continues.
+    /// Aborts the open transaction, which would hold back `read_committed` groups. A replay that
+    /// has taken over continues.
     pub async fn abort(self) -> Result<(), Error> {
         match self.writer {
             Some(writer) => writer.abort().await,

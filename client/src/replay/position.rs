@@ -1,10 +1,12 @@
 //! The position of the replays of a share group, which two consumer groups store.
 //!
-//! `GROUP.replay` has the exact position, because it is committed with the jobs. But such offsets expire after
-//! `offsets.retention.minutes`, which is usually long before the letters do. Only a plain commit can ask for a longer time, and nothing
-//! fences such a commit. So it goes to a second group, `GROUP.replay.kept`, which counts only after the first has expired.
+//! `GROUP.replay` has the exact position, because it is committed with the jobs. But such offsets
+//! expire after `offsets.retention.minutes`, which is usually long before the letters do. Only a
+//! plain commit can ask for a longer time, and nothing fences such a commit. So it goes to a second
+//! group, `GROUP.replay.kept`, which counts only after the first has expired.
 //!
-//! A late commit may reach a new topic with the same name. The metadata of each offset therefore begins with the id of its topic.
+//! A late commit may reach a new topic with the same name. The metadata of each offset therefore
+//! begins with the id of its topic.
 
 use std::time::Duration;
 
@@ -26,7 +28,8 @@ const KEPT_FOR: Duration = Duration::from_secs(100 * 365 * 24 * 3600);
 /// The end of the metadata of a copy that the exact position may have passed.
 const UNFINISHED: &str = " unfinished";
 
-/// Returns the consumer group that has the position of a share group's replays. It is also their transactional id.
+/// Returns the consumer group that has the position of a share group's replays. It is also their
+/// transactional id.
 pub fn position_group(group: &str) -> String {
     format!("{group}{POSITION_SUFFIX}")
 }
@@ -40,8 +43,8 @@ pub(super) fn at(topic: TopicId, offset: Offset) -> CommittedOffset {
     CommittedOffset { metadata: topic.to_string(), ..CommittedOffset::at(offset) }
 }
 
-/// Returns the position. Fails if it has expired after an interrupted replay, since the copy would then repeat letters, and if it
-/// belongs to another topic.
+/// Returns the position. Fails if it has expired after an interrupted replay, since the copy would
+/// then repeat letters, and if it belongs to another topic.
 #[boxed]
 pub(super) async fn load(
     admin: &Admin,
@@ -53,7 +56,8 @@ pub(super) async fn load(
     let exact = position_group(group);
     let copy = copy_group(group);
     let isolation = if waits { Isolation::ReadCommitted } else { Isolation::ReadUncommitted };
-    // A replay that begins meanwhile writes in the opposite order, so its position cannot look expired.
+    // A replay that begins meanwhile writes in the opposite order, so its position cannot look
+    // expired.
     let mut position = fetch(admin, &copy, partitions, isolation).await?;
     let current = fetch(admin, &exact, partitions, isolation).await?;
     position.extend(current.clone());

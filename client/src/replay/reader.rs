@@ -1,4 +1,5 @@
-//! A reader, which returns records by their offsets. It keeps its last fetch, since the next offset is usually in it.
+//! A reader, which returns records by their offsets. It keeps its last fetch, since the next offset
+//! is usually in it.
 
 use protocol::ErrorCode;
 use protocol::ids::{Offset, TopicPartition};
@@ -35,7 +36,8 @@ impl Reader {
         Self { cluster: cluster.clone(), batch_bytes_max, last: None }
     }
 
-    /// Fails if an open transaction holds the offset back, since that says nothing about its record.
+    /// Fails if an open transaction holds the offset back, since that says nothing about its
+    /// record.
     pub(super) async fn read(&mut self, of: &TopicPartition, at: Offset) -> Result<Read, Error> {
         let is_useful = |(last, peek): &(TopicPartition, Peek)| {
             last == of && (peek.next_offset()..peek.end_offset()).contains(&at)
@@ -76,7 +78,8 @@ impl Reader {
     }
 }
 
-/// Fetches until the leader answers, and neither a quota nor the object store withholds the records.
+/// Fetches until the leader answers, and neither a quota nor the object store withholds the
+/// records.
 #[boxed]
 async fn fetch(cluster: &Cluster, of: &TopicPartition, at: Offset) -> Result<Peek, Error> {
     let attempt = || async {

@@ -90,7 +90,8 @@ impl<'a> Source<'a> {
         Ok(Self { plan, targets, letters: reader(), originals: reader() })
     }
 
-    /// Reads the first of these offsets. `before` has the earlier rounds, which count toward the limits of the replay.
+    /// Reads the first of these offsets. `before` has the earlier rounds, which count toward the
+    /// limits of the replay.
     pub(super) async fn read(
         &mut self,
         of: &TopicPartition,

@@ -1,7 +1,8 @@
 //! The size of a round, which follows the speed of the rounds before it.
 //!
-//! A transaction that a quota slows down must still end before its timeout. The first round has a single job, so a replay that begins at
-//! a refused job does not write the later ones: groups with `read_uncommitted` would get them despite the abort.
+//! A transaction that a quota slows down must still end before its timeout. The first round has a
+//! single job, so a replay that begins at a refused job does not write the later ones: groups with
+//! `read_uncommitted` would get them despite the abort.
 
 use std::time::Duration;
 

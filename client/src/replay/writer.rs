@@ -10,7 +10,8 @@ use crate::consumer::GroupMetadata;
 use crate::error::Error;
 use crate::producer::{Compression, Producer, ProducerOptions, Record};
 
-/// The shortest transaction timeout. A replay that was killed holds back `read_committed` groups until its transaction times out.
+/// The shortest transaction timeout. A replay that was killed holds back `read_committed` groups
+/// until its transaction times out.
 const TIMEOUT_MIN: Duration = Duration::from_secs(30);
 /// The longest one, which is the default of `transaction.max.timeout.ms`.
 const TIMEOUT_MAX: Duration = Duration::from_secs(15 * 60);
@@ -46,7 +47,8 @@ impl<'a> Writer<'a> {
         Ok(Self { admin, group, producer })
     }
 
-    /// Marks the copy of the position as unfinished. The exact position is stored first, so that it can be missing only after it has expired.
+    /// Marks the copy of the position as unfinished. The exact position is stored first, so that it
+    /// can be missing only after it has expired.
     pub(super) async fn begin(&self, backlog: &Backlog) -> Result<(), Error> {
         self.commit(Vec::new(), backlog).await?;
         position::keep(self.admin, self.group, &backlog.position(), false).await
@@ -64,7 +66,8 @@ impl<'a> Writer<'a> {
             return self.producer.commit_transaction().await;
         };
         let aborted = self.producer.abort_transaction().await;
-        // Only a refusal lets the replay continue. Any other error says more than that of the abort.
+        // Only a refusal lets the replay continue. Any other error says more than that of the
+        // abort.
         Err(aborted.err().filter(|_| is_refusal(&error)).unwrap_or(error))
     }
 

@@ -123,7 +123,8 @@ fn quoted_text(rest: &mut &str, quote: char) -> Option<String> {
     }
 }
 
-/// Reads the part of an escape sequence after the backslash, by the rules of Java's `StreamTokenizer`.
+/// Reads the part of an escape sequence after the backslash, by the rules of Java's
+/// `StreamTokenizer`.
 fn escaped(rest: &mut &str) -> Option<char> {
     let first = rest.chars().next()?;
     let longest = if first <= '3' { 3 } else { 2 };

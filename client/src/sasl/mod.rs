@@ -30,7 +30,8 @@ pub enum Login {
 }
 
 impl Login {
-    /// Creates a login with a user name and password. Returns `None` if the mechanism does not use them.
+    /// Creates a login with a user name and password. Returns `None` if the mechanism does not use
+    /// them.
     pub fn of_user(mechanism: Mechanism, user: User) -> Option<Self> {
         match mechanism {
             Mechanism::Plain => Some(Self::Plain(user)),
@@ -57,7 +58,8 @@ impl Login {
     }
 }
 
-/// Authenticates on a new connection, after ApiVersions. Returns the session lifetime, if it is limited (KIP-368).
+/// Authenticates on a new connection, after ApiVersions. Returns the session lifetime, if it is
+/// limited (KIP-368).
 pub(crate) async fn log_in(
     connection: &Connection,
     login: &Login,
@@ -88,7 +90,8 @@ pub(crate) async fn log_in(
             if reply.token.is_empty() {
                 return Ok(reply.lifetime);
             }
-            // The response contains an error, and the client must send a final message (RFC 7628, section 3.2.3).
+            // The response contains an error, and the client must send a final message (RFC 7628,
+            // section 3.2.3).
             Ok(send_token(connection, "\x01".into(), doing).await?.lifetime)
         }
         Login::Scram(hash, user) => {

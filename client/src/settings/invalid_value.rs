@@ -1,7 +1,7 @@
 //! The reasons why the value of a setting is invalid.
 //!
-//! The wording depends on the program: [`fmt::Display`] is for Sapwood's own commands, and Kafka's scripts
-//! use Kafka's messages instead.
+//! The wording depends on the program: [`fmt::Display`] is for Sapwood's own commands, and Kafka's
+//! scripts use Kafka's messages instead.
 
 use std::fmt;
 
@@ -20,7 +20,8 @@ pub enum InvalidValue {
     NotAChoice(Choice),
     /// It names an unknown class.
     UnknownClass,
-    /// This client does not support the value, although other clients may. The string gives the reason.
+    /// This client does not support the value, although other clients may. The string gives the
+    /// reason.
     Unsupported(&'static str),
 }
 

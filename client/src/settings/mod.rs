@@ -1,17 +1,20 @@
-//! Client settings from `-X KEY=VALUE` and `--command-config FILE`, which control how to connect, read and write. The
-//! keys are the same as in Kafka's Java client and librdkafka.
+//! Client settings from `-X KEY=VALUE` and `--command-config FILE`, which control how to connect,
+//! read and write. The keys are the same as in Kafka's Java client and librdkafka.
 //!
 //! The `table` has one row per key. There are three kinds of keys:
 //!
 //! - *in effect*: it changes this client's behaviour;
-//! - *no effect*: it configures internals of another client, and is accepted so that existing files keep working;
-//! - *unknown*: an error with suggestions if the user typed it, or a warning if it is in a file (as with Java's client).
+//! - *no effect*: it configures internals of another client, and is accepted so that existing files
+//!   keep working;
+//! - *unknown*: an error with suggestions if the user typed it, or a warning if it is in a file (as
+//!   with Java's client).
 //!
-//! Kafka's scripts use the same table through [`Settings::of_java`], which only recognizes the Java client's keys and
-//! ignores settings for other kinds of clients. It reports invalid values as [`InvalidValue`], for which the scripts
-//! use Kafka's messages.
+//! Kafka's scripts use the same table through [`Settings::of_java`], which only recognizes the Java
+//! client's keys and ignores settings for other kinds of clients. It reports invalid values as
+//! [`InvalidValue`], for which the scripts use Kafka's messages.
 //!
-//! A setting that would silently weaken security, such as an unsupported authentication mechanism, is an error.
+//! A setting that would silently weaken security, such as an unsupported authentication mechanism,
+//! is an error.
 
 mod invalid_value;
 mod parse;
@@ -83,8 +86,8 @@ pub enum InvalidSetting {
 }
 
 impl Settings {
-    /// Reads a `.properties` file of client settings, like Kafka's tools. Unknown keys are collected in
-    /// [`Settings::unknown`], so that the caller can warn about them.
+    /// Reads a `.properties` file of client settings, like Kafka's tools. Unknown keys are
+    /// collected in [`Settings::unknown`], so that the caller can warn about them.
     pub fn read(&mut self, path: &Path) -> Result<(), InvalidSetting> {
         let failed =
             |cause: String| InvalidSetting::File { path: path.display().to_string(), cause };
@@ -102,7 +105,8 @@ impl Settings {
         Ok(())
     }
 
-    /// Reads the settings of one [`Kind`], using only the Java client's names and values. Ignores all other keys.
+    /// Reads the settings of one [`Kind`], using only the Java client's names and values. Ignores
+    /// all other keys.
     pub fn of_java<'a>(
         kind: Kind,
         all: impl Iterator<Item = (&'a str, &'a str)>,
@@ -159,7 +163,8 @@ impl Settings {
         &self.unknown
     }
 
-    /// Applies the options for connecting. Fails if a certificate or key is not readable, or the login is invalid.
+    /// Applies the options for connecting. Fails if a certificate or key is not readable, or the
+    /// login is invalid.
     pub fn apply_to_cluster(&self, options: &mut ClusterOptions) -> Result<(), InvalidSetting> {
         self.apply(|effect, value| match effect {
             Effect::Cluster(set) => set(options, value),
@@ -199,7 +204,8 @@ impl Settings {
     }
 }
 
-/// Calls `set` with the value after its variables have been replaced. An error shows the variables, since their values may be secret.
+/// Calls `set` with the value after its variables have been replaced. An error shows the variables,
+/// since their values may be secret.
 fn resolved(
     providers: &Providers,
     written: &str,

@@ -248,7 +248,8 @@ const SETTINGS: &[Setting] = &[
         &[],
         &[Consumer(|options, text| {
             let interval = parse::millis(text)?;
-            // Only change the interval: `enable.auto.commit` controls whether automatic commits are enabled.
+            // Only change the interval: `enable.auto.commit` controls whether automatic commits are
+            // enabled.
             options.auto_commit = options.auto_commit.map(|_| interval);
             Ok(())
         })],
@@ -307,7 +308,8 @@ const SETTINGS: &[Setting] = &[
 /// The default commit interval of Java's consumer.
 const AUTO_COMMIT_INTERVAL: Duration = Duration::from_secs(5);
 
-/// Key prefixes of unsupported features. Such keys are ignored: they only matter together with `security.protocol`, which is validated.
+/// Key prefixes of unsupported features. Such keys are ignored: they only matter together with
+/// `security.protocol`, which is validated.
 const IGNORED_PREFIXES: &[&str] = &["ssl.", "sasl.", "security."];
 
 /// The row for all keys with these prefixes.
@@ -339,7 +341,8 @@ impl Setting {
         all().find(|row| row.name == name)
     }
 
-    /// Converts librdkafka's spelling of a value to the Java client's. Returns other values unchanged.
+    /// Converts librdkafka's spelling of a value to the Java client's. Returns other values
+    /// unchanged.
     pub(super) fn in_java<'a>(&self, value: &'a str) -> &'a str {
         let meant = WORDS.iter().find(|(key, word, _)| *key == self.name && *word == value);
         meant.map_or(value, |(_, _, word)| word)

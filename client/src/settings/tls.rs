@@ -30,8 +30,9 @@ pub(super) const ROWS: &[Setting] = &[
 ];
 
 impl Settings {
-    /// Replaces the files of certificates and keys with their content, so that the settings also work on other machines. A private key is
-    /// decrypted, and the passwords of the files are removed.
+    /// Replaces the files of certificates and keys with their content, so that the settings also
+    /// work on other machines. A private key is decrypted, and the passwords of the files are
+    /// removed.
     pub fn embed_files(&mut self) -> Result<(), InvalidSetting> {
         let trusted = self.trusted()?;
         let identity = self.identity()?;

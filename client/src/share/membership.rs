@@ -24,7 +24,8 @@ pub(super) struct Membership {
 }
 
 impl Membership {
-    /// Keeps the member in its group, and reports its partitions and the errors that a retry does not fix.
+    /// Keeps the member in its group, and reports its partitions and the errors that a retry does
+    /// not fix.
     pub(super) async fn run(
         self,
         topics: Vec<TopicName>,

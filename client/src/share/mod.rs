@@ -1,8 +1,9 @@
 //! The share consumer: a member of a share group (KIP-932), which reads topics as queues.
 //!
-//! [`ShareConsumer::poll`] returns records that are locked for this member. The application [acknowledges](ShareConsumer::acknowledge)
-//! each one. The next poll sends these acknowledgements, and so does [`ShareConsumer::commit`], which also waits until they are stored. A record
-//! without an acknowledgement is delivered again when its lock expires, or when the consumer is closed.
+//! [`ShareConsumer::poll`] returns records that are locked for this member. The application
+//! [acknowledges](ShareConsumer::acknowledge) each one. The next poll sends these acknowledgements,
+//! and so does [`ShareConsumer::commit`], which also waits until they are stored. A record without
+//! an acknowledgement is delivered again when its lock expires, or when the consumer is closed.
 
 mod membership;
 mod records;
@@ -37,7 +38,8 @@ pub struct ShareOptions {
     pub group: String,
     /// `max.poll.records`: the number of records to ask each leader for.
     pub records_max: i32,
-    /// True if that is a strict limit (`share.acquire.mode=record_limit`, KIP-1206). Otherwise, Apache Kafka acquires whole batches.
+    /// True if that is a strict limit (`share.acquire.mode=record_limit`, KIP-1206). Otherwise,
+    /// Apache Kafka acquires whole batches.
     pub is_exact: bool,
     /// `fetch.max.wait.ms`.
     pub fetch_wait: Duration,
@@ -98,7 +100,8 @@ pub struct Outcome {
     pub result: Result<(), Error>,
 }
 
-/// A member of a share group. It belongs to one task; only its heartbeats and its pending requests continue between calls.
+/// A member of a share group. It belongs to one task; only its heartbeats and its pending requests
+/// continue between calls.
 pub struct ShareConsumer {
     cluster: Cluster,
     options: ShareOptions,
@@ -153,16 +156,19 @@ impl ShareConsumer {
         }
     }
 
-    /// Calls `listener` with the outcome of all acknowledgements, from within the consumer's methods.
+    /// Calls `listener` with the outcome of all acknowledgements, from within the consumer's
+    /// methods.
     pub fn listen(&mut self, listener: impl FnMut(&Outcome) + Send + Sync + 'static) {
         self.listener = Box::new(listener);
     }
 
-    /// Sends the acknowledgements so far, and returns records; none if there are none within `max_wait`. It may be cancelled.
+    /// Sends the acknowledgements so far, and returns records; none if there are none within
+    /// `max_wait`. It may be cancelled.
     ///
     /// # Errors
     ///
-    /// Fails if the cluster refuses the group or a topic for good, or if a batch is damaged. Temporary failures are retried.
+    /// Fails if the cluster refuses the group or a topic for good, or if a batch is damaged.
+    /// Temporary failures are retried.
     #[boxed]
     pub async fn poll(&mut self, max_wait: Duration) -> Result<Vec<Delivery>, Error> {
         let deadline = Instant::now() + max_wait;

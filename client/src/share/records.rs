@@ -11,7 +11,8 @@ use super::{AcknowledgeType, Delivery};
 use crate::consumer::Record;
 use crate::error::Error;
 
-/// Adds the acquired records to `received`. `note` gets the acquired offsets without a record: gaps, or the rest after a damaged batch.
+/// Adds the acquired records to `received`. `note` gets the acquired offsets without a record:
+/// gaps, or the rest after a damaged batch.
 pub(super) fn decode(
     &Exchange { leader, requested_at, .. }: &Exchange,
     (topic, partition): (TopicId, &TopicPartition),

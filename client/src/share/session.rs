@@ -90,7 +90,8 @@ impl Session {
             && (purpose != Purpose::Close || has_ended)
     }
 
-    /// Returns the next request, unless one is in flight or there is nothing to say. `wanted` has the partitions to fetch.
+    /// Returns the next request, unless one is in flight or there is nothing to say. `wanted` has
+    /// the partitions to fetch.
     pub(super) fn next_request(
         &mut self,
         purpose: Purpose,
@@ -147,7 +148,8 @@ impl Session {
         Some(Request { body, fetches, outcomes })
     }
 
-    /// Takes in a response: fills in the outcomes, and adds the records to `received`. Returns the failures of the fetch.
+    /// Takes in a response: fills in the outcomes, and adds the records to `received`. Returns the
+    /// failures of the fetch.
     pub(super) fn finish(
         &mut self,
         exchange: &mut Exchange,
@@ -210,7 +212,8 @@ fn by_topic(named: BTreeMap<Place, Vec<AcknowledgementBatch>>) -> Vec<Acknowledg
         .collect()
 }
 
-/// Sorts acknowledgements, and converts them. Of two acknowledgements on a record, the first one counts.
+/// Sorts acknowledgements, and converts them. Of two acknowledgements on a record, the first one
+/// counts.
 fn batches(
     acknowledge_types: &mut Vec<(Range<i64>, AcknowledgeType)>,
 ) -> Vec<AcknowledgementBatch> {

@@ -104,7 +104,8 @@ pub fn why(error: &io::Error) -> Option<String> {
     error.get_ref()?.downcast_ref().map(explained)
 }
 
-/// Checks that the certificate is valid for `host`, as a connecting client would. The error explains the mismatch.
+/// Checks that the certificate is valid for `host`, as a connecting client would. The error
+/// explains the mismatch.
 pub fn check_host(certificate: &CertificateDer<'_>, host: &str) -> Result<(), String> {
     let host = ServerName::try_from(host).map_err(|error| error.to_string())?;
     ParsedCertificate::try_from(certificate)

@@ -1,7 +1,8 @@
 //! JKS: the default key store format before Java 9, which newer versions still support.
 //!
-//! The store has a digest of its password and content, and each key is encrypted with a keystream derived from the key's password.
-//! Neither is secure by today's standards: anyone who can read the file can be assumed to have the key.
+//! The store has a digest of its password and content, and each key is encrypted with a keystream
+//! derived from the key's password. Neither is secure by today's standards: anyone who can read the
+//! file can be assumed to have the key.
 
 use aws_lc_rs::digest::{Context, SHA1_FOR_LEGACY_USE_ONLY, SHA1_OUTPUT_LEN};
 use pkcs8::der::asn1::{AnyRef, OctetStringRef};
@@ -14,7 +15,8 @@ use super::store::Chain;
 /// The magic number at the start of each store.
 pub(super) const MAGIC: [u8; 4] = [0xfe, 0xed, 0xfe, 0xed];
 
-/// The fixed salt that Java hashes between the password and the content when it computes the store's digest.
+/// The fixed salt that Java hashes between the password and the content when it computes the
+/// store's digest.
 const SALT: &[u8] = b"Mighty Aphrodite";
 
 /// The content of a store.
@@ -27,7 +29,8 @@ pub(super) struct Jks<'a> {
 }
 
 impl Jks<'_> {
-    /// Returns the certificates that Java trusts: those that are entries, and the first of each key's chain.
+    /// Returns the certificates that Java trusts: those that are entries, and the first of each
+    /// key's chain.
     pub(super) fn trusted(self) -> Vec<CertificateDer<'static>> {
         let own = self.keys.into_iter().filter_map(|(_, chain)| chain.into_iter().next());
         own.chain(self.certificates).collect()
@@ -82,7 +85,8 @@ fn sha1(parts: &[&[u8]]) -> [u8; SHA1_OUTPUT_LEN] {
     digest.finish().as_ref().try_into().expect("it has this length")
 }
 
-/// Decrypts a private key. The keystream is a chain of SHA-1 digests, each computed from the password and the previous digest.
+/// Decrypts a private key. The keystream is a chain of SHA-1 digests, each computed from the
+/// password and the previous digest.
 fn decrypt(encrypted: &[u8], password: &str) -> Result<PrivateKeyDer<'static>, Unreadable> {
     let damaged = || Unreadable::Damaged("private key".into());
     let encrypted = encrypted_data(encrypted).map_err(|_| damaged())?;

@@ -1,6 +1,7 @@
 //! TLS: certificates, trust stores, and encrypted streams.
 //!
-//! Brokers also use this module to read their certificates, and connect to each other like any client.
+//! Brokers also use this module to read their certificates, and connect to each other like any
+//! client.
 
 mod connector;
 mod der;

@@ -87,7 +87,8 @@ impl<'a> Original<'a> {
     }
 
     /// Returns the names to which Java applies name constraints, as the content of a sequence: the
-    /// alternative names, and a common name that is a host or an address if they have none of its kind.
+    /// alternative names, and a common name that is a host or an address if they have none of its
+    /// kind.
     pub(super) fn constrained_names(&self) -> Option<Vec<u8>> {
         let alternatives = self.value(ALTERNATIVE_NAMES).map_or(Some(Vec::new()), items)?;
         let kinds: BTreeSet<Option<&u8>> =

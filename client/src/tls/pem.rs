@@ -1,7 +1,7 @@
 //! PEM: the text format of certificates and keys.
 //!
-//! Kafka accepts the same text in a file and in a line of a `.properties` file, where its line breaks have become
-//! blanks or are missing (KIP-651). So blanks inside a section are ignored.
+//! Kafka accepts the same text in a file and in a line of a `.properties` file, where its line
+//! breaks have become blanks or are missing (KIP-651). So blanks inside a section are ignored.
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;

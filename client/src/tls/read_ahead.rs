@@ -1,4 +1,5 @@
-//! A read buffer between the socket and TLS. rustls reads 4 KB at a time, and without a buffer each read would be a system call.
+//! A read buffer between the socket and TLS. rustls reads 4 KB at a time, and without a buffer each
+//! read would be a system call.
 
 use std::io;
 use std::pin::{Pin, pin};
@@ -26,8 +27,9 @@ impl<S> ReadAhead<S> {
         Self { stream, read: BytesMut::new(), expects_hello: false }
     }
 
-    /// Adds a read buffer to a server's stream. If the client sends plain text, the first read fails, so that rustls sends no alert.
-    /// Kafka's Java client would misread the alert as the length of a 352 MB response, and run out of memory.
+    /// Adds a read buffer to a server's stream. If the client sends plain text, the first read
+    /// fails, so that rustls sends no alert. Kafka's Java client would misread the alert as the
+    /// length of a 352 MB response, and run out of memory.
     pub fn accepted(stream: S) -> Self {
         Self { expects_hello: true, ..Self::of(stream) }
     }

@@ -1,7 +1,8 @@
 //! A TLS stream that is read one record at a time.
 //!
-//! Each read from rustls first fills the whole buffer with zeros. For a large request, the buffer would be cleared again
-//! for each 16 KB TLS record. In measurements, that took twice as long as all other work.
+//! Each read from rustls first fills the whole buffer with zeros. For a large request, the buffer
+//! would be cleared again for each 16 KB TLS record. In measurements, that took twice as long as
+//! all other work.
 
 use std::io;
 use std::pin::Pin;

@@ -1,7 +1,7 @@
 //! Stores: files with certificates and keys, in one of three formats.
 //!
-//! The content of the file determines the format. Kafka's `ssl.keystore.type` is ignored, since it is often wrong: Java
-//! also opens a PKCS12 store declared as JKS.
+//! The content of the file determines the format. Kafka's `ssl.keystore.type` is ignored, since it
+//! is often wrong: Java also opens a PKCS12 store declared as JKS.
 
 use std::{fmt, fs};
 
@@ -116,7 +116,8 @@ impl Store {
         Ok(Some(Self { place: place.into(), bytes: fs::read(place).map_err(failed)? }))
     }
 
-    /// Returns the trusted certificates, at least one. As in Java, a key in the store adds its own certificate, but not its chain.
+    /// Returns the trusted certificates, at least one. As in Java, a key in the store adds its own
+    /// certificate, but not its chain.
     pub fn trusted(
         &self,
         passwords: Passwords<'_>,
@@ -134,7 +135,8 @@ impl Store {
         }
     }
 
-    /// Returns the first key with its certificate chain. With PEM, the key may be supplied separately.
+    /// Returns the first key with its certificate chain. With PEM, the key may be supplied
+    /// separately.
     pub fn identity(
         &self,
         key: Option<&Self>,
@@ -206,7 +208,8 @@ fn trusted_in(archive: &Pkcs12Archive) -> Vec<CertificateDer<'static>> {
     own.chain(marked).map(|bag| bag.cert.as_der().to_vec().into()).collect()
 }
 
-/// Converts an error from opening a PKCS12 store, which may be caused by a wrong or missing password.
+/// Converts an error from opening a PKCS12 store, which may be caused by a wrong or missing
+/// password.
 fn unopened(error: &p12_keystore::error::Error, passwords: Passwords<'_>) -> Unreadable {
     use p12_keystore::error::Error;
     match error {

@@ -1,9 +1,13 @@
 //! Trust: decides which peers the certificates of a truststore admit, by Java's rules.
 //!
-//! - A peer that presents exactly one of these certificates is admitted, whatever its issuer, purpose and dates are.
-//! - Any other peer needs a chain to one of them that is an authority. rustls alone would let every trusted certificate sign others.
-//! - The key usage of each certificate in that chain must allow its role. rustls alone checks only the extended key usage.
-//! - Only the extended key usage of the peer's own certificate counts. That certificate may be an authority's, or have version 1.
+//! - A peer that presents exactly one of these certificates is admitted, whatever its issuer,
+//!   purpose and dates are.
+//! - Any other peer needs a chain to one of them that is an authority. rustls alone would let every
+//!   trusted certificate sign others.
+//! - The key usage of each certificate in that chain must allow its role. rustls alone checks only
+//!   the extended key usage.
+//! - Only the extended key usage of the peer's own certificate counts. That certificate may be an
+//!   authority's, or have version 1.
 
 use std::sync::Arc;
 
@@ -42,7 +46,8 @@ pub struct Trust {
 }
 
 impl Trust {
-    /// Trusts these certificates, or else those of the system. Skips unreadable ones, as other programs do, and fails if none is left.
+    /// Trusts these certificates, or else those of the system. Skips unreadable ones, as other
+    /// programs do, and fails if none is left.
     pub fn new(certificates: Option<Vec<CertificateDer<'static>>>) -> Result<Self, Error> {
         let why = match certificates {
             Some(_) => "no trusted certificate is readable; check ssl.truststore.location",
@@ -67,12 +72,14 @@ impl Trust {
         })
     }
 
-    /// Returns the verifier of a listener. Unless `is_required`, it also admits clients without a certificate.
+    /// Returns the verifier of a listener. Unless `is_required`, it also admits clients without a
+    /// certificate.
     pub fn of_clients(self, is_required: bool) -> Arc<dyn ClientCertVerifier> {
         Arc::new(Clients { trust: self, is_required })
     }
 
-    /// Returns the verifier of a client. If `checks_host`, a certificate must also match the host name.
+    /// Returns the verifier of a client. If `checks_host`, a certificate must also match the host
+    /// name.
     pub(super) fn of_servers(self, checks_host: bool) -> Arc<dyn ServerCertVerifier> {
         Arc::new(Servers { trust: self, checks_host })
     }
@@ -93,7 +100,8 @@ impl Trust {
     }
 }
 
-/// Returns whether a trusted certificate is that of an authority. Before version 3, certificates had no way to say so.
+/// Returns whether a trusted certificate is that of an authority. Before version 3, certificates
+/// had no way to say so.
 fn may_sign(certificate: &CertificateDer<'_>) -> bool {
     // This parser is stricter than that of rustls, and must not reject an old authority.
     let Ok(certificate) = Certificate::from_der(certificate) else { return true };
@@ -105,21 +113,24 @@ fn may_sign(certificate: &CertificateDer<'_>) -> bool {
         || is_authority && usage.is_none_or(|(_, it)| it.key_cert_sign())
 }
 
-/// Checks that neither the key usage nor the Netscape type of a certificate excludes its use by a client.
+/// Checks that neither the key usage nor the Netscape type of a certificate excludes its use by a
+/// client.
 fn check_client_usage(certificate: &CertificateDer<'_>) -> Result<(), CertificateError> {
     let certificate =
         Certificate::from_der(certificate).map_err(|_| CertificateError::BadEncoding)?;
     let fields = certificate.tbs_certificate();
     let usage = fields.get_extension::<KeyUsage>().map_err(|_| CertificateError::BadEncoding)?;
     let netscape = fields.extensions().into_iter().flatten().find(|it| it.extn_id == NETSCAPE_TYPE);
-    // The first bit stands for clients. It follows the tag, the length and the number of unused bits.
+    // The first bit stands for clients. It follows the tag, the length and the number of unused
+    // bits.
     let is_for_clients = netscape
         .is_none_or(|it| it.extn_value.as_bytes().get(3).is_some_and(|bits| bits & 0x80 != 0));
     let may_log_in = is_for_clients && usage.is_none_or(|(_, it)| it.digital_signature());
     if may_log_in { Ok(()) } else { Err(CertificateError::InvalidPurpose) }
 }
 
-/// Implements the methods that both verifiers have. They check that the peer has the key of its certificate.
+/// Implements the methods that both verifiers have. They check that the peer has the key of its
+/// certificate.
 macro_rules! verify_signatures {
     () => {
         fn verify_tls12_signature(

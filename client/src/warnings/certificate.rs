@@ -6,7 +6,8 @@ use super::Warning;
 use crate::wording::counted;
 
 const DAY_SECONDS: u64 = 24 * 60 * 60;
-/// The remaining validity at which warnings begin. A 90-day certificate is usually renewed with 30 days left.
+/// The remaining validity at which warnings begin. A 90-day certificate is usually renewed with 30
+/// days left.
 const DAYS_LEFT_MIN: u64 = 29;
 
 /// A certificate chain.

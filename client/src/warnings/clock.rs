@@ -1,4 +1,5 @@
-//! The rule for wrong clocks. A broker whose clock is wrong suspends time-based retention, and its disk may fill up.
+//! The rule for wrong clocks. A broker whose clock is wrong suspends time-based retention, and its
+//! disk may fill up.
 
 use jiff::SignedDuration;
 use protocol::ids::NodeId;

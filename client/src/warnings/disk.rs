@@ -6,9 +6,11 @@ use protocol::ids::NodeId;
 use super::Warning;
 use crate::wording::{counted, size};
 
-/// The percentage of free space below which the rule warns. This leaves hours to react, even if a topic suddenly grows.
+/// The percentage of free space below which the rule warns. This leaves hours to react, even if a
+/// topic suddenly grows.
 const FREE_PERCENT_LOW: u128 = 10;
-/// The percentage of free space below which a burst of writes or a compaction may fill the disk and stop the broker.
+/// The percentage of free space below which a burst of writes or a compaction may fill the disk and
+/// stop the broker.
 const FREE_PERCENT_MIN: u128 = 2;
 /// The saturation from which the rule warns. A disk at its limit reaches it within ten seconds.
 const SATURATION_PERCENT_HIGH: u8 = 60;

@@ -10,7 +10,8 @@ pub struct Advertised {
     pub owner: String,
     /// The advertised host.
     pub host: String,
-    /// The hosts of the other nodes. One that is not a loopback address shows that the cluster is used across machines.
+    /// The hosts of the other nodes. One that is not a loopback address shows that the cluster is
+    /// used across machines.
     pub peers: Vec<String>,
 }
 

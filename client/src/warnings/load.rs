@@ -2,7 +2,8 @@
 
 use super::Warning;
 
-/// The number of replicas to plan for on one broker. It is the most that has been measured (docs/operating/capacity.md).
+/// The number of replicas to plan for on one broker. It is the most that has been measured
+/// (docs/operating/capacity.md).
 pub const REPLICAS_PER_BROKER: usize = 50_000;
 /// The number of replicas above which the rule warns.
 const REPLICAS_MAX: usize = 2 * REPLICAS_PER_BROKER;

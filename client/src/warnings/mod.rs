@@ -1,8 +1,9 @@
 //! Warnings about settings and trends that lead to an outage unless they are corrected.
 //!
-//! The rules are pure functions of plain facts. `sapwood doctor` collects the facts over the network, `sapwood server check-config`
-//! from a file, and the web console from the state of its broker. A caller fills in the [`Facts`] that it knows and leaves out the
-//! others, or checks a single fact with its `warning` method.
+//! The rules are pure functions of plain facts. `sapwood doctor` collects the facts over the
+//! network, `sapwood server check-config` from a file, and the web console from the state of its
+//! broker. A caller fills in the [`Facts`] that it knows and leaves out the others, or checks a
+//! single fact with its `warning` method.
 
 mod certificate;
 mod clock;
@@ -24,7 +25,8 @@ pub use store::{Store, UNCONFIRMED_ADVICE, foreign_advice};
 /// The facts that a caller knows. An empty field causes no warning.
 #[derive(Clone, Debug, Default)]
 pub struct Facts {
-    /// The number of registered brokers, including those that are down. The rules for replication need at least two.
+    /// The number of registered brokers, including those that are down. The rules for replication
+    /// need at least two.
     pub brokers: usize,
     /// The topics.
     pub topics: Vec<Topic>,

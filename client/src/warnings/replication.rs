@@ -1,4 +1,5 @@
-//! The rules for replication: in a cluster, a topic should keep its records and accept writes when one broker fails.
+//! The rules for replication: in a cluster, a topic should keep its records and accept writes when
+//! one broker fails.
 
 use super::Warning;
 use crate::wording::shortened;

@@ -14,7 +14,8 @@ const BACKUP_DELAY_MAX_MS: i64 = 15 * 60_000;
 pub const UNCONFIRMED_ADVICE: &str = "check remote.store.url, the credentials, and that a folder is mounted and shared. For a new bucket, \
                                       copy all objects of the old one; only if those are lost for good, run `sapwood cluster backups init`";
 
-/// Returns the remedy for foreign backups. They are `unrelated` if this cluster was not restored from all of them.
+/// Returns the remedy for foreign backups. They are `unrelated` if this cluster was not restored
+/// from all of them.
 pub fn foreign_advice(unrelated: bool) -> &'static str {
     if unrelated {
         "they may be the only copy of that cluster's records. To get it back, run `sapwood server restore` on empty directories; if it \

@@ -1,4 +1,5 @@
-//! Validates arbitrary bytes as a produced record set. It must never panic, and all records of an accepted batch must be readable.
+//! Validates arbitrary bytes as a produced record set. It must never panic, and all records of an
+//! accepted batch must be readable.
 //!
 //! The checksum is corrected first, because the fuzzer would otherwise never get past it.
 #![no_main]

@@ -1,8 +1,9 @@
-//! Decodes arbitrary bytes as a request frame: the header, and then the body if the validator (`protocol::validator`) accepts it.
+//! Decodes arbitrary bytes as a request frame: the header, and then the body if the validator
+//! (`protocol::validator`) accepts it.
 //!
-//! A body that the validator accepts must decode. libFuzzer's limit on single allocations (`-malloc_limit_mb`) checks that
-//! declared lengths are not trusted when memory is reserved. The crate's tests check that decoding uses at most forty times
-//! the request size in memory.
+//! A body that the validator accepts must decode. libFuzzer's limit on single allocations
+//! (`-malloc_limit_mb`) checks that declared lengths are not trusted when memory is reserved. The
+//! crate's tests check that decoding uses at most forty times the request size in memory.
 #![no_main]
 
 use bytes::Bytes;

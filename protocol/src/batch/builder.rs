@@ -1,6 +1,7 @@
 //! Builds a batch from records.
 //!
-//! Used by the producer of Sapwood's client, by coordinators to write to their own topics, and by tests.
+//! Used by the producer of Sapwood's client, by coordinators to write to their own topics, and by
+//! tests.
 
 use bytes::Bytes;
 
@@ -20,7 +21,8 @@ pub struct BatchOptions {
     pub compression: Compression,
     /// The compression level in the codec's own scale; `None` is its default.
     pub compression_level: Option<i32>,
-    /// The source of the timestamps. With [`TimestampType::LogAppendTime`], readers get the max timestamp.
+    /// The source of the timestamps. With [`TimestampType::LogAppendTime`], readers get the max
+    /// timestamp.
     pub timestamp_type: TimestampType,
     /// The idempotent producer, or [`ProducerId::NONE`].
     pub producer_id: ProducerId,
@@ -111,7 +113,8 @@ impl BatchBuilder {
         self.append_at(self.last_offset_delta + 1, timestamp, key, value, headers)
     }
 
-    /// Appends a record with this offset relative to the base offset, which can leave gaps as compaction does.
+    /// Appends a record with this offset relative to the base offset, which can leave gaps as
+    /// compaction does.
     pub fn append_at(
         &mut self,
         offset_delta: i32,
@@ -157,8 +160,8 @@ impl BatchBuilder {
         self.count == 0
     }
 
-    /// Returns the uncompressed size of the batch. The result of [`Self::build`] is not larger, except for data that the
-    /// codec cannot shrink.
+    /// Returns the uncompressed size of the batch. The result of [`Self::build`] is not larger,
+    /// except for data that the codec cannot shrink.
     pub fn size_in_bytes(&self) -> usize {
         self.buffer.len()
     }

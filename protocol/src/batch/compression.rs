@@ -1,14 +1,15 @@
 //! Compression of records with gzip, snappy, lz4 and zstd, in the formats that Kafka's clients use.
 //!
 //! - **gzip**: one or more consecutive members.
-//! - **snappy**: Java clients use the format of the xerial library (a header, then blocks with their lengths), and
-//!   librdkafka sends a single raw block. This module reads both. It writes the xerial format, which every client supports.
-//! - **lz4**: the frame format. It is written with independent 64 KB blocks and without a content size, because Java's
-//!   reader supports nothing else.
+//! - **snappy**: Java clients use the format of the xerial library (a header, then blocks with
+//!   their lengths), and librdkafka sends a single raw block. This module reads both. It writes the
+//!   xerial format, which every client supports.
+//! - **lz4**: the frame format. It is written with independent 64 KB blocks and without a content
+//!   size, because Java's reader supports nothing else.
 //! - **zstd**: frames, since Produce 7 and Fetch 10 (KIP-110).
 //!
-//! A few kilobytes can decompress to terabytes. So decompression always has a limit, and memory only grows with the actual
-//! output, never with the size that a header declares.
+//! A few kilobytes can decompress to terabytes. So decompression always has a limit, and memory
+//! only grows with the actual output, never with the size that a header declares.
 
 use std::cell::Cell;
 use std::io::{self, Read, Write};
@@ -98,14 +99,16 @@ pub enum CompressionError {
     },
 }
 
-/// Compresses `data`. `level` is in the codec's own scale. `None` is its default (gzip 6, zstd 3). Snappy has no levels.
+/// Compresses `data`. `level` is in the codec's own scale. `None` is its default (gzip 6, zstd 3).
+/// Snappy has no levels.
 pub fn compress(
     codec: Compression,
     level: Option<i32>,
     mut data: &[u8],
 ) -> Result<Vec<u8>, CompressionError> {
     let packed = match codec {
-        // One-shot compression stores the uncompressed size in the frame, so that readers allocate no more memory than they need.
+        // One-shot compression stores the uncompressed size in the frame, so that readers allocate
+        // no more memory than they need.
         Compression::Zstd => {
             zstd::bulk::compress(data, level.unwrap_or(zstd::DEFAULT_COMPRESSION_LEVEL))
         }
@@ -117,8 +120,8 @@ pub fn compress(
     packed.map_err(|error| damaged(codec, error))
 }
 
-/// Decompresses `data` and compresses it again with `codec` and `level`, piece by piece. Memory is only used for the output,
-/// up to `limit` bytes.
+/// Decompresses `data` and compresses it again with `codec` and `level`, piece by piece. Memory is
+/// only used for the output, up to `limit` bytes.
 pub fn repack(
     from: Compression,
     data: &[u8],
@@ -197,7 +200,8 @@ pub fn decompress(
 /// growing buffer takes up to three times the memory, even for data that then exceeds the limit.
 const GROWN_LEN_MAX: u64 = 15 << 20;
 
-/// Fails if a single block exceeds `limit`. Snappy's blocks can have any size, and are decompressed whole.
+/// Fails if a single block exceeds `limit`. Snappy's blocks can have any size, and are decompressed
+/// whole.
 pub(super) fn check_blocks(
     codec: Compression,
     data: &[u8],
@@ -238,7 +242,8 @@ pub(super) fn damaged(codec: Compression, error: impl std::fmt::Display) -> Comp
 
 /// The highest level of zstd whose tables are small by default.
 const ZSTD_SMALL_LEVEL_MAX: i32 = 9;
-/// The sizes of the tables for higher levels, as powers of two: about 16 MB in total. Level 22 would take 640 MB for input of any size.
+/// The sizes of the tables for higher levels, as powers of two: about 16 MB in total. Level 22
+/// would take 640 MB for input of any size.
 const ZSTD_LIMITS: [CParameter; 3] =
     [CParameter::WindowLog(21), CParameter::HashLog(20), CParameter::ChainLog(21)];
 
@@ -278,8 +283,8 @@ fn pack<W: Write>(
     }
 }
 
-/// Returns whether lz4 data ends with an end mark: an empty block, followed by a checksum if the flags say so. The library
-/// accepts frames without an end mark, but Java's reader does not.
+/// Returns whether lz4 data ends with an end mark: an empty block, followed by a checksum if the
+/// flags say so. The library accepts frames without an end mark, but Java's reader does not.
 fn ends_with_end_mark(data: &[u8]) -> bool {
     const END_MARK: [u8; 4] = [0; 4];
     let has_checksum = data.get(4).is_some_and(|flags| flags & 0b100 != 0);
@@ -320,8 +325,8 @@ struct SnappyReader<'a> {
 }
 
 impl<'a> SnappyReader<'a> {
-    /// The maximum compression ratio. At best, a 3-byte snappy element expands to 64 bytes. A block that declares a higher
-    /// ratio is invalid, and is rejected before memory is allocated.
+    /// The maximum compression ratio. At best, a 3-byte snappy element expands to 64 bytes. A block
+    /// that declares a higher ratio is invalid, and is rejected before memory is allocated.
     const EXPANSION_MAX: usize = 22;
 
     fn new(data: &'a [u8]) -> Self {

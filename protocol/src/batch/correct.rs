@@ -53,10 +53,12 @@ fn repacked(
     Ok(patch::from_parts(header, packed.into()))
 }
 
-/// The maximum uncompressed size of a batch with wrong offsets, which must be rebuilt in memory. No current client sends such batches.
+/// The maximum uncompressed size of a batch with wrong offsets, which must be rebuilt in memory. No
+/// current client sends such batches.
 const REBUILT_LEN_MAX: usize = 64 << 20;
 
-/// The maximum number of headers of a record in such a batch. Decoded, a header of two bytes takes 64.
+/// The maximum number of headers of a record in such a batch. Decoded, a header of two bytes
+/// takes 64.
 const REBUILT_HEADERS_MAX: usize = 100_000;
 
 /// Rebuilds the batch with consecutive offsets.

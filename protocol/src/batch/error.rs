@@ -2,11 +2,13 @@
 
 use super::compression::CompressionError;
 
-/// The reason why data is not a complete record batch. Readers treat the variants differently: a truncated batch at the end
-/// of a fetched record set is normal, but all other errors mean that the data is damaged.
+/// The reason why data is not a complete record batch. Readers treat the variants differently: a
+/// truncated batch at the end of a fetched record set is normal, but all other errors mean that the
+/// data is damaged.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum BatchError {
-    /// The data ends within the batch. This is normal at the end of a fetch response, and indicates a torn write at the end of a log.
+    /// The data ends within the batch. This is normal at the end of a fetch response, and indicates
+    /// a torn write at the end of a log.
     #[error("a batch of {needed} bytes is truncated at byte {got}")]
     Truncated {
         /// The length of the batch, or of its header.

@@ -17,7 +17,8 @@
 //!  57      4  record count               yes
 //! ```
 //!
-//! The CRC does not cover the two fields that a broker assigns, so an append changes twelve bytes and needs no new checksum.
+//! The CRC does not cover the two fields that a broker assigns, so an append changes twelve bytes
+//! and needs no new checksum.
 
 use super::compression::Compression;
 use super::error::BatchError;
@@ -60,13 +61,14 @@ pub mod at {
     pub const RECORD_COUNT: usize = 57;
 }
 
-/// The decoded header of a batch. It holds the values as received. [`validate`](super::validate) checks that they are valid in a
-/// batch from a client.
+/// The decoded header of a batch. It holds the values as received. [`validate`](super::validate)
+/// checks that they are valid in a batch from a client.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct BatchHeader {
     /// The offset of the first record, which compaction may have removed.
     pub base_offset: Offset,
-    /// The number of bytes after the length field, at least 49. [`Self::size_in_bytes`] is the size of the whole batch.
+    /// The number of bytes after the length field, at least 49. [`Self::size_in_bytes`] is the size
+    /// of the whole batch.
     pub batch_length: i32,
     /// The epoch of the leader that appended the batch; −1 in batches from clients.
     pub partition_leader_epoch: LeaderEpoch,
@@ -74,7 +76,8 @@ pub struct BatchHeader {
     pub crc: u32,
     /// The codec and flags.
     pub attributes: Attributes,
-    /// The last offset relative to the base offset. It stays the same when compaction removes the last record.
+    /// The last offset relative to the base offset. It stays the same when compaction removes the
+    /// last record.
     pub last_offset_delta: i32,
     /// The timestamp that the records' timestamps are relative to.
     pub base_timestamp: TimestampMs,
@@ -86,13 +89,15 @@ pub struct BatchHeader {
     pub producer_epoch: ProducerEpoch,
     /// The sequence of the first record, or [`Sequence::NONE`].
     pub base_sequence: Sequence,
-    /// The number of records. After compaction, it can be less than the number of offsets in the batch.
+    /// The number of records. After compaction, it can be less than the number of offsets in the
+    /// batch.
     pub record_count: i32,
 }
 
 impl BatchHeader {
-    /// Decodes the header at the front of `bytes`. Checks that the header is complete, that the magic is 2, that the length
-    /// covers the header, and that the codec is known. Does not check the CRC, or that the batch is complete.
+    /// Decodes the header at the front of `bytes`. Checks that the header is complete, that the
+    /// magic is 2, that the length covers the header, and that the codec is known. Does not check
+    /// the CRC, or that the batch is complete.
     #[inline]
     pub fn read(bytes: &[u8]) -> Result<Self, BatchError> {
         let magic = bytes.get(at::MAGIC).copied();
@@ -149,7 +154,8 @@ impl BatchHeader {
         self.batch_length as usize + LOG_OVERHEAD
     }
 
-    /// Returns the offset of the last record; `None` if it is out of range, which means that the header is damaged.
+    /// Returns the offset of the last record; `None` if it is out of range, which means that the
+    /// header is damaged.
     pub const fn checked_last_offset(&self) -> Option<Offset> {
         match self.base_offset.0.checked_add(self.last_offset_delta as i64) {
             Some(last) => Some(Offset(last)),
@@ -215,7 +221,8 @@ pub enum TimestampType {
     /// The producer's clock. Each record has its own timestamp.
     #[default]
     CreateTime,
-    /// The broker's clock at the time of the append. All records have the max timestamp of the batch.
+    /// The broker's clock at the time of the append. All records have the max timestamp of the
+    /// batch.
     LogAppendTime,
 }
 
@@ -287,7 +294,8 @@ impl Attributes {
         self.with(Self::CONTROL, on)
     }
 
-    /// Returns whether the base timestamp is the time from which compaction can remove tombstones (KIP-534).
+    /// Returns whether the base timestamp is the time from which compaction can remove tombstones
+    /// (KIP-534).
     pub const fn has_delete_horizon(self) -> bool {
         self.0 & Self::DELETE_HORIZON != 0
     }

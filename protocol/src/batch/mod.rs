@@ -1,7 +1,8 @@
 //! Record batches, as they are produced, stored and fetched.
 //!
-//! A batch has the same bytes in all three places, so a [`RecordBatch`] is a *view*: shared bytes, with a decoded 61-byte header.
-//! Producing, storing and fetching only use the header. The records are read lazily where they are needed, as slices of the same memory.
+//! A batch has the same bytes in all three places, so a [`RecordBatch`] is a *view*: shared bytes,
+//! with a decoded 61-byte header. Producing, storing and fetching only use the header. The records
+//! are read lazily where they are needed, as slices of the same memory.
 //!
 //! - [`header`]: the 61-byte header;
 //! - [`records`]: reads records one by one;
@@ -37,8 +38,8 @@ use crate::crc32c::crc32c;
 
 /// A batch: its shared bytes, and its decoded header.
 ///
-/// The bytes are exactly one batch, of the length that the header declares. But the CRC may be wrong ([`Self::verify_crc`]), and the
-/// records may be invalid.
+/// The bytes are exactly one batch, of the length that the header declares. But the CRC may be
+/// wrong ([`Self::verify_crc`]), and the records may be invalid.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RecordBatch {
     header: BatchHeader,
@@ -46,8 +47,8 @@ pub struct RecordBatch {
 }
 
 impl RecordBatch {
-    /// The default limit for the size of decompressed records. It is Kafka's default for `max.decompressed.message.bytes`,
-    /// which is the maximum length of a Java array.
+    /// The default limit for the size of decompressed records. It is Kafka's default for
+    /// `max.decompressed.message.bytes`, which is the maximum length of a Java array.
     pub const UNPACKED_LEN_MAX: usize = 2_147_483_639;
 
     /// Parses `bytes`, which must be exactly one batch.
@@ -122,8 +123,9 @@ impl RecordBatch {
     }
 }
 
-/// Returns the batches of a fetched record set or a part of a log, in order. A truncated last batch ends the iteration without an error,
-/// because brokers truncate fetch responses at the requested size. Any other error is returned, and also ends the iteration.
+/// Returns the batches of a fetched record set or a part of a log, in order. A truncated last batch
+/// ends the iteration without an error, because brokers truncate fetch responses at the requested
+/// size. Any other error is returned, and also ends the iteration.
 pub fn batches(bytes: Bytes) -> Batches {
     Batches { rest: bytes }
 }

@@ -1,8 +1,9 @@
 //! Sets the fields that a broker assigns when it appends a batch.
 //!
-//! The CRC does not cover the base offset and the leader epoch, so changing these twelve bytes needs no new checksum. The CRC does cover
-//! the append time, so setting that time requires a new checksum. In both cases, the records stay the same. So a stamped batch is a new
-//! 61-byte header with the old records, which are not copied.
+//! The CRC does not cover the base offset and the leader epoch, so changing these twelve bytes
+//! needs no new checksum. The CRC does cover the append time, so setting that time requires a new
+//! checksum. In both cases, the records stay the same. So a stamped batch is a new 61-byte header
+//! with the old records, which are not copied.
 
 use bytes::{Bytes, BytesMut};
 
@@ -18,7 +19,8 @@ pub struct Stamp {
     pub base_offset: Offset,
     /// The epoch of the leader that appends it.
     pub leader_epoch: LeaderEpoch,
-    /// The broker's time, if the topic uses it for timestamps (`message.timestamp.type=LogAppendTime`).
+    /// The broker's time, if the topic uses it for timestamps
+    /// (`message.timestamp.type=LogAppendTime`).
     pub log_append_time: Option<TimestampMs>,
 }
 
@@ -69,7 +71,8 @@ impl RecordBatch {
         StampedBatch { header, head: header.to_bytes(), tail }
     }
 
-    /// Returns the batch as if another producer, or another incarnation of it, had sent it. Copies the records.
+    /// Returns the batch as if another producer, or another incarnation of it, had sent it. Copies
+    /// the records.
     pub fn by_producer(&self, id: ProducerId, epoch: ProducerEpoch, first: Sequence) -> Self {
         let mut header = self.header;
         (header.producer_id, header.producer_epoch, header.base_sequence) = (id, epoch, first);
@@ -82,10 +85,12 @@ pub(super) fn with_header(batch: &RecordBatch, header: BatchHeader) -> RecordBat
     from_parts(header, batch.stored_records())
 }
 
-/// Returns a batch with this header and these records, with a matching length and CRC. Copies the records.
+/// Returns a batch with this header and these records, with a matching length and CRC. Copies the
+/// records.
 ///
 /// # Panics
-/// If the records are too long for the length field. Callers must have checked them against a limit.
+/// If the records are too long for the length field. Callers must have checked them against a
+/// limit.
 pub(super) fn from_parts(mut header: BatchHeader, tail: Bytes) -> RecordBatch {
     let len = HEADER_LEN + tail.len() - LOG_OVERHEAD;
     header.batch_length = i32::try_from(len).expect("the length was checked against a limit");

@@ -10,8 +10,9 @@
 //! headers         varint count, each: varint + key, varint + value (−1: null)
 //! ```
 //!
-//! [`RawRecord`] has borrowed slices, and is the type that parses this format. [`Record`] is the public type: its keys
-//! and values are [`Bytes`] that share the memory of the batch, or of its decompressed records.
+//! [`RawRecord`] has borrowed slices, and is the type that parses this format. [`Record`] is the
+//! public type: its keys and values are [`Bytes`] that share the memory of the batch, or of its
+//! decompressed records.
 
 use bytes::Bytes;
 
@@ -72,7 +73,8 @@ pub struct RawRecord<'a> {
 
 impl<'a> RawRecord<'a> {
     /// Takes a record from the front of `bytes`. Does not check its headers.
-    // Always inline it, together with its callees: a call would return eleven words through memory for each record.
+    // Always inline it, together with its callees: a call would return eleven words through memory
+    // for each record.
     #[inline(always)]
     pub fn take(bytes: &mut &'a [u8]) -> Result<Self, RecordProblem> {
         let mut rest = *bytes;
@@ -120,7 +122,8 @@ impl<'a> RawRecord<'a> {
     /// Checks all headers.
     #[inline]
     pub fn check_headers(&self) -> Result<(), RecordProblem> {
-        // Most records have no headers. Without this check, setting up the loop takes a tenth of the time to scan a batch.
+        // Most records have no headers. Without this check, setting up the loop takes a tenth of
+        // the time to scan a batch.
         if self.header_count == 0 {
             return Ok(());
         }
@@ -174,7 +177,8 @@ fn take_nullable<'a>(bytes: &mut &'a [u8]) -> Result<Option<&'a [u8]>, RecordPro
     Ok(Some(field))
 }
 
-/// The records of a batch, in order. Returns as many as the header counts, or stops after the first error.
+/// The records of a batch, in order. Returns as many as the header counts, or stops after the first
+/// error.
 #[derive(Clone, Debug)]
 pub struct Records {
     /// The uncompressed data. Returned records share its memory.
@@ -207,7 +211,8 @@ impl Records {
         }
     }
 
-    /// Ignores the headers of a record beyond this number. A header of two bytes takes 64 bytes once it is decoded.
+    /// Ignores the headers of a record beyond this number. A header of two bytes takes 64 bytes
+    /// once it is decoded.
     pub fn with_headers_max(self, headers_max: usize) -> Self {
         Self { headers_max, ..self }
     }

@@ -1,7 +1,8 @@
 //! Decides whether a broker accepts a produced batch.
 //!
-//! The checks have the same order and error codes as in Kafka (ProduceRequest, UnifiedLog and LogValidator of 4.3), because
-//! clients use the code to decide whether to retry, split the batch, or give up:
+//! The checks have the same order and error codes as in Kafka (ProduceRequest, UnifiedLog and
+//! LogValidator of 4.3), because clients use the code to decide whether to retry, split the batch,
+//! or give up:
 //!
 //! | problem | code |
 //! |---|---|
@@ -17,19 +18,22 @@
 //!
 //! # Reading the records
 //!
-//! All records are read, even compressed ones, as in Kafka: an invalid record in a batch with a valid CRC would permanently stop every
-//! consumer of the partition at that offset. `docs/decisions/every-record-is-walked.md` has measurements. As in Kafka, validation corrects
-//! a wrong max timestamp in the header, and wrong offsets within the batch, instead of rejecting the batch.
+//! All records are read, even compressed ones, as in Kafka: an invalid record in a batch with a
+//! valid CRC would permanently stop every consumer of the partition at that offset.
+//! `docs/decisions/every-record-is-walked.md` has measurements. As in Kafka, validation corrects a
+//! wrong max timestamp in the header, and wrong offsets within the batch, instead of rejecting the
+//! batch.
 //!
 //! # Differences from Kafka
 //!
-//! Trailing bytes, unknown attribute bits, unknown codecs, and transactional batches without a producer id are rejected. No
-//! client sends them.
+//! Trailing bytes, unknown attribute bits, unknown codecs, and transactional batches without a
+//! producer id are rejected. No client sends them.
 //!
 //! # Cost
 //!
-//! Compressed records are decompressed piece by piece, and compressed again in the same way if the topic has another codec.
-//! So memory use depends on the stored size, not on the uncompressed size. [`Rules::unpacked_len_max`] limits the time that this takes.
+//! Compressed records are decompressed piece by piece, and compressed again in the same way if the
+//! topic has another codec. So memory use depends on the stored size, not on the uncompressed size.
+//! [`Rules::unpacked_len_max`] limits the time that this takes.
 
 use bytes::Bytes;
 
@@ -52,7 +56,8 @@ pub struct Rules {
     pub max_batch_size: usize,
     /// True if `cleanup.policy` includes `compact`, so that every record needs a key.
     pub compacted: bool,
-    /// `message.timestamp.type`. If the topic uses the broker's time, the records' own timestamps are ignored.
+    /// `message.timestamp.type`. If the topic uses the broker's time, the records' own timestamps
+    /// are ignored.
     pub timestamp_type: TimestampType,
     /// `message.timestamp.before.max.ms`: the maximum age of a record's timestamp.
     pub timestamp_before_max_ms: i64,
@@ -60,10 +65,11 @@ pub struct Rules {
     pub timestamp_after_max_ms: i64,
     /// The broker's current time.
     pub now: TimestampMs,
-    /// `compression.type` with its level. `None` stands for `producer`, which keeps the batch's codec.
+    /// `compression.type` with its level. `None` stands for `producer`, which keeps the batch's
+    /// codec.
     pub compression: Option<(Compression, Option<i32>)>,
-    /// `max.decompressed.message.bytes`: the maximum uncompressed size of a record in a compressed batch. Uncompressed
-    /// records are only limited by the size of their batch.
+    /// `max.decompressed.message.bytes`: the maximum uncompressed size of a record in a compressed
+    /// batch. Uncompressed records are only limited by the size of their batch.
     pub max_unpacked_record_size: usize,
     /// The maximum uncompressed size of all records together, which limits the time for validation.
     pub unpacked_len_max: usize,
@@ -72,14 +78,16 @@ pub struct Rules {
 /// A batch that can be appended.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Valid {
-    /// The batch, without its final offsets and leader epoch. It has the original bytes, unless something was corrected.
+    /// The batch, without its final offsets and leader epoch. It has the original bytes, unless
+    /// something was corrected.
     pub batch: RecordBatch,
     /// The number of bytes that were decompressed or converted for the validation.
     pub unpacked_len: usize,
 }
 
 impl Rules {
-    /// Returns Kafka's default rules for a topic, at this time and for the latest version of Produce.
+    /// Returns Kafka's default rules for a topic, at this time and for the latest version of
+    /// Produce.
     pub fn at(now: TimestampMs) -> Self {
         Self {
             produce_version: i16::MAX,
@@ -106,7 +114,8 @@ pub struct Rejected {
     pub message: String,
     /// The invalid records, if the problem is in individual ones; at most [`RECORD_ERRORS_MAX`].
     pub record_errors: Vec<RecordError>,
-    /// True if the records exceed [`Rules::unpacked_len_max`]. Then nothing else is known about them.
+    /// True if the records exceed [`Rules::unpacked_len_max`]. Then nothing else is known about
+    /// them.
     pub unpacks_to_more: bool,
 }
 
@@ -119,7 +128,8 @@ pub struct RecordError {
     pub message: String,
 }
 
-/// The maximum number of invalid records that a rejection lists. A batch can contain a hundred thousand records.
+/// The maximum number of invalid records that a rejection lists. A batch can contain a hundred
+/// thousand records.
 pub const RECORD_ERRORS_MAX: usize = 100;
 
 /// The message for a record without a key on a compacted topic.
@@ -133,7 +143,8 @@ pub(super) fn invalid(message: impl Into<String>) -> Rejected {
     rejected(ErrorCode::InvalidRecord, message)
 }
 
-/// Validates the records of a partition in a Produce request. They must be exactly one batch or, before version 3, a message set.
+/// Validates the records of a partition in a Produce request. They must be exactly one batch or,
+/// before version 3, a message set.
 pub fn produced(records: Bytes, rules: &Rules) -> Result<Valid, Rejected> {
     let (records, converted_len) = if rules.produce_version < message_set::PRODUCE_BATCHES_SINCE {
         message_set::to_batch(records, rules)?
@@ -226,7 +237,8 @@ fn check_header(header: &BatchHeader) -> Result<(), Rejected> {
 
 const TIMESTAMPS_REJECTED: &str =
     "one or more records have been rejected due to invalid timestamps";
-/// The codec, timestamp type, transactional and control bits. The last three are checked separately.
+/// The codec, timestamp type, transactional and control bits. The last three are checked
+/// separately.
 const ATTRIBUTES_OF_CLIENTS: i16 = 0x3f;
 
 fn check_producer(header: &BatchHeader) -> Result<(), Rejected> {

@@ -1,8 +1,9 @@
 //! Reads all records of a batch in one pass, without keeping them.
 //!
-//! A broker walks over each batch that it accepts, so that later readers never find an invalid record, a wrong count or a
-//! wrong offset, which would permanently stop a consumer. Compressed records are decompressed piece by piece through a small
-//! buffer, so a decompression bomb costs only the time that it takes to reach the size limit, and little memory.
+//! A broker walks over each batch that it accepts, so that later readers never find an invalid
+//! record, a wrong count or a wrong offset, which would permanently stop a consumer. Compressed
+//! records are decompressed piece by piece through a small buffer, so a decompression bomb costs
+//! only the time that it takes to reach the size limit, and little memory.
 
 use std::io::Read;
 
@@ -55,7 +56,8 @@ enum Field {
 }
 
 impl RecordBatch {
-    /// Passes a preview of each record to `visit`, with the header that has this name. Like a walk, it needs little memory.
+    /// Passes a preview of each record to `visit`, with the header that has this name. Like a walk,
+    /// it needs little memory.
     pub fn preview(
         &self,
         wanted: Option<&[u8]>,
@@ -94,8 +96,9 @@ impl RecordBatch {
         Ok(())
     }
 
-    /// Reads all records and passes each to `visit`. Fails if the number of valid records differs from the header's count, or if
-    /// they decompress to more than `limit` bytes. Returns the number of decompressed bytes.
+    /// Reads all records and passes each to `visit`. Fails if the number of valid records differs
+    /// from the header's count, or if they decompress to more than `limit` bytes. Returns the
+    /// number of decompressed bytes.
     pub fn walk(&self, limit: usize, visit: impl FnMut(Step)) -> Result<usize, BatchError> {
         let stored = self.bytes().get(HEADER_LEN..).unwrap_or_default();
         let count = self.header().record_count;
@@ -134,10 +137,12 @@ fn skip_any(mut bytes: &[u8], at: i32) -> Result<(Step, &[u8]), RecordProblem> {
     Ok((Step { at, timestamp_delta, offset_delta, has_key: key.is_some(), unpacked_len: 0 }, bytes))
 }
 
-/// A faster [`skip_any`], only for a valid record with a value, no headers, and small, non-negative numbers.
+/// A faster [`skip_any`], only for a valid record with a value, no headers, and small, non-negative
+/// numbers.
 #[inline(always)]
 fn skip_plain(bytes: &[u8], at: i32) -> Option<(Step, &[u8])> {
-    // The fixed size saves the bounds checks. The numbers stay in zigzag form: doubled, and odd if negative.
+    // The fixed size saves the bounds checks. The numbers stay in zigzag form: doubled, and odd if
+    // negative.
     let head: &[u8; 16] = bytes.first_chunk()?;
     let (len, body) = varint::read_short_at(head, 0)?;
     let (record, rest) = bytes.split_at_checked(body + len / 2)?;
@@ -269,7 +274,8 @@ struct Body<'a, I> {
 }
 
 impl<I: Input> Body<'_, I> {
-    /// Reads a length and that many bytes, and keeps the first ones. Returns the length, or `None` for null.
+    /// Reads a length and that many bytes, and keeps the first ones. Returns the length, or `None`
+    /// for null.
     fn read_nullable(&mut self, first: &mut Vec<u8>) -> Result<Option<usize>, Stop> {
         first.clear();
         let len = match self.varint()? {

@@ -1,8 +1,9 @@
 //! An encoded message as a list of slices, to avoid copying large fields.
 //!
-//! A fetch response consists of a few dozen bytes of header and a megabyte of records that are already in a log. The codec
-//! writes into a [`ChunkWriter`]. When it gets to a field that was announced as *shared*, the writer keeps a slice of the
-//! field instead of a copy (measured: 1 MB takes 2 µs instead of 50).
+//! A fetch response consists of a few dozen bytes of header and a megabyte of records that are
+//! already in a log. The codec writes into a [`ChunkWriter`]. When it gets to a field that was
+//! announced as *shared*, the writer keeps a slice of the field instead of a copy (measured: 1 MB
+//! takes 2 µs instead of 50).
 
 use std::collections::VecDeque;
 
@@ -10,10 +11,12 @@ use bytes::buf::UninitSlice;
 use bytes::{BufMut, Bytes, BytesMut};
 use kafka_protocol::protocol::buf::ByteBufMut;
 
-/// Shorter fields are copied, because an additional slice makes vectored writes more expensive than a short copy.
+/// Shorter fields are copied, because an additional slice makes vectored writes more expensive than
+/// a short copy.
 const SHARE_LEN_MIN: usize = 1024;
 
-/// The size from which a full slice is followed by a new one. A buffer that doubles would need up to three times the message's size.
+/// The size from which a full slice is followed by a new one. A buffer that doubles would need up
+/// to three times the message's size.
 const SLICE_LEN: usize = 256 << 10;
 
 /// An encoded message, in slices.
@@ -73,7 +76,8 @@ enum BytesMutOrShared {
 }
 
 impl ChunkWriter {
-    /// Creates an empty frame. `shared` has the large fields of the message, in the order in which they will be written.
+    /// Creates an empty frame. `shared` has the large fields of the message, in the order in which
+    /// they will be written.
     pub(crate) fn new(mut shared: Vec<Bytes>) -> Self {
         shared.retain(|bytes| bytes.len() >= SHARE_LEN_MIN);
         let mut tail = BytesMut::with_capacity(256);
@@ -132,15 +136,17 @@ impl ChunkWriter {
 }
 
 #[expect(unsafe_code, reason = "bytes' trait for buffers is unsafe to implement")]
-// SAFETY: the contract is about the spare capacity that `chunk_mut` returns and `advance_mut` commits. Both forward to
-// `tail`, the `BytesMut` that is being written; `put_slice` only chooses between `tail` and a shared slice.
+// SAFETY: the contract is about the spare capacity that `chunk_mut` returns and `advance_mut`
+// commits. Both forward to `tail`, the `BytesMut` that is being written; `put_slice` only chooses
+// between `tail` and a shared slice.
 unsafe impl BufMut for ChunkWriter {
     fn remaining_mut(&self) -> usize {
         self.tail.remaining_mut()
     }
 
     unsafe fn advance_mut(&mut self, count: usize) {
-        // SAFETY: forwarded; the caller has initialized `count` bytes of the buffer from `chunk_mut`.
+        // SAFETY: forwarded; the caller has initialized `count` bytes of the buffer from
+        // `chunk_mut`.
         unsafe { self.tail.advance_mut(count) }
     }
 

@@ -1,6 +1,8 @@
-//! Tests that frames of real clients and brokers can be decoded, and encoded to the same bytes again.
+//! Tests that frames of real clients and brokers can be decoded, and encoded to the same bytes
+//! again.
 //!
-//! The files in `tests/golden` are named after their senders. Each line has a direction, an API, a version, and the frame in hex.
+//! The files in `tests/golden` are named after their senders. Each line has a direction, an API, a
+//! version, and the frame in hex.
 
 use bytes::{Buf, Bytes};
 

@@ -1,11 +1,13 @@
 //! Encodes and decodes messages: frames with a header and a body.
 //!
-//! Bodies are structs of the `kafka-protocol` crate and mostly use its codec, which is fast and copies nothing, but trusts
-//! its input: it reserves memory for as many elements as a peer declares. So each body must pass the [`validator`] before it is
-//! decoded. The `own` module implements the versions that are too new for the crate. Versions that are too old are translated.
+//! Bodies are structs of the `kafka-protocol` crate and mostly use its codec, which is fast and
+//! copies nothing, but trusts its input: it reserves memory for as many elements as a peer
+//! declares. So each body must pass the [`validator`] before it is decoded. The `own` module
+//! implements the versions that are too new for the crate. Versions that are too old are
+//! translated.
 //!
-//! Decoded strings and records share the frame's memory. Copy a string that outlives its request, because it would keep the
-//! whole frame alive.
+//! Decoded strings and records share the frame's memory. Copy a string that outlives its request,
+//! because it would keep the whole frame alive.
 
 pub mod chunks;
 mod own;
@@ -29,7 +31,8 @@ use crate::{ApiKey, versions};
 pub trait ApiBody: Wire {
     /// The API that the body belongs to.
     const KEY: ApiKey;
-    /// The API under which a request is counted and audited. It differs from `KEY` only for an [extension](crate::extension).
+    /// The API under which a request is counted and audited. It differs from `KEY` only for an
+    /// [extension](crate::extension).
     const NAME: ApiKey = Self::KEY;
     /// True for a request, false for a response.
     const IS_REQUEST: bool;
@@ -49,7 +52,8 @@ pub trait Wire: Sized {
     /// Encodes the body.
     fn write(&self, out: &mut ChunkWriter, version: i16) -> Result<(), String>;
 
-    /// Returns the large fields in the order in which they are written. They are kept as slices instead of copies.
+    /// Returns the large fields in the order in which they are written. They are kept as slices
+    /// instead of copies.
     fn shared(&self) -> Vec<Bytes> {
         Vec::new()
     }
@@ -85,7 +89,8 @@ fn write_by_crate<T: Encodable + ApiBody>(
 
 const UNTRANSLATABLE: &str = "the body cannot be translated to another version";
 
-/// Implements [`Wire::read`] and [`Wire::write`] with the crate's codec. Versions after `$last` use the same format as `$last`.
+/// Implements [`Wire::read`] and [`Wire::write`] with the crate's codec. Versions after `$last` use
+/// the same format as `$last`.
 macro_rules! crate_codec {
     ($(up to $last:expr)?) => {
         fn read(body: &mut Bytes, version: i16) -> Result<Self, String> {
@@ -99,7 +104,8 @@ macro_rules! crate_codec {
 }
 pub(crate) use crate_codec;
 
-/// Implements [`Wire::read`] and [`Wire::write`] for a struct that [`layouts`](crate::layout::layouts) has declared.
+/// Implements [`Wire::read`] and [`Wire::write`] for a struct that
+/// [`layouts`](crate::layout::layouts) has declared.
 macro_rules! layout_codec {
     () => {
         fn read(body: &mut Bytes, version: i16) -> Result<Self, String> {
@@ -161,7 +167,8 @@ pub enum DecodeError {
     Malformed { key: ApiKey, version: i16, problem: String },
 }
 
-/// The reason why a body cannot be encoded. This is a bug: the message has a field that its version does not support.
+/// The reason why a body cannot be encoded. This is a bug: the message has a field that its version
+/// does not support.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[expect(missing_docs, reason = "the message of each variant describes its fields")]
 pub enum EncodeError {
@@ -176,13 +183,14 @@ pub enum EncodeError {
     TooLong,
 }
 
-/// Decodes a request from the front of `body`, which is the rest of a frame after [`header::decode_request_head`]. Bytes
-/// that a newer client has appended stay in `body`.
+/// Decodes a request from the front of `body`, which is the rest of a frame after
+/// [`header::decode_request_head`]. Bytes that a newer client has appended stay in `body`.
 pub fn decode_request<R: RequestBody>(version: i16, body: &mut Bytes) -> Result<R, DecodeError> {
     check(version, body)?.decode()
 }
 
-/// A body that has passed the validator but is not decoded yet, so that its cost can be checked first.
+/// A body that has passed the validator but is not decoded yet, so that its cost can be checked
+/// first.
 #[derive(Debug)]
 pub struct Checked<'a, B> {
     body: &'a mut Bytes,
@@ -191,7 +199,8 @@ pub struct Checked<'a, B> {
     kind: PhantomData<fn() -> B>,
 }
 
-/// Checks the body at the front of `body` with the validator. In requests, text that is not UTF-8 is replaced, as in Kafka.
+/// Checks the body at the front of `body` with the validator. In requests, text that is not UTF-8
+/// is replaced, as in Kafka.
 pub fn check<B: ApiBody>(version: i16, body: &mut Bytes) -> Result<Checked<'_, B>, DecodeError> {
     let key = B::KEY;
     if !versions::is_supported(key, version) {

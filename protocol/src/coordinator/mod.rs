@@ -1,6 +1,8 @@
-//! The record layouts of `__consumer_offsets` and `__transaction_state`. The coordinators and the tools that print records share them.
+//! The record layouts of `__consumer_offsets` and `__transaction_state`. The coordinators and the
+//! tools that print records share them.
 //!
-//! A key begins with the number of the record's kind. A value begins with its version. A null value is a tombstone.
+//! A key begins with the number of the record's kind. A value begins with its version. A null value
+//! is a tombstone.
 
 pub mod queues;
 
@@ -34,7 +36,8 @@ pub trait RecordValue: Field + ToJson {
         Writer::versioned(version, version >= Self::FLEXIBLE, self)
     }
 
-    /// Decodes a value, and returns it with its version. Bytes after the last field are ignored, as in Kafka.
+    /// Decodes a value, and returns it with its version. Bytes after the last field are ignored, as
+    /// in Kafka.
     fn decode(bytes: Bytes) -> Result<(i16, Self), FieldError> {
         let mut input = Reader::versioned(bytes, Some(Self::FLEXIBLE))?;
         let version = input.version();

@@ -38,23 +38,27 @@ messages! {
         is_unassigned: bool,
         /// The number of unread records.
         lag: i64,
-        /// The part of the lag in partitions without an offset. All their records count, once one has arrived after the members.
+        /// The part of the lag in partitions without an offset. All their records count, once one
+        /// has arrived after the members.
         uncommitted_lag: i64,
         /// The age of the oldest unread record, by its timestamp; `None` if everything was read.
         age_ms: Option<i64>,
         /// The longest time for which an offset has not advanced although records were waiting.
         stalled_ms: i64,
-        /// The time until the group has read everything, at the pace of the last minute; `None` unless the lag is falling.
+        /// The time until the group has read everything, at the pace of the last minute; `None`
+        /// unless the lag is falling.
         catch_up_ms: Option<i64>,
         /// The estimated time until retention deletes an unread record; `None` if it never does.
         expires_ms: Option<i64>,
-        /// The number of records that were deleted before the group had committed them, since its coordinator began to watch.
+        /// The number of records that were deleted before the group had committed them, since its
+        /// coordinator began to watch.
         deleted_unread: i64,
         /// The time since the last such deletion.
         lost_ms: Option<i64>,
         /// True if the group has yet to move past records that it has lost.
         is_in_gap: bool,
-        /// The partition that has stalled the longest, if one open transaction has held back its next record for all that time.
+        /// The partition that has stalled the longest, if one open transaction has held back its
+        /// next record for all that time.
         blocked_partition: Option<i32>,
         /// The partition that has stalled the longest, if the group has no offset in it.
         uncommitted_partition: Option<i32>,
@@ -102,13 +106,15 @@ impl Backlog {
         }
     }
 
-    /// Returns whether the group is stuck or stopped, or has recently lost records. An abandoned group has no troubles.
+    /// Returns whether the group is stuck or stopped, or has recently lost records. An abandoned
+    /// group has no troubles.
     pub fn is_troubled(&self) -> bool {
         let has_lost = self.is_in_gap || self.lost_ms.is_some_and(|ago| ago < LOSS_REPORTED_MS);
         self.idle_ms < ABANDONED_AFTER_MS && (has_lost || self.pace() >= LagTrend::Stopped)
     }
 
-    /// Combines the backlogs of one group into one, with the worst value of each field. Returns `None` if there are none.
+    /// Combines the backlogs of one group into one, with the worst value of each field. Returns
+    /// `None` if there are none.
     pub fn worst<'a>(all: impl IntoIterator<Item = &'a Self>) -> Option<Self> {
         all.into_iter().cloned().reduce(|one, other| Self {
             topic: String::new(),

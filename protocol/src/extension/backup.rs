@@ -22,9 +22,11 @@ messages! {
         bytes: i64,
         /// True if this cluster has written or claimed it. Otherwise it is foreign.
         is_own: bool,
-        /// True if it is foreign, and may have records that this cluster has never had: it was not restored from it or a later one.
+        /// True if it is foreign, and may have records that this cluster has never had: it was not
+        /// restored from it or a later one.
         is_unrelated: bool,
-        /// True if it has each transaction completely or not at all, no partition is behind, and it is not damaged.
+        /// True if it has each transaction completely or not at all, no partition is behind, and it
+        /// is not damaged.
         is_consistent: bool,
         /// True if it only announces that its cluster uses the store.
         is_empty: bool,
@@ -32,7 +34,8 @@ messages! {
         is_damaged: bool,
     }
 
-    /// Asks a broker for one step of a backup. The response of the first and of the last step has bytes in the broker's own format.
+    /// Asks a broker for one step of a backup. The response of the first and of the last step has
+    /// bytes in the broker's own format.
     #[derive(Debug, Default)]
     TakeBackup {
         /// The number of the step.
@@ -50,7 +53,8 @@ messages! {
     ClaimBackups {
         /// The keys of the foreign backups. The request fails if there is another one.
         keys: Vec<String>,
-        /// Allows backups that this cluster was not restored from, whose records it may never have had.
+        /// Allows backups that this cluster was not restored from, whose records it may never have
+        /// had.
         accepts_loss: bool,
     }
 
@@ -69,7 +73,8 @@ messages! {
         is_lower_bound: bool,
     }
 
-    /// Declares a store without backups to be this cluster's, although the cluster has uploaded records elsewhere.
+    /// Declares a store without backups to be this cluster's, although the cluster has uploaded
+    /// records elsewhere.
     #[derive(Debug, Default)]
     InitializeStore {}
 }

@@ -5,7 +5,8 @@ use uuid::Uuid;
 use super::messages;
 
 messages! {
-    /// Asks a broker for the partitions that it leads in topics with a budget (`retention.topic.bytes`).
+    /// Asks a broker for the partitions that it leads in topics with a budget
+    /// (`retention.topic.bytes`).
     #[derive(Debug, Default)]
     DescribeSegments {}
 
@@ -35,20 +36,24 @@ messages! {
         youngest: i64,
     }
 
-    /// Asks a leader to delete the records that exceed the budget of their topic. A repeated request is harmless.
+    /// Asks a leader to delete the records that exceed the budget of their topic. A repeated
+    /// request is harmless.
     #[derive(Debug, Default)]
     TrimToBudget {
-        /// The budget for which the deletion was planned, in bytes. A leader that knows another one ignores the request.
+        /// The budget for which the deletion was planned, in bytes. A leader that knows another one
+        /// ignores the request.
         budget: i64,
         /// The partitions.
         partitions: Vec<NewStart>,
     }
 
-    /// Tells a leader that the disk of a replica is under pressure, and asks it to delete records early. The response has the highest
-    /// log start that the leader would accept for each partition, so a request for the start 0 only asks for that.
+    /// Tells a leader that the disk of a replica is under pressure, and asks it to delete records
+    /// early. The response has the highest log start that the leader would accept for each
+    /// partition, so a request for the start 0 only asks for that.
     #[derive(Debug, Default)]
     FreeSpace {
-        /// The broker with that disk. With −1, the starts are local ones: tiered topics give up only records that the store has.
+        /// The broker with that disk. With −1, the starts are local ones: tiered topics give up
+        /// only records that the store has.
         replica: i32,
         /// The partitions.
         partitions: Vec<NewStart>,

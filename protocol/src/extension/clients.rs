@@ -1,4 +1,5 @@
-//! The activity of clients, and their use of quotas. Rates are per second, and cover the last 10 to 15 seconds.
+//! The activity of clients, and their use of quotas. Rates are per second, and cover the last 10 to
+//! 15 seconds.
 
 use super::messages;
 
@@ -26,7 +27,8 @@ messages! {
         idle_ms: i64,
         /// The time since it last wrote records, in milliseconds; `None` if it has written none.
         last_write_ms: Option<i64>,
-        /// The weakest `acks` of its recent writes, after `min.acks`: 0, 1 or −1 (all). `None` if it has written none.
+        /// The weakest `acks` of its recent writes, after `min.acks`: 0, 1 or −1 (all). `None` if
+        /// it has written none.
         acks: Option<i16>,
         /// The total time for which quotas have held it back, in milliseconds.
         throttled_ms: i64,
@@ -36,7 +38,8 @@ messages! {
         topics: Vec<TopicActivity>,
         /// The last error in a response to it.
         last_error: Option<ClientError>,
-        /// The memory that its tenant holds, in bytes for each purpose, such as `responses`. All clients of a tenant show the same.
+        /// The memory that its tenant holds, in bytes for each purpose, such as `responses`. All
+        /// clients of a tenant show the same.
         memory_usage: Vec<(String, i64)>,
     }
 
@@ -60,7 +63,8 @@ messages! {
         code: i16,
         /// The topic, if it is known; otherwise empty.
         topic: String,
-        /// The reason why a login has failed, such as `wrong password for PLAIN`, or why a record is invalid; otherwise empty.
+        /// The reason why a login has failed, such as `wrong password for PLAIN`, or why a record
+        /// is invalid; otherwise empty.
         reason: String,
         /// The time since then, in milliseconds.
         age_ms: i64,
@@ -73,7 +77,8 @@ messages! {
     /// The use of one quota on one broker.
     #[derive(Debug, Default)]
     QuotaUsage {
-        /// The user whose clients share the quota; empty if it applies regardless of the user. The next three fields are alike.
+        /// The user whose clients share the quota; empty if it applies regardless of the user. The
+        /// next three fields are alike.
         user: String,
         /// The client id.
         client_id: String,

@@ -89,7 +89,8 @@ fn decode<T: Field>(api: ApiKey, mut fields: Tags, memory_max: usize) -> Result<
     message.transpose().map_err(|error| format!("{api:?}: {error}"))
 }
 
-/// Implements [`Field`] for types that are encoded as another type, given the conversions from and to that type.
+/// Implements [`Field`] for types that are encoded as another type, given the conversions from and
+/// to that type.
 macro_rules! encoded_as {
     ($($type:ty: $from:expr, $to:expr;)+) => {$(
         impl Field for $type {

@@ -1,7 +1,8 @@
 //! Extensions: requests that only Sapwood has. docs/decisions/extensions.md explains their design.
 //!
-//! Each travels in a tagged field of DescribeCluster (KIP-482), and its response in the field with the same tag. Other brokers skip the
-//! field, and respond without it. An extension is a [`RequestBody`](crate::codec::RequestBody), so it is sent like any other request.
+//! Each travels in a tagged field of DescribeCluster (KIP-482), and its response in the field with
+//! the same tag. Other brokers skip the field, and respond without it. An extension is a
+//! [`RequestBody`](crate::codec::RequestBody), so it is sent like any other request.
 
 mod backlog;
 mod backup;
@@ -53,7 +54,8 @@ use crate::fields::Field;
 pub use crate::link::{ChangeLink, CoordinateSwitch, DefineLink, DescribeLinks, ImportUsers};
 use crate::link::{LinkCheck, LinkDescription, Progress};
 
-/// Passes the table of extensions to another macro. Each row has the request, its tag, which is never reused, and its response.
+/// Passes the table of extensions to another macro. Each row has the request, its tag, which is
+/// never reused, and its response.
 #[macro_export]
 macro_rules! with_extensions {
     ($then:ident) => {
@@ -102,7 +104,8 @@ pub trait Extension: Field + Default + Send + Sync + 'static {
     type Response: Field + Send + Sync + 'static;
 }
 
-/// Returns the most memory that the lists of a request of this many bytes may take. Decoding fails before they take more.
+/// Returns the most memory that the lists of a request of this many bytes may take. Decoding fails
+/// before they take more.
 pub fn decoded_bytes_max(size: usize) -> usize {
     size.saturating_add(256).saturating_mul(64).min(32 << 20)
 }
@@ -118,7 +121,8 @@ macro_rules! extensions {
 with_extensions!(extensions);
 
 messages! {
-    /// Asks the console of another broker a question. The response has the answer, unless that release does not know the question.
+    /// Asks the console of another broker a question. The response has the answer, unless that
+    /// release does not know the question.
     #[derive(Debug, Default)]
     QueryConsole {
         /// The question, in the console's own format.

@@ -1,15 +1,19 @@
-//! The facts from which the health report judges pipelines: refusals, the rhythm of writes, and groups in trouble.
+//! The facts from which the health report judges pipelines: refusals, the rhythm of writes, and
+//! groups in trouble.
 //!
-//! All durations are in milliseconds. They are relative to the response, so the clocks of the brokers need not agree.
+//! All durations are in milliseconds. They are relative to the response, so the clocks of the
+//! brokers need not agree.
 
 use super::{Backlog, ClientError, messages};
 use crate::acl::{CLUSTER_NAME, ResourceType};
 
 messages! {
-    /// Asks a broker for its facts about pipelines. The broker responds from its memory, without a disk or another broker.
+    /// Asks a broker for its facts about pipelines. The broker responds from its memory, without a
+    /// disk or another broker.
     #[derive(Debug, Default)]
     DescribePipelines {
-        /// Limits the response to the writes to these topics. If it is empty, the response has all facts.
+        /// Limits the response to the writes to these topics. If it is empty, the response has all
+        /// facts.
         topics: Vec<String>,
     }
 
@@ -35,7 +39,8 @@ messages! {
     ClientName {
         /// The IP address.
         address: String,
-        /// The principal, such as `User:ada`. Empty if a login has failed without naming a user that exists.
+        /// The principal, such as `User:ada`. Empty if a login has failed without naming a user
+        /// that exists.
         principal: String,
         /// The client id.
         client_id: String,
@@ -63,8 +68,8 @@ messages! {
         error: ClientError,
         /// The group that the client may not use, or cannot join; otherwise empty.
         group: String,
-        /// The topic that keeps a missing one from being created, because their names differ only in
-        /// `.` and `_`; otherwise empty.
+        /// The topic that keeps a missing one from being created, because their names differ only
+        /// in `.` and `_`; otherwise empty.
         colliding_topic: String,
         /// True if a login has failed for a user of the broker's `sasl.jaas.config`.
         is_configured_user: bool,
@@ -186,7 +191,8 @@ impl Limit {
 }
 
 impl Pipelines {
-    /// Removes the facts that a user may not see. `may_describe` has the permissions of that user, whose name is `principal`.
+    /// Removes the facts that a user may not see. `may_describe` has the permissions of that user,
+    /// whose name is `principal`.
     pub fn restrict(&mut self, principal: &str, may_describe: impl Fn(ResourceType, &str) -> bool) {
         let sees_all_clients = may_describe(ResourceType::Cluster, CLUSTER_NAME);
         let may_see = |client: &ClientName| sees_all_clients || client.principal == principal;

@@ -37,7 +37,8 @@ messages! {
         obstacles: Vec<String>,
     }
 
-    /// Tells a broker that the sender has records for share groups, and no fetch that waits for them.
+    /// Tells a broker that the sender has records for share groups, and no fetch that waits for
+    /// them.
     #[derive(Debug, Default)]
     HintBacklogs {
         /// The hashes of the groups' names.

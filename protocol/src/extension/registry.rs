@@ -1,4 +1,5 @@
-//! The schema registry: its API for Kafka's clients, and its log (docs/decisions/schema-registry.md).
+//! The schema registry: its API for Kafka's clients, and its log
+//! (docs/decisions/schema-registry.md).
 
 use bytes::Bytes;
 use uuid::Uuid;
@@ -50,7 +51,8 @@ messages! {
     /// Consecutive batches of `_schemas`.
     #[derive(Debug, Default)]
     SchemaLogPart {
-        /// True if the log does not contain the sender's cursor. The batches then begin at the start of the log.
+        /// True if the log does not contain the sender's cursor. The batches then begin at the
+        /// start of the log.
         restarts: bool,
         /// Whole record batches. The first may begin before the cursor, and any may be damaged.
         batches: Bytes,
@@ -58,11 +60,13 @@ messages! {
         next: SchemaCursor,
         /// True if they include all records that were acknowledged when the request arrived.
         is_complete: bool,
-        /// A number that grows whenever acknowledged records may have been lost: by an unclean election, or by a restore.
+        /// A number that grows whenever acknowledged records may have been lost: by an unclean
+        /// election, or by a restore.
         losses: i64,
     }
 
-    /// Appends records to `_schemas`, if it still ends at a cursor. The response says whether it did, once they are acknowledged.
+    /// Appends records to `_schemas`, if it still ends at a cursor. The response says whether it
+    /// did, once they are acknowledged.
     #[derive(Debug, Default)]
     AppendSchemaLog {
         /// The end of the records on which the sender has based its decision.

@@ -5,7 +5,8 @@ use uuid::Uuid;
 use super::messages;
 
 messages! {
-    /// Asks a broker what a deletion of records would free in its replicas. It leaves out the topics on which the user lacks Delete.
+    /// Asks a broker what a deletion of records would free in its replicas. It leaves out the
+    /// topics on which the user lacks Delete.
     #[derive(Debug, Default)]
     PredictTrim {
         /// The partitions.

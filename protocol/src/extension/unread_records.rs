@@ -1,4 +1,5 @@
-//! The records after committed offsets, which a leader describes to a group coordinator. Times are in milliseconds.
+//! The records after committed offsets, which a leader describes to a group coordinator. Times are
+//! in milliseconds.
 
 use super::messages;
 

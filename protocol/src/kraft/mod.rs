@@ -5,7 +5,8 @@
 //! value  frame version (1), kind and version as unsigned varints, then the fields in the flexible encoding
 //! ```
 //!
-//! The control records of that log have the key of [`crate::control`], and a value that begins with its version.
+//! The control records of that log have the key of [`crate::control`], and a value that begins with
+//! its version.
 
 mod schemas;
 

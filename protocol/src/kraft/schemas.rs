@@ -109,7 +109,8 @@ layouts! {
         2 => last_known_elr: Option<Vec<i32>> [2..],
     }
 
-    /// A change to a partition. Fields with their defaults are unchanged, and the epochs are implied.
+    /// A change to a partition. Fields with their defaults are unchanged, and the epochs are
+    /// implied.
     PartitionChangeRecord {
         partition_id: i32 = -1,
         topic_id: Uuid,
@@ -124,7 +125,8 @@ layouts! {
         7 => last_known_elr: Option<Vec<i32>> [2..],
     }
 
-    /// The removal of the eligible leader replicas of a topic, or of all topics if the name is empty (KIP-966).
+    /// The removal of the eligible leader replicas of a topic, or of all topics if the name is
+    /// empty (KIP-966).
     ClearElrRecord {
         topic_name: StrBytes,
     }

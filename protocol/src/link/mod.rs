@@ -1,4 +1,5 @@
-//! Links: the [extensions](crate::extension) that manage a link to another cluster, and their responses.
+//! Links: the [extensions](crate::extension) that manage a link to another cluster, and their
+//! responses.
 
 mod request;
 mod response;

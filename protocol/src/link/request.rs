@@ -8,7 +8,8 @@ use crate::enums::wire_enum;
 use crate::extension::messages;
 
 messages! {
-    /// Describes links. A broker reports only the partitions that it leads, and only its own notices.
+    /// Describes links. A broker reports only the partitions that it leads, and only its own
+    /// notices.
     #[derive(Debug, Default)]
     DescribeLinks {
         /// The name of the link; `None` for all.
@@ -24,14 +25,16 @@ messages! {
         is_new: bool,
     }
 
-    /// Changes the state of a link. The response has the checks. If one has failed, nothing was changed.
+    /// Changes the state of a link. The response has the checks. If one has failed, nothing was
+    /// changed.
     #[derive(Debug, Default)]
     ChangeLink {
         /// The change.
         change: LinkChange,
     }
 
-    /// Stores SCRAM credentials of the source's users. Kafka's own API requires the salted password, which no broker keeps.
+    /// Stores SCRAM credentials of the source's users. Kafka's own API requires the salted
+    /// password, which no broker keeps.
     #[derive(Debug, Default)]
     ImportUsers {
         /// The credentials.
@@ -45,9 +48,11 @@ messages! {
         name: String,
         /// The addresses of the source, as in `bootstrap.servers`.
         bootstrap: String,
-        /// The client settings for the source, such as `security.protocol`. Paths refer to files on each broker.
+        /// The client settings for the source, such as `security.protocol`. Paths refer to files on
+        /// each broker.
         settings: Vec<LinkSetting>,
-        /// The patterns of the topics to copy; empty for all. Topics whose names begin with `__` are never copied.
+        /// The patterns of the topics to copy; empty for all. Topics whose names begin with `__`
+        /// are never copied.
         topics: Vec<String>,
         /// The patterns of the topics to leave out.
         exclude_topics: Vec<String>,
@@ -59,11 +64,13 @@ messages! {
         skip_acls: bool,
         /// True if quotas are not copied.
         skip_quotas: bool,
-        /// The replication factor of new topics. By default it is the source's, capped at the number of brokers.
+        /// The replication factor of new topics. By default it is the source's, capped at the
+        /// number of brokers.
         replication_factor: Option<i16>,
         /// The limit on the bytes that each broker copies per second.
         bytes_per_second_max: Option<i64>,
-        /// The limit on the size of a fetch response. Each broker has at most one fetch in flight to each broker of the source.
+        /// The limit on the size of a fetch response. Each broker has at most one fetch in flight
+        /// to each broker of the source.
         fetch_bytes_max: Option<i32>,
     }
 

@@ -11,7 +11,8 @@ messages! {
         check: String,
         /// True if the condition holds, or if `--force` overrides it.
         passed: bool,
-        /// True if `--force` overrides it. The text then lists what is lost, and may continue in the next checks.
+        /// True if `--force` overrides it. The text then lists what is lost, and may continue in
+        /// the next checks.
         is_forced: bool,
         /// The findings, and what to do about them. May be empty.
         text: String,
@@ -32,7 +33,8 @@ messages! {
         topics: Vec<LinkedTopicDescription>,
         /// The current problems, such as an unreachable source or a setting that cannot be copied.
         problems: Vec<String>,
-        /// The most recent events that an operator should know about, such as a truncation or a manual change that was reverted.
+        /// The most recent events that an operator should know about, such as a truncation or a
+        /// manual change that was reverted.
         events: Vec<String>,
     }
 

@@ -26,7 +26,8 @@ messages! {
         topic: TopicName,
         /// The partition.
         index: PartitionIndex,
-        /// The offset up to which the records survive a power failure, as those acknowledged for `acks=all` do.
+        /// The offset up to which the records survive a power failure, as those acknowledged for
+        /// `acks=all` do.
         durable: Offset,
         /// The log end offset.
         end: Offset,

@@ -14,7 +14,8 @@ pub struct ApiVersionsRequest {
     pub client_software_name: StrBytes,
     /// The version of the client library. Since version 3.
     pub client_software_version: StrBytes,
-    /// The cluster that the client expects; `None` if it is not known yet. Since version 5 (KIP-1242).
+    /// The cluster that the client expects; `None` if it is not known yet. Since version 5
+    /// (KIP-1242).
     pub cluster_id: Option<StrBytes>,
     /// The node that the client expects; −1 if it is not known yet. Since version 5.
     pub node_id: NodeId,

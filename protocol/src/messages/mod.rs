@@ -1,7 +1,7 @@
 //! Kafka's messages, with a struct for each request and response.
 //!
-//! Most structs are those of the `kafka-protocol` crate. If the crate lacks a field of a newer version, a struct with the
-//! same name in this module replaces the crate's struct.
+//! Most structs are those of the `kafka-protocol` crate. If the crate lacks a field of a newer
+//! version, a struct with the same name in this module replaces the crate's struct.
 
 pub use kafka_protocol::messages::*;
 

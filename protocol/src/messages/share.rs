@@ -1,4 +1,5 @@
-//! The messages between clients and brokers in a share group (KIP-932). The response to ShareFetch is that of the crate.
+//! The messages between clients and brokers in a share group (KIP-932). The response to ShareFetch
+//! is that of the crate.
 
 use uuid::Uuid;
 

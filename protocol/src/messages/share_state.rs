@@ -1,4 +1,5 @@
-//! The messages between brokers and share coordinators (KIP-932). Fields with a tag from 10,000 exist only in Sapwood.
+//! The messages between brokers and share coordinators (KIP-932). Fields with a tag from 10,000
+//! exist only in Sapwood.
 
 use uuid::Uuid;
 
@@ -6,7 +7,8 @@ use crate::StrBytes;
 use crate::layout::layouts;
 
 layouts! {
-    /// Creates or resets the state of share-partitions. With `keeps_existing`, a late repetition cannot reset one that is in use.
+    /// Creates or resets the state of share-partitions. With `keeps_existing`, a late repetition
+    /// cannot reset one that is in use.
     InitializeShareGroupStateRequest { group_id: StrBytes, topics: Vec<InitializeStateData>, 10_000 => keeps_existing: bool, }
     /// The partitions of one topic.
     InitializeStateData { topic_id: Uuid, partitions: Vec<InitialState>, }

@@ -4,7 +4,8 @@ use crate::StrBytes;
 use crate::layout::layouts;
 
 layouts! {
-    /// A member joins its group, reports its tasks, or leaves. Fields that are `None` have not changed.
+    /// A member joins its group, reports its tasks, or leaves. Fields that are `None` have not
+    /// changed.
     StreamsGroupHeartbeatRequest {
         group_id: StrBytes, member_id: StrBytes, member_epoch: i32, endpoint_information_epoch: i32, instance_id: Option<StrBytes>,
         rack_id: Option<StrBytes>, rebalance_timeout_ms: i32 = -1, topology: Option<Topology>, active_tasks: Option<Vec<TaskIds>>,

@@ -28,7 +28,8 @@ pub struct WritableTxnMarker {
     pub topics: Vec<WritableTxnMarkerTopic>,
     /// The leader epoch of the coordinator's partition of `__transaction_state`.
     pub coordinator_epoch: i32,
-    /// The level of `transaction.version` with which the transaction ended. Since version 2 (KIP-1228).
+    /// The level of `transaction.version` with which the transaction ended. Since version 2
+    /// (KIP-1228).
     pub transaction_version: i8,
     /// Fields from newer brokers.
     pub unknown_tagged_fields: BTreeMap<i32, Bytes>,

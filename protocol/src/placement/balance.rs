@@ -4,11 +4,13 @@
 //! 2. Each topic is spread evenly over the brokers.
 //! 3. Each broker stores the same number of bytes, within [a tolerance](TOLERANCE_PERCENT).
 //! 4. Each broker has the same number of replicas.
-//! 5. Each broker is the preferred leader of about the same number of partitions, in each topic and in total. This step copies no data.
+//! 5. Each broker is the preferred leader of about the same number of partitions, in each topic and
+//!    in total. This step copies no data.
 //! 6. Each broker has about the same [traffic](super::traffic).
 //!
-//! Every move improves one goal and does not harm a more important one, so planning terminates, and a balanced cluster needs no moves.
-//! A partition with a replica on a broker that is down stays as it is. A cordoned broker may give replicas away, but gets none.
+//! Every move improves one goal and does not harm a more important one, so planning terminates, and
+//! a balanced cluster needs no moves. A partition with a replica on a broker that is down stays as
+//! it is. A cordoned broker may give replicas away, but gets none.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
@@ -21,7 +23,8 @@ use crate::ids::NodeId;
 /// The tolerated deviation of a broker's bytes from the average.
 const TOLERANCE_PERCENT: u64 = 5;
 
-/// A deviation that is always tolerated, so that an almost empty cluster does not move replicas just to balance bytes.
+/// A deviation that is always tolerated, so that an almost empty cluster does not move replicas
+/// just to balance bytes.
 const TOLERANCE_BYTES_MIN: u64 = 1 << 20;
 
 /// A quantity that should be the same on all brokers.
@@ -33,7 +36,8 @@ enum Goal {
 }
 
 impl Goal {
-    /// Returns a broker's quantity, and the amount that one replica of the partition contributes to it.
+    /// Returns a broker's quantity, and the amount that one replica of the partition contributes to
+    /// it.
     fn measure(self, node: &Node, partition: &Planned) -> (u64, u64) {
         match self {
             Self::TopicReplicas => (node.topics[partition.topic].replicas, 1),
@@ -46,13 +50,15 @@ impl Goal {
 /// The moves that a pass may make.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Pass {
-    /// Only moves that take neither broker past the average, so that no other move has to compensate for them.
+    /// Only moves that take neither broker past the average, so that no other move has to
+    /// compensate for them.
     Direct,
     /// Any move that narrows a gap. Racks and large partitions can put the average out of reach.
     Any,
 }
 
-/// The reasons to start a plan without an operator's request. They leave a margin, so that ordinary fluctuations cause no moves.
+/// The reasons to start a plan without an operator's request. They leave a margin, so that ordinary
+/// fluctuations cause no moves.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Imbalance {
     /// True if the plan is needed regardless of traffic.
@@ -62,7 +68,8 @@ pub struct Imbalance {
 }
 
 impl Planner {
-    /// Plans the moves that balance racks, topics, bytes, replicas, preferred leaders and traffic, in this order of importance.
+    /// Plans the moves that balance racks, topics, bytes, replicas, preferred leaders and traffic,
+    /// in this order of importance.
     pub fn balance(&mut self) -> Imbalance {
         let before = self.loads();
         self.balance_layout();
@@ -94,7 +101,8 @@ impl Planner {
         while self.spread_leaders() {}
     }
 
-    /// Returns whether the plan spreads a partition over more racks, or changes the load of a broker by more than twice the tolerance.
+    /// Returns whether the plan spreads a partition over more racks, or changes the load of a
+    /// broker by more than twice the tolerance.
     fn is_significant(&self, before: &BTreeMap<NodeId, Load>) -> bool {
         let after = self.loads();
         let changes = |of: fn(&Load) -> u64, threshold: fn(u64) -> u64| {
@@ -119,7 +127,8 @@ impl Planner {
         replicas.all(|node| self.nodes[*node].broker.state != State::Down)
     }
 
-    /// Returns the number of a partition's replicas in the rack of `node`, not counting the one on `except`.
+    /// Returns the number of a partition's replicas in the rack of `node`, not counting the one on
+    /// `except`.
     fn in_rack(&self, index: usize, node: usize, except: usize) -> usize {
         let others = self.partitions[index].replicas.iter().filter(|other| **other != except);
         self.nodes[node].broker.rank(others.map(|other| &self.nodes[*other].broker)).1
@@ -135,9 +144,11 @@ impl Planner {
             && self.in_rack(index, to, from) <= self.in_rack(index, from, from)
     }
 
-    /// Moves replicas out of racks that have several replicas of a partition. Returns whether it has moved any.
+    /// Moves replicas out of racks that have several replicas of a partition. Returns whether it
+    /// has moved any.
     fn spread_over_racks(&mut self) -> bool {
-        // Wait until all running brokers have a rack. Otherwise, the first broker with a rack would get a replica of every partition.
+        // Wait until all running brokers have a rack. Otherwise, the first broker with a rack would
+        // get a replica of every partition.
         let mut brokers = self.nodes.iter().map(|node| &node.broker);
         if brokers.any(|broker| broker.state != State::Down && broker.rack.is_none()) {
             return false;
@@ -166,7 +177,8 @@ impl Planner {
         self.nodes.iter().filter(|node| matches!(node.broker.state, State::Open | State::Full))
     }
 
-    /// Returns the range in which a broker's bytes count as balanced, unless there are no partitions.
+    /// Returns the range in which a broker's bytes count as balanced, unless there are no
+    /// partitions.
     pub(super) fn bytes_band(&self) -> Option<RangeInclusive<u64>> {
         Some(self.band(Goal::Bytes, self.partitions.first()?))
     }
@@ -182,8 +194,8 @@ impl Planner {
         (total / count).saturating_sub(tolerance)..=total.div_ceil(count) + tolerance
     }
 
-    /// Moves at most one replica of each partition. Starts with the largest partitions to balance bytes, and with the smallest to balance
-    /// replica counts.
+    /// Moves at most one replica of each partition. Starts with the largest partitions to balance
+    /// bytes, and with the smallest to balance replica counts.
     fn level(&mut self, goal: Goal, pass: Pass) -> bool {
         let count = self.partitions.len();
         let mut has_changed = false;
@@ -209,7 +221,8 @@ impl Planner {
                 from.topics[partition.topic].replicas > to.topics[partition.topic].replicas;
             let narrows = match goal {
                 Goal::TopicReplicas => high > low + 1,
-                // Moving a replica that is almost as large as the gap would only reverse the imbalance.
+                // Moving a replica that is almost as large as the gap would only reverse the
+                // imbalance.
                 Goal::Bytes => {
                     let is_needed = is_uneven(high, low, &band);
                     keeps_spread
@@ -240,7 +253,8 @@ impl Planner {
         })
     }
 
-    /// Exchanges large replicas for smaller ones of the same topic. This levels bytes when every single move would unbalance a topic.
+    /// Exchanges large replicas for smaller ones of the same topic. This levels bytes when every
+    /// single move would unbalance a topic.
     fn swap_for_bytes(&mut self) -> bool {
         let Some(band) = self.bytes_band() else { return false };
         let mut by_weight: Vec<usize> = (0..self.nodes.len()).collect();
@@ -268,7 +282,8 @@ impl Planner {
             else {
                 break;
             };
-            // Both replicas are copied, which is only worthwhile if their sizes differ by at least a fifth.
+            // Both replicas are copied, which is only worthwhile if their sizes differ by at least
+            // a fifth.
             let least = weight.saturating_sub(gap / 2);
             let most = weight - weight.div_ceil(5);
             if *weight == 0 || least > most || !self.may_move(index, from, to) {
@@ -319,8 +334,8 @@ pub(super) fn tolerance(share: u64) -> u64 {
     (share / 100 * TOLERANCE_PERCENT).max(TOLERANCE_BYTES_MIN)
 }
 
-/// Returns whether load should move between two brokers. Rack constraints can keep both brokers outside the balanced range, so a small gap
-/// between them is tolerated too.
+/// Returns whether load should move between two brokers. Rack constraints can keep both brokers
+/// outside the balanced range, so a small gap between them is tolerated too.
 pub(super) fn is_uneven(high: u64, low: u64, band: &RangeInclusive<u64>) -> bool {
     (high > *band.end() || low < *band.start()) && high > low + (band.end() - band.start()) / 2
 }

@@ -1,15 +1,17 @@
 //! Places new partitions. They are empty, so the brokers simply take turns.
 //!
-//! Brokers are arranged in a row in which racks alternate. Each partition's leader is one position after the previous partition's, so
-//! leaders spread evenly. Followers are taken from the positions after the leader. After each pass over the row, they start one position
-//! later, so that the same brokers are not always paired.
+//! Brokers are arranged in a row in which racks alternate. Each partition's leader is one position
+//! after the previous partition's, so leaders spread evenly. Followers are taken from the positions
+//! after the leader. After each pass over the row, they start one position later, so that the same
+//! brokers are not always paired.
 
 use std::collections::{BTreeMap, VecDeque};
 
 use super::{Broker, State};
 use crate::ids::NodeId;
 
-/// Returns the replicas of consecutive partitions, the preferred leader first. The first partition starts at position `start` of the row.
+/// Returns the replicas of consecutive partitions, the preferred leader first. The first partition
+/// starts at position `start` of the row.
 ///
 /// # Panics
 /// If there are fewer brokers than `replication_factor`.

@@ -1,6 +1,8 @@
-//! Balances the log directories of one broker. Each gets a share of the bytes in proportion to its capacity.
+//! Balances the log directories of one broker. Each gets a share of the bytes in proportion to its
+//! capacity.
 //!
-//! Every move narrows the gap between two disks, so planning terminates, and balanced disks need no moves.
+//! Every move narrows the gap between two disks, so planning terminates, and balanced disks need no
+//! moves.
 
 use std::cmp::Reverse;
 
@@ -34,7 +36,8 @@ pub struct DiskMove {
 }
 
 impl DiskMove {
-    /// Returns whether a plan is worth starting without an operator's request: it moves more than twice the tolerance of an average disk.
+    /// Returns whether a plan is worth starting without an operator's request: it moves more than
+    /// twice the tolerance of an average disk.
     pub fn are_significant(moves: &[Self], disks: &[Disk]) -> bool {
         let average = disks.iter().map(Disk::bytes).sum::<u64>() / disks.len().max(1) as u64;
         moves.iter().map(|one| one.bytes).sum::<u64>() > 2 * tolerance(average)
@@ -83,7 +86,8 @@ pub fn balance_disks(disks: &[Disk]) -> Vec<DiskMove> {
     moves.collect()
 }
 
-/// Plans the moves that empty the `leaving` disks. Each replica, largest first, goes to the disk that is then the least full.
+/// Plans the moves that empty the `leaving` disks. Each replica, largest first, goes to the disk
+/// that is then the least full.
 ///
 /// # Errors
 /// A replica for which none of the `others` has room.
@@ -123,7 +127,8 @@ fn levels(disks: &[Disk]) -> Vec<Level> {
     disks.iter().map(level).collect()
 }
 
-/// Returns the disk to which a replica should move. With `may_overshoot`, the move may take a disk past its share.
+/// Returns the disk to which a replica should move. With `may_overshoot`, the move may take a disk
+/// past its share.
 fn target(levels: &[Level], from: usize, bytes: u64, may_overshoot: bool) -> Option<usize> {
     let with_headroom = levels.iter().enumerate().filter(|(_, level)| level.headroom >= bytes);
     let (to, low) = with_headroom.min_by_key(|(_, level)| level.excess)?;

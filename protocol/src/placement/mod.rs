@@ -1,8 +1,10 @@
-//! Replica placement: chooses the brokers that host each partition. The controller and the command-line tools both use it.
+//! Replica placement: chooses the brokers that host each partition. The controller and the
+//! command-line tools both use it.
 //!
-//! Brokers are ranked first by their [`State`], and then by how many replicas of the partition their rack already has (KIP-36).
-//! [`place`] assigns new partitions to equally ranked brokers in turn. A [`Planner`] changes existing partitions: it uses only brokers in
-//! [`State::Open`], and prefers those with less load. [`balance_disks`] levels the log directories of one broker, and
+//! Brokers are ranked first by their [`State`], and then by how many replicas of the partition
+//! their rack already has (KIP-36). [`place`] assigns new partitions to equally ranked brokers in
+//! turn. A [`Planner`] changes existing partitions: it uses only brokers in [`State::Open`], and
+//! prefers those with less load. [`balance_disks`] levels the log directories of one broker, and
 //! [`drain_disks`] empties some of them. All are pure functions of their input.
 
 mod balance;
@@ -27,7 +29,8 @@ pub use planner::{Load, Move, Partition, Planner};
 pub enum State {
     /// It is running and accepts records.
     Open,
-    /// It is running, but an operator has closed all its log directories to new replicas (KIP-1066).
+    /// It is running, but an operator has closed all its log directories to new replicas
+    /// (KIP-1066).
     Cordoned,
     /// It is running, but its disks are full or do not respond.
     Full,
@@ -49,7 +52,8 @@ pub struct Broker {
 }
 
 impl Broker {
-    /// Ranks this broker for a replica of a partition whose other replicas are on `others`. Lower is better.
+    /// Ranks this broker for a replica of a partition whose other replicas are on `others`. Lower
+    /// is better.
     fn rank<'a>(&self, others: impl Iterator<Item = &'a Self>) -> (State, usize) {
         (self.state, others.filter(|other| other.rack == self.rack).count())
     }

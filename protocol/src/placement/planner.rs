@@ -1,4 +1,5 @@
-//! Plans changes to the replicas of existing partitions. Replicas stay where they are if possible, since a move copies all their records.
+//! Plans changes to the replicas of existing partitions. Replicas stay where they are if possible,
+//! since a move copies all their records.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -7,7 +8,8 @@ use super::{Broker, State};
 use crate::ids::{NodeId, TopicName, TopicPartition};
 use crate::traffic::Traffic;
 
-/// A partition counts as empty if it is smaller than the average size divided by this number. Moving it would not help to balance bytes.
+/// A partition counts as empty if it is smaller than the average size divided by this number.
+/// Moving it would not help to balance bytes.
 const NEGLIGIBLE: u64 = 100;
 
 /// A partition, as it is before the plan.
@@ -53,11 +55,13 @@ pub struct Load {
     pub leaders: u64,
     /// The size of its replicas.
     pub bytes: u64,
-    /// The bytes per second that it receives and sends for its replicas, including replication, if the preferred leaders lead.
+    /// The bytes per second that it receives and sends for its replicas, including replication, if
+    /// the preferred leaders lead.
     pub traffic: u64,
 }
 
-/// A cluster, and the changes that were planned for it so far. Brokers and topics are referred to by their index.
+/// A cluster, and the changes that were planned for it so far. Brokers and topics are referred to
+/// by their index.
 #[derive(Clone, Debug)]
 pub struct Planner {
     pub(super) nodes: Vec<Node>,
@@ -74,8 +78,8 @@ pub(super) struct Node {
     pub(super) topics: Vec<Load>,
     /// The sum of the [weights](Planned::weight) of its replicas.
     pub(super) weight: u64,
-    /// The total size of the replicas that it has to copy. Outgoing replicas are not subtracted, since they are deleted only after the
-    /// move.
+    /// The total size of the replicas that it has to copy. Outgoing replicas are not subtracted,
+    /// since they are deleted only after the move.
     incoming: u64,
 }
 
@@ -90,8 +94,8 @@ pub(super) struct Planned {
 }
 
 impl Planned {
-    /// Returns the traffic of the replica at a position. Each replica receives the records, and the leader also sends them to its
-    /// followers and to consumers.
+    /// Returns the traffic of the replica at a position. Each replica receives the records, and the
+    /// leader also sends them to its followers and to consumers.
     pub(super) fn traffic(&self, position: usize) -> u64 {
         let Traffic { bytes_in, bytes_out } = self.before.traffic;
         match position {
@@ -178,8 +182,8 @@ impl Planner {
         Ok(())
     }
 
-    /// Changes the replication factor of a topic. A decrease first removes replicas on brokers that are down, and then replicas from the
-    /// end of the list.
+    /// Changes the replication factor of a topic. A decrease first removes replicas on brokers that
+    /// are down, and then replicas from the end of the list.
     ///
     /// # Errors
     /// A partition that no other broker can take.
@@ -201,7 +205,8 @@ impl Planner {
         Ok(())
     }
 
-    /// Returns the best broker for a new replica of a partition whose other replicas are on `others`.
+    /// Returns the best broker for a new replica of a partition whose other replicas are on
+    /// `others`.
     pub(super) fn best_broker(
         &self,
         index: usize,

@@ -1,7 +1,9 @@
-//! Levels the traffic of the brokers. This is the least important goal of [balancing](super::balance).
+//! Levels the traffic of the brokers. This is the least important goal of
+//! [balancing](super::balance).
 //!
-//! A busy broker hands a hot partition to a quiet broker, and takes a cooler one in return if a count would otherwise become less even.
-//! So traffic only chooses among layouts that meet the other goals, and those never undo its choice when the traffic fades or is unknown.
+//! A busy broker hands a hot partition to a quiet broker, and takes a cooler one in return if a
+//! count would otherwise become less even. So traffic only chooses among layouts that meet the
+//! other goals, and those never undo its choice when the traffic fades or is unknown.
 
 use std::cmp::Reverse;
 use std::ops::RangeInclusive;
@@ -18,7 +20,8 @@ const TOLERANCE_MIN: u64 = 64 << 10;
 /// The least traffic that is worth copying a replica for, in bytes per second.
 const COPY_GAIN_MIN: u64 = 1 << 20;
 
-/// The number of a broker's hottest partitions that are considered for one exchange. This limits the time for planning.
+/// The number of a broker's hottest partitions that are considered for one exchange. This limits
+/// the time for planning.
 const CANDIDATES_MAX: usize = 64;
 
 /// The kind of move with which a pass may shift traffic.
@@ -57,7 +60,8 @@ struct Bounds {
 }
 
 impl Planner {
-    /// Shifts traffic from busy brokers to quiet ones, the widest gaps first. Returns whether it has changed anything.
+    /// Shifts traffic from busy brokers to quiet ones, the widest gaps first. Returns whether it
+    /// has changed anything.
     pub(super) fn level_traffic(&mut self, kind: MoveKind) -> bool {
         let Some(bytes) = self.bytes_band() else { return false };
         let (average, tolerance) = self.traffic_share();
@@ -71,7 +75,8 @@ impl Planner {
         by_traffic.sort_by_key(|node| self.nodes[*node].load.traffic);
         let mut has_changed = false;
         for from in by_traffic.iter().rev().copied() {
-            // One large exchange per broker and pass, so that the next one goes to the broker that is then the quietest.
+            // One large exchange per broker and pass, so that the next one goes to the broker that
+            // is then the quietest.
             let mut each = by_traffic.iter().copied();
             let mut found = each.find_map(|to| Some((to, self.best_exchange(from, to, &bounds)?)));
             while let Some((to, (given, taken))) = found.take() {
@@ -96,8 +101,8 @@ impl Planner {
         (average, (average / 100 * TOLERANCE_PERCENT).max(TOLERANCE_MIN))
     }
 
-    /// Returns the partition that `from` should give to `to`, and the one that it should take in return, if any. The best exchange
-    /// narrows the gap the most per copied byte.
+    /// Returns the partition that `from` should give to `to`, and the one that it should take in
+    /// return, if any. The best exchange narrows the gap the most per copied byte.
     fn best_exchange(
         &self,
         from: usize,
@@ -192,7 +197,8 @@ impl Planner {
         })
     }
 
-    /// Gives `to` the position of `from` among a partition's replicas. If both have a replica, they trade positions.
+    /// Gives `to` the position of `from` among a partition's replicas. If both have a replica, they
+    /// trade positions.
     fn hand_over(&mut self, index: usize, from: usize, to: usize) {
         let traded = self.partitions[index].replicas.iter().map(|node| match *node {
             node if node == from => to,
@@ -203,7 +209,8 @@ impl Planner {
     }
 }
 
-/// Returns whether the counts of replicas and leaders are at least as even after `moved` has changed hands.
+/// Returns whether the counts of replicas and leaders are at least as even after `moved` has
+/// changed hands.
 fn keeps_counts(moved: Load, from: Load, to: Load) -> bool {
     (moved.replicas == 0 || from.replicas > to.replicas)
         && (moved.leaders == 0 || from.leaders > to.leaders)

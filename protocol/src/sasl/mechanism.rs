@@ -13,7 +13,8 @@ pub enum Mechanism {
     Scram(ScramHash),
     /// Sends a token that a trusted provider has signed (RFC 7628).
     OauthBearer,
-    /// Sends a Kerberos ticket (RFC 4752). Some brokers accept it, but Sapwood's client does not support it.
+    /// Sends a Kerberos ticket (RFC 4752). Some brokers accept it, but Sapwood's client does not
+    /// support it.
     Gssapi,
 }
 

@@ -1,4 +1,5 @@
-//! The parts of SASL that clients and brokers share: the mechanisms, and the messages and keys of SCRAM.
+//! The parts of SASL that clients and brokers share: the mechanisms, and the messages and keys of
+//! SCRAM.
 
 mod mechanism;
 pub mod scram;

@@ -1,4 +1,5 @@
-//! SCRAM: both sides prove that they know a password without sending it (RFC 5802; RFC 7677 for SHA-256).
+//! SCRAM: both sides prove that they know a password without sending it (RFC 5802; RFC 7677 for
+//! SHA-256).
 //!
 //! | sender | message |
 //! |---|---|
@@ -17,13 +18,15 @@ use base64::engine::general_purpose::STANDARD;
 
 use super::User;
 
-/// The header of the client's first message: no channel binding, and no separate authorization identity.
+/// The header of the client's first message: no channel binding, and no separate authorization
+/// identity.
 const GS2_HEADER: &str = "n,,";
 
 /// The suffix of the first message when the client authenticates with a delegation token (KIP-48).
 pub const TOKEN_AUTH: &str = ",tokenauth=true";
 
-/// The maximum number of iterations that a server may request. More would occupy a processor for seconds.
+/// The maximum number of iterations that a server may request. More would occupy a processor for
+/// seconds.
 const ITERATIONS_MAX: u32 = 1_000_000;
 
 /// The hash function of a mechanism.

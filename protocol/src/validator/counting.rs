@@ -22,7 +22,8 @@ fn count(bytes: isize) {
 }
 
 #[expect(unsafe_code, reason = "an allocator's trait is unsafe to implement")]
-// SAFETY: forwards every call to the system's allocator with the same arguments, and otherwise only updates counters.
+// SAFETY: forwards every call to the system's allocator with the same arguments, and otherwise only
+// updates counters.
 unsafe impl GlobalAlloc for Counting {
     unsafe fn alloc(&self, layout: Layout) -> *mut u8 {
         count(layout.size().cast_signed());
@@ -37,7 +38,8 @@ unsafe impl GlobalAlloc for Counting {
     }
 }
 
-/// Returns the maximum memory usage of this thread during `work`, relative to the usage when `work` starts.
+/// Returns the maximum memory usage of this thread during `work`, relative to the usage when `work`
+/// starts.
 pub(super) fn peak_of<T>(work: impl FnOnce() -> T) -> (usize, T) {
     let before = HELD.get();
     PEAK.set(before);

@@ -1,21 +1,26 @@
 //! The validator, which rejects message bodies whose declared lengths and counts are impossible.
 //!
-//! The codec reserves memory for as many elements as a peer declares: an eight-byte Metadata request can make it try to allocate 150 GB
-//! (Kafka had the same bug, CVE-2022-34917). So the validator checks each body against its *schema* before the codec decodes it. It checks that
-//! lengths and counts do not exceed the remaining data, that only nullable fields are null, that text is UTF-8, and that tagged fields have
-//! their declared length. A body that passes can always be decoded, so the codec's slow error path is never taken. The validator only reads
-//! lengths and skips records: checking a one-megabyte produce request takes only a dozen steps.
+//! The codec reserves memory for as many elements as a peer declares: an eight-byte Metadata
+//! request can make it try to allocate 150 GB (Kafka had the same bug, CVE-2022-34917). So the
+//! validator checks each body against its *schema* before the codec decodes it. It checks that
+//! lengths and counts do not exceed the remaining data, that only nullable fields are null, that
+//! text is UTF-8, and that tagged fields have their declared length. A body that passes can always
+//! be decoded, so the codec's slow error path is never taken. The validator only reads lengths and
+//! skips records: checking a one-megabyte produce request takes only a dozen steps.
 //!
-//! Even a valid count can be expensive: an empty struct in an array takes three bytes on the wire, and a hundred in memory. So the
-//! validator also adds up the memory that decoding would allocate, and rejects bodies that need more than 36 times their size. Together with
-//! the header, a frame never needs more than 40 times its size. A test checks this with a counting allocator and mutated frames of every
-//! API and version. Regular messages need far less, because their strings are not empty.
+//! Even a valid count can be expensive: an empty struct in an array takes three bytes on the wire,
+//! and a hundred in memory. So the validator also adds up the memory that decoding would allocate,
+//! and rejects bodies that need more than 36 times their size. Together with the header, a frame
+//! never needs more than 40 times its size. A test checks this with a counting allocator and
+//! mutated frames of every API and version. Regular messages need far less, because their strings
+//! are not empty.
 //!
 //! # Why it uses schemas
 //!
-//! The codec is generic over its input buffer, but a buffer cannot tell a count from any other number, and the codec allocates
-//! memory as soon as it has read a count. A fork of its five hundred generated files would cut us off from upstream maintenance. A list
-//! of schemas, which a test compares with the codec, is small and has other uses too.
+//! The codec is generic over its input buffer, but a buffer cannot tell a count from any other
+//! number, and the codec allocates memory as soon as it has read a count. A fork of its five
+//! hundred generated files would cut us off from upstream maintenance. A list of schemas, which a
+//! test compares with the codec, is small and has other uses too.
 
 mod sanitized;
 pub mod schema;
@@ -37,14 +42,17 @@ pub(crate) use translate::translate;
 
 /// The memory that decoding may allocate for each byte of a body.
 const COST_PER_BYTE: usize = 36;
-/// The memory that decoding may allocate regardless of the body's size. At least 12 bytes of a frame precede the body, so this stays
-/// within the limit of 40 times the frame's size.
+/// The memory that decoding may allocate regardless of the body's size. At least 12 bytes of a
+/// frame precede the body, so this stays within the limit of 40 times the frame's size.
 const COST_BASE: usize = 448;
-/// The memory that decoding a request may allocate, whatever its size. The longest lists that a broker accepts need less than half.
+/// The memory that decoding a request may allocate, whatever its size. The longest lists that a
+/// broker accepts need less than half.
 const REQUEST_COST_MAX: usize = 64 << 20;
-/// The maximum length of a string, as in Kafka. Flexible versions could encode more, but older versions and stored records cannot.
+/// The maximum length of a string, as in Kafka. Flexible versions could encode more, but older
+/// versions and stored records cannot.
 pub const STRING_BYTES_MAX: usize = i16::MAX as usize;
-/// The size of the largest body whose invalid text is replaced. The copy may be three times as large, and precedes all limits.
+/// The size of the largest body whose invalid text is replaced. The copy may be three times as
+/// large, and precedes all limits.
 pub const REPLACED_BYTES_MAX: usize = 4 << 20;
 
 /// The reason why a body is rejected before it is decoded.
@@ -112,7 +120,8 @@ pub struct Measure {
     pub text_bytes: usize,
     /// The number of elements in the lists that are not inside another list.
     pub outer_elements: usize,
-    /// The number of one-byte fields outside of all lists that are not zero. They are options, such as `include_synonyms`.
+    /// The number of one-byte fields outside of all lists that are not zero. They are options, such
+    /// as `include_synonyms`.
     pub options: usize,
 }
 
@@ -186,7 +195,8 @@ struct Walk<'a> {
     depth: usize,
     /// The current field, for errors.
     field: &'static str,
-    /// A copy of the body in which invalid UTF-8 is replaced. If this is `None`, invalid UTF-8 is an error.
+    /// A copy of the body in which invalid UTF-8 is replaced. If this is `None`, invalid UTF-8 is
+    /// an error.
     sanitized: Option<Sanitized<'a>>,
 }
 
@@ -245,7 +255,8 @@ impl Walk<'_> {
 
     fn inline(&mut self, fields: &'static [Field], nullable: bool) -> Step<()> {
         if nullable {
-            // The codec treats any value except 1 as null; Java treats only negative values as null. Accept only values that both agree on.
+            // The codec treats any value except 1 as null; Java treats only negative values as
+            // null. Accept only values that both agree on.
             match self.take()? {
                 [1] => {}
                 [0xff] => return Ok(()),
@@ -283,8 +294,8 @@ impl Walk<'_> {
         }
     }
 
-    /// Checks the tagged fields at the end of a struct. The codec ignores the declared length of known fields, so
-    /// the validator must verify that length.
+    /// Checks the tagged fields at the end of a struct. The codec ignores the declared length of
+    /// known fields, so the validator must verify that length.
     fn tags(&mut self, fields: &'static [Field]) -> Step<()> {
         let mut unknown = 0usize;
         for _ in 0..self.varint()? {
@@ -339,8 +350,8 @@ impl Walk<'_> {
         self.varint().map(|len| i64::from(len) - 1)
     }
 
-    /// Checks a declared length against the remaining data. Returns `None` for null. This also works for counts, because
-    /// each element has at least one byte.
+    /// Checks a declared length against the remaining data. Returns `None` for null. This also
+    /// works for counts, because each element has at least one byte.
     fn length(&self, declared: i64, nullable: bool) -> Step<Option<usize>> {
         let left = self.rest.len();
         match usize::try_from(declared) {
@@ -379,8 +390,8 @@ impl Walk<'_> {
     }
 }
 
-/// Returns the maximum size of a `BTreeMap` with this many tagged fields. Its nodes have room for eleven fields and are at
-/// least half full. A leaf takes 408 bytes, and other nodes take 504.
+/// Returns the maximum size of a `BTreeMap` with this many tagged fields. Its nodes have room for
+/// eleven fields and are at least half full. A leaf takes 408 bytes, and other nodes take 504.
 const fn map_size(fields: usize) -> usize {
     match fields {
         0 => 0,

@@ -28,8 +28,9 @@ impl Random {
 /// The kind of values in a sample.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Shape {
-    /// Values like those of clients: no text or array is empty, tagged fields have values other than the default, and there
-    /// are no unknown fields. Decoding and encoding a sample gives the same bytes.
+    /// Values like those of clients: no text or array is empty, tagged fields have values other
+    /// than the default, and there are no unknown fields. Decoding and encoding a sample gives the
+    /// same bytes.
     Plain,
     /// Empty text, null in nullable fields, and unknown tagged fields.
     Odd,

@@ -1,12 +1,14 @@
 //! Copies a request and replaces each sequence of bytes that is not UTF-8 with U+FFFD.
 //!
-//! Kafka decodes text this way. Strings here are UTF-8 and share the frame's memory, so the rare request with invalid text is
-//! copied. The lengths of the text and of the tagged fields around it are adjusted, because replacements can be longer.
+//! Kafka decodes text this way. Strings here are UTF-8 and share the frame's memory, so the rare
+//! request with invalid text is copied. The lengths of the text and of the tagged fields around it
+//! are adjusted, because replacements can be longer.
 
 use super::ValidationProblem;
 use crate::varint;
 
-/// Builds the copy. A position is given as the number of bytes after it, because the validator only tracks the remaining bytes.
+/// Builds the copy. A position is given as the number of bytes after it, because the validator only
+/// tracks the remaining bytes.
 pub(super) struct Sanitized<'a> {
     body: &'a [u8],
     /// The end of the part that has been copied or replaced.
@@ -41,7 +43,8 @@ impl<'a> Sanitized<'a> {
         Ok(())
     }
 
-    /// Begins a tagged field, whose length field lies between the positions `left` and `left_behind`. Returns the output so far.
+    /// Begins a tagged field, whose length field lies between the positions `left` and
+    /// `left_behind`. Returns the output so far.
     pub(super) fn begin_tagged(&mut self, left: usize, left_behind: usize) -> Vec<u8> {
         self.copy_to(left);
         self.done = self.body.len() - left_behind;
@@ -57,7 +60,8 @@ impl<'a> Sanitized<'a> {
         self.out = before;
     }
 
-    /// Returns the whole copy, including data after the known fields that a newer client may have sent.
+    /// Returns the whole copy, including data after the known fields that a newer client may have
+    /// sent.
     pub(super) fn finish(mut self) -> Vec<u8> {
         self.copy_to(0);
         self.out

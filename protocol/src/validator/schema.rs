@@ -1,7 +1,8 @@
-//! The schema of a message, which describes its layout in just enough detail to check lengths and counts.
+//! The schema of a message, which describes its layout in just enough detail to check lengths and
+//! counts.
 //!
-//! Schemas are constants with a line for each field, in wire order. Each field lists the versions in which it exists, and the first version
-//! in which it is nullable or a tagged field (KIP-482).
+//! Schemas are constants with a line for each field, in wire order. Each field lists the versions
+//! in which it exists, and the first version in which it is nullable or a tagged field (KIP-482).
 
 use bytes::Bytes;
 

@@ -1,4 +1,5 @@
-//! Tests that the schemas match the codec, and that no frame needs more than forty times its size in memory.
+//! Tests that the schemas match the codec, and that no frame needs more than forty times its size
+//! in memory.
 
 use bytes::Bytes;
 
@@ -68,8 +69,8 @@ fn generated_bodies_round_trip() {
                 let mut rest = Bytes::from(sample.clone());
                 let message = B::read(&mut rest, version).unwrap_or_else(|e| panic!("{what}: {e}"));
                 assert!(rest.is_empty(), "{what}: {} bytes are left of {message:?}", rest.len());
-                // Some fields are dropped on purpose: see message/own/describe_log_dirs.rs and list_offsets.rs.
-                // OffsetCommit 1 has a commit time, which later versions lack.
+                // Some fields are dropped on purpose: see message/own/describe_log_dirs.rs and
+                // list_offsets.rs. OffsetCommit 1 has a commit time, which later versions lack.
                 let drops_a_field =
                     (B::KEY == ApiKey::DescribeLogDirs && !B::IS_REQUEST && version == 5)
                         || (B::KEY == ApiKey::ListOffsets && version == 0)
@@ -132,7 +133,8 @@ fn mutate(body: &mut Vec<u8>, random: &mut Random) {
             1 if at < body.len() => body[at] ^= 1 << random.below(8),
             2 if at < body.len() => body[at] = body[at].wrapping_add(1),
             3 => body.truncate(at),
-            // Append zeros, which decode as empty elements, enough of them to satisfy a large count.
+            // Append zeros, which decode as empty elements, enough of them to satisfy a large
+            // count.
             _ => body.extend(std::iter::repeat_n(0, random.below(64))),
         }
     }
@@ -148,7 +150,8 @@ fn a_frame_never_costs_more_than_forty_times_its_size() {
     }
     impl Costs {
         fn decode<B: ApiBody>(&mut self, version: i16, body: Vec<u8>) {
-            // At least twelve bytes precede a body: the length, the key or correlation id, and more.
+            // At least twelve bytes precede a body: the length, the key or correlation id, and
+            // more.
             let frame_len = body.len() + 12;
             let mut bytes = Bytes::from(body);
             let (cost, passed) = peak_of(|| match checked::<B>(version, &bytes) {
@@ -289,7 +292,8 @@ fn lengths_below_minus_one_are_rejected() {
     assert_eq!(error.problem, ValidationProblem::Text);
 }
 
-/// Regression test: a group id or topic name with arbitrary bytes closed the connection. Kafka replaces such bytes and responds.
+/// Regression test: a group id or topic name with arbitrary bytes closed the connection. Kafka
+/// replaces such bytes and responds.
 #[test]
 fn text_that_is_not_utf_8_is_replaced_in_every_field_of_every_request() {
     struct Replaced(Random);

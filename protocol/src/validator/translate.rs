@@ -1,14 +1,16 @@
 //! Translates a body between two versions of its schema.
 //!
-//! The codec lacks the versions that Kafka 4.0 has dropped. They differ from the codec's oldest version only in which fields exist, so a
-//! translation copies the common fields, omits the fields that the target lacks, and adds defaults for those that the source lacks.
-//! None of these versions is flexible.
+//! The codec lacks the versions that Kafka 4.0 has dropped. They differ from the codec's oldest
+//! version only in which fields exist, so a translation copies the common fields, omits the fields
+//! that the target lacks, and adds defaults for those that the source lacks. None of these versions
+//! is flexible.
 
 use super::schema::{Element, Field, Kind};
 use super::schemas;
 use crate::ApiKey;
 
-/// Translates the body at the front of `body`, and advances `body` past it. Returns `None` if the body does not match the schema.
+/// Translates the body at the front of `body`, and advances `body` past it. Returns `None` if the
+/// body does not match the schema.
 pub(crate) fn translate(
     key: ApiKey,
     is_request: bool,

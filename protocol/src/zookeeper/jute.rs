@@ -1,11 +1,13 @@
-//! Jute, ZooKeeper's encoding: big-endian integers, and buffers and lists that begin with their length (−1 for null).
+//! Jute, ZooKeeper's encoding: big-endian integers, and buffers and lists that begin with their
+//! length (−1 for null).
 
 /// A message that ends early, or has a string that is not UTF-8.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("the message is not in ZooKeeper's format")]
 pub struct Malformed;
 
-/// Reads the fields of a message. It never allocates memory for a length that the message merely declares.
+/// Reads the fields of a message. It never allocates memory for a length that the message merely
+/// declares.
 #[derive(Debug)]
 pub struct Reader<'a>(pub &'a [u8]);
 

@@ -1,7 +1,8 @@
 //! ZooKeeper's client protocol, as far as Kafka's old clients and tools use it.
 //!
-//! Each message is a frame: a four-byte length, then fields in the Jute encoding. A connection begins with a [`Handshake`]. After
-//! that, a request has an id (`xid`) and an operation code, and a response has that id, a transaction id (`zxid`) and an error code.
+//! Each message is a frame: a four-byte length, then fields in the Jute encoding. A connection
+//! begins with a [`Handshake`]. After that, a request has an id (`xid`) and an operation code, and
+//! a response has that id, a transaction id (`zxid`) and an error code.
 
 mod jute;
 mod request;

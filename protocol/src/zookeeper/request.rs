@@ -35,7 +35,8 @@ pub mod op {
     pub const CLOSE: i32 = -11;
 }
 
-/// The first message in each direction: the session that the client asks for, or the session that it gets.
+/// The first message in each direction: the session that the client asks for, or the session that
+/// it gets.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Handshake<'a> {
     /// The session timeout. In a response, 0 means that the session has expired.
@@ -146,7 +147,8 @@ impl<'a> Request<'a> {
         for _ in 0..from.int()? {
             is_open |= (from.int()?, from.string()?, from.string()?) == OPEN_ACL;
         }
-        // 4 is a container, which behaves like a persistent node. Higher values have a time to live.
+        // 4 is a container, which behaves like a persistent node. Higher values have a time to
+        // live.
         let flags @ 0..=4 = from.int()? else { return Ok(Self::Unsupported { op: code }) };
         let mode =
             CreateMode { is_ephemeral: flags & 1 != 0, is_sequential: flags & 2 != 0, is_open };

@@ -77,7 +77,8 @@ pub enum Response {
 }
 
 impl Response {
-    /// Encodes the response to request `xid` as a frame. `zxid` is the last transaction that the server has applied.
+    /// Encodes the response to request `xid` as a frame. `zxid` is the last transaction that the
+    /// server has applied.
     pub fn encode(&self, xid: i32, zxid: i64, stat: Option<Stat>) -> Vec<u8> {
         let head = Writer::default().int(xid).long(zxid);
         let body = match self {

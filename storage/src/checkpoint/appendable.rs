@@ -1,4 +1,5 @@
-//! The appendable format of an offset checkpoint, which a large one has while the broker runs. Kafka cannot read it.
+//! The appendable format of an offset checkpoint, which a large one has while the broker runs.
+//! Kafka cannot read it.
 //!
 //! ```text
 //! 100                    version
@@ -87,7 +88,8 @@ pub(crate) fn is_format_of(disk: &AnyDisk, path: &Path) -> bool {
     read.is_ok() && head == HEAD.as_bytes()
 }
 
-/// Parses the content after the first line. Returns the offsets, and the checksum of the last intact block.
+/// Parses the content after the first line. Returns the offsets, and the checksum of the last
+/// intact block.
 pub(super) fn parse(mut blocks: &[u8]) -> Result<(Offsets, u32), Malformed> {
     let mut offsets = Offsets::new();
     let mut checksum = None;

@@ -7,9 +7,10 @@
 //! apache_logs 1 4
 //! ```
 //!
-//! The count detects a file that was truncated between two lines, and the final line feed detects one that was truncated within the last
-//! entry. This parser requires both: reading a number that has lost its last digits would be worse than rejecting the file. (Kafka requires
-//! the count, and accepts a missing line feed.)
+//! The count detects a file that was truncated between two lines, and the final line feed detects
+//! one that was truncated within the last entry. This parser requires both: reading a number that
+//! has lost its last digits would be worse than rejecting the file. (Kafka requires the count, and
+//! accepts a missing line feed.)
 
 use std::fmt::{Display, Write};
 
@@ -18,8 +19,8 @@ const VERSION: i32 = 0;
 
 /// The reason why a checkpoint file is invalid.
 ///
-/// `FORMAT.md` describes how readers continue without the file (by scanning the log or asking the leader). The message names
-/// the line, so that an operator can inspect it.
+/// `FORMAT.md` describes how readers continue without the file (by scanning the log or asking the
+/// leader). The message names the line, so that an operator can inspect it.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Malformed {
     /// The file is not UTF-8 text.
@@ -65,7 +66,8 @@ pub enum Malformed {
     Block,
 }
 
-/// Returns whether this first line has a format version from a later release. Any other unknown version means that the file is damaged.
+/// Returns whether this first line has a format version from a later release. Any other unknown
+/// version means that the file is damaged.
 pub(crate) fn is_later(version: &str) -> bool {
     version.trim().parse::<i32>().is_ok_and(|version| version > VERSION)
 }
@@ -79,8 +81,9 @@ pub(crate) fn format<T: Display>(entries: impl ExactSizeIterator<Item = T>) -> S
     text
 }
 
-/// Parses each line with `entry`, which gets the line's fields and returns `None` if they are invalid. `expected` describes a valid line in
-/// the error. An empty file has no entries: Kafka creates the file before it has anything to write.
+/// Parses each line with `entry`, which gets the line's fields and returns `None` if they are
+/// invalid. `expected` describes a valid line in the error. An empty file has no entries: Kafka
+/// creates the file before it has anything to write.
 pub(crate) fn parse<T>(
     bytes: &[u8],
     expected: &'static str,
@@ -122,7 +125,8 @@ fn invalid_line(line: usize, expected: &'static str, found: &str) -> Malformed {
     Malformed::Line { line, expected, found: shortened(found) }
 }
 
-/// Truncates a line for an error message: a damaged file may consist of a single gigabyte-long line.
+/// Truncates a line for an error message: a damaged file may consist of a single gigabyte-long
+/// line.
 fn shortened(line: &str) -> String {
     line.chars().take(120).collect()
 }

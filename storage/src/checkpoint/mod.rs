@@ -1,14 +1,18 @@
-//! Checkpoints: small files that are replaced atomically, so that a crash leaves either the old or the new content.
+//! Checkpoints: small files that are replaced atomically, so that a crash leaves either the old or
+//! the new content.
 //!
-//! A log dir has Kafka's four offset checkpoints, text files with one offset per partition ([`Checkpoint`]). Each partition's directory has
-//! `leader-epoch-checkpoint` ([`crate::log::epoch`]) and `partition.metadata` ([`partition_metadata`]).
+//! A log dir has Kafka's four offset checkpoints, text files with one offset per partition
+//! ([`Checkpoint`]). Each partition's directory has `leader-epoch-checkpoint`
+//! ([`crate::log::epoch`]) and `partition.metadata` ([`partition_metadata`]).
 //!
-//! Only a large offset checkpoint is [`appendable`]. All others are written by [`replace`]. It writes a temporary file next to the old one, syncs it, renames it over the old one, and
-//! syncs the directory. Without the last step the rename may be lost (measured: the old content reappears after a power cut). The new
-//! content is durable when `replace` returns.
+//! Only a large offset checkpoint is [`appendable`]. All others are written by [`replace`]. It
+//! writes a temporary file next to the old one, syncs it, renames it over the old one, and syncs
+//! the directory. Without the last step the rename may be lost (measured: the old content reappears
+//! after a power cut). The new content is durable when `replace` returns.
 //!
-//! A checkpoint may be outdated but never wrong, since it is written after the state that it describes. Readers can continue without
-//! an offset checkpoint or a leader epoch checkpoint; see `FORMAT.md`.
+//! A checkpoint may be outdated but never wrong, since it is written after the state that it
+//! describes. Readers can continue without an offset checkpoint or a leader epoch checkpoint; see
+//! `FORMAT.md`.
 
 pub mod appendable;
 pub mod lines;
@@ -35,7 +39,8 @@ pub enum ReadError {
         #[source]
         error: io::Error,
     },
-    /// The content is invalid. The caller reports it. Unless the file is `partition.metadata`, it can be treated as missing.
+    /// The content is invalid. The caller reports it. Unless the file is `partition.metadata`, it
+    /// can be treated as missing.
     #[error("{path}: {why}", path = path.display())]
     Malformed {
         /// The file.
@@ -46,10 +51,12 @@ pub enum ReadError {
     },
 }
 
-/// Replaces the file `name` in `dir` atomically and durably: a crash leaves the old content or the new.
+/// Replaces the file `name` in `dir` atomically and durably: a crash leaves the old content or the
+/// new.
 ///
 /// # Errors
-/// After a failed write, the old content is still there. After a failed sync, the content is unknown: the log dir has failed.
+/// After a failed write, the old content is still there. After a failed sync, the content is
+/// unknown: the log dir has failed.
 pub fn replace(disk: &AnyDisk, dir: &Path, name: &str, content: &[u8]) -> io::Result<()> {
     write_file(disk, &dir.join(name), content)?;
     disk.sync_dir(dir)

@@ -22,15 +22,17 @@ pub type Offsets = BTreeMap<TopicPartition, Offset>;
 /// The offset checkpoints of a log dir.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub enum Checkpoint {
-    /// The offset up to which the log is synced and intact; recovery begins here. Without it, recovery reads the whole log.
+    /// The offset up to which the log is synced and intact; recovery begins here. Without it,
+    /// recovery reads the whole log.
     RecoveryPoint,
-    /// The log start offset, if a DeleteRecords request moved it past the start of a segment. Without it, the deleted records reappear
-    /// until they are deleted again.
+    /// The log start offset, if a DeleteRecords request moved it past the start of a segment.
+    /// Without it, the deleted records reappear until they are deleted again.
     LogStart,
-    /// The high watermark at the time of writing. Without it, a leader's high watermark begins at its log start offset, and consumers wait
-    /// until the followers have fetched.
+    /// The high watermark at the time of writing. Without it, a leader's high watermark begins at
+    /// its log start offset, and consumers wait until the followers have fetched.
     HighWatermark,
-    /// The offset up to which the log is compacted. Without it, the next compaction reads the whole log.
+    /// The offset up to which the log is compacted. Without it, the next compaction reads the whole
+    /// log.
     Cleaner,
 }
 
@@ -49,7 +51,8 @@ impl Checkpoint {
         }
     }
 
-    /// Reads the file. A missing or empty file has no entries: Kafka creates it before it has anything to write.
+    /// Reads the file. A missing or empty file has no entries: Kafka creates it before it has
+    /// anything to write.
     ///
     /// # Errors
     /// See [`ReadError`]. The offsets are not compared with the logs here.
@@ -75,10 +78,12 @@ pub fn to_text(offsets: &Offsets) -> String {
     )
 }
 
-/// Parses the content of a checkpoint file, in either format. If a partition is listed twice, the later line wins, as in Kafka.
+/// Parses the content of a checkpoint file, in either format. If a partition is listed twice, the
+/// later line wins, as in Kafka.
 ///
 /// # Errors
-/// [`Malformed`], even if only one line is invalid: the damage is probably not limited to that line.
+/// [`Malformed`], even if only one line is invalid: the damage is probably not limited to that
+/// line.
 pub fn parse(content: &[u8]) -> Result<Offsets, Malformed> {
     if let Some(blocks) = content.strip_prefix(appendable::HEAD.as_bytes()) {
         return appendable::parse(blocks).map(|(offsets, _)| offsets);

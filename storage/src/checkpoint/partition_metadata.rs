@@ -5,8 +5,9 @@
 //! topic_id: Pk_tH4BjTZq3833ZltVaQA
 //! ```
 //!
-//! The file is written and synced before the first record: a topic that was deleted and recreated under the same name must never get the
-//! records of the old topic. There is no checksum: each line has only one valid length, and replacement is atomic.
+//! The file is written and synced before the first record: a topic that was deleted and recreated
+//! under the same name must never get the records of the old topic. There is no checksum: each line
+//! has only one valid length, and replacement is atomic.
 
 use std::path::Path;
 
@@ -21,7 +22,8 @@ pub const FILE_NAME: &str = "partition.metadata";
 /// Reads the topic ID. Returns `None` if the file does not exist.
 ///
 /// # Errors
-/// See [`ReadError`]. Do not treat a malformed file as missing: it is unknown which topic the records belong to.
+/// See [`ReadError`]. Do not treat a malformed file as missing: it is unknown which topic the
+/// records belong to.
 pub fn read(disk: &AnyDisk, partition_dir: &Path) -> Result<Option<TopicId>, ReadError> {
     let path = partition_dir.join(FILE_NAME);
     match read_if_exists(disk, &path) {

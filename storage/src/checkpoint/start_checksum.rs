@@ -1,5 +1,5 @@
-//! The checksum of the log start offsets, which Kafka's checkpoint lacks. A leader whose start offset had a wrong digit would make
-//! its followers delete their records.
+//! The checksum of the log start offsets, which Kafka's checkpoint lacks. A leader whose start
+//! offset had a wrong digit would make its followers delete their records.
 
 use std::io;
 use std::path::Path;
@@ -11,7 +11,8 @@ use crate::disk::{AnyDisk, read_file, write_file};
 /// The name of the file in a log dir.
 pub const FILE_NAME: &str = ".log-start-checksum";
 
-/// Returns the checksum of a checkpoint in Kafka's format. That of an appendable one is the checksum of its last block.
+/// Returns the checksum of a checkpoint in Kafka's format. That of an appendable one is the
+/// checksum of its last block.
 pub(crate) fn of(starts: &Offsets) -> u32 {
     protocol::crc32c::crc32c(to_text(starts).as_bytes())
 }
@@ -24,7 +25,8 @@ pub(crate) fn write(disk: &AnyDisk, log_dir: &Path, checksum: u32) -> io::Result
     Ok(())
 }
 
-/// Returns whether the stored checksum matches the offsets that were read from the checkpoint, or `None` if there is none.
+/// Returns whether the stored checksum matches the offsets that were read from the checkpoint, or
+/// `None` if there is none.
 pub fn matches(disk: &AnyDisk, log_dir: &Path, starts: &Offsets) -> Option<bool> {
     let path = log_dir.join(Checkpoint::LogStart.file_name());
     let content = read_file(disk, &path).unwrap_or_default();

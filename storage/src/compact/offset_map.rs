@@ -1,14 +1,17 @@
-//! An offset map: the offset of the last record of each key that a round has read, in a fixed amount of memory.
+//! An offset map: the offset of the last record of each key that a round has read, in a fixed
+//! amount of memory.
 //!
-//! The map holds a 128-bit hash of each key in an open-addressing table, 24 bytes per key: with the default budget of 128 MiB
-//! (`log.cleaner.dedupe.buffer.size`), about five million keys fit into one round. If two keys had the same hash, one of them would be
-//! lost; with five million keys the probability is below 10⁻²⁴. (Kafka does the same with MD5.)
+//! The map holds a 128-bit hash of each key in an open-addressing table, 24 bytes per key: with the
+//! default budget of 128 MiB (`log.cleaner.dedupe.buffer.size`), about five million keys fit into
+//! one round. If two keys had the same hash, one of them would be lost; with five million keys the
+//! probability is below 10⁻²⁴. (Kafka does the same with MD5.)
 
 use std::hash::{DefaultHasher, Hasher};
 
 use protocol::ids::Offset;
 
-/// The maximum load of the table in percent, above which probing becomes slow (`log.cleaner.io.buffer.load.factor`).
+/// The maximum load of the table in percent, above which probing becomes slow
+/// (`log.cleaner.io.buffer.load.factor`).
 const LOAD_PERCENT: usize = 90;
 
 /// The last offset of each key.
@@ -70,7 +73,8 @@ impl OffsetMap {
         (slot.offset >= 0).then_some(Offset(slot.offset))
     }
 
-    /// Returns the offset up to which the log was read. All records from there on are kept, whatever their keys.
+    /// Returns the offset up to which the log was read. All records from there on are kept,
+    /// whatever their keys.
     pub fn end(&self) -> Offset {
         self.end
     }
@@ -90,7 +94,8 @@ impl OffsetMap {
         self.len == 0
     }
 
-    /// Returns the slot with this hash, or the empty slot where it belongs. The table always has an empty slot.
+    /// Returns the slot with this hash, or the empty slot where it belongs. The table always has an
+    /// empty slot.
     fn find(&self, hash: [u64; 2]) -> usize {
         let slots = self.slots.len();
         let [first, _] = hash;

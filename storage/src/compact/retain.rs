@@ -17,10 +17,12 @@ use super::OffsetMap;
 use super::transactions::{MarkerUse, Transactions};
 use crate::segment::txn_index::AbortedTransaction;
 
-/// The last batch of a producer in the producer state. Compaction keeps this batch, or at least its header.
+/// The last batch of a producer in the producer state. Compaction keeps this batch, or at least its
+/// header.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct LastRecord {
-    /// The last offset of the producer's last data batch in its current epoch; `None` if the epoch has only a marker.
+    /// The last offset of the producer's last data batch in its current epoch; `None` if the epoch
+    /// has only a marker.
     pub last_data_offset: Option<Offset>,
     /// The producer's current epoch.
     pub epoch: ProducerEpoch,
@@ -52,7 +54,8 @@ pub(super) enum Kept {
 struct Decision {
     /// True if none of the batch's records is kept.
     discard: bool,
-    /// True if the batch is a marker whose transaction has no records left. The marker is dropped after `delete.retention.ms`.
+    /// True if the batch is a marker whose transaction has no records left. The marker is dropped
+    /// after `delete.retention.ms`.
     spent: bool,
     /// True if the batch's header is kept even if all of its records are dropped.
     header: bool,
@@ -70,7 +73,8 @@ struct Selection {
 }
 
 impl Retain<'_> {
-    /// Decides what to keep of the log's next batch. `group_end` is the end offset of its group of segments.
+    /// Decides what to keep of the log's next batch. `group_end` is the end offset of its group of
+    /// segments.
     pub(super) fn batch(
         &mut self,
         batch: &RecordBatch,

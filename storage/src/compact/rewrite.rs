@@ -39,8 +39,8 @@ const BUFFER_LEN: usize = 1 << 20;
 pub struct Rules {
     /// `delete.retention.ms`: the time that a tombstone is kept after the first round that saw it.
     pub delete_retention_ms: i64,
-    /// The offset from which tombstones and transaction markers stay even after that time, because a replica or the backup may not have
-    /// copied them yet.
+    /// The offset from which tombstones and transaction markers stay even after that time, because
+    /// a replica or the backup may not have copied them yet.
     pub keeps_expired_from: Offset,
     /// `segment.bytes`: the maximum size of a rewritten segment.
     pub segment_bytes: u64,
@@ -50,8 +50,8 @@ pub struct Rules {
     pub unpacked_bytes_max: usize,
 }
 
-/// A callback that gets the size of each batch before the round processes it. It may block, which throttles the round, or return `Break`,
-/// which ends the round.
+/// A callback that gets the size of each batch before the round processes it. It may block, which
+/// throttles the round, or return `Break`, which ends the round.
 #[derive(Clone, Copy)]
 pub struct ThrottleFn<'a>(&'a dyn Fn(u64) -> ControlFlow<()>);
 
@@ -80,7 +80,8 @@ impl fmt::Debug for ThrottleFn<'_> {
     }
 }
 
-/// A compaction round of one log. The fields hold the state at the time of planning; sealed segments do not change.
+/// A compaction round of one log. The fields hold the state at the time of planning; sealed
+/// segments do not change.
 #[derive(Clone, Debug)]
 pub struct CompactionPass<'a> {
     /// The log's disk.
@@ -91,8 +92,8 @@ pub struct CompactionPass<'a> {
     pub segments: &'a [Segment],
     /// The dirty part of the log.
     pub dirty_range: DirtyRange,
-    /// The aborted transactions with records below `dirty_range.up_to`, from the log's start on. Their markers may lie after the last
-    /// segment.
+    /// The aborted transactions with records below `dirty_range.up_to`, from the log's start on.
+    /// Their markers may lie after the last segment.
     pub aborted: &'a [AbortedTransaction],
     /// The last batch of each producer in the producer state.
     pub producers: &'a BTreeMap<ProducerId, LastRecord>,
@@ -104,13 +105,15 @@ pub struct CompactionPass<'a> {
     pub pace: ThrottleFn<'a>,
 }
 
-/// The reason why a round ended early. Segments that were already swapped in stay, and the log remains valid.
+/// The reason why a round ended early. Segments that were already swapped in stay, and the log
+/// remains valid.
 #[derive(Debug, thiserror::Error)]
 pub enum CompactError {
     /// The disk failed. A failed sync is fatal for the log dir; a full disk is temporary.
     #[error(transparent)]
     Io(#[from] io::Error),
-    /// A batch is damaged, or its format cannot be compacted. The log is not compacted until this is resolved.
+    /// A batch is damaged, or its format cannot be compacted. The log is not compacted until this
+    /// is resolved.
     #[error(transparent)]
     Batch(#[from] BatchError),
     /// The round's [`ThrottleFn`] ended it.
@@ -148,7 +151,8 @@ pub enum Step {
 }
 
 impl<'a> CompactionPass<'a> {
-    /// Reads the dirty part into a map, as far as the map's memory allows. The last segment may be read only in part.
+    /// Reads the dirty part into a map, as far as the map's memory allows. The last segment may be
+    /// read only in part.
     pub fn read(&self) -> Result<OffsetMap, CompactError> {
         let dirty = || {
             let is_dirty =
@@ -160,7 +164,8 @@ impl<'a> CompactionPass<'a> {
         let records = records.fold(0usize, usize::saturating_add);
         let mut map = OffsetMap::new(records, self.rules.map_bytes_max);
         map.advance_end(self.dirty_range.from);
-        // Leave out transactions whose markers precede the dirty segments: this pass would never read those markers.
+        // Leave out transactions whose markers precede the dirty segments: this pass would never
+        // read those markers.
         let first = dirty().next().map_or(self.dirty_range.from, |first| first.base);
         let aborted = self.aborted.iter().filter(|one| one.marker_offset >= first);
         let mut transactions = Transactions::new(aborted.copied());
@@ -242,7 +247,8 @@ impl Rewriter<'_> {
     /// Rewrites the next group durably. Returns `None` after the last group.
     ///
     /// # Errors
-    /// On failure, the unfinished files are removed, since they may have filled the disk. Do not call this again after an error.
+    /// On failure, the unfinished files are removed, since they may have filled the disk. Do not
+    /// call this again after an error.
     pub fn next_group(&mut self) -> Result<Option<Step>, CompactError> {
         let Some(group) = self.groups.next() else { return Ok(None) };
         let segments = self.round.segments.get(group).expect("groups are made of these segments");

@@ -1,7 +1,9 @@
-//! The compaction schedule: chooses the log to compact, the part to compact, and the segments to rewrite together.
+//! The compaction schedule: chooses the log to compact, the part to compact, and the segments to
+//! rewrite together.
 //!
-//! All functions are pure, with time as an argument. The rules are Kafka's: logs whose oldest dirty record has waited longer than
-//! `max.compaction.lag.ms` go first, then the log with the highest dirty ratio.
+//! All functions are pure, with time as an argument. The rules are Kafka's: logs whose oldest dirty
+//! record has waited longer than `max.compaction.lag.ms` go first, then the log with the highest
+//! dirty ratio.
 
 use std::ops::Range;
 
@@ -25,7 +27,8 @@ pub struct Segment {
 /// The topic's compaction settings.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Policy {
-    /// `min.cleanable.dirty.ratio`, from 0 to 1: a log is compacted if its dirty ratio exceeds this value.
+    /// `min.cleanable.dirty.ratio`, from 0 to 1: a log is compacted if its dirty ratio exceeds this
+    /// value.
     pub dirty_ratio_min: f64,
     /// `min.compaction.lag.ms`: the minimum age of the records to compact.
     pub lag_ms_min: i64,
@@ -46,7 +49,8 @@ impl Policy {
 /// The dirty part of a log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct DirtyRange {
-    /// The offset at which a round starts to read: the cleaner point, or the log's start if the cleaner point lies outside the log.
+    /// The offset at which a round starts to read: the cleaner point, or the log's start if the
+    /// cleaner point lies outside the log.
     pub from: Offset,
     /// The offset at which the round must stop, exclusive.
     pub up_to: Offset,
@@ -61,9 +65,10 @@ pub struct DirtyRange {
 }
 
 impl DirtyRange {
-    /// Returns the dirty part of a log with these sealed segments. `cleaner_point` is the offset from the checkpoint; after a truncation or
-    /// deletion it may lie outside the log, in which case the log's start is used. Records at or after `last_stable` (the last stable
-    /// offset) belong to open transactions or are not fully replicated yet.
+    /// Returns the dirty part of a log with these sealed segments. `cleaner_point` is the offset
+    /// from the checkpoint; after a truncation or deletion it may lie outside the log, in which
+    /// case the log's start is used. Records at or after `last_stable` (the last stable offset)
+    /// belong to open transactions or are not fully replicated yet.
     pub fn of(
         segments: &[Segment],
         cleaner_point: Offset,
@@ -81,7 +86,8 @@ impl DirtyRange {
                 && waited(segment.largest_timestamp) < policy.lag_ms_min
         };
         let young = segments.iter().find(is_young).map_or(end, |segment| segment.base);
-        // Only whole segments are compacted: the one that contains the last stable offset stays as it is.
+        // Only whole segments are compacted: the one that contains the last stable offset stays as
+        // it is.
         let stable = segments.iter().find(|s| s.end > last_stable).map_or(end, |s| s.base);
         let up_to = young.min(stable).max(from);
         let dirty = |segment: &&Segment| segment.end > from && segment.base < up_to;
@@ -111,7 +117,8 @@ impl DirtyRange {
     }
 }
 
-/// Returns the index of the log to compact first: overdue logs have priority, then logs with a higher dirty ratio.
+/// Returns the index of the log to compact first: overdue logs have priority, then logs with a
+/// higher dirty ratio.
 pub fn choose(logs: &[DirtyRange]) -> Option<usize> {
     let urgency = |dirty_range: &DirtyRange| (dirty_range.overdue, dirty_range.ratio());
     let by_urgency = |(_, a): &(usize, &DirtyRange), (_, b): &(usize, &DirtyRange)| {
@@ -124,8 +131,9 @@ pub fn choose(logs: &[DirtyRange]) -> Option<usize> {
         .map(|(at, _)| at)
 }
 
-/// Divides the segments below `up_to` into groups, each of which is rewritten into one segment. A group takes consecutive segments as long
-/// as their size before compaction fits into `segment_bytes`, and their offsets fit into the relative offsets of an index.
+/// Divides the segments below `up_to` into groups, each of which is rewritten into one segment. A
+/// group takes consecutive segments as long as their size before compaction fits into
+/// `segment_bytes`, and their offsets fit into the relative offsets of an index.
 pub fn groups(segments: &[Segment], up_to: Offset, segment_bytes: u64) -> Vec<Range<usize>> {
     let mut groups: Vec<Range<usize>> = Vec::new();
     let mut bytes = 0u64;

@@ -11,9 +11,11 @@
 //!   5        <base>.log.swap         ─► .log                  done
 //! ```
 //!
-//! If startup finds `.log.swap`, it completes the swap ([`finish`]). It repeats step 3 only if `.txnindex.swap` still exists, so every swap
-//! must write a transaction index, even if the index is empty. Without `.log.swap`, all other `.cleaned` and `.swap` files are discarded.
-//! The range of the old segments is not stored: a rewritten segment keeps its last offset, which identifies the segments that it replaces.
+//! If startup finds `.log.swap`, it completes the swap ([`finish`]). It repeats step 3 only if
+//! `.txnindex.swap` still exists, so every swap must write a transaction index, even if the index
+//! is empty. Without `.log.swap`, all other `.cleaned` and `.swap` files are discarded. The range
+//! of the old segments is not stored: a rewritten segment keeps its last offset, which identifies
+//! the segments that it replaces.
 
 use std::io::{self, IoSlice};
 use std::path::{Path, PathBuf};
@@ -47,14 +49,16 @@ pub struct Swap {
 /// The action to take on the old segments' files.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Old {
-    /// Rename them to `.deleted`, since readers may still open them by name. They are removed later.
+    /// Rename them to `.deleted`, since readers may still open them by name. They are removed
+    /// later.
     Retire,
     /// Remove them at once: nothing reads a log that is being opened.
     Remove,
 }
 
 impl Swap {
-    /// Writes the transaction index of a rewritten segment. Its log file is already durable, with the suffix `.cleaned`.
+    /// Writes the transaction index of a rewritten segment. Its log file is already durable, with
+    /// the suffix `.cleaned`.
     pub(crate) fn prepare(
         disk: &AnyDisk,
         dir: &Path,
@@ -81,8 +85,9 @@ impl Swap {
         Ok(())
     }
 
-    /// Puts the rewritten segment in place. Call this under the log's lock, and replace the segments in memory before you release it. This
-    /// takes only a few file operations, but each waits for the device.
+    /// Puts the rewritten segment in place. Call this under the log's lock, and replace the
+    /// segments in memory before you release it. This takes only a few file operations, but each
+    /// waits for the device.
     pub fn install(&self, disk: &AnyDisk, sync_dir: &DirSync, old: Old) -> io::Result<()> {
         if exists(disk, &self.path(TransactionIndex, FileState::Swap))? {
             self.clear(disk, old)?;
@@ -102,7 +107,8 @@ impl Swap {
         remove_cleaned(disk, &self.dir, self.base())
     }
 
-    /// Returns the paths of the old segments' files after [`Old::Retire`]. Some of the files may not exist.
+    /// Returns the paths of the old segments' files after [`Old::Retire`]. Some of the files may
+    /// not exist.
     pub fn retired_paths(&self) -> Vec<PathBuf> {
         let of = |base: &Offset| KINDS.map(|kind| path(&self.dir, *base, kind, Deleted));
         self.replaced.iter().flat_map(of).collect()
@@ -128,7 +134,8 @@ impl Swap {
         self.stats
     }
 
-    /// Removes or renames the files of the old segments, and removes the producer snapshots at the boundaries between those segments.
+    /// Removes or renames the files of the old segments, and removes the producer snapshots at the
+    /// boundaries between those segments.
     fn clear(&self, disk: &AnyDisk, old: Old) -> io::Result<()> {
         for base in &self.replaced {
             for kind in KINDS {
@@ -156,8 +163,8 @@ impl Swap {
     }
 }
 
-/// Prepares a partition's directory before its log is opened: completes a committed swap, and removes the files of other swaps. Can be
-/// repeated after any crash.
+/// Prepares a partition's directory before its log is opened: completes a committed swap, and
+/// removes the files of other swaps. Can be repeated after any crash.
 pub fn finish(disk: &AnyDisk, dir: &Path) -> Result<(), CompactError> {
     let names: Vec<String> = disk.list(dir)?.into_iter().map(|entry| entry.name).collect();
     let live: Vec<_> = names.iter().filter_map(|name| log_base(name, Live)).collect();
@@ -182,8 +189,8 @@ pub fn finish(disk: &AnyDisk, dir: &Path) -> Result<(), CompactError> {
     Ok(())
 }
 
-/// Returns whether a partition's directory has `.swap` files. Kafka swaps segments in different steps, so only the program that wrote
-/// these files can complete the swap safely.
+/// Returns whether a partition's directory has `.swap` files. Kafka swaps segments in different
+/// steps, so only the program that wrote these files can complete the swap safely.
 pub fn is_unfinished(disk: &AnyDisk, dir: &Path) -> io::Result<bool> {
     Ok(disk.list(dir)?.iter().any(|entry| entry.name.ends_with(FileState::Swap.suffix())))
 }

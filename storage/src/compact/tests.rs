@@ -1,4 +1,5 @@
-//! Runs compaction rounds over whole logs, and compares the result with what a consumer would read from the original log.
+//! Runs compaction rounds over whole logs, and compares the result with what a consumer would read
+//! from the original log.
 
 use std::collections::BTreeMap;
 use std::io::IoSlice;
@@ -30,7 +31,8 @@ fn dir() -> &'static Path {
 /// One step in building a test log, usually a batch.
 #[derive(Clone, Debug)]
 enum Piece {
-    /// A batch of records. Each record is given as its key, and a flag that is true if it has a value.
+    /// A batch of records. Each record is given as its key, and a flag that is true if it has a
+    /// value.
     Data {
         producer: Option<i64>,
         transactional: bool,
@@ -172,7 +174,8 @@ impl World {
         self.producers.iter().map(|(id, state)| (id, word(state))).collect()
     }
 
-    /// Runs one round starting at `from`, and returns where the next round would start. Fails on a disk error.
+    /// Runs one round starting at `from`, and returns where the next round would start. Fails on a
+    /// disk error.
     fn round(
         &mut self,
         from: Offset,
@@ -214,7 +217,8 @@ impl World {
         Ok(map.end())
     }
 
-    /// Returns the batches of all segments, read from the files. Asserts that there are no gaps between segments.
+    /// Returns the batches of all segments, read from the files. Asserts that there are no gaps
+    /// between segments.
     fn batches(&self) -> Vec<RecordBatch> {
         let names = self.disk.list(dir()).expect("readable").into_iter().map(|entry| entry.name);
         let bases: Vec<i64> =
@@ -499,7 +503,8 @@ fn piece() -> impl Strategy<Value = Piece> {
     ]
 }
 
-/// Drops the pieces that a broker would reject: plain records within a transaction, and markers outside a transaction.
+/// Drops the pieces that a broker would reject: plain records within a transaction, and markers
+/// outside a transaction.
 fn legal(pieces: Vec<Piece>) -> Vec<Piece> {
     let mut open = [false; 3];
     let is_legal = |piece: &Piece| {

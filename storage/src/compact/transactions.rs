@@ -1,4 +1,5 @@
-//! Tracks transactions during compaction: which batches were aborted, and which markers are still needed.
+//! Tracks transactions during compaction: which batches were aborted, and which markers are still
+//! needed.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -7,12 +8,14 @@ use protocol::ids::{Offset, ProducerId};
 
 use crate::segment::txn_index::AbortedTransaction;
 
-/// The state of the transactions at one point of the log. Each pass needs a new instance, and begins at the log's start.
+/// The state of the transactions at one point of the log. Each pass needs a new instance, and
+/// begins at the log's start.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Transactions {
     /// The aborted transactions that have not begun yet, by first offset.
     ahead: VecDeque<AbortedTransaction>,
-    /// The aborted transactions whose marker has not been read yet, and whether the log still has any of their batches.
+    /// The aborted transactions whose marker has not been read yet, and whether the log still has
+    /// any of their batches.
     aborted: BTreeMap<ProducerId, (AbortedTransaction, bool)>,
     /// The producers of transactions that were not aborted and still have a batch in the log.
     committed: BTreeSet<ProducerId>,
@@ -23,14 +26,17 @@ pub(super) struct Transactions {
 pub(super) enum MarkerUse {
     /// The log still has records of its transaction.
     Needed,
-    /// As [`MarkerUse::Needed`], but the transaction was aborted and must stay in the transaction index.
+    /// As [`MarkerUse::Needed`], but the transaction was aborted and must stay in the transaction
+    /// index.
     NeededForAbort(AbortedTransaction),
-    /// No record of its transaction is left. The marker is retained for `delete.retention.ms`, like a tombstone.
+    /// No record of its transaction is left. The marker is retained for `delete.retention.ms`, like
+    /// a tombstone.
     Spent,
 }
 
 impl Transactions {
-    /// Creates the state for a pass. `aborted` holds all aborted transactions that overlap the part to be read.
+    /// Creates the state for a pass. `aborted` holds all aborted transactions that overlap the part
+    /// to be read.
     pub(super) fn new(aborted: impl Iterator<Item = AbortedTransaction>) -> Self {
         let mut ahead: Vec<_> = aborted.collect();
         ahead.sort_unstable_by_key(|transaction| transaction.first_offset);

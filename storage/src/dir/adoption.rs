@@ -1,4 +1,5 @@
-//! Adoption: turns the log dirs of a stopped Apache Kafka node into Sapwood's, in place. Partitions are not touched.
+//! Adoption: turns the log dirs of a stopped Apache Kafka node into Sapwood's, in place. Partitions
+//! are not touched.
 //!
 //! | step of [`adopt`] | after a crash |
 //! |---|---|
@@ -21,8 +22,9 @@ use super::{
 use crate::checkpoint::replace;
 use crate::disk::{AnyDisk, Disk, if_exists};
 
-/// A file in the directory of the metadata log. Kafka cannot parse the name as an offset, and exits with an error that quotes it. Otherwise,
-/// a Kafka that was started by mistake would begin an empty metadata log, and could delete the partitions.
+/// A file in the directory of the metadata log. Kafka cannot parse the name as an offset, and exits
+/// with an error that quotes it. Otherwise, a Kafka that was started by mistake would begin an
+/// empty metadata log, and could delete the partitions.
 const GUARD_FILE_NAME: &str = "owned-by-sapwood.index";
 
 /// A log dir or the metadata dir of a Kafka node.
@@ -54,7 +56,8 @@ pub enum Stage {
 }
 
 impl KafkaDir {
-    /// Reads the identity of a dir, and checks it against `owner`. Returns `None` if the dir is missing or empty. Changes nothing.
+    /// Reads the identity of a dir, and checks it against `owner`. Returns `None` if the dir is
+    /// missing or empty. Changes nothing.
     ///
     /// # Errors
     /// [`OpenError`].
@@ -101,8 +104,9 @@ impl Stage {
     }
 }
 
-/// Performs the steps in the module documentation. `metadata` may be one of `log_dirs`. The caller holds the locks of all dirs, and has
-/// checked that the stage is [`Stage::NotBegun`] or [`Stage::Begun`].
+/// Performs the steps in the module documentation. `metadata` may be one of `log_dirs`. The caller
+/// holds the locks of all dirs, and has checked that the stage is [`Stage::NotBegun`] or
+/// [`Stage::Begun`].
 ///
 /// # Errors
 /// An I/O error. The adoption can be repeated.
@@ -112,7 +116,8 @@ pub fn adopt(
     metadata: &KafkaDir,
     write_metadata: impl FnOnce() -> io::Result<()>,
 ) -> io::Result<()> {
-    // The first start then reports every in-sync replica that it cannot find, instead of serving it empty.
+    // The first start then reports every in-sync replica that it cannot find, instead of serving it
+    // empty.
     log_dirs.iter().try_for_each(|dir| last_process::mark_blank(disk, &dir.path))?;
     let log = metadata.path.join(METADATA_DIR);
     if Stage::of(disk, log_dirs, metadata)? == Stage::NotBegun {

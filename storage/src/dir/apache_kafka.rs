@@ -1,8 +1,10 @@
-//! Recognizes Apache Kafka's data directories by files that only Kafka writes, so that Sapwood leaves them untouched.
+//! Recognizes Apache Kafka's data directories by files that only Kafka writes, so that Sapwood
+//! leaves them untouched.
 //!
-//! Kafka and Sapwood give the same names to a log dir's identity (`meta.properties`) and to the directory of the metadata log
-//! (`__cluster_metadata-0`), but the formats of the two logs differ. If a broker used such a dir before its [adoption](super::adoption),
-//! it would know none of the topics, rename every partition to `-stray`, and leave its own files among Kafka's.
+//! Kafka and Sapwood give the same names to a log dir's identity (`meta.properties`) and to the
+//! directory of the metadata log (`__cluster_metadata-0`), but the formats of the two logs differ.
+//! If a broker used such a dir before its [adoption](super::adoption), it would know none of the
+//! topics, rename every partition to `-stray`, and leave its own files among Kafka's.
 
 use std::io;
 use std::path::Path;
@@ -26,8 +28,8 @@ pub(super) const BOOTSTRAP_FILE: &str = "bootstrap.checkpoint";
 /// The suffix of Sapwood's own files in the directory of the metadata log.
 const OUR_JOURNAL_SUFFIX: &str = ".journal";
 
-/// Returns the first sign that a log dir belongs to Apache Kafka, as text for an error message. Returns `None` if the dir is missing, empty
-/// or Sapwood's.
+/// Returns the first sign that a log dir belongs to Apache Kafka, as text for an error message.
+/// Returns `None` if the dir is missing, empty or Sapwood's.
 pub(super) fn evidence(disk: &AnyDisk, log_dir: &Path) -> io::Result<Option<String>> {
     let names = names_in(disk, log_dir)?;
     let metadata = names_in(disk, &log_dir.join(METADATA_DIR))?;
@@ -77,7 +79,8 @@ pub(super) fn names_in(disk: &AnyDisk, dir: &Path) -> io::Result<Vec<String>> {
     Ok(entries.into_iter().map(|entry| entry.name).collect())
 }
 
-/// Returns whether a comment is the date that `java.util.Properties` writes above the entries: `#Sat Nov 21 14:06:32 UTC 2026`.
+/// Returns whether a comment is the date that `java.util.Properties` writes above the entries:
+/// `#Sat Nov 21 14:06:32 UTC 2026`.
 fn is_written_by_java(properties: &str) -> bool {
     let is_date = |comment: &str| {
         let fields: Vec<&str> = comment.split(' ').collect();

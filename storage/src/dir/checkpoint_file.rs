@@ -1,4 +1,5 @@
-//! The writer of an offset checkpoint. A small file is replaced. A large one is [appendable], so that a change costs its own size.
+//! The writer of an offset checkpoint. A small file is replaced. A large one is [appendable], so
+//! that a change costs its own size.
 
 use std::io::{self, IoSlice};
 use std::path::Path;
@@ -31,13 +32,15 @@ enum State {
 #[derive(Clone, Copy, Debug)]
 struct End {
     position: u64,
-    /// The length beyond which the file is replaced. It is twice the first length, so the appends pay for the replacement.
+    /// The length beyond which the file is replaced. It is twice the first length, so the appends
+    /// pay for the replacement.
     limit: u64,
     checksum: u32,
 }
 
 impl CheckpointFile {
-    /// Takes over a file. It keeps Kafka's format as long as it lists at most `small_max` partitions.
+    /// Takes over a file. It keeps Kafka's format as long as it lists at most `small_max`
+    /// partitions.
     pub fn open(dir: &LogDir, checkpoint: Checkpoint, small_max: usize) -> Self {
         let path = dir.path().join(checkpoint.file_name());
         let may_be_torn = appendable::is_format_of(dir.disk(), &path);
@@ -68,7 +71,8 @@ impl CheckpointFile {
         }
     }
 
-    /// Makes the changes since the last call durable. `all` returns the offsets that result from them.
+    /// Makes the changes since the last call durable. `all` returns the offsets that result from
+    /// them.
     ///
     /// # Errors
     /// An I/O error. The next call then replaces the file, so it need not repeat the changes.
@@ -92,7 +96,8 @@ impl CheckpointFile {
         Ok(())
     }
 
-    /// Returns `None` without writing if the file would grow too long, or if something else has removed or resized it.
+    /// Returns `None` without writing if the file would grow too long, or if something else has
+    /// removed or resized it.
     fn append(&self, dir: &LogDir, end: End, changes: &Changes) -> io::Result<Option<End>> {
         let Block { text, checksum } = Block::after(end.checksum, changes);
         let position = end.position + text.len() as u64;
@@ -141,7 +146,8 @@ fn left_appendable(disk: &AnyDisk, log_dir: &Path) -> Vec<Checkpoint> {
     Checkpoint::ALL.into_iter().filter(is_left).collect()
 }
 
-/// Syncs the blocks that a killed process has appended, because the next one relies on all that it reads.
+/// Syncs the blocks that a killed process has appended, because the next one relies on all that it
+/// reads.
 pub(super) fn sync_appended(disk: &AnyDisk, log_dir: &Path) -> io::Result<()> {
     for checkpoint in left_appendable(disk, log_dir) {
         disk.open(&log_dir.join(checkpoint.file_name()), OpenMode::Write)?.sync()?;
@@ -149,7 +155,8 @@ pub(super) fn sync_appended(disk: &AnyDisk, log_dir: &Path) -> io::Result<()> {
     Ok(())
 }
 
-/// Rewrites the appendable checkpoints in Kafka's format. A damaged one counts as empty, as it does at a start.
+/// Rewrites the appendable checkpoints in Kafka's format. A damaged one counts as empty, as it does
+/// at a start.
 pub(super) fn convert_for_kafka(disk: &AnyDisk, log_dir: &Path) -> io::Result<()> {
     for checkpoint in left_appendable(disk, log_dir) {
         let offsets = match checkpoint.read(disk, log_dir) {

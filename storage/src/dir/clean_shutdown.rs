@@ -1,7 +1,8 @@
 //! The clean shutdown marker: `.kafka_cleanshutdown`, `{"version":0,"brokerEpoch":14}`.
 //!
-//! The marker exists only if the broker closed every log of the dir, and nothing has opened the dir since. If it exists, startup trusts the
-//! files; otherwise it runs recovery. Recovery is always safe, so an unreadable marker counts as missing.
+//! The marker exists only if the broker closed every log of the dir, and nothing has opened the dir
+//! since. If it exists, startup trusts the files; otherwise it runs recovery. Recovery is always
+//! safe, so an unreadable marker counts as missing.
 
 use std::io;
 use std::path::Path;
@@ -19,8 +20,8 @@ const VERSION: i32 = 0;
 pub enum LastShutdown {
     /// All logs were closed and synced.
     Clean {
-        /// The broker epoch at the time of the shutdown. The broker stores it only because Kafka's file format includes it (KIP-966),
-        /// and does not use it.
+        /// The broker epoch at the time of the shutdown. The broker stores it only because Kafka's
+        /// file format includes it (KIP-966), and does not use it.
         broker_epoch: i64,
     },
     /// The broker crashed, the dir is new, or the marker is unreadable: the logs need recovery.

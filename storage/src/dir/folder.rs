@@ -1,4 +1,5 @@
-//! The subdirectories of a log dir: partitions, and partitions that were deleted or set aside. The name shows the kind.
+//! The subdirectories of a log dir: partitions, and partitions that were deleted or set aside. The
+//! name shows the kind.
 
 use protocol::ids::{PartitionIndex, TopicName, TopicPartition};
 use uuid::Uuid;
@@ -20,13 +21,16 @@ const CLUSTER_METADATA: &str = "__cluster_metadata";
 pub enum Folder {
     /// `<topic>-<partition>`: a partition's log.
     Partition(TopicPartition),
-    /// `<topic>-<partition>.<32 digits>-delete`: it was deleted, or has moved to another log dir. Removal resumes at the next startup.
+    /// `<topic>-<partition>.<32 digits>-delete`: it was deleted, or has moved to another log dir.
+    /// Removal resumes at the next startup.
     Deleting(String),
     /// `<topic>-<partition>.<32 digits>-stray`: no topic claims it. It is left alone.
     Stray(String),
-    /// `<topic>-<partition>.<32 digits>-future`: a copy of a partition that is [moving](super::Move) here from another log dir.
+    /// `<topic>-<partition>.<32 digits>-future`: a copy of a partition that is
+    /// [moving](super::Move) here from another log dir.
     Future(String),
-    /// `<topic>-<partition>.<topic id>_<four numbers>-trash`: its topic was deleted, but [can be undeleted](super::TrashedLog).
+    /// `<topic>-<partition>.<topic id>_<four numbers>-trash`: its topic was deleted, but [can be
+    /// undeleted](super::TrashedLog).
     Trash(String),
 }
 
@@ -62,13 +66,15 @@ impl Folder {
         Self::Stray(retired_name(partition, unique, STRAY_SUFFIX))
     }
 
-    /// Returns the directory of a partition's copy, or `None` if the directory name would be too long.
+    /// Returns the directory of a partition's copy, or `None` if the directory name would be too
+    /// long.
     pub fn future(partition: &TopicPartition, unique: Uuid) -> Option<Self> {
         let name = format!("{partition}.{}{FUTURE_SUFFIX}", unique.simple());
         (name.len() <= NAME_LENGTH_MAX).then_some(Self::Future(name))
     }
 
-    /// Returns the partition and the ID that were passed to [`Folder::future`], or `None` for any other kind of directory.
+    /// Returns the partition and the ID that were passed to [`Folder::future`], or `None` for any
+    /// other kind of directory.
     pub(super) fn as_future(&self) -> Option<(TopicPartition, Uuid)> {
         let Self::Future(name) = self else { return None };
         let (partition, unique) = name.strip_suffix(FUTURE_SUFFIX)?.rsplit_once('.')?;
@@ -88,7 +94,8 @@ impl Folder {
     }
 }
 
-/// Parses `<topic>-<partition>`. Only the canonical form is valid: `a-01` and `a-+1` would be aliases of the same partition.
+/// Parses `<topic>-<partition>`. Only the canonical form is valid: `a-01` and `a-+1` would be
+/// aliases of the same partition.
 pub(super) fn parse_partition(name: &str) -> Option<TopicPartition> {
     let (topic, digits) = name.rsplit_once('-')?;
     let partition: i32 = digits.parse().ok()?;

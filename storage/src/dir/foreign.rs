@@ -1,4 +1,5 @@
-//! Refuses directories with data that Sapwood did not write. The check runs before Sapwood changes anything in them.
+//! Refuses directories with data that Sapwood did not write. The check runs before Sapwood changes
+//! anything in them.
 
 use std::io;
 use std::path::Path;
@@ -6,7 +7,8 @@ use std::path::Path;
 use super::{LOCK_FILE_NAME, OpenError, apache_kafka, identity, restore};
 use crate::disk::{AnyDisk, DirEntry, Disk, TEMPORARY_SUFFIX};
 
-/// The directory in which `sapwood dev` keeps its clusters, inside the log dir of its single broker. No partition can have this name.
+/// The directory in which `sapwood dev` keeps its clusters, inside the log dir of its single
+/// broker. No partition can have this name.
 pub const DEV_CLUSTERS_DIR: &str = "dev.clusters";
 
 /// Refuses a directory with another program's data, or with an unfinished restore. Changes nothing.
@@ -41,7 +43,8 @@ pub(super) fn refuse_unidentified(path: &Path, entries: &[DirEntry]) -> Result<(
     }
 }
 
-/// Returns whether an interrupted first start, a new file system or `sapwood dev` may have left this file.
+/// Returns whether an interrupted first start, a new file system or `sapwood dev` may have left
+/// this file.
 pub(super) fn is_allowed_in_empty_dir(name: &str) -> bool {
     [LOCK_FILE_NAME, "lost+found", DEV_CLUSTERS_DIR].contains(&name)
         || name.ends_with(TEMPORARY_SUFFIX)

@@ -1,14 +1,16 @@
-//! Generations: counters that reveal when one of a broker's log dirs was restored from an older copy.
+//! Generations: counters that reveal when one of a broker's log dirs was restored from an older
+//! copy.
 //!
 //! ```text
 //! 4_4QedThQ2iamiPueYyk8Q 1742
 //! Pj8QmLwUQ3-0Ch9TqZ9X0g 1741
 //! ```
 //!
-//! A disk snapshot that was taken while the broker ran has the right [process ID](super::Process), but lacks the records that came later.
-//! So each dir regularly increments a counter of its own, and stores it together with the latest durable counters of the other dirs. If a
-//! dir's counter is lower than the value that another dir has stored for it, the dir is an older copy. A full or hung dir merely stops
-//! incrementing its counter.
+//! A disk snapshot that was taken while the broker ran has the right [process ID](super::Process),
+//! but lacks the records that came later. So each dir regularly increments a counter of its own,
+//! and stores it together with the latest durable counters of the other dirs. If a dir's counter is
+//! lower than the value that another dir has stored for it, the dir is an older copy. A full or
+//! hung dir merely stops incrementing its counter.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -19,7 +21,8 @@ use crate::checkpoint::{read_if_exists, replace};
 /// The name of the file in each log dir.
 pub(super) const FILE_NAME: &str = "sapwood-generations";
 
-/// The amount added to the counter of a missing dir. It is months' worth of increments, so the dir's own counter cannot be higher.
+/// The amount added to the counter of a missing dir. It is months' worth of increments, so the
+/// dir's own counter cannot be higher.
 const MISSING_DIR_INCREMENT: u64 = 1_000_000;
 
 /// The highest generation that each log dir is known to have reached.
@@ -35,7 +38,8 @@ impl Generations {
         }
     }
 
-    /// Advances the generations of all dirs not in `present`, so that a replaced disk counts as outdated if it is mounted again.
+    /// Advances the generations of all dirs not in `present`, so that a replaced disk counts as
+    /// outdated if it is mounted again.
     pub fn outdate_others(&mut self, present: &[&LogDir]) {
         let is_present = |id| present.iter().any(|dir| dir.identity.directory_id == Some(id));
         for (_, generation) in self.0.iter_mut().filter(|(id, _)| !is_present(**id)) {

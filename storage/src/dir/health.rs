@@ -1,8 +1,9 @@
 //! The health of a log dir. A dir that has failed stays failed until the process ends.
 //!
-//! A dir fails after a failed sync, a failed rename, or a failed read of metadata. A sync error is fatal whether it is EIO or ENOSPC: the
-//! kernel reports a failed page write only once and then marks the page clean, so the next sync succeeds. An append that finds no space
-//! does not fail the dir: only the append is refused.
+//! A dir fails after a failed sync, a failed rename, or a failed read of metadata. A sync error is
+//! fatal whether it is EIO or ENOSPC: the kernel reports a failed page write only once and then
+//! marks the page clean, so the next sync succeeds. An append that finds no space does not fail the
+//! dir: only the append is refused.
 
 use std::fmt;
 use std::io;
@@ -24,7 +25,8 @@ pub struct Failure {
 }
 
 impl Health {
-    /// Marks the dir as failed. Returns `true` only for the first failure, so that the caller reports it once.
+    /// Marks the dir as failed. Returns `true` only for the first failure, so that the caller
+    /// reports it once.
     pub fn fail(&self, doing: impl Into<String>, error: &io::Error) -> bool {
         let failure = Failure { doing: doing.into(), kind: error.kind(), error: error.to_string() };
         self.0.set(failure).is_ok()

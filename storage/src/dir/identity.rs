@@ -1,4 +1,5 @@
-//! The identity of a log dir: `meta.properties` holds the IDs of its cluster, its node, and the dir itself.
+//! The identity of a log dir: `meta.properties` holds the IDs of its cluster, its node, and the dir
+//! itself.
 //!
 //! ```text
 //! version=1
@@ -7,8 +8,9 @@
 //! directory.id=4_4QedThQ2iamiPueYyk8Q
 //! ```
 //!
-//! This is a Java properties file: lines are in any order, and `#` and `!` begin comments. It protects against the worst mistake in a
-//! configuration: serving the replicas of another node, or the data of another cluster.
+//! This is a Java properties file: lines are in any order, and `#` and `!` begin comments. It
+//! protects against the worst mistake in a configuration: serving the replicas of another node, or
+//! the data of another cluster.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -26,27 +28,33 @@ use crate::disk::AnyDisk;
 pub(super) const FILE_NAME: &str = "meta.properties";
 
 const VERSION: &str = "1";
-/// The version while the dir has a journal. Kafka refuses it, since it would miss acknowledged records.
+/// The version while the dir has a journal. Kafka refuses it, since it would miss acknowledged
+/// records.
 const VERSION_WITH_JOURNAL: &str = "1+journal";
 
-/// A cluster ID, set when the cluster's first node is formatted. Usually 22 characters of base64, but any text is valid.
+/// A cluster ID, set when the cluster's first node is formatted. Usually 22 characters of base64,
+/// but any text is valid.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct ClusterId(Arc<str>);
 
-/// A log dir's own ID. It tells the controller which replicas are lost if one of several dirs fails (KIP-858).
+/// A log dir's own ID. It tells the controller which replicas are lost if one of several dirs fails
+/// (KIP-858).
 #[derive(Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct DirectoryId(Uuid);
 
 /// The owner of a log dir, and the dir's own ID.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Identity {
-    /// The cluster. `None` from the dir's first start until its node has created or joined a cluster.
+    /// The cluster. `None` from the dir's first start until its node has created or joined a
+    /// cluster.
     pub cluster_id: Option<ClusterId>,
     /// The node.
     pub node_id: NodeId,
-    /// The dir itself. `None` only if a Kafka version before 3.7 wrote the file; [`super::LogDir::open`] then assigns an ID.
+    /// The dir itself. `None` only if a Kafka version before 3.7 wrote the file;
+    /// [`super::LogDir::open`] then assigns an ID.
     pub directory_id: Option<DirectoryId>,
-    /// The salt of the dir's [journal](crate::journal), while it has one. The segments may then lack acknowledged records.
+    /// The salt of the dir's [journal](crate::journal), while it has one. The segments may then
+    /// lack acknowledged records.
     pub journal_salt: Option<u64>,
 }
 
@@ -100,7 +108,8 @@ pub enum IdentityError {
         /// The version.
         found: String,
     },
-    /// The dir belongs to another node. A replica under the wrong node ID would acknowledge records that it does not have.
+    /// The dir belongs to another node. A replica under the wrong node ID would acknowledge records
+    /// that it does not have.
     #[error(
         "it belongs to node {found}, but node.id is {expected}. Correct node.id, or set log.dirs \
          to the directories of this node"
@@ -212,7 +221,8 @@ impl Identity {
     }
 }
 
-/// Parses a properties file as Kafka writes it: without continuation lines, and with escapes of single characters only.
+/// Parses a properties file as Kafka writes it: without continuation lines, and with escapes of
+/// single characters only.
 fn properties(text: &str) -> Result<BTreeMap<String, String>, IdentityError> {
     let mut properties = BTreeMap::new();
     for (at, line) in text.lines().enumerate() {
@@ -239,7 +249,8 @@ fn unescaped(value: &str) -> String {
 }
 
 impl ClusterId {
-    /// Returns `None` if the text is empty, or contains whitespace, control characters or backslashes.
+    /// Returns `None` if the text is empty, or contains whitespace, control characters or
+    /// backslashes.
     pub fn new(text: &str) -> Option<Self> {
         let plain = |c: char| !c.is_control() && !c.is_whitespace() && c != '\\';
         (!text.is_empty() && text.chars().all(plain)).then(|| Self(text.into()))
@@ -266,8 +277,8 @@ impl DirectoryId {
     /// IDs below this are reserved by Kafka (unassigned, lost, migrating).
     const RESERVED: u128 = 100;
 
-    /// Generates an ID from 128 random bits. It is never a reserved one, and its base64 form never begins with a dash, which command-line
-    /// tools would take for an option.
+    /// Generates an ID from 128 random bits. It is never a reserved one, and its base64 form never
+    /// begins with a dash, which command-line tools would take for an option.
     pub fn from_random(bits: u128) -> Self {
         Self(Uuid::from_bytes(without_leading_dash((bits | Self::RESERVED).to_be_bytes())))
     }

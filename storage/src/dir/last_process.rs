@@ -4,9 +4,10 @@
 //! 0b9a5c0e-6a2e-4b5b-9a53-6f0f3c1c2f11 5d0f1f6e-52c5-4a3e-8d70-2f0b7a2b9e55
 //! ```
 //!
-//! Each broker process generates an ID. Before it registers with the controller, it writes two IDs into every dir: its own, and that of the
-//! previous registration (its own again if there is none). A dir in which neither ID matches the last registration was restored from an
-//! older copy, and may lack acknowledged records.
+//! Each broker process generates an ID. Before it registers with the controller, it writes two IDs
+//! into every dir: its own, and that of the previous registration (its own again if there is none).
+//! A dir in which neither ID matches the last registration was restored from an older copy, and may
+//! lack acknowledged records.
 
 use std::io::{self, IoSlice};
 use std::path::{Path, PathBuf};
@@ -26,15 +27,16 @@ pub(super) const LAST_PROCESS_FILE_NAME: &str = "sapwood-last-process";
 pub enum Freshness {
     /// Nothing is missing.
     Current,
-    /// The dir is new, or an operator has accepted the loss of another dir ([`SIBLINGS_FILE_NAME`] is missing).
+    /// The dir is new, or an operator has accepted the loss of another dir ([`SIBLINGS_FILE_NAME`]
+    /// is missing).
     Blank,
     /// The dir was restored from an older copy.
     Outdated,
 }
 
 impl Freshness {
-    /// Returns the line that records this state at the end of the file. The line stays there until the loss is reported to the controller,
-    /// so that a crash cannot hide the loss.
+    /// Returns the line that records this state at the end of the file. The line stays there until
+    /// the loss is reported to the controller, so that a crash cannot hide the loss.
     fn line(self) -> &'static str {
         match self {
             Self::Current => "",
@@ -66,7 +68,8 @@ impl Process {
 }
 
 impl LogDir {
-    /// Compares the dir with the last registered process. Call this before [`super::record_siblings`].
+    /// Compares the dir with the last registered process. Call this before
+    /// [`super::record_siblings`].
     ///
     /// # Errors
     /// An I/O error.
@@ -100,13 +103,15 @@ impl LogDir {
         let registered = process.registered.unwrap_or(process.id);
         let text = format!("{} {registered}\n{}", process.id, freshness.line());
         match replace(&self.disk, &self.path, LAST_PROCESS_FILE_NAME, text.as_bytes()) {
-            // A broker must be able to start on a full disk, so that an operator can delete records.
+            // A broker must be able to start on a full disk, so that an operator can delete
+            // records.
             Err(full) if has_run_out(&full) => self.overwrite(&text, full),
             replaced => replaced,
         }
     }
 
-    /// Overwrites the file in place, which needs no space. That is only atomic within one sector, and if the length stays the same.
+    /// Overwrites the file in place, which needs no space. That is only atomic within one sector,
+    /// and if the length stays the same.
     fn overwrite(&self, text: &str, otherwise: io::Error) -> io::Result<()> {
         let old = read_if_exists(&self.disk, &self.last_process())?;
         if old.is_none_or(|old| old.len() != text.len()) {
@@ -122,7 +127,8 @@ impl LogDir {
     }
 }
 
-/// Makes a dir that no process has used yet count as [blank](Freshness::Blank), although it has a list of siblings.
+/// Makes a dir that no process has used yet count as [blank](Freshness::Blank), although it has a
+/// list of siblings.
 pub(super) fn mark_blank(disk: &AnyDisk, log_dir: &Path) -> io::Result<()> {
     replace(disk, log_dir, LAST_PROCESS_FILE_NAME, Freshness::Blank.line().as_bytes())
 }

@@ -17,15 +17,17 @@
 //! apache_logs-0.<id>_…-trash/        a partition that can be undeleted  (trash)
 //! ```
 //!
-//! [`LogDir::open`] performs the startup steps in the only safe order: it refuses a dir of another program before it creates even the
-//! lock file; takes the lock; checks the identity (and assigns one to an empty dir); and *consumes* the clean shutdown marker. The marker's
-//! removal is durable before any log is loaded, so that a crash while loading counts as an unclean shutdown (KAFKA-10471).
+//! [`LogDir::open`] performs the startup steps in the only safe order: it refuses a dir of another
+//! program before it creates even the lock file; takes the lock; checks the identity (and assigns
+//! one to an empty dir); and *consumes* the clean shutdown marker. The marker's removal is durable
+//! before any log is loaded, so that a crash while loading counts as an unclean shutdown
+//! (KAFKA-10471).
 //!
-//! Only [`LogDir::close`] writes the marker. The marker is written only after every log has been closed, and never in
-//! a dir that has failed (KAFKA-13315).
+//! Only [`LogDir::close`] writes the marker. The marker is written only after every log has been
+//! closed, and never in a dir that has failed (KAFKA-13315).
 //!
-//! The failure of a log dir is permanent ([`Health`]): after a failed sync, the content of the disk is unknown, and a retry would report
-//! false success. The broker's other dirs continue to work.
+//! The failure of a log dir is permanent ([`Health`]): after a failed sync, the content of the disk
+//! is unknown, and a retry would report false success. The broker's other dirs continue to work.
 
 mod adoption;
 mod apache_kafka;
@@ -93,14 +95,15 @@ pub struct LogDir {
 pub struct Owner {
     /// `node.id` from the configuration. A dir of another node is refused.
     pub node_id: NodeId,
-    /// The cluster ID from the configuration or another log dir. If it is `None`, the dir may belong to any cluster; a dir without a
-    /// cluster gets one from [`LogDir::join`].
+    /// The cluster ID from the configuration or another log dir. If it is `None`, the dir may
+    /// belong to any cluster; a dir without a cluster gets one from [`LogDir::join`].
     pub cluster_id: Option<ClusterId>,
     /// The ID for a dir that has none yet. The caller provides the randomness.
     pub fresh_directory_id: DirectoryId,
 }
 
-/// The reason why a log dir cannot be used. Each message says what is wrong, why that matters, and what to do.
+/// The reason why a log dir cannot be used. Each message says what is wrong, why that matters, and
+/// what to do.
 #[derive(Debug, thiserror::Error)]
 pub enum OpenError {
     /// An I/O error, or a lack of permissions.
@@ -171,10 +174,12 @@ pub enum OpenError {
 }
 
 impl LogDir {
-    /// Locks the dir, checks its identity, formats it if it is empty, and consumes the clean shutdown marker.
+    /// Locks the dir, checks its identity, formats it if it is empty, and consumes the clean
+    /// shutdown marker.
     ///
     /// # Errors
-    /// [`OpenError`]. An error leaves behind at most the lock file or an empty directory, and nothing at all in a dir of another program.
+    /// [`OpenError`]. An error leaves behind at most the lock file or an empty directory, and
+    /// nothing at all in a dir of another program.
     pub fn open(disk: &AnyDisk, path: &Path, owner: &Owner) -> Result<Self, OpenError> {
         let failed = |doing| move |error| OpenError::Io { path: path.into(), doing, error };
         refuse_foreign(disk, path)?;
@@ -210,9 +215,10 @@ impl LogDir {
         Ok(())
     }
 
-    /// Writes the clean shutdown marker, so that the next start trusts the files. Call this once every log is closed and synced.
-    /// `broker_epoch` is the epoch of the broker's current registration. It is stored in the marker, as in Kafka (KIP-966).
-    /// A dir that has failed gets no marker.
+    /// Writes the clean shutdown marker, so that the next start trusts the files. Call this once
+    /// every log is closed and synced. `broker_epoch` is the epoch of the broker's current
+    /// registration. It is stored in the marker, as in Kafka (KIP-966). A dir that has failed gets
+    /// no marker.
     ///
     /// # Errors
     /// An I/O error. The marker may be missing, and then the next start runs recovery.
@@ -223,7 +229,8 @@ impl LogDir {
         LastShutdown::mark(&self.disk, &self.path, broker_epoch)
     }
 
-    /// Records durably whether the dir has a journal. [`LogDir::identity`] keeps the salt that was found at startup.
+    /// Records durably whether the dir has a journal. [`LogDir::identity`] keeps the salt that was
+    /// found at startup.
     pub(crate) fn set_journal_salt(&self, journal_salt: Option<u64>) -> io::Result<()> {
         let text = Identity { journal_salt, ..self.identity.clone() }.to_text();
         replace(&self.disk, &self.path, identity::FILE_NAME, text.as_bytes())
@@ -274,8 +281,8 @@ impl LogDir {
         Ok(path)
     }
 
-    /// Renames a partition's directory durably, so that a topic of the same name can be created at once. [`LogDir::remove`] deletes the
-    /// files later.
+    /// Renames a partition's directory durably, so that a topic of the same name can be created at
+    /// once. [`LogDir::remove`] deletes the files later.
     pub fn retire(
         &self,
         partition: &TopicPartition,
@@ -292,8 +299,8 @@ impl LogDir {
         self.disk.sync_dir(&self.path)
     }
 
-    /// Deletes a retired directory and its content. This is slow: do not call it on a thread that serves requests. After a crash,
-    /// the next startup deletes the remaining files.
+    /// Deletes a retired directory and its content. This is slow: do not call it on a thread that
+    /// serves requests. After a crash, the next startup deletes the remaining files.
     ///
     /// # Panics
     /// If the directory is a partition that was not retired.
@@ -314,7 +321,8 @@ impl LogDir {
     }
 }
 
-/// Creates the directory if necessary, and takes its lock, which is held until the returned file is dropped.
+/// Creates the directory if necessary, and takes its lock, which is held until the returned file is
+/// dropped.
 ///
 /// # Errors
 /// [`OpenError::Locked`] if another process holds the lock.
@@ -330,7 +338,8 @@ pub fn lock(disk: &AnyDisk, path: &Path) -> Result<AnyFile, OpenError> {
     }
 }
 
-/// Returns the cluster ID stored in a dir, if there is one. Problems with the dir are ignored: [`LogDir::open`] reports them.
+/// Returns the cluster ID stored in a dir, if there is one. Problems with the dir are ignored:
+/// [`LogDir::open`] reports them.
 pub fn cluster_of(disk: &AnyDisk, path: &Path) -> Option<ClusterId> {
     Identity::read(disk, path).ok()??.ok()?.cluster_id
 }
@@ -340,7 +349,8 @@ pub fn cluster_of(disk: &AnyDisk, path: &Path) -> Option<ClusterId> {
 pub enum Retire {
     /// The directory is no longer needed. Its files are removed in the background.
     Delete,
-    /// No topic claims it. It is kept for an operator to inspect, so that wrong metadata never destroys data.
+    /// No topic claims it. It is kept for an operator to inspect, so that wrong metadata never
+    /// destroys data.
     Stray,
 }
 
@@ -365,7 +375,8 @@ fn identify(disk: &AnyDisk, path: &Path, owner: &Owner) -> Result<Identity, Open
         write_identity(disk, path, &identity)?;
         return Ok(identity);
     };
-    // A dir gets its cluster ID before its first partition, so if it has partitions but no ID, meta.properties has lost a line.
+    // A dir gets its cluster ID before its first partition, so if it has partitions but no ID,
+    // meta.properties has lost a line.
     let is_partition = |name: &str| matches!(Folder::parse(name), Some(Folder::Partition(_)));
     if stored.cluster_id.is_none() && entries.iter().any(|entry| is_partition(&entry.name)) {
         return Err(refused(IdentityError::Missing { key: "cluster.id" }));

@@ -1,4 +1,5 @@
-//! The directories of a partition that moves from one log dir to another, and their recovery after a crash.
+//! The directories of a partition that moves from one log dir to another, and their recovery after
+//! a crash.
 //!
 //! | step | source dir | target dir | after a crash |
 //! |---|---|---|---|
@@ -6,7 +7,8 @@
 //! | [`Move::commit`] | `t-0.<id>-delete` | `t-0.<id>-future` | [`recover_moves`] renames the copy |
 //! | [`Move::finish`] | `t-0.<id>-delete` | `t-0` | the original is removed |
 //!
-//! Only the commit adds the copy's id to the name of the original directory, so matching ids prove that the copy is complete.
+//! Only the commit adds the copy's id to the name of the original directory, so matching ids prove
+//! that the copy is complete.
 
 use std::io;
 use std::path::PathBuf;
@@ -54,8 +56,8 @@ impl Move {
         target.disk().sync_dir(target.path())
     }
 
-    /// Renames the original directory for deletion. The copy must be complete and synced. Returns the directory to remove after
-    /// [`Move::finish`].
+    /// Renames the original directory for deletion. The copy must be complete and synced. Returns
+    /// the directory to remove after [`Move::finish`].
     pub fn commit(&self, source: &LogDir) -> Result<Folder, RelocateError> {
         source.retire(&self.partition, Retire::Delete, self.id).map_err(|error| {
             // A full disk may have no room for the longer name.
@@ -81,8 +83,8 @@ impl Move {
     }
 }
 
-/// Finishes the moves that were committed before a crash, and returns the directories in each log dir. This must be called before
-/// any deleted directory is removed.
+/// Finishes the moves that were committed before a crash, and returns the directories in each log
+/// dir. This must be called before any deleted directory is removed.
 pub fn recover_moves(dirs: &[&LogDir]) -> io::Result<Vec<Vec<Folder>>> {
     let mut folders = dirs.iter().map(|dir| dir.folders()).collect::<io::Result<Vec<_>>>()?;
     if !folders.iter().flatten().any(|folder| matches!(folder, Folder::Deleting(_))) {

@@ -1,4 +1,5 @@
-//! Release: gives the log dirs of a stopped node to Apache Kafka, in place. Partitions are not touched.
+//! Release: gives the log dirs of a stopped node to Apache Kafka, in place. Partitions are not
+//! touched.
 //!
 //! | step | after a crash |
 //! |---|---|
@@ -8,7 +9,8 @@
 //! | 4. convert the checkpoints of each dir, and remove Sapwood's files | the same |
 //! | 5. rename the snapshot | the dirs are Kafka's |
 //!
-//! The old logs stay inside the directory of the metadata log, because Kafka takes every directory beside it for a partition.
+//! The old logs stay inside the directory of the metadata log, because Kafka takes every directory
+//! beside it for a partition.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -32,8 +34,8 @@ const OUR_LOG: &str = "sapwood";
 /// The subdirectory for the metadata log that Kafka had before the adoption.
 const EARLIER_LOG: &str = "before-adoption";
 
-/// Performs steps 1 and 2 in the metadata dir `home`. The snapshot has this file name, and ends at `end`. The caller holds the locks of all
-/// dirs.
+/// Performs steps 1 and 2 in the metadata dir `home`. The snapshot has this file name, and ends at
+/// `end`. The caller holds the locks of all dirs.
 ///
 /// # Errors
 /// An I/O error.
@@ -59,7 +61,8 @@ pub fn pending_release(disk: &AnyDisk, home: &Path) -> io::Result<Option<String>
     Ok(names.iter().find_map(|name| name.strip_suffix(RELEASE_SUFFIX)).map(str::to_owned))
 }
 
-/// Performs steps 3 to 5 for the pending snapshot with this name. `dirs` are all dirs of the node, including `home`.
+/// Performs steps 3 to 5 for the pending snapshot with this name. `dirs` are all dirs of the node,
+/// including `home`.
 ///
 /// # Errors
 /// An I/O error. The call can be repeated.
@@ -88,7 +91,8 @@ pub fn finish_release(disk: &AnyDisk, home: &Path, dirs: &[PathBuf], name: &str)
     disk.sync_dir(&dir)
 }
 
-/// Puts Kafka's own metadata log back, on a node that was adopted but has never joined a cluster. `dirs` include `home`.
+/// Puts Kafka's own metadata log back, on a node that was adopted but has never joined a cluster.
+/// `dirs` include `home`.
 ///
 /// # Errors
 /// An I/O error. The call can be repeated.
@@ -188,7 +192,8 @@ mod tests {
                 assert_eq!(names, [METADATA_DIR, "meta.properties"]);
                 refuse_foreign(&disk.any(), home()).expect_err("the dir is Kafka's");
                 if is_done {
-                    // Only checked here, because a power cut can tear a rename between two directories of the simulated disk.
+                    // Only checked here, because a power cut can tear a rename between two
+                    // directories of the simulated disk.
                     assert!(has(&disk, "sapwood/0.journal") && has(&disk, "before-adoption/0.log"));
                     break;
                 }

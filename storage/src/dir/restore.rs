@@ -1,4 +1,5 @@
-//! The dirs of a node that is restored from a backup. The file `sapwood-restoring` in any of them keeps the node from starting.
+//! The dirs of a node that is restored from a backup. The file `sapwood-restoring` in any of them
+//! keeps the node from starting.
 //!
 //! | step | after a crash |
 //! |---|---|
@@ -99,7 +100,8 @@ impl Content {
                 || (!is_dir && name.starts_with("sapwood-"))
         };
         let has_log = metadata.iter().any(|name| is_our_journal(name));
-        // A node that has refused to create a cluster has opened its metadata log, but has no cluster id and no partitions.
+        // A node that has refused to create a cluster has opened its metadata log, but has no
+        // cluster id and no partitions.
         let identity = Identity::read(disk, path)?.and_then(Result::ok);
         let has_never_joined = identity.is_some_and(|it| it.cluster_id.is_none())
             && entries.iter().all(|entry| is_formatting(entry) || entry.name == METADATA_DIR)
@@ -151,8 +153,8 @@ impl Restoring {
         &self.log_dirs
     }
 
-    /// Performs the remaining steps, once all logs are closed. `logs` has an entry for each log dir. The names of their directories
-    /// need not be durable yet.
+    /// Performs the remaining steps, once all logs are closed. `logs` has an entry for each log
+    /// dir. The names of their directories need not be durable yet.
     ///
     /// # Errors
     /// An I/O error. The restore can be repeated.

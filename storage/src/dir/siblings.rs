@@ -1,10 +1,12 @@
-//! Siblings: each log dir of a broker lists all of the broker's log dirs, and the location of its metadata log.
+//! Siblings: each log dir of a broker lists all of the broker's log dirs, and the location of its
+//! metadata log.
 //!
-//! Suppose that a broker starts without one of its log dirs, because a disk is not mounted or a line is missing in `log.dirs`. It would
-//! find no trace of that dir's partitions, and would recreate them empty in another dir, silently losing data. Each dir therefore lists the
-//! IDs of all dirs, and the broker refuses to start without one of them. It also refuses to start without the metadata log: no topic would
-//! be known, and every partition would be set aside. The paths are used only in error messages, since a dir may be remounted at another
-//! path.
+//! Suppose that a broker starts without one of its log dirs, because a disk is not mounted or a
+//! line is missing in `log.dirs`. It would find no trace of that dir's partitions, and would
+//! recreate them empty in another dir, silently losing data. Each dir therefore lists the IDs of
+//! all dirs, and the broker refuses to start without one of them. It also refuses to start without
+//! the metadata log: no topic would be known, and every partition would be set aside. The paths are
+//! used only in error messages, since a dir may be remounted at another path.
 //!
 //! ```text
 //! 4_4QedThQ2iamiPueYyk8Q /var/lib/sapwood/a
@@ -105,11 +107,13 @@ fn without_metadata(id: Option<DirectoryId>) -> String {
     }
 }
 
-/// Checks that the metadata log and every log dir that the broker had at its last start are still present, except for the dirs whose
-/// IDs are in `lost`. Returns the last paths of the dirs whose loss it has accepted.
+/// Checks that the metadata log and every log dir that the broker had at its last start are still
+/// present, except for the dirs whose IDs are in `lost`. Returns the last paths of the dirs whose
+/// loss it has accepted.
 ///
-/// After a loss, the remaining dirs lose their lists, which makes them [blank](super::Freshness::Blank). The broker then reports every
-/// replica that it cannot find as incomplete, even if it crashes before that.
+/// After a loss, the remaining dirs lose their lists, which makes them
+/// [blank](super::Freshness::Blank). The broker then reports every replica that it cannot find as
+/// incomplete, even if it crashes before that.
 ///
 /// # Errors
 /// [`SiblingsError`].
@@ -141,7 +145,8 @@ pub fn check_siblings(
     Ok(paths)
 }
 
-/// Returns an error for each dir that is listed but missing, and for a metadata log that is missing on its own.
+/// Returns an error for each dir that is listed but missing, and for a metadata log that is missing
+/// on its own.
 fn missing(
     dirs: &[&LogDir],
     has_metadata: bool,
@@ -175,7 +180,8 @@ fn missing(
     Ok(missing)
 }
 
-/// Returns the last path of a log dir that these dirs of a stopped node list, but that is not among them.
+/// Returns the last path of a log dir that these dirs of a stopped node list, but that is not among
+/// them.
 ///
 /// # Errors
 /// An I/O error.
@@ -194,15 +200,15 @@ pub fn missing_sibling<'a>(
     Ok(None)
 }
 
-/// Returns the log dirs in the file's text. Invalid lines are ignored: the file is replaced as a whole, and a manual edit must not keep the
-/// broker from starting.
+/// Returns the log dirs in the file's text. Invalid lines are ignored: the file is replaced as a
+/// whole, and a manual edit must not keep the broker from starting.
 fn listed(text: &str) -> impl Iterator<Item = (DirectoryId, &str)> {
     let lines = text.lines().filter_map(|line| line.split_once(' '));
     lines.filter_map(|(id, path)| Some((id.parse().ok()?, path)))
 }
 
-/// Writes the list of siblings into each dir. Call this once the metadata log exists. `metadata_id` is the id of its dir, unless
-/// that is one of `dirs`.
+/// Writes the list of siblings into each dir. Call this once the metadata log exists. `metadata_id`
+/// is the id of its dir, unless that is one of `dirs`.
 ///
 /// # Errors
 /// [`SiblingsError::Io`].

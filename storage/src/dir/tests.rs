@@ -316,7 +316,8 @@ fn freshness_of(dir: &LogDir, registered: u128) -> Freshness {
     dir.freshness(Some(process(registered))).expect("the disk works")
 }
 
-/// Simulates the start of process `id` on the dir. `registered` is the last process that registered before it.
+/// Simulates the start of process `id` on the dir. `registered` is the last process that registered
+/// before it.
 fn used_by(dir: &LogDir, id: u128, registered: u128) {
     let process = Process { id: process(id), registered: Some(process(registered)) };
     let freshness = freshness_of(dir, registered);

@@ -1,7 +1,9 @@
-//! The trash: the logs of deleted topics, which are kept for a while so that a deletion can be undone.
+//! The trash: the logs of deleted topics, which are kept for a while so that a deletion can be
+//! undone.
 //!
-//! Checkpoints go by the name of a partition, which a new topic may take. The name of a trashed directory therefore carries the log's
-//! offsets. One rename moves a log into the trash, even on a full disk, and a crash cannot leave it half done.
+//! Checkpoints go by the name of a partition, which a new topic may take. The name of a trashed
+//! directory therefore carries the log's offsets. One rename moves a log into the trash, even on a
+//! full disk, and a crash cannot leave it half done.
 
 use std::io;
 
@@ -21,7 +23,8 @@ pub struct TrashedLog {
     pub partition: TopicPartition,
     /// The topic id.
     pub topic_id: TopicId,
-    /// The time of the deletion that moved it here, which identifies that deletion. `None` if the log may lack records.
+    /// The time of the deletion that moved it here, which identifies that deletion. `None` if the
+    /// log may lack records.
     pub complete_at: Option<TimestampMs>,
     /// The log start offset.
     pub start: Offset,
@@ -84,7 +87,8 @@ impl LogDir {
         self.rename(&log.folder(), &distrusted.folder()).map(|()| distrusted)
     }
 
-    /// Deletes a log in the trash. This is slow. It is renamed first, so that a crash cannot leave a part that seems complete.
+    /// Deletes a log in the trash. This is slow. It is renamed first, so that a crash cannot leave
+    /// a part that seems complete.
     pub fn erase(&self, log: &TrashedLog, unique: Uuid) -> io::Result<()> {
         let deleting = Folder::deleting(&log.partition, unique);
         self.rename(&log.folder(), &deleting)?;

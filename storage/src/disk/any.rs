@@ -1,4 +1,5 @@
-//! A real or a simulated disk: the same compiled code runs on the operating system's files and on simulated ones.
+//! A real or a simulated disk: the same compiled code runs on the operating system's files and on
+//! simulated ones.
 //!
 //! Each call costs one extra branch, and is [counted](super::DiskCalls) if a disk can block it.
 //! A slice of a memory map holds the `Arc` that it was taken from, as it does without this wrapper.

@@ -1,7 +1,8 @@
 //! The disk calls of a thread, which another thread can watch to notice a hung disk.
 //!
-//! [`AnyDisk`](super::AnyDisk) counts each system call, and each write to a memory map, since that may fault. Readers take slices of a map
-//! only if they are resident. Counting needs neither a clock nor a lock.
+//! [`AnyDisk`](super::AnyDisk) counts each system call, and each write to a memory map, since that
+//! may fault. Readers take slices of a map only if they are resident. Counting needs neither a
+//! clock nor a lock.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -10,7 +11,8 @@ thread_local! {
     static CALLS: DiskCalls = DiskCalls(Arc::default());
 }
 
-/// The number of beginnings and ends of one thread's disk calls. It is odd during a call, because calls do not nest.
+/// The number of beginnings and ends of one thread's disk calls. It is odd during a call, because
+/// calls do not nest.
 #[derive(Clone, Debug)]
 pub struct DiskCalls(Arc<AtomicU64>);
 

@@ -1,8 +1,11 @@
-//! The backlog: the logs whose newest records are durable only in the journal, and the pace at which their segments are synced.
+//! The backlog: the logs whose newest records are durable only in the journal, and the pace at
+//! which their segments are synced.
 //!
-//! Each checkpoint writes the share of the backlog that corresponds to the time that has passed, or to the space that was used, oldest
-//! first. The disk therefore writes segments as evenly as records arrive (as with PostgreSQL's `checkpoint_completion_target`). The
-//! written segments are then synced together, because each commit of ext4 rewrites the inodes of all segments with new appends.
+//! Each checkpoint writes the share of the backlog that corresponds to the time that has passed, or
+//! to the space that was used, oldest first. The disk therefore writes segments as evenly as
+//! records arrive (as with PostgreSQL's `checkpoint_completion_target`). The written segments are
+//! then synced together, because each commit of ext4 rewrites the inodes of all segments with new
+//! appends.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -16,7 +19,8 @@ use crate::disk::{AnyFile, DiskFile};
 const CYCLE: Duration = Duration::from_secs(20);
 /// The number of times in a cycle that the written segments are synced.
 const SYNCS_PER_CYCLE: f64 = 10.0;
-/// A log with this many unwritten bytes does not wait for its turn, because it would occupy the disk for too long.
+/// A log with this many unwritten bytes does not wait for its turn, because it would occupy the
+/// disk for too long.
 const LOG_BYTES_MAX: u64 = 2 << 20;
 
 /// A log that has entries in the journal.
@@ -39,7 +43,8 @@ pub struct DirtyLog<T> {
 }
 
 impl<T> DirtyLog<T> {
-    /// Lets the disk begin with the segment's pages, so that the file system can commit many segments together.
+    /// Lets the disk begin with the segment's pages, so that the file system can commit many
+    /// segments together.
     pub fn start_writeback(&self) {
         if let Some(segment) = self.segment.upgrade() {
             segment.start_writeback();
@@ -75,7 +80,8 @@ impl<T: Clone> Backlog<T> {
         self.written - self.checkpointed
     }
 
-    /// Notes an entry in the block with this number. Returns `false` if that would exceed `logs_max` logs.
+    /// Notes an entry in the block with this number. Returns `false` if that would exceed
+    /// `logs_max` logs.
     pub(super) fn add(
         &mut self,
         owner: &T,
@@ -102,12 +108,14 @@ impl<T: Clone> Backlog<T> {
         true
     }
 
-    /// Returns the segments whose turn has come. The pace aims at a journal that uses half of its `capacity`, in bytes.
+    /// Returns the segments whose turn has come. The pace aims at a journal that uses half of its
+    /// `capacity`, in bytes.
     pub(super) fn advance(&mut self, elapsed: Duration, capacity: u64) -> Vec<Arc<AnyFile>> {
         let by_space = 2.0 * self.recent_bytes() as f64 / capacity.max(1) as f64;
         let share = elapsed.div_duration_f64(CYCLE).max(by_space);
         (self.checkpointed, self.unsynced_share) = (self.written, self.unsynced_share + share);
-        // A pace that went by the remaining logs would slow down when appends end, and keep the last entries for minutes.
+        // A pace that went by the remaining logs would slow down when appends end, and keep the
+        // last entries for minutes.
         let queue = self.logs.values().map(|log| log.queue).max().unwrap_or(0);
         let count = (queue as f64 * share).ceil() as usize;
         let mut logs: Vec<_> = self.logs.values_mut().collect();

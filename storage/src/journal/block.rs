@@ -11,7 +11,8 @@ use uuid::Uuid;
 use super::LogId;
 use crate::disk::{AnyFile, read_exact_at};
 
-/// Blocks begin at multiples of this size, so a write never touches a sector or a page of an earlier block.
+/// Blocks begin at multiples of this size, so a write never touches a sector or a page of an
+/// earlier block.
 pub(super) const ALIGNMENT: usize = 4096;
 pub(super) const HEADER_LEN: usize = 36;
 const ENTRY_HEADER_LEN: usize = 48;
@@ -104,8 +105,8 @@ impl BlockBuilder {
     }
 }
 
-/// Returns the intact blocks in the content of a file, including those after a damaged one. Records cannot pass for a block, because
-/// clients do not know the salt.
+/// Returns the intact blocks in the content of a file, including those after a damaged one. Records
+/// cannot pass for a block, because clients do not know the salt.
 pub fn blocks(file: &[u8], salt: u64) -> impl Iterator<Item = Block> {
     (0..file.len()).step_by(ALIGNMENT).filter_map(move |start| parse(file, start, salt))
 }

@@ -1,7 +1,8 @@
-//! The eraser: overwrites the records that no replay needs with zeros, so that the journal keeps no copy of a deleted record.
+//! The eraser: overwrites the records that no replay needs with zeros, so that the journal keeps no
+//! copy of a deleted record.
 //!
-//! It waits a few seconds first, in which a busy journal reuses the space anyway. It syncs nothing, because the start after a crash
-//! removes the whole journal.
+//! It waits a few seconds first, in which a busy journal reuses the space anyway. It syncs nothing,
+//! because the start after a crash removes the whole journal.
 
 use std::io::{self, IoSlice};
 use std::ops::Range;
@@ -50,7 +51,8 @@ impl Eraser {
         }
     }
 
-    /// Erases the records that are due in one file of the journal at `path`. Returns `false` if there are none. This blocks.
+    /// Erases the records that are due in one file of the journal at `path`. Returns `false` if
+    /// there are none. This blocks.
     pub(super) fn erase_next(&mut self, disk: &AnyDisk, path: &Path) -> io::Result<bool> {
         let is_due = |page: &Option<u64>| page.is_some_and(|block| block < self.due);
         let Some(number) = self.files.iter().position(|pages| pages.iter().any(is_due)) else {
@@ -60,7 +62,8 @@ impl Eraser {
         let file = if_exists(disk.open(&path.join(file_name(number as u32)), OpenMode::Write))?;
         for (at, page) in self.files[number].iter_mut().enumerate().filter(|(_, it)| is_due(it)) {
             if let Some(file) = &file {
-                // A larger write could leave large pages in the cache, which would make each small write expensive.
+                // A larger write could leave large pages in the cache, which would make each small
+                // write expensive.
                 file.write_at(&[IoSlice::new(&[0; ALIGNMENT])], (at * ALIGNMENT) as u64)?;
             }
             *page = None;

@@ -7,10 +7,12 @@ use crate::disk::{AnyDisk, Disk, OpenMode, has_run_out, if_exists};
 
 const SUFFIX: &str = ".journal-id";
 
-/// A number that stands for one replica for as long as its segments only grow. A new replica begins with a random one.
+/// A number that stands for one replica for as long as its segments only grow. A new replica begins
+/// with a random one.
 ///
-/// It is the name of an empty file in the partition's directory, and a replay applies only entries whose file it finds. A log takes the
-/// next number before a truncation or a compaction. If a copy of the directory still has an earlier file, the numbers reveal that.
+/// It is the name of an empty file in the partition's directory, and a replay applies only entries
+/// whose file it finds. A log takes the next number before a truncation or a compaction. If a copy
+/// of the directory still has an earlier file, the numbers reveal that.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct LogId(pub u64);
 
@@ -43,7 +45,8 @@ impl LogId {
         disk.open(&self.path(folder), OpenMode::Create).map(drop)
     }
 
-    /// Gives the file the next id, or removes it if the disk is too full for that. The caller must sync the directory.
+    /// Gives the file the next id, or removes it if the disk is too full for that. The caller must
+    /// sync the directory.
     pub(crate) fn revoke(self, disk: &AnyDisk, folder: &Path) -> io::Result<()> {
         match if_exists(disk.rename(&self.path(folder), &self.next().path(folder))) {
             Err(error) if has_run_out(&error) => disk.remove_file(&self.path(folder)),

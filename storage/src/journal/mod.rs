@@ -1,5 +1,5 @@
-//! The write-ahead journal of a log dir: makes small appends to any number of logs durable with one write and one sync
-//! (docs/decisions/journal.md).
+//! The write-ahead journal of a log dir: makes small appends to any number of logs durable with one
+//! write and one sync (docs/decisions/journal.md).
 //!
 //! ```text
 //! under a log's lock   log.journal_task(..)                    the bytes that are not durable yet
@@ -9,8 +9,9 @@
 //!                      journal.erase(..)                       zeros the copies that are no longer needed
 //! ```
 //!
-//! The journal only saves time. Whenever it does not take an append, an ordinary flush makes that append durable. It exists from the
-//! first append until a clean shutdown, and `meta.properties` names it for that time.
+//! The journal only saves time. Whenever it does not take an append, an ordinary flush makes that
+//! append durable. It exists from the first append until a clean shutdown, and `meta.properties`
+//! names it for that time.
 
 mod backlog;
 mod block;
@@ -54,7 +55,8 @@ pub struct Limits {
     pub file_bytes: usize,
     /// The maximum number of files.
     pub files_max: u32,
-    /// A log with more new bytes than this syncs its own segment, so that a bulk load is not written twice.
+    /// A log with more new bytes than this syncs its own segment, so that a bulk load is not
+    /// written twice.
     pub extent_bytes_max: u32,
     /// The maximum number of logs with entries. Each keeps a file open.
     pub logs_max: usize,
@@ -82,18 +84,22 @@ pub struct JournalTask {
     pub(crate) segment: Arc<AnyFile>,
 }
 
-/// The proof that the journal has made a task durable, for [`Log::journaled`](crate::log::Log::journaled).
+/// The proof that the journal has made a task durable, for
+/// [`Log::journaled`](crate::log::Log::journaled).
 #[derive(Clone, Copy, Debug)]
 pub struct Journaled(pub(crate) Extent);
 
-/// The journal of one log dir. `T` is the caller's handle for a log. One thread may append while another runs checkpoints.
+/// The journal of one log dir. `T` is the caller's handle for a log. One thread may append while
+/// another runs checkpoints.
 ///
-/// All methods that take the dir block. After any error, the caller must [fail](crate::dir::Health) the dir.
+/// All methods that take the dir block. After any error, the caller must [fail](crate::dir::Health)
+/// the dir.
 #[derive(Debug)]
 pub struct Journal<T> {
     limits: Limits,
     salt: u64,
-    /// The journal of the last process, which must not be overwritten until every log has been restored.
+    /// The journal of the last process, which must not be overwritten until every log has been
+    /// restored.
     replay: Mutex<Option<Arc<Replay>>>,
     pool: Pool,
     /// Locked before `backlog`, and during writes.
@@ -102,7 +108,8 @@ pub struct Journal<T> {
 }
 
 impl<T: Clone> Journal<T> {
-    /// Reads the journal that the last process has left, if any. `salt` is a new random number that clients cannot guess.
+    /// Reads the journal that the last process has left, if any. `salt` is a new random number that
+    /// clients cannot guess.
     ///
     /// # Panics
     /// If the largest extent does not fit into a file.
@@ -135,7 +142,8 @@ impl<T: Clone> Journal<T> {
         u64::from(self.pool.files()) * self.limits.file_bytes as u64
     }
 
-    /// Returns whether the journal of the last process still exists. Until [`Journal::discard`], this one takes no appends.
+    /// Returns whether the journal of the last process still exists. Until [`Journal::discard`],
+    /// this one takes no appends.
     pub fn is_replaying(&self) -> bool {
         lock(&self.replay).is_some()
     }
@@ -145,7 +153,8 @@ impl<T: Clone> Journal<T> {
         lock(&self.replay).as_ref()?.damage.clone()
     }
 
-    /// Returns whether the journal of the last process has entries for the log in this directory. This blocks.
+    /// Returns whether the journal of the last process has entries for the log in this directory.
+    /// This blocks.
     pub fn has_entries_for(&self, disk: &AnyDisk, folder: &Path) -> bool {
         let replay = lock(&self.replay).clone();
         replay.is_some_and(|replay| replay.has_entries_for(disk, folder))
@@ -156,7 +165,8 @@ impl<T: Clone> Journal<T> {
         replay.map_or(Ok(Replayed::default()), |replay| replay.apply(files, folder))
     }
 
-    /// Removes the journal from the disk. Call this when all logs have been opened after a crash, or closed.
+    /// Removes the journal from the disk. Call this when all logs have been opened after a crash,
+    /// or closed.
     pub fn discard(&self, dir: &LogDir) -> io::Result<()> {
         if self.is_replaying() || self.pool.files() > 0 {
             naming::detach(dir)?;
@@ -166,7 +176,8 @@ impl<T: Clone> Journal<T> {
         Ok(())
     }
 
-    /// Makes the tasks durable, usually with one sync. Returns a result for each, or `None` if its log must be flushed instead.
+    /// Makes the tasks durable, usually with one sync. Returns a result for each, or `None` if its
+    /// log must be flushed instead.
     pub fn append(
         &self,
         dir: &LogDir,
@@ -189,7 +200,8 @@ impl<T: Clone> Journal<T> {
         Ok(results)
     }
 
-    /// Writes a first block before the dir names the journal, so that a journal without blocks is a damaged one.
+    /// Writes a first block before the dir names the journal, so that a journal without blocks is a
+    /// damaged one.
     fn begin(&self, dir: &LogDir) -> io::Result<Writer> {
         let mut writer = Writer::new((dir, &self.pool), self.salt, self.limits.file_bytes)?;
         writer.write_empty(&self.pool, None)?;
@@ -197,7 +209,8 @@ impl<T: Clone> Journal<T> {
         Ok(writer)
     }
 
-    /// Writes as many tasks as fit into one block. Returns their results, or `None` if the journal is full.
+    /// Writes as many tasks as fit into one block. Returns their results, or `None` if the journal
+    /// is full.
     fn append_block(
         &self,
         dir: &LogDir,
@@ -237,15 +250,16 @@ impl<T: Clone> Journal<T> {
         self.tail().is_none() && lock(&self.writer).as_ref().is_none_or(|it| it.eraser.is_done())
     }
 
-    /// Adds the files that the next appends may need, so that they do not have to wait for them. Call this before each checkpoint.
+    /// Adds the files that the next appends may need, so that they do not have to wait for them.
+    /// Call this before each checkpoint.
     pub fn grow_ahead(&self, dir: &LogDir) -> io::Result<()> {
         let Some(live) = lock(&self.writer).as_ref().map(Writer::live_files) else { return Ok(()) };
         let spare = 1 + 3 * lock(&self.backlog).recent_bytes() / self.limits.file_bytes as u64;
         self.pool.grow_to(dir, live + spare.min(8) as u32).map(drop)
     }
 
-    /// Writes some segments, `elapsed` after the previous call. Returns the logs that must now be flushed or [synced](DirtyLog::sync).
-    /// This blocks.
+    /// Writes some segments, `elapsed` after the previous call. Returns the logs that must now be
+    /// flushed or [synced](DirtyLog::sync). This blocks.
     pub fn begin_checkpoint(&self, elapsed: Duration) -> Vec<DirtyLog<T>> {
         let segments = lock(&self.backlog).advance(elapsed, self.pool.capacity_bytes());
         for segment in segments.iter() {
@@ -256,8 +270,8 @@ impl<T: Clone> Journal<T> {
 
     /// Releases the entries of those logs. Never call this after a sync in the dir has failed.
     ///
-    /// If nothing was appended during the checkpoint, it writes an empty block. That shortens a replay, and proves that the previous
-    /// block was not torn.
+    /// If nothing was appended during the checkpoint, it writes an empty block. That shortens a
+    /// replay, and proves that the previous block was not torn.
     pub fn finish_checkpoint(&self, dir: &LogDir) -> io::Result<()> {
         let Some(writer) = &mut *lock(&self.writer) else { return Ok(()) };
         let mut backlog = lock(&self.backlog);
@@ -278,7 +292,8 @@ impl<T: Clone> Journal<T> {
         unless_run_out(seal()).map(drop)
     }
 
-    /// Erases some of the records that were released a while ago, `elapsed` after the previous call. Call this after each checkpoint.
+    /// Erases some of the records that were released a while ago, `elapsed` after the previous
+    /// call. Call this after each checkpoint.
     pub fn erase(&self, dir: &LogDir, elapsed: Duration) -> io::Result<()> {
         if let Some(writer) = &mut *lock(&self.writer) {
             writer.eraser.advance(elapsed, writer.saved_tail);

@@ -1,5 +1,6 @@
-//! `meta.properties` names a journal by its salt. So does an empty file in the journal, which reveals a `meta.properties` that was
-//! edited, or restored from a backup. That file exists only while both agree.
+//! `meta.properties` names a journal by its salt. So does an empty file in the journal, which
+//! reveals a `meta.properties` that was edited, or restored from a backup. That file exists only
+//! while both agree.
 
 use std::io;
 use std::path::PathBuf;
@@ -26,10 +27,11 @@ pub(super) fn detach(dir: &LogDir) -> io::Result<()> {
     dir.set_journal_salt(None)
 }
 
-/// Returns the salt of the journal that the last process has left, and removes a journal that no longer counts.
+/// Returns the salt of the journal that the last process has left, and removes a journal that no
+/// longer counts.
 ///
-/// A journal that has lost its name is refused, because ignoring it would lose records. But a clean shutdown needs no journal: one that
-/// remains is left over from an earlier copy of the dir.
+/// A journal that has lost its name is refused, because ignoring it would lose records. But a clean
+/// shutdown needs no journal: one that remains is left over from an earlier copy of the dir.
 pub(super) fn salt(dir: &LogDir) -> Result<Option<u64>, OpenError> {
     let path = dir.path();
     let named = dir.identity().journal_salt;

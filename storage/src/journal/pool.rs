@@ -1,4 +1,5 @@
-//! The journal's files. Each is written once in full and then only overwritten, so a sync commits no metadata and needs no space.
+//! The journal's files. Each is written once in full and then only overwritten, so a sync commits
+//! no metadata and needs no space.
 
 use std::io;
 use std::path::Path;
@@ -49,7 +50,8 @@ impl Pool {
         Ok(true)
     }
 
-    /// Opens a file whose blocks no replay needs. Creates it again if someone has removed it. This blocks.
+    /// Opens a file whose blocks no replay needs. Creates it again if someone has removed it. This
+    /// blocks.
     pub(super) fn open(&self, dir: &LogDir, number: u32) -> io::Result<AnyFile> {
         let disk = dir.disk();
         let path = dir.path().join(DIR_NAME);
@@ -85,7 +87,8 @@ impl Pool {
     fn create(&self, disk: &AnyDisk, path: &Path, number: u32) -> io::Result<()> {
         let name = file_name(number);
         replace(disk, path, &name, &vec![0; self.limits.file_bytes])?;
-        // The large write has left large pages in the cache, which would make each small write expensive.
+        // The large write has left large pages in the cache, which would make each small write
+        // expensive.
         disk.open(&path.join(name), OpenMode::Read)?.forget_cached(0..u64::MAX)
     }
 }

@@ -1,5 +1,6 @@
-//! Replay: after a crash, copies the journal's entries back into their segments. The log's own recovery follows, and derives the
-//! indexes, the leader epochs and the state of the producers from the batches.
+//! Replay: after a crash, copies the journal's entries back into their segments. The log's own
+//! recovery follows, and derives the indexes, the leader epochs and the state of the producers from
+//! the batches.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -25,7 +26,8 @@ const ENTRIES_PER_WRITE: usize = 64;
 pub(super) struct Replay {
     path: PathBuf,
     logs: BTreeMap<LogId, Vec<Entry>>,
-    /// The evidence that entries may be missing. A torn last block is no damage: it was never acknowledged.
+    /// The evidence that entries may be missing. A torn last block is no damage: it was never
+    /// acknowledged.
     pub(super) damage: Option<String>,
     /// The topics with entries whose id no directory has. Only a log without an id needs them.
     unclaimed_topics: OnceLock<BTreeSet<TopicId>>,
@@ -44,8 +46,8 @@ struct Entry {
 pub(crate) struct Replayed {
     /// The offset below which all records were durable.
     pub(crate) durable: Offset,
-    /// True if the log has used a journal that is now damaged, if its entries do not fit its segments, or if
-    /// it has lost the id that would find them.
+    /// True if the log has used a journal that is now damaged, if its entries do not fit its
+    /// segments, or if it has lost the id that would find them.
     pub(crate) is_incomplete: bool,
 }
 
@@ -97,8 +99,8 @@ impl Replay {
             .any(|id| self.logs.contains_key(&id))
     }
 
-    /// Restores the segments in a partition's directory, and revokes the log's id, because recovery may rewrite them. Recovery makes
-    /// that durable.
+    /// Restores the segments in a partition's directory, and revokes the log's id, because recovery
+    /// may rewrite them. Recovery makes that durable.
     pub(super) fn apply(&self, files: &OpenFiles, folder: &Path) -> io::Result<Replayed> {
         let disk = files.disk();
         let listed = if_exists(disk.list(folder))?.unwrap_or_default();
@@ -160,7 +162,8 @@ impl Replay {
         topics
     }
 
-    /// Restores the segments of one log, which have these `bases`. Returns `false` at the first entry that does not fit.
+    /// Restores the segments of one log, which have these `bases`. Returns `false` at the first
+    /// entry that does not fit.
     fn restore(
         &self,
         files: &OpenFiles,
@@ -173,7 +176,8 @@ impl Replay {
         };
         for entries in entries.chunk_by(|one, next| one.extent.segment == next.extent.segment) {
             let base = entries[0].extent.segment;
-            // A segment's name is durable before its first entry, so retention has deleted a missing one.
+            // A segment's name is durable before its first entry, so retention has deleted a
+            // missing one.
             if !bases.contains(&base) {
                 continue;
             }
@@ -207,7 +211,8 @@ impl Replay {
     }
 }
 
-/// Returns whether a partition's directory belongs to another topic. An unreadable topic id is reported when the log is opened.
+/// Returns whether a partition's directory belongs to another topic. An unreadable topic id is
+/// reported when the log is opened.
 fn has_other_topic(disk: &AnyDisk, folder: &Path, topic: TopicId) -> bool {
     let found = partition_metadata::read(disk, folder).ok().flatten();
     topic != TopicId::ZERO && found.is_some_and(|found| found != topic)

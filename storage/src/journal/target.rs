@@ -1,7 +1,7 @@
 //! The target of a replay: a segment, which takes an entry only if its own batches agree with it.
 //!
-//! A power cut leaves zeros in place of some of the newest bytes, but never other batches. Those come from a copy or a restore that has
-//! mixed files of different times.
+//! A power cut leaves zeros in place of some of the newest bytes, but never other batches. Those
+//! come from a copy or a restore that has mixed files of different times.
 
 use std::io::{self, IoSlice};
 use std::path::Path;
@@ -42,9 +42,11 @@ impl Target {
         Ok(Self { file: segment.log().file()?, segment, next, allows_holes, restored: None })
     }
 
-    /// Writes whole batches to a position. Returns `false` instead if they were written for another version of the segment.
+    /// Writes whole batches to a position. Returns `false` instead if they were written for another
+    /// version of the segment.
     ///
-    /// It writes even the bytes that look right, because a page whose sync has failed is clean in the cache, but not on the disk.
+    /// It writes even the bytes that look right, because a page whose sync has failed is clean in
+    /// the cache, but not on the disk.
     pub(super) fn restore(&mut self, position: u64, bytes: &Bytes) -> io::Result<bool> {
         let mut at = position;
         for batch in batches(bytes.clone()).map_while(Result::ok) {
@@ -67,7 +69,8 @@ impl Target {
         self.file.sync()
     }
 
-    /// Returns whether the batches of the segment end at `position`, with offsets and epochs that `first` can follow.
+    /// Returns whether the batches of the segment end at `position`, with offsets and epochs that
+    /// `first` can follow.
     fn leads_up_to(&self, position: u64, first: &BatchHeader) -> io::Result<bool> {
         let mut at = self.restored.map_or_else(|| self.indexed_before(position), Ok)?;
         let mut walk = Walk::new(&self.segment, at, self.file.size()?, Access::Blocking);
@@ -100,7 +103,8 @@ impl Target {
         Ok(if is_right { last.position } else { 0 })
     }
 
-    /// Returns whether the segment has an intact batch in the place of one of these, and differs from it by more than zeros.
+    /// Returns whether the segment has an intact batch in the place of one of these, and differs
+    /// from it by more than zeros.
     fn has_other_batch(&self, position: u64, bytes: &Bytes) -> io::Result<bool> {
         let mut found = vec![0; bytes.len()];
         let mut start = 0;

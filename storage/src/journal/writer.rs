@@ -1,4 +1,5 @@
-//! The writer: puts each block after the previous one, and moves on to a file whose blocks no replay needs.
+//! The writer: puts each block after the previous one, and moves on to a file whose blocks no
+//! replay needs.
 
 use std::collections::VecDeque;
 use std::io::{self, IoSlice};
@@ -53,7 +54,8 @@ impl Writer {
         })
     }
 
-    /// Returns the maximum size of the next block. The last page of a file is reserved for [`Writer::make_room`].
+    /// Returns the maximum size of the next block. The last page of a file is reserved for
+    /// [`Writer::make_room`].
     pub(super) fn room(&self) -> usize {
         (self.file_bytes - ALIGNMENT).saturating_sub(self.position)
     }
@@ -63,7 +65,8 @@ impl Writer {
         1 + self.used.iter().filter(|(_, end)| *end > self.saved_tail).count() as u32
     }
 
-    /// Makes room for a block of this size. Returns `false` if the journal is full. `tail` is the oldest block that a log needs.
+    /// Makes room for a block of this size. Returns `false` if the journal is full. `tail` is the
+    /// oldest block that a log needs.
     pub(super) fn make_room(
         &mut self,
         (dir, pool): (&LogDir, &Pool),
@@ -73,7 +76,8 @@ impl Writer {
         if bytes <= self.room() {
             return Ok(true);
         }
-        // The newest free file comes first, so that a busy journal overwrites its records before the eraser has to.
+        // The newest free file comes first, so that a busy journal overwrites its records before
+        // the eraser has to.
         let reusable = self.used.iter().rposition(|(_, end)| tail.is_none_or(|tail| *end <= tail));
         let unused = self.used.len() as u32 + 1;
         let number = match reusable {
@@ -93,7 +97,8 @@ impl Writer {
         Ok(true)
     }
 
-    /// Returns whether the last block is an empty one that says all that there is to say about this tail.
+    /// Returns whether the last block is an empty one that says all that there is to say about this
+    /// tail.
     pub(super) fn is_sealed_at(&self, tail: Option<u64>) -> bool {
         self.is_sealed && self.saved_tail >= tail.unwrap_or(self.sequence - 1)
     }

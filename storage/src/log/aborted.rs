@@ -9,7 +9,8 @@ use super::catalog::Segments;
 use crate::segment::Access;
 use crate::segment::txn_index::{AbortedTransaction, Search};
 
-/// A search for the aborted transactions in a range of records. Create it under the log's lock, and run it without the lock.
+/// A search for the aborted transactions in a range of records. Create it under the log's lock, and
+/// run it without the lock.
 #[derive(Debug)]
 pub struct AbortedSearch {
     from: Offset,
@@ -24,7 +25,8 @@ impl Log {
 }
 
 impl AbortedSearch {
-    /// Returns the aborted transactions with records before `up_to`, which is at most the last stable offset. This blocks.
+    /// Returns the aborted transactions with records before `up_to`, which is at most the last
+    /// stable offset. This blocks.
     pub fn run(&self, up_to: Offset) -> io::Result<Vec<AbortedTransaction>> {
         self.collect(up_to, Access::Blocking)
     }

@@ -1,6 +1,7 @@
 //! The ages and sizes of the parts of a log, for retention and for the lag of consumers.
 //!
-//! As in Kafka, a segment is as young as its largest timestamp (KIP-33). The time of its file counts only if its records have none.
+//! As in Kafka, a segment is as young as its largest timestamp (KIP-33). The time of its file
+//! counts only if its records have none.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -16,7 +17,8 @@ use crate::disk::{AnyDisk, Disk, has_run_out};
 use crate::segment::name::{FileKind, FileName, FileState};
 use crate::segment::{Segment, View};
 
-/// The number of offsets within which a search for the first unread record skips aborted ones. This limits its cost.
+/// The number of offsets within which a search for the first unread record skips aborted ones. This
+/// limits its cost.
 const ABORTED_OFFSETS_MAX: i64 = 10_000;
 
 /// The age and the size of a segment.
@@ -57,8 +59,9 @@ pub struct UnreadSearch {
 }
 
 impl Log {
-    /// Returns the segments, oldest first, without an active one that is empty. The first step onto each segment after a start blocks.
-    /// The list ends early if a file cannot be opened for lack of descriptors.
+    /// Returns the segments, oldest first, without an active one that is empty. The first step onto
+    /// each segment after a start blocks. The list ends early if a file cannot be opened for lack
+    /// of descriptors.
     pub fn segment_ages(&self) -> impl Iterator<Item = SegmentAge> + '_ {
         let active = self.active.view(self.offsets.end, self.offsets.end);
         let active = (active.size > 0).then_some(active);
@@ -80,11 +83,13 @@ impl Log {
         })
     }
 
-    /// Gives segments the write times that they had before a recovery, which a clock that is behind has set back.
+    /// Gives segments the write times that they had before a recovery, which a clock that is behind
+    /// has set back.
     pub(super) fn keep_write_times(&self, times: &BTreeMap<Offset, TimestampMs>) {
         for view in self.views_from(times.keys().next().copied().unwrap_or(self.offsets.end)) {
             if let Some(time) = times.get(&view.segment.base()) {
-                // Only the file's owner may set the time. This process goes by the right one anyway.
+                // Only the file's owner may set the time. This process goes by the right one
+                // anyway.
                 drop(view.segment.restore_write_time(*time));
             }
         }
@@ -95,8 +100,8 @@ impl Log {
         self.active.size()
     }
 
-    /// Finds the first record in `from..up_to` that is neither a transaction marker nor aborted. A very long run of aborted records
-    /// counts as unread.
+    /// Finds the first record in `from..up_to` that is neither a transaction marker nor aborted. A
+    /// very long run of aborted records counts as unread.
     pub fn first_unread(&self, from: Offset, up_to: Offset) -> UnreadSearch {
         let from = from.max(self.offsets.start);
         let largest = self.active.largest().map(|largest| largest.timestamp);
@@ -130,7 +135,8 @@ impl UnreadSearch {
         }))
     }
 
-    /// Like [`Self::first_batch`], but skips aborted batches. It reads the transaction indexes only if it meets a transaction.
+    /// Like [`Self::first_batch`], but skips aborted batches. It reads the transaction indexes only
+    /// if it meets a transaction.
     fn first_unaborted(&self) -> io::Result<Option<(usize, BatchHeader)>> {
         let limit = match self.first_batch(|_| true)? {
             Some((_, first)) if first.is_transactional() => {
@@ -184,7 +190,8 @@ pub(super) fn times_after(
     segments.map_while(time).take_while(|(_, time)| *time > now).collect()
 }
 
-/// Returns the time of the youngest record in a sealed segment. An empty segment is as old as can be.
+/// Returns the time of the youngest record in a sealed segment. An empty segment is as old as can
+/// be.
 fn youngest(view: &View) -> io::Result<TimestampMs> {
     if view.size == 0 {
         return Ok(TimestampMs(0));

@@ -1,8 +1,10 @@
-//! Appends records: a leader assigns their offsets, and a follower keeps those that its leader assigned.
+//! Appends records: a leader assigns their offsets, and a follower keeps those that its leader
+//! assigned.
 //!
-//! The steps are: check, roll, reserve space, write, update the state. Nothing important changes before the write, so a rejected append
-//! leaves the log as it was; a full disk is such a rejection. A failed write fences the log (it rejects all further appends), because the
-//! file's content is then unknown.
+//! The steps are: check, roll, reserve space, write, update the state. Nothing important changes
+//! before the write, so a rejected append leaves the log as it was; a full disk is such a
+//! rejection. A failed write fences the log (it rejects all further appends), because the file's
+//! content is then unknown.
 
 use std::io;
 
@@ -33,13 +35,15 @@ pub struct LeaderAppend {
 pub struct Appended {
     /// The offset of the first record.
     pub base_offset: Offset,
-    /// The offset of the last record. An acknowledgement waits until the durable offset or the high watermark has passed it.
+    /// The offset of the last record. An acknowledgement waits until the durable offset or the high
+    /// watermark has passed it.
     pub last_offset: Offset,
     /// The timestamp of all records, if the topic uses LogAppendTime.
     pub log_append_time: Option<TimestampMs>,
     /// The log start offset.
     pub log_start_offset: Offset,
-    /// True if the log already had these batches at these offsets, so nothing was appended. They may still be unflushed.
+    /// True if the log already had these batches at these offsets, so nothing was appended. They
+    /// may still be unflushed.
     pub duplicate: bool,
 }
 
@@ -74,7 +78,8 @@ pub enum AppendError {
         /// `segment.bytes`.
         max: u64,
     },
-    /// The leader's batches do not continue this log. The follower fetches again from the right offset.
+    /// The leader's batches do not continue this log. The follower fetches again from the right
+    /// offset.
     #[error(
         "a batch begins at offset {found} in epoch {epoch}, but the log ends at {end} in epoch {latest}"
     )]
@@ -91,7 +96,8 @@ pub enum AppendError {
     /// The leader's data arrived damaged. The follower fetches it again.
     #[error(transparent)]
     Corrupt(#[from] BatchError),
-    /// The disk is full, a quota is reached, or too many files are open. This is temporary: clients are told to retry.
+    /// The disk is full, a quota is reached, or too many files are open. This is temporary: clients
+    /// are told to retry.
     #[error("cannot write at the moment: {0}")]
     NoSpace(#[source] io::Error),
     /// This write failed. The log is fenced, and the log dir must be taken offline.
@@ -106,7 +112,8 @@ impl Log {
     /// Appends a producer's batches, either all or none. They must have been validated.
     ///
     /// # Panics
-    /// If there are no batches, or the epoch is below that of the latest record: the partition let a fenced leader write.
+    /// If there are no batches, or the epoch is below that of the latest record: the partition let
+    /// a fenced leader write.
     #[expect(clippy::needless_pass_by_value, reason = "the log takes ownership of the batches")]
     pub fn append_leader(
         &mut self,
@@ -134,9 +141,11 @@ impl Log {
         })
     }
 
-    /// Appends batches as the leader stores them. They may begin after the log's end, if the records in between were compacted away. Only
-    /// the first batch of an empty log may begin before the log's end, since the leader's log may start in the middle of that batch. An
-    /// incomplete last batch is ignored. If the leader's log is being truncated, a batch may contain zeros, which the checksum reveals.
+    /// Appends batches as the leader stores them. They may begin after the log's end, if the
+    /// records in between were compacted away. Only the first batch of an empty log may begin
+    /// before the log's end, since the leader's log may start in the middle of that batch. An
+    /// incomplete last batch is ignored. If the leader's log is being truncated, a batch may
+    /// contain zeros, which the checksum reveals.
     pub fn append_follower(
         &mut self,
         records: Bytes,
@@ -178,12 +187,14 @@ impl Log {
         Ok(old && self.roll_if_there_is_room()?)
     }
 
-    /// Returns the time before which [`Self::roll_if_due`] does nothing, or `None` if it waits for a record.
+    /// Returns the time before which [`Self::roll_if_due`] does nothing, or `None` if it waits for
+    /// a record.
     pub fn next_roll(&self) -> Option<TimestampMs> {
         self.active_since.map(|since| self.config.young_until(since))
     }
 
-    /// Rolls if the disk has room for a new segment. Otherwise the active one stays, and the next check tries again.
+    /// Rolls if the disk has room for a new segment. Otherwise the active one stays, and the next
+    /// check tries again.
     pub fn roll_if_there_is_room(&mut self) -> Result<bool, AppendError> {
         if self.active.size() == 0 || self.is_failed() {
             return Ok(false);
@@ -250,7 +261,8 @@ impl Log {
             self.roll(self.offsets.end)?;
         }
         if self.active.size() == 0 && !self.active.reaches(first, last) {
-            // Count this as a truncation, or a flush in progress would mistake the new segment for a synced one.
+            // Count this as a truncation, or a flush in progress would mistake the new segment for
+            // a synced one.
             let replaced = self.begin_truncation().and_then(|()| self.replace_newest(first));
             replaced.map_err(|error| self.space_error(error))?;
             self.unsynced.names();
@@ -272,8 +284,8 @@ impl Log {
         if !self.active.has_room(bytes, last) {
             return true;
         }
-        // A segment's age is based on the timestamps of its records, so that records replayed in bulk are divided into segments as if they
-        // had arrived at their original times (KIP-32).
+        // A segment's age is based on the timestamps of its records, so that records replayed in
+        // bulk are divided into segments as if they had arrived at their original times (KIP-32).
         let youngest = batches.iter().map(|batch| batch.header.max_timestamp).max();
         match (self.active.first_timestamp(), youngest) {
             (Some(first), Some(youngest)) if first.get() >= 0 => {
@@ -304,7 +316,8 @@ impl Log {
         Ok(())
     }
 
-    /// Converts an I/O error. A lack of space, quota or file descriptors only rejects the append; any other error fences the log.
+    /// Converts an I/O error. A lack of space, quota or file descriptors only rejects the append;
+    /// any other error fences the log.
     fn space_error(&self, error: io::Error) -> AppendError {
         if has_run_out(&error) { AppendError::NoSpace(error) } else { self.disk_error(error) }
     }
@@ -348,7 +361,8 @@ fn ends(batches: &[StampedBatch]) -> (Offset, Offset) {
     first.zip(last).expect("an append has a batch")
 }
 
-/// Extracts the producer data from the batches. Most batches have no producer ID, and are not parsed.
+/// Extracts the producer data from the batches. Most batches have no producer ID, and are not
+/// parsed.
 fn produced_by(
     batches: &[RecordBatch],
     stamped: &[StampedBatch],

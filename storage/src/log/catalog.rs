@@ -1,4 +1,5 @@
-//! The catalog of a log's sealed segments, with which a search goes straight to those that concern it.
+//! The catalog of a log's sealed segments, with which a search goes straight to those that concern
+//! it.
 //!
 //! The first search after a change of the segments creates it, and all later ones share it.
 
@@ -25,7 +26,8 @@ pub(super) struct Catalog {
     bytes_up_to: Vec<u64>,
     /// The numbers of the segments that may have abort markers.
     with_aborts: Vec<usize>,
-    /// The largest timestamp in each segment and all earlier ones, as far as searches have needed it.
+    /// The largest timestamp in each segment and all earlier ones, as far as searches have needed
+    /// it.
     largest_up_to: Mutex<Vec<TimestampMs>>,
 }
 
@@ -100,8 +102,8 @@ impl Segments {
         }
     }
 
-    /// Returns the number of the first sealed segment with the largest timestamp of them all, unless
-    /// one of them cannot be read. This blocks.
+    /// Returns the number of the first sealed segment with the largest timestamp of them all,
+    /// unless one of them cannot be read. This blocks.
     pub(super) fn youngest_sealed(&self) -> Option<usize> {
         if self.first_reaching(TimestampMs(i64::MAX)) < self.newest() {
             return None;

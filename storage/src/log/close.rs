@@ -23,8 +23,9 @@ pub enum CloseError {
 }
 
 impl Log {
-    /// Syncs the log, releases preallocated space, and writes the indexes and the producer snapshot. Returns the offset for the
-    /// recovery-point checkpoint. This blocks, but costs nothing if nothing was written. A closed log can be read, but not written.
+    /// Syncs the log, releases preallocated space, and writes the indexes and the producer
+    /// snapshot. Returns the offset for the recovery-point checkpoint. This blocks, but costs
+    /// nothing if nothing was written. A closed log can be read, but not written.
     pub fn close(&mut self) -> Result<Offset, CloseError> {
         if self.is_failed() {
             return Err(CloseError::Fenced);
@@ -47,8 +48,9 @@ impl Log {
         Ok(self.offsets.end)
     }
 
-    /// Syncs the records of a log that could not be [closed](Self::close), and releases preallocated space. This creates no file, so
-    /// it works on a full disk. A recovery rebuilds everything else. This blocks.
+    /// Syncs the records of a log that could not be [closed](Self::close), and releases
+    /// preallocated space. This creates no file, so it works on a full disk. A recovery rebuilds
+    /// everything else. This blocks.
     pub fn close_for_recovery(&mut self) -> Result<(), CloseError> {
         if self.is_failed() {
             return Err(CloseError::Fenced);

@@ -35,8 +35,8 @@ pub struct Compaction {
     sealed: Vec<View>,
     /// The active segment, which may hold markers of earlier transactions.
     active: Arc<Segment>,
-    /// The end of the part that may be compacted. Later records may be in open transactions, unreplicated, unsynced, or needed to restore
-    /// the state of their producers after a restart.
+    /// The end of the part that may be compacted. Later records may be in open transactions,
+    /// unreplicated, unsynced, or needed to restore the state of their producers after a restart.
     up_to: Offset,
     producers: BTreeMap<ProducerId, LastRecord>,
 }
@@ -60,11 +60,13 @@ impl Log {
         }
     }
 
-    /// Replaces segments with the rewritten one. Returns `None` without any change if retention or a truncation has changed the old
-    /// segments, or no file descriptor is free: the caller must then end the round. Blocks for a few directory syncs.
+    /// Replaces segments with the rewritten one. Returns `None` without any change if retention or
+    /// a truncation has changed the old segments, or no file descriptor is free: the caller must
+    /// then end the round. Blocks for a few directory syncs.
     ///
     /// # Errors
-    /// The disk failed in the middle of the swap. The log is fenced, and the swap is completed when it is next opened.
+    /// The disk failed in the middle of the swap. The log is fenced, and the swap is completed when
+    /// it is next opened.
     pub fn swap_in(&mut self, swap: &Swap) -> Result<Option<Removal>, AppendError> {
         let Some(first) = self.position(swap).filter(|_| !self.is_failed()) else {
             return Ok(None);
@@ -97,7 +99,8 @@ impl Log {
         Ok(Some(Removal::new(disk, swap.retired_paths(), space, self.config.file_delete_delay())))
     }
 
-    /// Returns the position of the segments that the swap replaces, if they are all present, consecutive and synced.
+    /// Returns the position of the segments that the swap replaces, if they are all present,
+    /// consecutive and synced.
     fn position(&self, swap: &Swap) -> Option<usize> {
         let first = self.sealed.partition_point(|sealed| sealed.segment.base() < swap.base());
         let bases = self.sealed.iter().skip(first).map(|sealed| sealed.segment.base());
@@ -109,7 +112,8 @@ impl Log {
 }
 
 impl Compaction {
-    /// Returns the dirty part of the log. `cleaner_point` comes from the checkpoint. This blocks, as it may read timestamps from segments.
+    /// Returns the dirty part of the log. `cleaner_point` comes from the checkpoint. This blocks,
+    /// as it may read timestamps from segments.
     pub fn dirty_range(
         &self,
         cleaner_point: Offset,
@@ -120,9 +124,10 @@ impl Compaction {
         Ok(DirtyRange::of(&facts, cleaner_point, self.up_to, now, policy))
     }
 
-    /// Runs one round. This blocks for a long time. `swap_in` is called for each rewritten group, and calls [`Log::swap_in`] under the
-    /// log's lock. If `swap_in` or `pace` returns `Break`, the round ends early. Returns the new cleaner point for the checkpoint, or
-    /// `None` if the round ended early.
+    /// Runs one round. This blocks for a long time. `swap_in` is called for each rewritten group,
+    /// and calls [`Log::swap_in`] under the log's lock. If `swap_in` or `pace` returns `Break`, the
+    /// round ends early. Returns the new cleaner point for the checkpoint, or `None` if the round
+    /// ended early.
     pub fn run(
         &self,
         dirty_range: DirtyRange,
@@ -191,7 +196,8 @@ impl Compaction {
         Ok((first, largest.map_or(TimestampMs::NONE, |largest| largest.timestamp)))
     }
 
-    /// Returns the aborted transactions with records in sealed segments. Their markers may be in the active segment.
+    /// Returns the aborted transactions with records in sealed segments. Their markers may be in
+    /// the active segment.
     fn aborted(&self) -> Result<Vec<AbortedTransaction>, CompactError> {
         let mut aborted = Vec::new();
         for segment in self.sealed.iter().map(|view| &view.segment).chain([&self.active]) {

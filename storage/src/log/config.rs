@@ -1,4 +1,5 @@
-//! A log's configuration: the topic settings that storage uses, already resolved, under Kafka's names.
+//! A log's configuration: the topic settings that storage uses, already resolved, under Kafka's
+//! names.
 
 use std::time::Duration;
 
@@ -14,21 +15,25 @@ pub struct LogConfig {
     pub segment_bytes: u32,
     /// `segment.ms`: the maximum age of the active segment.
     pub segment_ms: i64,
-    /// A random time within `segment.jitter.ms` that is subtracted from `segment_ms`, so that logs do not all roll at once.
+    /// A random time within `segment.jitter.ms` that is subtracted from `segment_ms`, so that logs
+    /// do not all roll at once.
     pub roll_jitter_ms: i64,
     /// `index.interval.bytes`: the distance between index entries.
     pub index_interval_bytes: u32,
-    /// `segment.index.bytes`: the maximum size of a segment's index. A segment that would need a larger one is rolled.
+    /// `segment.index.bytes`: the maximum size of a segment's index. A segment that would need a
+    /// larger one is rolled.
     pub segment_index_bytes: u32,
     /// `max.message.bytes`: the maximum size of a batch.
     pub max_message_bytes: u32,
     /// `write.caching`: true if records are acknowledged while they are only in the page cache.
     pub write_caching: bool,
-    /// `flush.messages`: the number of records after which the log is synced, even with `write.caching`.
+    /// `flush.messages`: the number of records after which the log is synced, even with
+    /// `write.caching`.
     pub flush_messages: i64,
     /// `flush.ms`: the time after which the log is synced, even with `write.caching`.
     pub flush_ms: i64,
-    /// `file.delete.delay.ms`: the time that a deleted segment's files are kept for current readers.
+    /// `file.delete.delay.ms`: the time that a deleted segment's files are kept for current
+    /// readers.
     pub file_delete_delay_ms: i64,
     /// `message.timestamp.type`.
     pub timestamp_type: TimestampType,

@@ -1,17 +1,21 @@
 //! The leader epochs of a log: the offset at which each epoch began.
 //!
-//! A follower that rejoins must find the offset up to which its log and the leader's are identical. The high watermark cannot provide this
-//! (KIP-101: truncating to it loses committed records, or keeps records that differ from the leader's). The epochs can, because each epoch
-//! had one leader, and therefore one sequence of records. So each replica stores the first offset of every epoch, in the file
-//! `leader-epoch-checkpoint` next to the log.
+//! A follower that rejoins must find the offset up to which its log and the leader's are identical.
+//! The high watermark cannot provide this (KIP-101: truncating to it loses committed records, or
+//! keeps records that differ from the leader's). The epochs can, because each epoch had one leader,
+//! and therefore one sequence of records. So each replica stores the first offset of every epoch,
+//! in the file `leader-epoch-checkpoint` next to the log.
 //!
-//! For example, the cache `1@0, 3@10, 4@25` of a log that ends at 30 means: offsets 0 to 9 were written in epoch 1, 10 to 24 in epoch 3
-//! (epoch 2 wrote nothing here), 25 to 29 in epoch 4. Asked for the end of epoch 2, the leader returns *epoch 1 ends at 10*: the largest
-//! epoch that is not above the requested one, and its end. The follower truncates to the smaller of that offset and the end of that epoch
-//! in its own log, and asks again until leader and follower agree on the epoch (KIP-279).
+//! For example, the cache `1@0, 3@10, 4@25` of a log that ends at 30 means: offsets 0 to 9 were
+//! written in epoch 1, 10 to 24 in epoch 3 (epoch 2 wrote nothing here), 25 to 29 in epoch 4. Asked
+//! for the end of epoch 2, the leader returns *epoch 1 ends at 10*: the largest epoch that is not
+//! above the requested one, and its end. The follower truncates to the smaller of that offset and
+//! the end of that epoch in its own log, and asks again until leader and follower agree on the
+//! epoch (KIP-279).
 //!
-//! The cache does no IO. The log writes [`EpochCache::to_text`] by atomic replacement, and must have synced it before it acknowledges
-//! records of an epoch that [`EpochCache::assign`] added. Truncating the cache needs no sync, since startup repeats it.
+//! The cache does no IO. The log writes [`EpochCache::to_text`] by atomic replacement, and must
+//! have synced it before it acknowledges records of an epoch that [`EpochCache::assign`] added.
+//! Truncating the cache needs no sync, since startup repeats it.
 
 use std::fmt;
 
@@ -43,22 +47,24 @@ pub struct EpochEnd {
 
 /// The first offset of every epoch that wrote to this log.
 ///
-/// Invariant: both epochs and start offsets strictly increase. There is one entry for each epoch with records in the log: tens, not
-/// thousands, so a sorted vector is fast enough.
+/// Invariant: both epochs and start offsets strictly increase. There is one entry for each epoch
+/// with records in the log: tens, not thousands, so a sorted vector is fast enough.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct EpochCache {
     starts: Vec<EpochStart>,
 }
 
 impl EpochCache {
-    /// Records that `epoch` begins at `start_offset`. Returns whether this changed the cache: if so, the file must be replaced before
-    /// any record of that epoch is acknowledged.
+    /// Records that `epoch` begins at `start_offset`. Returns whether this changed the cache: if
+    /// so, the file must be replaced before any record of that epoch is acknowledged.
     ///
-    /// This is called for every appended batch, so the common case (no change) takes one comparison. Existing entries whose epoch or offset
-    /// is not below the new one are removed: the newer entry takes precedence.
+    /// This is called for every appended batch, so the common case (no change) takes one
+    /// comparison. Existing entries whose epoch or offset is not below the new one are removed: the
+    /// newer entry takes precedence.
     ///
     /// # Panics
-    /// If the epoch or the offset is negative. Do not call this for a batch without an epoch (format v0 or v1).
+    /// If the epoch or the offset is negative. Do not call this for a batch without an epoch
+    /// (format v0 or v1).
     pub fn assign(&mut self, epoch: LeaderEpoch, start_offset: Offset) -> bool {
         assert!(epoch.get() >= 0, "{epoch:?} cannot be assigned");
         assert!(start_offset.get() >= 0, "{epoch:?} cannot start at {start_offset:?}");
@@ -77,7 +83,8 @@ impl EpochCache {
         true
     }
 
-    /// Removes the epochs that begin at `end` or later, because the log now ends there. Returns whether anything changed.
+    /// Removes the epochs that begin at `end` or later, because the log now ends there. Returns
+    /// whether anything changed.
     pub fn truncate_from_end(&mut self, end: Offset) -> bool {
         let kept = self.starts.partition_point(|s| s.start_offset < end);
         let changed = kept < self.starts.len();
@@ -85,8 +92,9 @@ impl EpochCache {
         changed
     }
 
-    /// Removes the epochs that ended at or before `start`, because the log now begins there. The epoch of the record at `start` stays, and
-    /// now begins at `start`. Returns whether anything changed.
+    /// Removes the epochs that ended at or before `start`, because the log now begins there. The
+    /// epoch of the record at `start` stays, and now begins at `start`. Returns whether anything
+    /// changed.
     pub fn truncate_from_start(&mut self, start: Offset) -> bool {
         let begun = self.starts.partition_point(|s| s.start_offset <= start);
         let Some(current) = begun.checked_sub(1) else { return false };
@@ -106,13 +114,16 @@ impl EpochCache {
         changed
     }
 
-    /// Returns the end of the epoch `requested` in a log that ends at `log_end`, by the rules of KIP-101, KIP-279 and KIP-320:
+    /// Returns the end of the epoch `requested` in a log that ends at `log_end`, by the rules of
+    /// KIP-101, KIP-279 and KIP-320:
     ///
     /// - The latest epoch is still being written: it ends at the log's end.
-    /// - A known or skipped epoch in between: returns the largest epoch that is not above it, and the start of the next one.
-    /// - An epoch below the first known one: its records were deleted, so it ended at the log's start.
-    /// - An epoch above the latest, or −1: returns `None`, which is −1 and −1 in the response. (A replica must not guess the end of an
-    ///   epoch that it has not seen.)
+    /// - A known or skipped epoch in between: returns the largest epoch that is not above it, and
+    ///   the start of the next one.
+    /// - An epoch below the first known one: its records were deleted, so it ended at the log's
+    ///   start.
+    /// - An epoch above the latest, or −1: returns `None`, which is −1 and −1 in the response. (A
+    ///   replica must not guess the end of an epoch that it has not seen.)
     pub fn end_offset_for(&self, requested: LeaderEpoch, log_end: Offset) -> Option<EpochEnd> {
         if requested == LeaderEpoch::NONE {
             return None;
@@ -131,7 +142,8 @@ impl EpochCache {
         }
     }
 
-    /// Returns the epoch in which the record at `offset` was written, or `None` before the first entry.
+    /// Returns the epoch in which the record at `offset` was written, or `None` before the first
+    /// entry.
     pub fn epoch_at(&self, offset: Offset) -> Option<LeaderEpoch> {
         let begun = self.starts.partition_point(|s| s.start_offset <= offset);
         begun.checked_sub(1).and_then(|at| self.starts.get(at)).map(|s| s.epoch)
@@ -164,8 +176,8 @@ impl EpochCache {
         lines::format(self.starts.iter())
     }
 
-    /// Parses the content of the file. Entries that contradict an earlier line replace it, as in [`EpochCache::assign`]: old Kafka versions
-    /// left such lines behind.
+    /// Parses the content of the file. Entries that contradict an earlier line replace it, as in
+    /// [`EpochCache::assign`]: old Kafka versions left such lines behind.
     ///
     /// # Errors
     /// [`Malformed`]: the caller rebuilds the cache from the epochs in the batch headers.

@@ -1,7 +1,8 @@
 //! An excerpt: the end of a log as it was at one moment, to be read later without the log's lock.
 //!
-//! A read returns the batches of that moment, or fails. It never sees a later compaction, because a segment that has left the log is
-//! not opened again. If its file is open, as after recent reads or writes, it stays readable.
+//! A read returns the batches of that moment, or fails. It never sees a later compaction, because a
+//! segment that has left the log is not opened again. If its file is open, as after recent reads or
+//! writes, it stays readable.
 
 use std::io::{self, ErrorKind};
 use std::sync::{Arc, Mutex};
@@ -26,7 +27,8 @@ pub struct Excerpt {
 }
 
 impl Log {
-    /// Returns the segments from the one that holds `from` to the log end offset. It reads no file, and leaves a cold log cold.
+    /// Returns the segments from the one that holds `from` to the log end offset. It reads no file,
+    /// and leaves a cold log cold.
     pub fn excerpt(&self, from: Offset) -> Excerpt {
         let active = self.active.view(self.offsets.end, from);
         let mut end = active.segment.base();
@@ -56,7 +58,8 @@ impl Excerpt {
         self.views.iter().map(|view| view.size).sum::<u64>() - self.position
     }
 
-    /// Moves on to the first batch that ends after `offset`, which must not precede the excerpt's. This blocks.
+    /// Moves on to the first batch that ends after `offset`, which must not precede the excerpt's.
+    /// This blocks.
     pub fn skip_to(&mut self, offset: Offset) -> io::Result<()> {
         while let Some(view) = self.views.last() {
             if view.end > offset
@@ -70,7 +73,8 @@ impl Excerpt {
         Ok(())
     }
 
-    /// Copies the next whole batches: at least one unless none is left, and otherwise at most `max_bytes`. This blocks.
+    /// Copies the next whole batches: at least one unless none is left, and otherwise at most
+    /// `max_bytes`. This blocks.
     pub fn read(&mut self, max_bytes: u64) -> io::Result<Bytes> {
         while self.views.last().is_some_and(|view| view.size == self.position) {
             self.drop_oldest();
@@ -86,7 +90,8 @@ impl Excerpt {
         self.position = 0;
     }
 
-    /// Returns the result of a read that has ended. A truncation changes a file in place, but is counted before it does so.
+    /// Returns the result of a read that has ended. A truncation changes a file in place, but is
+    /// counted before it does so.
     fn unless_truncated<T>(&self, read: Result<T, WalkError>) -> io::Result<T> {
         if *lock(&self.current_truncations) != self.truncations {
             return Err(io::Error::new(ErrorKind::NotFound, "the log was truncated or moved"));

@@ -1,10 +1,12 @@
 //! A flush syncs to disk every record that was appended before the flush was created.
 //!
-//! A flush runs without the log's lock, where blocking is allowed, while appends continue. A flush is created only after the previous
-//! flush has returned, so all appends in between share one sync, and an acknowledgement waits for at most two syncs.
+//! A flush runs without the log's lock, where blocking is allowed, while appends continue. A flush
+//! is created only after the previous flush has returned, so all appends in between share one sync,
+//! and an acknowledgement waits for at most two syncs.
 //!
-//! A flush also does work that appends postpone: it truncates sealed segments to their size, writes index entries, aborted transactions and
-//! the producer snapshot, and prefaults the pages that will be written next.
+//! A flush also does work that appends postpone: it truncates sealed segments to their size, writes
+//! index entries, aborted transactions and the producer snapshot, and prefaults the pages that will
+//! be written next.
 
 use std::fmt;
 use std::io;
@@ -50,8 +52,9 @@ pub struct FlushTask {
 #[must_use = "it must be passed to the log"]
 pub struct Flushed {
     up_to: Offset,
-    /// The base offset of the segment that was active when the flush was created: all earlier segments are on disk. A count of segments
-    /// would not work, because retention removes segments while a flush runs.
+    /// The base offset of the segment that was active when the flush was created: all earlier
+    /// segments are on disk. A count of segments would not work, because retention removes segments
+    /// while a flush runs.
     newest: Offset,
     /// The size of that segment.
     newest_size: u64,
@@ -65,8 +68,8 @@ pub struct Flushed {
 /// The reason why a flush did not make the log durable.
 #[derive(Debug, thiserror::Error)]
 pub enum SyncError {
-    /// The disk failed. Its content is unknown from now on, even if a later sync succeeds. The log rejects all further appends, and its log
-    /// dir must be taken offline.
+    /// The disk failed. Its content is unknown from now on, even if a later sync succeeds. The log
+    /// rejects all further appends, and its log dir must be taken offline.
     #[error("{what} failed: the state of the disk is unknown now")]
     Final {
         /// The operation that failed.
@@ -74,7 +77,8 @@ pub enum SyncError {
         /// The underlying error.
         source: io::Error,
     },
-    /// The disk was full, a quota was reached, or too many files were open. Nothing is lost: flush again later.
+    /// The disk was full, a quota was reached, or too many files were open. Nothing is lost: flush
+    /// again later.
     #[error("{what} must be retried later: {source}")]
     NoSpace {
         /// The operation that failed.
@@ -114,8 +118,8 @@ impl Log {
         })
     }
 
-    /// Returns whether a flush would have nothing to do. Even if every record is durable, there may be indexes to save, or changed file
-    /// names to sync.
+    /// Returns whether a flush would have nothing to do. Even if every record is durable, there may
+    /// be indexes to save, or changed file names to sync.
     pub fn is_flushed(&self) -> bool {
         let Unsynced { sealed, names, epochs, snapshot, .. } = &self.unsynced;
         let is_saved = sealed.is_empty() && !names && !epochs && snapshot.is_none();
@@ -125,7 +129,8 @@ impl Log {
     /// Updates the log's state after a flush.
     pub fn flushed(&mut self, flushed: Flushed) {
         if flushed.truncations != *self.unsynced.truncations() {
-            // The log was truncated during the flush, so the synced data may have been overwritten. The next flush covers it.
+            // The log was truncated during the flush, so the synced data may have been overwritten.
+            // The next flush covers it.
             return;
         }
         self.offsets.flushed = self.offsets.flushed.max(flushed.up_to);
@@ -148,13 +153,14 @@ impl Log {
 }
 
 impl Unsynced {
-    /// Returns the number of truncations. Blocks while a flush is writing the leader epoch checkpoint or a producer snapshot.
+    /// Returns the number of truncations. Blocks while a flush is writing the leader epoch
+    /// checkpoint or a producer snapshot.
     pub(super) fn truncations(&self) -> MutexGuard<'_, u64> {
         lock(&self.truncations)
     }
 
-    /// Adds a sealed segment whose indexes a reader had to rebuild. The next flush saves them. Readers never write to the directory, so a
-    /// deletion only has to wait for flushes.
+    /// Adds a sealed segment whose indexes a reader had to rebuild. The next flush saves them.
+    /// Readers never write to the directory, so a deletion only has to wait for flushes.
     pub(super) fn save_indexes(&mut self, segment: &Arc<Segment>) {
         if !self.sealed.iter().any(|(listed, _)| Arc::ptr_eq(listed, segment)) {
             self.sealed.push((segment.clone(), None));
@@ -258,7 +264,8 @@ fn final_error(what: &'static str) -> impl FnOnce(io::Error) -> SyncError {
     move |source| SyncError::Final { what, source }
 }
 
-/// Converts the error of an operation that first opens a file. Only a lack of descriptors is temporary.
+/// Converts the error of an operation that first opens a file. Only a lack of descriptors is
+/// temporary.
 fn opening_error(what: &'static str) -> impl FnOnce(io::Error) -> SyncError {
     move |source| {
         if is_out_of_descriptors(&source) {

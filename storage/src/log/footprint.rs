@@ -21,7 +21,8 @@ impl Footprint {
     pub const BLOCK_BYTES: u64 = 4096;
 }
 
-/// The files of a segment, each of which ends with a partly used block: the log, two indexes and a producer snapshot.
+/// The files of a segment, each of which ends with a partly used block: the log, two indexes and a
+/// producer snapshot.
 const SEGMENT_FILES: u64 = 4;
 
 /// The size of a batch with one empty record. No two index entries are closer than that.

@@ -1,7 +1,8 @@
 //! The handover of a log to Apache Kafka, which trusts the indexes that it finds.
 //!
-//! Sapwood does not sync indexes, so a power cut may have left them short, or full of zeros. Kafka would take the last entry of such a
-//! time index for the segment's largest timestamp, and delete the segment early. It rebuilds both indexes if `.index` is missing.
+//! Sapwood does not sync indexes, so a power cut may have left them short, or full of zeros. Kafka
+//! would take the last entry of such a time index for the segment's largest timestamp, and delete
+//! the segment early. It rebuilds both indexes if `.index` is missing.
 
 use std::io;
 use std::path::Path;
@@ -17,8 +18,8 @@ use crate::segment::{Access, Segment, Walk, WalkError, larger};
 
 const INDEXES: [FileKind; 2] = [FileKind::OffsetIndex, FileKind::TimeIndex];
 
-/// Syncs the indexes of a closed log that are complete, and removes the others. Returns the number of segments that have lost theirs.
-/// This blocks.
+/// Syncs the indexes of a closed log that are complete, and removes the others. Returns the number
+/// of segments that have lost theirs. This blocks.
 pub fn remove_incomplete_indexes(disk: &AnyDisk, dir: &Path) -> io::Result<usize> {
     let files = OpenFiles::new(disk.clone(), Budget::default());
     let mut removed = 0;
@@ -43,7 +44,8 @@ pub fn remove_incomplete_indexes(disk: &AnyDisk, dir: &Path) -> io::Result<usize
     disk.sync_dir(dir).map(|()| removed)
 }
 
-/// Returns whether all entries ascend, and the last ones match their batches. It reads the headers from the largest timestamp on.
+/// Returns whether all entries ascend, and the last ones match their batches. It reads the headers
+/// from the largest timestamp on.
 fn are_complete(segment: &Arc<Segment>) -> Result<bool, WalkError> {
     let offsets = all_entries::<OffsetEntry>(segment, FileKind::OffsetIndex)?;
     let times = all_entries::<TimeEntry>(segment, FileKind::TimeIndex)?;
@@ -62,7 +64,8 @@ fn are_complete(segment: &Arc<Segment>) -> Result<bool, WalkError> {
     Ok(unseen.is_none() && largest == claimed.map(|it| it.timestamp))
 }
 
-/// Returns the entries of an index, or `None` if its file has anything else. A missing file has no entries.
+/// Returns the entries of an index, or `None` if its file has anything else. A missing file has no
+/// entries.
 fn all_entries<E: Entry>(segment: &Segment, kind: FileKind) -> io::Result<Option<Vec<E>>> {
     let disk = segment.disk();
     let path = segment.path(kind);

@@ -1,4 +1,5 @@
-//! A log's side of the [journal](crate::journal): which bytes the journal may take, and when its entries become invalid.
+//! A log's side of the [journal](crate::journal): which bytes the journal may take, and when its
+//! entries become invalid.
 
 use std::io;
 
@@ -17,14 +18,14 @@ pub(super) struct Journaling {
     pub(super) id: Option<LogId>,
     /// The id that this flush creates. `None` if the log has no journal.
     pub(super) next_id: Option<LogId>,
-    /// The segment and the position at which the durable bytes end. Only a flush moves on to another segment, so the name of this
-    /// one and all earlier segments are on disk.
+    /// The segment and the position at which the durable bytes end. Only a flush moves on to
+    /// another segment, so the name of this one and all earlier segments are on disk.
     pub(super) durable_end: Option<(Offset, u64)>,
 }
 
 impl Log {
-    /// Returns the task with which a journal makes the log durable. Returns `None` if only a [flush](Log::unflushed) can do that, or
-    /// if all records are flushed.
+    /// Returns the task with which a journal makes the log durable. Returns `None` if only a
+    /// [flush](Log::unflushed) can do that, or if all records are flushed.
     pub fn journal_task(&self, limits: &Limits) -> Option<JournalTask> {
         let (log, (segment, position)) = self.journaling.id.zip(self.journaling.durable_end)?;
         let end = self.offsets.end;
@@ -39,7 +40,8 @@ impl Log {
         Some(JournalTask { extent, segment })
     }
 
-    /// Advances the durable offset. Returns `false` if the log was rewritten meanwhile, and therefore needs a flush.
+    /// Advances the durable offset. Returns `false` if the log was rewritten meanwhile, and
+    /// therefore needs a flush.
     #[must_use]
     pub fn journaled(&mut self, Journaled(extent): Journaled) -> bool {
         let is_valid = self.journaling.id == Some(extent.log);
@@ -56,7 +58,8 @@ impl Log {
         self.offsets.check();
     }
 
-    /// Invalidates the log's entries in the journal, and any flush in progress. Every truncation begins with this. This blocks.
+    /// Invalidates the log's entries in the journal, and any flush in progress. Every truncation
+    /// begins with this. This blocks.
     pub(super) fn begin_truncation(&mut self) -> io::Result<()> {
         self.revoke_entries()?;
         *self.unsynced.truncations() += 1;
@@ -64,7 +67,8 @@ impl Log {
         Ok(())
     }
 
-    /// Invalidates the log's entries in the journal. This must precede any change to the bytes of a segment, and blocks.
+    /// Invalidates the log's entries in the journal. This must precede any change to the bytes of a
+    /// segment, and blocks.
     pub(super) fn revoke_entries(&mut self) -> io::Result<()> {
         let Some(id) = self.journaling.id else { return Ok(()) };
         let sync_dir = self.disk().open_dir(&self.dir)?;

@@ -81,7 +81,8 @@ impl Listing {
                 }
                 (FileState::Live, FileKind::ProducerSnapshot) => {
                     listing.snapshots.push(name.base);
-                    // A snapshot that cannot be read is skipped later, and must not fail the listing.
+                    // A snapshot that cannot be read is skipped later, and must not fail the
+                    // listing.
                     listing.snapshot_lengths.insert(name.base, len().unwrap_or(0));
                 }
                 (FileState::Live, FileKind::TransactionIndex | FileKind::TransactionChecksum) => {
@@ -143,7 +144,8 @@ fn make(disk: &AnyDisk, dir: &Path) -> io::Result<Listing> {
     Ok(Listing::default())
 }
 
-/// Creates the directory if necessary, removes leftover files, and checks or writes the topic ID. A new log gets the id `fresh`.
+/// Creates the directory if necessary, removes leftover files, and checks or writes the topic ID. A
+/// new log gets the id `fresh`.
 pub(super) fn prepare(
     disk: &AnyDisk,
     dir: &Path,
@@ -154,15 +156,16 @@ pub(super) fn prepare(
         Err(OpenError::Io(error)) if error.kind() == io::ErrorKind::NotFound => None,
         result => Some(result?),
     };
-    // A log that had records always has a segment, even after deletions and truncations. If a new one were created here, the log would
-    // seem to have always been empty.
+    // A log that had records always has a segment, even after deletions and truncations. If a new
+    // one were created here, the log would seem to have always been empty.
     let had_records = opening.recovery_point > opening.log_start_offset;
     if had_records && !found.as_ref().is_some_and(Listing::has_segment) {
         return Err(OpenError::Gone { up_to: opening.recovery_point });
     }
     let mut listing = match found {
         Some(listing) if listing.swaps.is_empty() => listing,
-        // A compaction was interrupted. It is completed or discarded, and the directory is read again.
+        // A compaction was interrupted. It is completed or discarded, and the directory is read
+        // again.
         Some(_) => {
             compact::swap::finish(disk, dir)?;
             Listing::read(disk, dir)?

@@ -1,8 +1,10 @@
-//! The manifest of a compacted log (`segment-manifest`): reveals a sealed segment that is missing or has become shorter.
+//! The manifest of a compacted log (`segment-manifest`): reveals a sealed segment that is missing
+//! or has become shorter.
 //!
-//! Gaps are normal in such a log, but our compaction keeps the last offset of each segment. A segment that ends before the next one
-//! begins has therefore lost records, unless Kafka wrote it. The manifest lists the segments that need no such check. It is only a
-//! hint: an outdated one costs a few reads, and without one, all segments are accepted.
+//! Gaps are normal in such a log, but our compaction keeps the last offset of each segment. A
+//! segment that ends before the next one begins has therefore lost records, unless Kafka wrote it.
+//! The manifest lists the segments that need no such check. It is only a hint: an outdated one
+//! costs a few reads, and without one, all segments are accepted.
 
 use std::collections::BTreeSet;
 use std::io::{self, IoSlice};
@@ -18,8 +20,9 @@ const FILE_NAME: &str = "segment-manifest";
 impl Log {
     /// Marks the log as suspect if a segment ends early, and removes the orphans. This blocks.
     ///
-    /// It checks the segments that the manifest does not list, and those before an orphaned transaction index. Readers would take
-    /// the aborted records before such a gap for committed ones.
+    /// It checks the segments that the manifest does not list, and those before an orphaned
+    /// transaction index. Readers would take the aborted records before such a gap for committed
+    /// ones.
     pub(super) fn check_segments(&mut self, orphans: &[FileName]) -> io::Result<()> {
         let text = if self.config.compact { self.read_manifest()? } else { None };
         let start = self.offsets.start;

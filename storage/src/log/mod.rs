@@ -2,8 +2,9 @@
 //!
 //! # Overview
 //!
-//! One owner appends ([`Log::append_leader`], [`Log::append_follower`]). An append only writes to the page cache. Every
-//! operation that may wait for a device is a task that is created under the owner's lock and run without it:
+//! One owner appends ([`Log::append_leader`], [`Log::append_follower`]). An append only writes to
+//! the page cache. Every operation that may wait for a device is a task that is created under the
+//! owner's lock and run without it:
 //!
 //! ```text
 //!   log.read(..)        ─► ReadPlan         try_resident(), load()     bytes for a fetch
@@ -17,18 +18,24 @@
 //!   log.copy_source()   ─► LogCopy          advance() ─► log.relocate(..) moves the log to another disk
 //! ```
 //!
-//! Only rare operations block the owner, such as opening, truncation, closing, and swapping in a rewritten segment.
+//! Only rare operations block the owner, such as opening, truncation, closing, and swapping in a
+//! rewritten segment.
 //!
 //! # Invariants
 //!
-//! - `start ≤ end`, `flushed ≤ durable ≤ end` ([`LogOffsets`]); the segments' base offsets increase, and the newest segment is the active one.
-//! - Everything below [`Log::durable_offset`] survives a power cut: content, lengths, names, and leader epochs.
-//! - After a power cut, the log ends at the end of a batch, at or after `durable_offset`, and contains nothing after the first lost batch.
-//! - A failed sync is fatal, and a failed write fences the log: from then on it rejects appends ([`Log::is_failed`]).
+//! - `start ≤ end`, `flushed ≤ durable ≤ end` ([`LogOffsets`]); the segments' base offsets
+//!   increase, and the newest segment is the active one.
+//! - Everything below [`Log::durable_offset`] survives a power cut: content, lengths, names, and
+//!   leader epochs.
+//! - After a power cut, the log ends at the end of a batch, at or after `durable_offset`, and
+//!   contains nothing after the first lost batch.
+//! - A failed sync is fatal, and a failed write fences the log: from then on it rejects appends
+//!   ([`Log::is_failed`]).
 //!
 //! # Not included
 //!
-//! The broker's partition, not the log, tracks the high watermark and the last stable offset, and decides which records a client may read.
+//! The broker's partition, not the log, tracks the high watermark and the last stable offset, and
+//! decides which records a client may read.
 
 mod aborted;
 mod ages;
@@ -113,7 +120,8 @@ pub struct Log {
     producers: Producers,
     unsynced: Unsynced,
     journaling: journaling::Journaling,
-    /// The time of the first append to the active segment, for `segment.ms`; `None` while the segment is empty.
+    /// The time of the first append to the active segment, for `segment.ms`; `None` while the
+    /// segment is empty.
     active_since: Option<TimestampMs>,
     /// The records that were missing when the log was opened.
     lost: Option<Lost>,
@@ -125,7 +133,8 @@ pub struct Log {
     idle_evicted: usize,
     /// True if a segment was handed to a reader since the last call of [`Log::evict_idle`].
     was_read: AtomicBool,
-    /// The number of further calls of [`Log::evict_idle`] after which a quiet log has released everything.
+    /// The number of further calls of [`Log::evict_idle`] after which a quiet log has released
+    /// everything.
     coolings_left: usize,
     /// Set when a sync or a write fails; never cleared.
     failed: Arc<AtomicBool>,
@@ -139,7 +148,8 @@ struct Sealed {
     size: u64,
 }
 
-/// The maximum number of sealed segments that one call of [`Log::evict_idle`] visits, so that it stays fast in a large log.
+/// The maximum number of sealed segments that one call of [`Log::evict_idle`] visits, so that it
+/// stays fast in a large log.
 const EVICTED_AT_ONCE: usize = 1000;
 
 /// Pending work for the next flush, apart from syncing the active segment.
@@ -155,10 +165,12 @@ struct Unsynced {
     snapshot: Option<Snapshot>,
     /// The number of producers that are forgotten, but that a replay would bring back.
     forgotten_producers: usize,
-    /// The number of truncations and relocations. If it changes during a flush, the result of that flush is ignored. Locked while a flush
-    /// writes small files, so that none of them refers to truncated records.
+    /// The number of truncations and relocations. If it changes during a flush, the result of that
+    /// flush is ignored. Locked while a flush writes small files, so that none of them refers to
+    /// truncated records.
     truncations: Arc<Mutex<u64>>,
-    /// A counter of changes to file names and epochs, so that a flush clears only those that it has covered.
+    /// A counter of changes to file names and epochs, so that a flush clears only those that it has
+    /// covered.
     changes: u64,
 }
 
@@ -249,7 +261,8 @@ impl Log {
         self.lost
     }
 
-    /// Returns whether a write or a sync has failed. Such a log can be read, but not written, and it cannot be closed cleanly.
+    /// Returns whether a write or a sync has failed. Such a log can be read, but not written, and
+    /// it cannot be closed cleanly.
     pub fn is_failed(&self) -> bool {
         self.failed.load(Ordering::Acquire)
     }
@@ -265,8 +278,9 @@ impl Log {
         sealed.chain(std::iter::once(active))
     }
 
-    /// Releases resources that can be restored on demand. Call this periodically. The active segment keeps its map, file and memory if it
-    /// was appended to since the last call. The other segments close their index files, and release the entries that are saved there.
+    /// Releases resources that can be restored on demand. Call this periodically. The active
+    /// segment keeps its map, file and memory if it was appended to since the last call. The other
+    /// segments close their index files, and release the entries that are saved there.
     pub fn evict_idle(&mut self) {
         let synced = self.offsets.flushed == self.offsets.end;
         let is_cold = self.active.evict_idle(synced);
@@ -290,7 +304,8 @@ impl Log {
         self.coolings_left > 0 || self.was_read.load(Ordering::Relaxed)
     }
 
-    /// Releases preallocated space, for use when the disk or a quota is nearly full. This blocks, but does not sync.
+    /// Releases preallocated space, for use when the disk or a quota is nearly full. This blocks,
+    /// but does not sync.
     pub fn release_preallocated(&mut self) -> std::io::Result<()> {
         if self.is_failed() { Ok(()) } else { self.active.trim() }
     }

@@ -2,8 +2,8 @@
 
 use protocol::ids::Offset;
 
-/// The bounds of a log, with `start ≤ end` and `flushed ≤ durable ≤ end`. The broker's partition tracks the high watermark and the last stable
-/// offset.
+/// The bounds of a log, with `start ≤ end` and `flushed ≤ durable ≤ end`. The broker's partition
+/// tracks the high watermark and the last stable offset.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct LogOffsets {
     /// The first offset that can be read. Retention and DeleteRecords advance it.
@@ -12,7 +12,8 @@ pub struct LogOffsets {
     pub end: Offset,
     /// The offset below which every record survives a power cut, in its segment or in the journal.
     pub durable: Offset,
-    /// The recovery point: the offset below which the log's own files are synced. It is below `start` if everything was deleted before it was synced.
+    /// The recovery point: the offset below which the log's own files are synced. It is below
+    /// `start` if everything was deleted before it was synced.
     pub flushed: Offset,
 }
 

@@ -1,8 +1,9 @@
 //! Opens a log: cleans up its directory, and finds the end of the log.
 //!
-//! After a clean shutdown, the end of the log is found by reading only the few batch headers after the last index entry. After any other
-//! shutdown, [`recover`](super::recover) determines the log's content. In both cases the directory is cleaned up first. Every step can be
-//! repeated, so after a crash at any point, startup can simply run again.
+//! After a clean shutdown, the end of the log is found by reading only the few batch headers after
+//! the last index entry. After any other shutdown, [`recover`](super::recover) determines the log's
+//! content. In both cases the directory is cleaned up first. Every step can be repeated, so after a
+//! crash at any point, startup can simply run again.
 
 use std::io;
 use std::path::Path;
@@ -36,16 +37,18 @@ use crate::segment::{Access, Indexer, Segment, Walk, WalkError};
 /// Information about a log from outside its directory.
 #[derive(Clone, Copy, Debug)]
 pub struct Opening {
-    /// The topic ID. It must match the directory's, and is written if the directory has none. `None` accepts any ID.
+    /// The topic ID. It must match the directory's, and is written if the directory has none.
+    /// `None` accepts any ID.
     pub topic_id: Option<TopicId>,
     /// True if the log and its whole log dir were closed cleanly, and have not been opened since.
     pub clean_shutdown: bool,
-    /// The recovery point from the checkpoint: everything below it was durable. After a clean shutdown, it only serves to detect lost
-    /// records.
+    /// The recovery point from the checkpoint: everything below it was durable. After a clean
+    /// shutdown, it only serves to detect lost records.
     pub recovery_point: Offset,
     /// The log start offset from the checkpoint: records below it were deleted on request.
     pub log_start_offset: Offset,
-    /// The current time, which is used as the last-seen time of the producers that are loaded from snapshots.
+    /// The current time, which is used as the last-seen time of the producers that are loaded from
+    /// snapshots.
     pub now: TimestampMs,
 }
 
@@ -64,7 +67,8 @@ impl Log {
         Loader { files, dir, config, opening, fresh: None, replayed, scans_all: false }.open()
     }
 
-    /// Like [`Log::open`], for a log that uses the journal of its log dir. It first replays the log's entries. `fresh` must be random.
+    /// Like [`Log::open`], for a log that uses the journal of its log dir. It first replays the
+    /// log's entries. `fresh` must be random.
     pub fn open_journaled<T: Clone>(
         files: &OpenFiles,
         dir: &Path,
@@ -86,7 +90,8 @@ impl Log {
     fn save_recovered_epochs(&mut self) -> io::Result<()> {
         let path = self.dir.join(epoch::FILE_NAME);
         match write_file(self.disk(), &path, self.epochs.to_text().as_bytes()) {
-            // Consumers must be able to drain a full disk. Without the file, the next start reads the epochs from the batches.
+            // Consumers must be able to drain a full disk. Without the file, the next start reads
+            // the epochs from the batches.
             Err(WriteFileError::Write(error)) if has_run_out(&error) => {
                 if_exists(self.disk().remove_file(&path))?;
                 self.unsynced.epochs();
@@ -210,8 +215,9 @@ impl Loader<'_> {
         log.load_producers(&listing.snapshots, self.opening.clean_shutdown, self.opening.now)?;
         log.check_segments(&listing.orphaned_txn_files)?;
         if start > end {
-            // The log start offset lies beyond the end, so no record is left. No checkpoint has to be lowered: only the recovery point can
-            // exceed this offset, and that case is reported as lost records.
+            // The log start offset lies beyond the end, so no record is left. No checkpoint has to
+            // be lowered: only the recovery point can exceed this offset, and that case is reported
+            // as lost records.
             log.truncate_fully_and_start_at(start, |_| Ok(())).map_err(io::Error::other)?;
         }
         let unknown = self.replayed.is_incomplete.then_some(log.offsets.end);
@@ -223,12 +229,14 @@ impl Loader<'_> {
         Ok((log, report))
     }
 
-    /// Returns the range of records that the checkpoints cover but the files lack. The files begin at `first` and end at `end`.
+    /// Returns the range of records that the checkpoints cover but the files lack. The files begin
+    /// at `first` and end at `end`.
     fn lost(&self, first: Offset, end: Offset) -> Option<Lost> {
         let Opening { clean_shutdown, log_start_offset: start, .. } = *self.opening;
         let behind = Lost { from: end.max(start), up_to: self.durable() };
-        // The checkpointed start offset is reliable only after a clean shutdown, since retention may have advanced it after the last
-        // checkpoint. A start offset of 0 means that the checkpoint has no entry for this log.
+        // The checkpointed start offset is reliable only after a clean shutdown, since retention
+        // may have advanced it after the last checkpoint. A start offset of 0 means that the
+        // checkpoint has no entry for this log.
         let is_start_known = clean_shutdown && start > Offset::ZERO;
         let before = Lost { from: start, up_to: if is_start_known { first } else { start } };
         [behind, before].into_iter().find(|lost| lost.from < lost.up_to)

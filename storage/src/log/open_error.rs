@@ -25,8 +25,8 @@ pub enum OpenError {
     /// The topic ID in the directory cannot be read.
     #[error(transparent)]
     Identity(checkpoint::ReadError),
-    /// The directory has no segments, although the log had records: they are lost, or a disk is not mounted yet. Nothing was changed. The
-    /// log can be opened when the files are back.
+    /// The directory has no segments, although the log had records: they are lost, or a disk is not
+    /// mounted yet. Nothing was changed. The log can be opened when the files are back.
     #[error("the log's segments are missing, although it had records up to offset {up_to}")]
     Gone {
         /// The offset below which everything was durable.

@@ -25,7 +25,8 @@ pub struct SharedSegment {
 }
 
 impl Log {
-    /// Returns the part of the log before `offset`, including deleted records that are still in its segments.
+    /// Returns the part of the log before `offset`, including deleted records that are still in its
+    /// segments.
     pub fn prefix(&self, offset: Offset) -> Prefix {
         let mut prefix = Prefix { whole_bytes: 0, shared: None };
         for view in self.views_from(Offset(-1)).take_while(|view| view.segment.base() < offset) {
@@ -59,7 +60,8 @@ impl SharedSegment {
         Ok(first.map_or(self.view.size, |batch| batch.position)..self.view.size)
     }
 
-    /// Returns the offset of the first batch that begins at or after a position, or the segment's end. This blocks.
+    /// Returns the offset of the first batch that begins at or after a position, or the segment's
+    /// end. This blocks.
     pub fn offset_from(&self, position: u64) -> io::Result<Offset> {
         let view = &self.view;
         let access = Access::Blocking;

@@ -18,7 +18,8 @@ pub(super) fn of_data(header: &BatchHeader) -> ProducedBatch {
     }
 }
 
-/// Returns the producer data of any batch, or `None` for a control batch that ends no transaction (the type is in its record).
+/// Returns the producer data of any batch, or `None` for a control batch that ends no transaction
+/// (the type is in its record).
 ///
 /// # Errors
 /// If the record of a control batch cannot be read.

@@ -1,9 +1,10 @@
 //! Reads a log in two steps: first it plans which bytes to read, and then it reads them.
 //!
-//! A plan is made under the log's lock from data in memory, and carried out without the lock. [`ReadPlan::try_resident`] returns slices
-//! of the map if all of their pages are in memory, which is true for nearly all fetches. Otherwise, [`ReadPlan::load`] reads the file where
-//! blocking is allowed. A page that cannot be read then fails only one read, whereas accessing it through the map would raise a signal that
-//! ends the process.
+//! A plan is made under the log's lock from data in memory, and carried out without the lock.
+//! [`ReadPlan::try_resident`] returns slices of the map if all of their pages are in memory, which
+//! is true for nearly all fetches. Otherwise, [`ReadPlan::load`] reads the file where blocking is
+//! allowed. A page that cannot be read then fails only one read, whereas accessing it through the
+//! map would raise a signal that ends the process.
 
 use std::io;
 use std::ops::Range;
@@ -42,7 +43,8 @@ pub enum ReadError {
     },
 }
 
-/// The part of a log to be read: whole batches, beginning with the one that holds the requested offset.
+/// The part of a log to be read: whole batches, beginning with the one that holds the requested
+/// offset.
 #[derive(Debug)]
 pub struct ReadPlan(Plan);
 
@@ -65,11 +67,13 @@ struct Located {
 
 #[derive(Debug)]
 struct Search {
-    /// The segment that should hold the offset, and a few later ones, in case compaction has removed the rest of that segment.
+    /// The segment that should hold the offset, and a few later ones, in case compaction has
+    /// removed the rest of that segment.
     views: Vec<View>,
     from: Offset,
     limits: ReadLimits,
-    /// An upper bound for the size of all data from `from` to `up_to`. `None` if that data is old or damaged.
+    /// An upper bound for the size of all data from `from` to `up_to`. `None` if that data is old
+    /// or damaged.
     tail_len: Option<u64>,
 }
 
@@ -77,13 +81,16 @@ struct Search {
 const SEGMENTS_SEARCHED: usize = 16;
 /// The minimum size of a read for which a sealed segment is mapped.
 const MAPPED_FROM: u64 = 64 << 10;
-/// The number of bytes kept in memory behind a reader of old records, for other readers of the same range.
+/// The number of bytes kept in memory behind a reader of old records, for other readers of the same
+/// range.
 const KEPT_BEHIND: u64 = 16 << 20;
-/// The size of the range that is dropped from memory, just before the `KEPT_BEHIND` range. It is larger than a single read.
+/// The size of the range that is dropped from memory, just before the `KEPT_BEHIND` range. It is
+/// larger than a single read.
 const DROPPED_BEHIND: u64 = 64 << 20;
 
 impl Log {
-    /// Returns the end offset of the segment that holds an offset. No read goes beyond the segment of its first batch.
+    /// Returns the end offset of the segment that holds an offset. No read goes beyond the segment
+    /// of its first batch.
     pub fn segment_end(&self, offset: Offset) -> Offset {
         self.views_from(offset).next().map_or(self.offsets.end, |view| view.end)
     }
@@ -116,8 +123,8 @@ impl Log {
         Ok(ReadPlan(Plan::Nothing))
     }
 
-    /// Returns an upper bound for the size of the active segment's batches from `from` to `up_to`, without reading them. It is exact
-    /// for the last few batches.
+    /// Returns an upper bound for the size of the active segment's batches from `from` to `up_to`,
+    /// without reading them. It is exact for the last few batches.
     fn tail_len(&self, view: &View, from: Offset, up_to: Offset) -> u64 {
         let start = view.recent.or_else(|| view.indexed_position(from, Access::Resident).ok());
         let end = self.active.view(view.end, up_to).recent.filter(|_| up_to < view.end);
@@ -126,8 +133,8 @@ impl Log {
 }
 
 impl ReadPlan {
-    /// Returns the number of bytes to be read. If a search is needed first, this is an estimate of at most `max_bytes`, although the first
-    /// batch may be larger.
+    /// Returns the number of bytes to be read. If a search is needed first, this is an estimate of
+    /// at most `max_bytes`, although the first batch may be larger.
     pub fn bytes_len(&self) -> usize {
         let bytes = match &self.0 {
             Plan::Nothing => 0,
@@ -140,8 +147,8 @@ impl ReadPlan {
         usize::try_from(bytes).unwrap_or(usize::MAX)
     }
 
-    /// Returns whether the read omits data below `up_to`, because of a limit or the end of a segment. In that case, a fetch must not wait
-    /// for more data.
+    /// Returns whether the read omits data below `up_to`, because of a limit or the end of a
+    /// segment. In that case, a fetch must not wait for more data.
     pub fn is_cut(&self) -> bool {
         match &self.0 {
             Plan::Nothing => false,
@@ -162,7 +169,8 @@ impl ReadPlan {
         }
     }
 
-    /// Reads the data. This blocks. If the file is missing (`NotFound`), it was deleted or moved in the meantime.
+    /// Reads the data. This blocks. If the file is missing (`NotFound`), it was deleted or moved in
+    /// the meantime.
     pub fn load(&self) -> io::Result<Vec<Bytes>> {
         match &self.0 {
             Plan::Nothing => Ok(Vec::new()),
@@ -267,8 +275,9 @@ impl Located {
         Ok(bytes.into())
     }
 
-    /// Drops the data behind this reader from the page cache if memory is short. Data that had to be loaded is old and unlikely
-    /// to be read again. Keeping it would evict recent records that other clients need.
+    /// Drops the data behind this reader from the page cache if memory is short. Data that had to
+    /// be loaded is old and unlikely to be read again. Keeping it would evict recent records that
+    /// other clients need.
     fn make_room(&self, file: &AnyFile) {
         let end = self.range.start.saturating_sub(KEPT_BEHIND);
         if end == 0 || !self.segment.disk().is_memory_short() {
@@ -282,7 +291,8 @@ impl Located {
         let _ = file.forget_cached(behind);
     }
 
-    /// Maps a sealed segment after a large read, since more reads will probably follow. If this fails, the file is read instead.
+    /// Maps a sealed segment after a large read, since more reads will probably follow. If this
+    /// fails, the file is read instead.
     fn map_if_worthwhile(&self) {
         if let Some(size) = self.segment.sealed_size()
             && self.range.end - self.range.start >= MAPPED_FROM

@@ -1,18 +1,23 @@
 //! Recovery: determines a log's content after a power cut, a crash, or an unclean shutdown.
 //!
-//! Everything below the recovery point was durable, so the scan begins at the last indexed batch before that point, in the segment that
-//! holds the last record below it. From there on, every batch is checked ([`scan`](super::scan)), and the log is truncated at the first
-//! *hole* (a missing or torn batch). No later record was acknowledged, because an acknowledgement also waits for all earlier records.
-//! Damage is different: recovery [removes only the damaged bytes](super::salvage), and [keeps the evidence](super::suspect).
+//! Everything below the recovery point was durable, so the scan begins at the last indexed batch
+//! before that point, in the segment that holds the last record below it. From there on, every
+//! batch is checked ([`scan`](super::scan)), and the log is truncated at the first *hole* (a
+//! missing or torn batch). No later record was acknowledged, because an acknowledgement also waits
+//! for all earlier records. Damage is different: recovery [removes only the damaged
+//! bytes](super::salvage), and [keeps the evidence](super::suspect).
 //!
-//! A gap in the offsets between two segments may be a hole or the result of compaction. The earlier segment's file shows which it is:
-//! its unused space is trimmed in the same step that makes the whole segment durable, so if the data fills the file, nothing was
-//! lost. If the segment after a gap is empty, the gap has a third cause: that segment is left over from an interrupted attempt to replace
-//! the earlier segments.
+//! A gap in the offsets between two segments may be a hole or the result of compaction. The earlier
+//! segment's file shows which it is: its unused space is trimmed in the same step that makes the
+//! whole segment durable, so if the data fills the file, nothing was lost. If the segment after a
+//! gap is empty, the gap has a third cause: that segment is left over from an interrupted attempt
+//! to replace the earlier segments.
 //!
-//! The segments after a hole are removed newest first, so that a crash during the removal leaves a log with the same hole. The remaining
-//! data is synced before the log is opened: if only the process crashed, it may exist only in the page cache. Where the disk allows it, the
-//! cached pages are dropped before the scan, because a page whose sync failed looks fine in the cache but is not on the disk.
+//! The segments after a hole are removed newest first, so that a crash during the removal leaves a
+//! log with the same hole. The remaining data is synced before the log is opened: if only the
+//! process crashed, it may exist only in the page cache. Where the disk allows it, the cached pages
+//! are dropped before the scan, because a page whose sync failed looks fine in the cache but is not
+//! on the disk.
 
 use std::collections::VecDeque;
 
@@ -41,8 +46,9 @@ pub struct Recovery {
     pub scanned_bytes: u64,
     /// The data that was cut off, unless it was all zeros.
     pub cut: Option<TruncatedTail>,
-    /// Records that had been durable and are missing. Before the next append, checkpoints that cover them must be lowered to the log's end,
-    /// as for [`Log::truncate_to`](super::Log::truncate_to).
+    /// Records that had been durable and are missing. Before the next append, checkpoints that
+    /// cover them must be lowered to the log's end, as for
+    /// [`Log::truncate_to`](super::Log::truncate_to).
     pub lost: Option<Lost>,
     /// The first offset at which the scan found damage, or a gap that compaction does not explain.
     pub suspect: Option<Offset>,
@@ -129,8 +135,8 @@ impl Loader<'_> {
         Ok(Recovered { sealed, active, end, epochs: epochs.found, report })
     }
 
-    /// Scans the segments in order, beginning with the one at `at`, and removes those after a hole. Returns the state of the last remaining
-    /// segment, and the log end offset.
+    /// Scans the segments in order, beginning with the one at `at`, and removes those after a hole.
+    /// Returns the state of the last remaining segment, and the log end offset.
     fn scan(
         &self,
         segments: &mut Vec<FoundSegment>,
@@ -151,7 +157,8 @@ impl Loader<'_> {
             let continues = next.is_some_and(|next| scanned.is_followed_by(next, segment.len));
             let next_base = next.filter(|_| continues).map(|next| next.segment.base());
             let gap = scanned.gap.or_else(|| self.gap(scanned.next.expected, next_base?));
-            // Even in a compacted log, only a later batch or the checkpoint confirms the offset of a batch after a gap.
+            // Even in a compacted log, only a later batch or the checkpoint confirms the offset of
+            // a batch after a gap.
             let is_confirmed = continues || scanned.next.expected == self.opening.recovery_point;
             let unconfirmed = scanned.last_gap.filter(|_| !is_confirmed);
             if let Some(gap) = gap.or(unconfirmed.map(|(_, rules)| rules.expected)) {
@@ -187,7 +194,8 @@ impl Loader<'_> {
         }
     }
 
-    /// Sets the invalid bytes of a segment aside, unless they are a torn tail. Returns whether the segment must be scanned again.
+    /// Sets the invalid bytes of a segment aside, unless they are a torn tail. Returns whether the
+    /// segment must be scanned again.
     fn salvage(
         &self,
         segments: &mut Vec<FoundSegment>,
@@ -220,12 +228,14 @@ impl Loader<'_> {
         suspect::mark(self.files.disk(), self.dir, &mut report.suspect, from)
     }
 
-    /// Returns the start of the gap between two offsets, unless compaction or a deletion explains it.
+    /// Returns the start of the gap between two offsets, unless compaction or a deletion explains
+    /// it.
     fn gap(&self, from: Offset, to: Offset) -> Option<Offset> {
         (!self.config.compact && from.max(self.opening.log_start_offset) < to).then_some(from)
     }
 
-    /// Returns the epochs that are known before the scan. Without the checkpoint file, they are read from the batch headers.
+    /// Returns the epochs that are known before the scan. Without the checkpoint file, they are
+    /// read from the batch headers.
     fn known_epochs(
         &self,
         segments: &[FoundSegment],
@@ -312,7 +322,8 @@ impl Scanned {
     }
 }
 
-/// Durably updates the file and the indexes of a scanned segment. In the newest segment, zeros after the data are space for appends.
+/// Durably updates the file and the indexes of a scanned segment. In the newest segment, zeros
+/// after the data are space for appends.
 fn update_files(
     found: &mut FoundSegment,
     scanned: Scanned,
@@ -339,8 +350,9 @@ fn update_files(
     Ok(found)
 }
 
-/// Finds the start of the scan: the last index entry below the recovery point, if it points to the right batch, or else the start of the
-/// segment. The time index must reach that entry, because the scan would otherwise miss the timestamps in between.
+/// Finds the start of the scan: the last index entry below the recovery point, if it points to the
+/// right batch, or else the start of the segment. The time index must reach that entry, because the
+/// scan would otherwise miss the timestamps in between.
 fn begin(
     segment: &std::sync::Arc<Segment>,
     len: u64,
@@ -372,7 +384,8 @@ impl Epochs {
     /// Notes the epoch of a batch. `behind` is the end offset of the previous batch.
     fn note(&mut self, batch: &PositionedHeader, behind: Offset) {
         let at = batch.header.base_offset;
-        // If the first records of an epoch were compacted away, only the checkpoint file still records its start.
+        // If the first records of an epoch were compacted away, only the checkpoint file still
+        // records its start.
         let is_between = |start: &&EpochStart| {
             (behind..at).contains(&start.start_offset)
                 && start.epoch <= batch.header.partition_leader_epoch

@@ -6,8 +6,9 @@
 //! under the lock      log.relocate(&mut copy, dir, rename)?        copies the rest, and switches to the copy
 //! ```
 //!
-//! Segments are copied byte for byte. Retention, compaction and truncation may continue meanwhile: each step first discards the copies
-//! of segments that have changed. The log keeps its offsets, epochs and producers in memory, so its users do not notice the switch.
+//! Segments are copied byte for byte. Retention, compaction and truncation may continue meanwhile:
+//! each step first discards the copies of segments that have changed. The log keeps its offsets,
+//! epochs and producers in memory, so its users do not notice the switch.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, IoSlice};
@@ -48,7 +49,8 @@ pub struct LogCopy {
 
 #[derive(Debug)]
 struct CopiedSegment {
-    /// The identity of the original. Compaction replaces a segment with another one of the same name.
+    /// The identity of the original. Compaction replaces a segment with another one of the same
+    /// name.
     original: Weak<Segment>,
     bytes: u64,
     /// True if the segment is sealed, and has been copied with its indexes.
@@ -72,7 +74,8 @@ pub enum RelocateError {
     /// Nothing was renamed. The log is still in its old directory, and can be used.
     #[error(transparent)]
     Copy(io::Error),
-    /// The directories could not be renamed. The log is fenced, and both directories must be kept for the next start.
+    /// The directories could not be renamed. The log is fenced, and both directories must be kept
+    /// for the next start.
     #[error("cannot rename the directories: {0}")]
     Rename(#[source] io::Error),
 }
@@ -90,8 +93,9 @@ impl Log {
         }
     }
 
-    /// Completes the copy, calls `rename` to give its directory the name `dir`, and uses it from then on. This blocks, and flushes
-    /// the log, so no other flush may be running. The caller removes the old directory.
+    /// Completes the copy, calls `rename` to give its directory the name `dir`, and uses it from
+    /// then on. This blocks, and flushes the log, so no other flush may be running. The caller
+    /// removes the old directory.
     pub fn relocate(
         &mut self,
         copy: &mut LogCopy,
@@ -99,9 +103,11 @@ impl Log {
         rename: impl FnOnce() -> Result<(), RelocateError>,
     ) -> Result<(), RelocateError> {
         self.complete(copy).map_err(RelocateError::Copy)?;
-        // Compactions and repairs that are in progress must not swap in files from the old directory.
+        // Compactions and repairs that are in progress must not swap in files from the old
+        // directory.
         *self.unsynced.truncations() += 1;
-        // This must precede the rename: a reader would mistake a missing index of aborted transactions for an empty one.
+        // This must precede the rename: a reader would mistake a missing index of aborted
+        // transactions for an empty one.
         for sealed in self.sealed.iter() {
             sealed.segment.retire();
         }
@@ -141,7 +147,8 @@ impl Log {
 }
 
 impl LogCopy {
-    /// Begins a copy in an existing directory, and removes any files from an earlier attempt. This blocks.
+    /// Begins a copy in an existing directory, and removes any files from an earlier attempt. This
+    /// blocks.
     pub fn begin(disk: AnyDisk, dir: PathBuf) -> io::Result<Self> {
         for entry in disk.list(&dir)? {
             disk.remove_file(&dir.join(entry.name))?;
@@ -154,13 +161,15 @@ impl LogCopy {
         self.segments.values().map(|copied| copied.bytes).sum()
     }
 
-    /// Returns the number of bytes that [`Log::relocate`] would have to copy. This blocks if it has to discard changed segments.
+    /// Returns the number of bytes that [`Log::relocate`] would have to copy. This blocks if it has
+    /// to discard changed segments.
     pub fn missing_bytes(&mut self, source: &CopySource) -> io::Result<u64> {
         self.discard_changed(source)?;
         Ok(source.segments.iter().map(|view| view.size).sum::<u64>() - self.size_bytes())
     }
 
-    /// Copies up to `max_bytes` of record batches, oldest first. This blocks. After an error, the copy must be discarded.
+    /// Copies up to `max_bytes` of record batches, oldest first. This blocks. After an error, the
+    /// copy must be discarded.
     pub fn advance(&mut self, source: &CopySource, max_bytes: u64) -> io::Result<CopyStep> {
         self.discard_changed(source)?;
         let mut step = CopyStep { bytes: 0, offset: Offset::ZERO, is_caught_up: false };
@@ -195,7 +204,8 @@ impl LogCopy {
         };
         let mut changed: Vec<_> = self.segments.extract_if(.., is_gone).collect();
         if std::mem::replace(&mut self.truncations, source.truncations) != source.truncations {
-            // A truncation deletes all later segments, so of those that remain, it can only have changed the last one.
+            // A truncation deletes all later segments, so of those that remain, it can only have
+            // changed the last one.
             changed.extend(self.segments.pop_last());
         }
         for (base, _) in changed {
@@ -206,7 +216,8 @@ impl LogCopy {
         Ok(())
     }
 
-    /// Extends the copy of a segment to `end` bytes. If `is_final` is set and the copy is now complete, also copies the other files.
+    /// Extends the copy of a segment to `end` bytes. If `is_final` is set and the copy is now
+    /// complete, also copies the other files.
     fn copy_segment(&mut self, view: &View, end: u64, is_final: bool) -> io::Result<()> {
         let segment = &view.segment;
         let base = view.segment.base();
@@ -243,8 +254,8 @@ impl LogCopy {
         Ok(())
     }
 
-    /// Copies the indexes, snapshots and checkpoints that are still missing, removes those that the log no longer has, and makes
-    /// all names durable.
+    /// Copies the indexes, snapshots and checkpoints that are still missing, removes those that the
+    /// log no longer has, and makes all names durable.
     fn copy_small_files(&self, from: &Path) -> io::Result<()> {
         let names = |dir| self.disk.list(dir).map(|all| all.into_iter().map(|entry| entry.name));
         let mut surplus: BTreeSet<String> = names(&self.dir)?.collect();
@@ -267,7 +278,8 @@ impl LogCopy {
 }
 
 impl CopySource {
-    /// Returns whether a segment may have been deleted or truncated since this source was collected.
+    /// Returns whether a segment may have been deleted or truncated since this source was
+    /// collected.
     fn has_changed(&self, view: &View) -> bool {
         view.segment.is_retired() || *lock(&self.current_truncations) != self.truncations
     }

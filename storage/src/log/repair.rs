@@ -1,4 +1,5 @@
-//! Finds damage in a segment, and repairs a sealed one by rewriting it from another replica's batches.
+//! Finds damage in a segment, and repairs a sealed one by rewriting it from another replica's
+//! batches.
 //!
 //! ```text
 //! under the lock      let segments = log.segment_snapshots();
@@ -48,7 +49,8 @@ pub enum Damage {
         /// The problem with the batch.
         cause: BatchError,
     },
-    /// The offset or the leader epoch of a batch, which its checksum does not cover, contradicts the rest of the log.
+    /// The offset or the leader epoch of a batch, which its checksum does not cover, contradicts
+    /// the rest of the log.
     #[error("the batch at byte {0} has a wrong offset or leader epoch")]
     Misplaced(u64),
     /// Another replica has records that this segment lacks.
@@ -110,7 +112,8 @@ impl SegmentSnapshot {
         self.view.segment.read_aborted().is_err_and(|it| it.kind() == io::ErrorKind::InvalidData)
     }
 
-    /// Starts to read the segment. This blocks. Pages that are cached for other readers are neither evicted nor reread from disk.
+    /// Starts to read the segment. This blocks. Pages that are cached for other readers are neither
+    /// evicted nor reread from disk.
     pub fn inspect(&self) -> Result<Inspection, Damage> {
         // An open file stays readable after it was removed.
         self.disk.info(&self.view.segment.path(FileKind::Log))?;
@@ -122,13 +125,15 @@ impl SegmentSnapshot {
         Ok(Inspection { segment, file, batches, is_in_use, next, gap: None, indexed: Some(0) })
     }
 
-    /// Returns the bytes of the file that hold the records from the log start offset on. This blocks.
+    /// Returns the bytes of the file that hold the records from the log start offset on. This
+    /// blocks.
     pub fn live_bytes(&self) -> io::Result<Range<u64>> {
         let first = self.view.locate(self.start, Access::Blocking)?;
         Ok(first.map_or(self.view.size, |batch| batch.position)..self.view.size)
     }
 
-    /// Rewrites a sealed segment without the batches before the log start offset, to free their space. This blocks.
+    /// Rewrites a sealed segment without the batches before the log start offset, to free their
+    /// space. This blocks.
     pub fn without_deleted(&self) -> io::Result<Swap> {
         let live = self.live_bytes()?;
         let mut batches = Batches::new(self.view.segment.log().file()?, live.start, live.end);
@@ -164,8 +169,8 @@ pub struct Inspection {
 }
 
 impl Inspection {
-    /// Reads at least `bytes` more bytes. Returns `false` when the whole segment was read and is intact, or has left the log. A wrong
-    /// offset index is rebuilt. This blocks.
+    /// Reads at least `bytes` more bytes. Returns `false` when the whole segment was read and is
+    /// intact, or has left the log. A wrong offset index is rebuilt. This blocks.
     pub fn advance(&mut self, bytes: u64) -> Result<bool, Damage> {
         // A slow inspection would keep a deleted file on the disk.
         if self.segment.is_retired() {
@@ -187,8 +192,8 @@ impl Inspection {
         self.batches.position()
     }
 
-    /// Returns the first offsets that the segment lacks. Only another replica can tell whether they are lost, because the topic may
-    /// have been compacted earlier, or in another cluster.
+    /// Returns the first offsets that the segment lacks. Only another replica can tell whether they
+    /// are lost, because the topic may have been compacted earlier, or in another cluster.
     pub fn gap(&self) -> Option<Range<Offset>> {
         self.gap.clone()
     }
@@ -268,7 +273,8 @@ impl SegmentRepair {
         self.next >= self.segment.end()
     }
 
-    /// Adds another replica's batches from [`SegmentRepair::next`] on. The last batch may be incomplete. This blocks.
+    /// Adds another replica's batches from [`SegmentRepair::next`] on. The last batch may be
+    /// incomplete. This blocks.
     pub fn add(&mut self, records: Bytes) -> Result<(), SegmentRepairError> {
         let end = self.segment.end();
         for batch in batches(records) {

@@ -1,4 +1,5 @@
-//! Replay: derives the state of the producers and the transaction indexes from a snapshot and the batches after it.
+//! Replay: derives the state of the producers and the transaction indexes from a snapshot and the
+//! batches after it.
 
 use std::io;
 
@@ -48,7 +49,8 @@ impl Log {
             self.disk().remove_file(&self.dir.join(file_name(**snapshot)))?;
         }
         if !beyond.is_empty() {
-            // Without this sync, a removed snapshot could reappear after the log has grown past it with different records.
+            // Without this sync, a removed snapshot could reappear after the log has grown past it
+            // with different records.
             self.disk().sync_dir(&self.dir)?;
         }
         self.producers = self.load_snapshot(snapshots, end, now)?;
@@ -58,14 +60,16 @@ impl Log {
         if !was_closed || self.producers.end() < end {
             self.replay_producers(now)?;
             self.producers.advance_end(end);
-            // Compaction must not remove the batches that were just replayed until this snapshot is written.
+            // Compaction must not remove the batches that were just replayed until this snapshot is
+            // written.
             self.unsynced.snapshot =
                 self.producers.snapshot().filter(|_| !self.producers.is_empty());
         }
         Ok(())
     }
 
-    /// Rebuilds the transaction index of the segment with this base offset from the batches. This blocks.
+    /// Rebuilds the transaction index of the segment with this base offset from the batches. This
+    /// blocks.
     pub fn rebuild_aborted(&mut self, base: Offset) -> Result<(), OpenError> {
         self.sealed.drop_catalog();
         let now = TimestampMs::default();
@@ -81,7 +85,8 @@ impl Log {
         Ok(self.disk().sync_dir(&self.dir)?)
     }
 
-    /// Returns the state in the latest valid snapshot up to an offset, or else the state at the log's start.
+    /// Returns the state in the latest valid snapshot up to an offset, or else the state at the
+    /// log's start.
     fn load_snapshot(
         &self,
         snapshots: &[Offset],
@@ -113,8 +118,9 @@ impl Log {
         old.try_for_each(|stray| self.disk().remove_file(&self.dir.join(file_name(stray))))
     }
 
-    /// Applies the batches after the last known producer state, and corrects the indexes of aborted transactions. Index entries before that
-    /// point are already correct, since the snapshot was written after them.
+    /// Applies the batches after the last known producer state, and corrects the indexes of aborted
+    /// transactions. Index entries before that point are already correct, since the snapshot was
+    /// written after them.
     fn replay_producers(&mut self, now: TimestampMs) -> Result<(), OpenError> {
         self.sealed.drop_catalog();
         let from = self.producers.end();

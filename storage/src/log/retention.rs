@@ -1,10 +1,12 @@
 //! Retention: deletes the segments that lie before the start offset.
 //!
-//! The log does not decide how far its start may advance. Its owner does that, from the [ages](Log::segment_ages) of its segments.
+//! The log does not decide how far its start may advance. Its owner does that, from the
+//! [ages](Log::segment_ages) of its segments.
 //!
-//! Deletion takes two steps. The files are renamed to `.deleted` at once, which removes them from the log, and are deleted after
-//! `file.delete.delay.ms`, so that readers can finish. If old names reappear after a power cut, the files are deleted again, since the
-//! start offset is in a checkpoint.
+//! Deletion takes two steps. The files are renamed to `.deleted` at once, which removes them from
+//! the log, and are deleted after `file.delete.delay.ms`, so that readers can finish. If old names
+//! reappear after a power cut, the files are deleted again, since the start offset is in a
+//! checkpoint.
 //!
 //! Retention must be able to make room on a full disk, so it works without any free space.
 
@@ -52,7 +54,8 @@ impl Removal {
 }
 
 impl Log {
-    /// Deletes the segments that lie before the start offset, by renaming their files. No readable record is lost.
+    /// Deletes the segments that lie before the start offset, by renaming their files. No readable
+    /// record is lost.
     pub fn delete_before_start(&mut self) -> Result<Retained, AppendError> {
         if self.offsets.start == self.offsets.end {
             // Only sealed segments can be deleted.
@@ -90,7 +93,8 @@ impl Log {
             match self.disk().rename(&live, &deleted) {
                 Ok(()) => paths.push(deleted),
                 Err(error) if error.kind() == io::ErrorKind::NotFound => {}
-                // The directory has no room for a longer name. Readers that have not opened the file yet retry their read.
+                // The directory has no room for a longer name. Readers that have not opened the
+                // file yet retry their read.
                 Err(error) if has_run_out(&error) => self.disk().remove_file(&live)?,
                 Err(error) => return Err(error),
             }

@@ -1,8 +1,10 @@
-//! Salvage: tells a torn tail from damage, and removes damaged bytes without losing the batches after them.
+//! Salvage: tells a torn tail from damage, and removes damaged bytes without losing the batches
+//! after them.
 //!
-//! Appends go to space that holds zeros. A write that did not complete therefore leaves a *hole*: zeros up to the end of a sector or of
-//! the batch, or the end of the file. An invalid batch without a hole was complete once, so it may have been acknowledged. Damage that
-//! looks like a hole is found only by the comparison with other replicas, which follows every crash.
+//! Appends go to space that holds zeros. A write that did not complete therefore leaves a *hole*:
+//! zeros up to the end of a sector or of the batch, or the end of the file. An invalid batch
+//! without a hole was complete once, so it may have been acknowledged. Damage that looks like a
+//! hole is found only by the comparison with other replicas, which follows every crash.
 
 use std::io::{self, IoSlice};
 use std::ops::Range;
@@ -34,7 +36,8 @@ pub(super) struct Damaged {
     pub(super) resumes_at: Option<Offset>,
 }
 
-/// Examines the invalid batch at position `at`. Returns `None` if it is torn. A batch that `was_durable` cannot be torn.
+/// Examines the invalid batch at position `at`. Returns `None` if it is torn. A batch that
+/// `was_durable` cannot be torn.
 pub(super) fn find_damage(
     file: &Arc<AnyFile>,
     at: u64,
@@ -58,7 +61,8 @@ pub(super) fn find_damage(
     Ok(is_damage.then_some(Damaged { bytes: at..hole, resumes_at: None }))
 }
 
-/// Returns whether the range begins with an intact batch that only looks torn, because a bit of its length has flipped.
+/// Returns whether the range begins with an intact batch that only looks torn, because a bit of its
+/// length has flipped.
 fn has_flipped_length(file: &AnyFile, range: Range<u64>) -> io::Result<bool> {
     let head = read(file, range.start..range.end.min(range.start + HEADER_LEN as u64))?;
     let Ok(header) = BatchHeader::read(&head) else { return Ok(false) };
@@ -72,7 +76,8 @@ fn has_flipped_length(file: &AnyFile, range: Range<u64>) -> io::Result<bool> {
     Ok(false)
 }
 
-/// Returns the start of the first sector whose part of the range has only zeros, or else the end of the range.
+/// Returns the start of the first sector whose part of the range has only zeros, or else the end of
+/// the range.
 fn first_hole(file: &AnyFile, range: Range<u64>, expected: Offset) -> io::Result<u64> {
     // A batch begins with its base offset, whose first bytes are zeros anyway.
     let mut at = range.start + u64::from(expected.get().leading_zeros() / 8);

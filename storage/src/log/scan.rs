@@ -1,8 +1,10 @@
 //! A scan: reads whole batches, and checks each of them before it is trusted.
 //!
-//! A batch is part of the log if its checksum is correct, its offsets lie after those of the previous batch, and its epoch is not lower.
-//! Gaps in the offsets are always allowed: compaction leaves them, and they remain in topics that are no longer compacted and in copies of
-//! such logs. A record that was lost in a power cut leaves a *hole* instead: a place in the file where bytes are missing.
+//! A batch is part of the log if its checksum is correct, its offsets lie after those of the
+//! previous batch, and its epoch is not lower. Gaps in the offsets are always allowed: compaction
+//! leaves them, and they remain in topics that are no longer compacted and in copies of such logs.
+//! A record that was lost in a power cut leaves a *hole* instead: a place in the file where bytes
+//! are missing.
 
 use std::sync::Arc;
 
@@ -63,8 +65,8 @@ impl Scan {
         self.rules
     }
 
-    /// Returns the position and the rules of the batch that has broken the scan. No checksum covers the offset and the epoch of a
-    /// batch, so one that is too high shows only in the next batch.
+    /// Returns the position and the rules of the batch that has broken the scan. No checksum covers
+    /// the offset and the epoch of a batch, so one that is too high shows only in the next batch.
     pub(super) fn culprit(&self) -> (u64, Rules) {
         self.false_leap.unwrap_or((self.position, self.rules))
     }
@@ -77,12 +79,13 @@ impl Scan {
     /// Returns the next batch, or `None` at the end of the log.
     ///
     /// # Errors
-    /// Fails on an I/O error, or on data in an older or a later format. If that were cut off as damage, an adoption or a downgrade would
-    /// lose records.
+    /// Fails on an I/O error, or on data in an older or a later format. If that were cut off as
+    /// damage, an adoption or a downgrade would lose records.
     pub(super) fn next(&mut self) -> Result<Option<PositionedHeader>, OpenError> {
         let batch = match self.batches.next()? {
             Some(Piece::Batch { batch, .. }) if batch.verify_crc().is_ok() => Some(batch),
-            // The rest of a torn batch can have any byte in the place of the magic. Every format begins with the base offset.
+            // The rest of a torn batch can have any byte in the place of the magic. Every format
+            // begins with the base offset.
             Some(Piece::Damage { problem: BatchError::Magic(magic), position, .. })
                 if is_later(magic) =>
             {
@@ -93,7 +96,8 @@ impl Scan {
                 }
                 None
             }
-            // A torn write can also leave a magic of 0, so only the checksum identifies an old message.
+            // A torn write can also leave a magic of 0, so only the checksum identifies an old
+            // message.
             Some(Piece::Damage {
                 problem: BatchError::Magic(format @ (0 | 1)), position, ..
             }) => {

@@ -7,7 +7,8 @@ use std::sync::{Arc, OnceLock};
 use super::Sealed;
 use super::catalog::Catalog;
 
-/// All segments except the active one, by ascending base. Any mutable access forgets what was derived from them.
+/// All segments except the active one, by ascending base. Any mutable access forgets what was
+/// derived from them.
 #[derive(Debug)]
 pub(super) struct SealedList {
     segments: VecDeque<Sealed>,

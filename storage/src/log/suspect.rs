@@ -1,7 +1,9 @@
-//! The evidence of damage: a log that may lack records from some offset on says so until it has been compared with other replicas.
+//! The evidence of damage: a log that may lack records from some offset on says so until it has
+//! been compared with other replicas.
 //!
-//! The evidence is an empty file, `<offset>.suspect`, so it needs no free block and cannot be torn. It is durable before anything is cut
-//! and before a checkpoint is lowered, because a second crash would otherwise leave a short log that looks complete.
+//! The evidence is an empty file, `<offset>.suspect`, so it needs no free block and cannot be torn.
+//! It is durable before anything is cut and before a checkpoint is lowered, because a second crash
+//! would otherwise leave a short log that looks complete.
 
 use std::io::{self, IoSlice};
 use std::path::Path;
@@ -36,7 +38,8 @@ pub(super) fn mark(
 }
 
 impl Log {
-    /// Returns the offset from which records may be missing or wrong. If it is below the log start offset, that offset is unverified.
+    /// Returns the offset from which records may be missing or wrong. If it is below the log start
+    /// offset, that offset is unverified.
     pub fn suspect_from(&self) -> Option<Offset> {
         self.suspect
     }
@@ -52,13 +55,15 @@ impl Log {
         self.beyond_repair.push(segment.base()..segment.end());
     }
 
-    /// Returns a range in which readers miss records: the [lost](Log::lost) one, or a segment beyond repair.
+    /// Returns a range in which readers miss records: the [lost](Log::lost) one, or a segment
+    /// beyond repair.
     pub fn unavailable(&self) -> Option<Lost> {
         let damaged = self.beyond_repair.iter().find(|range| range.end > self.offsets.start);
         self.lost.or(damaged.map(|range| Lost { from: range.start, up_to: range.end }))
     }
 
-    /// Gives the last batch the epoch of the previous one, if it is alone in its epoch. Returns whether it was. This blocks.
+    /// Gives the last batch the epoch of the previous one, if it is alone in its epoch. Returns
+    /// whether it was. This blocks.
     pub fn revert_last_epoch(&mut self) -> io::Result<bool> {
         let last = self.offsets.end.plus(-1);
         let view = self.views_from(last).next().expect("a log has a segment");
@@ -92,8 +97,9 @@ impl Log {
         Ok(())
     }
 
-    /// Removes the suspect segment and all later ones without reading them, so that a follower copies them again. Returns the new log
-    /// end offset. This blocks. `lower_checkpoints` works as for [`Log::truncate_to`].
+    /// Removes the suspect segment and all later ones without reading them, so that a follower
+    /// copies them again. Returns the new log end offset. This blocks. `lower_checkpoints` works as
+    /// for [`Log::truncate_to`].
     pub fn discard_suspect(
         &mut self,
         lower_checkpoints: impl FnOnce(Offset) -> io::Result<()>,

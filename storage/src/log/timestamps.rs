@@ -1,4 +1,5 @@
-//! A search by timestamp: finds the first record with at least a given timestamp, or with the largest one.
+//! A search by timestamp: finds the first record with at least a given timestamp, or with the
+//! largest one.
 
 use std::io;
 
@@ -52,7 +53,8 @@ impl Log {
 }
 
 impl TimestampSearch {
-    /// Runs the search. This blocks. Returns `None` if no record is that recent, or there are no records.
+    /// Runs the search. This blocks. Returns `None` if no record is that recent, or there are no
+    /// records.
     pub fn run(&self) -> io::Result<Option<FoundTimestamp>> {
         let timestamp = match self.wanted {
             Wanted::AtLeast(timestamp) => timestamp,
@@ -86,8 +88,8 @@ impl TimestampSearch {
         Ok(largest)
     }
 
-    /// Returns the largest timestamp of a segment's readable records. If the log starts within the segment, the index cannot be used,
-    /// because it may refer to earlier records.
+    /// Returns the largest timestamp of a segment's readable records. If the log starts within the
+    /// segment, the index cannot be used, because it may refer to earlier records.
     fn largest_in(&self, view: &View) -> io::Result<Option<TimestampMs>> {
         let whole = view.segment.base() >= self.start;
         let indexed = if whole { view.last_time(None)? } else { None };
@@ -114,7 +116,8 @@ impl TimestampSearch {
     }
 
     fn search(&self, view: &View, timestamp: TimestampMs) -> io::Result<Option<FoundTimestamp>> {
-        // All records up to the index entry's offset have timestamps below the wanted one, so the search can start there.
+        // All records up to the index entry's offset have timestamps below the wanted one, so the
+        // search can start there.
         let before = view.last_time(Some(timestamp))?;
         let after = before.map_or(self.start, |entry| entry.offset.max(self.start));
         self.each_batch(view, after, |batch| {

@@ -1,15 +1,18 @@
 //! Truncation: removes the end or the start of a log.
 //!
-//! A follower removes what its leader does not have. The file is not shortened, because readers may hold slices of its map. Instead, the
-//! removed part is zeroed, so that no stale batch can be mistaken for a valid one when the log grows again. A truncation is durable when it
-//! returns: it is rare, and old data must not reappear after later appends.
+//! A follower removes what its leader does not have. The file is not shortened, because readers may
+//! hold slices of its map. Instead, the removed part is zeroed, so that no stale batch can be
+//! mistaken for a valid one when the log grows again. A truncation is durable when it returns: it
+//! is rare, and old data must not reappear after later appends.
 //!
-//! Checkpoints describe the log as it was before the truncation: the recovery point says that everything below it was durable. After a
-//! truncation, recovery would wrongly assume that new records were durable, and not look for a hole in them. Callers must therefore provide
-//! a callback that lowers the log's checkpoints. It runs before anything is removed.
+//! Checkpoints describe the log as it was before the truncation: the recovery point says that
+//! everything below it was durable. After a truncation, recovery would wrongly assume that new
+//! records were durable, and not look for a hole in them. Callers must therefore provide a callback
+//! that lowers the log's checkpoints. It runs before anything is removed.
 //!
-//! A power cut during a truncation may leave a hole in the part that is being removed. For this reason, later segments are removed first,
-//! then the index entries at which a recovery could begin, and then the data.
+//! A power cut during a truncation may leave a hole in the part that is being removed. For this
+//! reason, later segments are removed first, then the index entries at which a recovery could
+//! begin, and then the data.
 
 use std::io;
 
@@ -36,10 +39,12 @@ pub enum TruncateError {
         /// The log end offset.
         end: Offset,
     },
-    /// The checkpoints could not be lowered. Nothing was removed, and the truncation can be retried.
+    /// The checkpoints could not be lowered. Nothing was removed, and the truncation can be
+    /// retried.
     #[error("cannot lower the log's checkpoints: {0}")]
     Checkpoints(#[source] io::Error),
-    /// The disk failed. If anything was already removed, the log is fenced, and its log dir must be taken offline.
+    /// The disk failed. If anything was already removed, the log is fenced, and its log dir must be
+    /// taken offline.
     #[error(transparent)]
     Io(#[from] io::Error),
     /// A batch before the offset cannot be read.
@@ -62,11 +67,11 @@ struct TruncationPoint {
 }
 
 impl Log {
-    /// Removes every record from `offset` on, and earlier ones in the same batch. Returns the new log end offset. This blocks, and is
-    /// durable when it returns.
+    /// Removes every record from `offset` on, and earlier ones in the same batch. Returns the new
+    /// log end offset. This blocks, and is durable when it returns.
     ///
-    /// `lower_checkpoints` is called before anything is removed, unless there is nothing to remove. It must durably lower all of the log's
-    /// checkpoints that are above the given offset.
+    /// `lower_checkpoints` is called before anything is removed, unless there is nothing to remove.
+    /// It must durably lower all of the log's checkpoints that are above the given offset.
     pub fn truncate_to(
         &mut self,
         offset: Offset,
@@ -93,13 +98,14 @@ impl Log {
         Ok(at.end)
     }
 
-    /// Returns the number of truncations and relocations since the log was opened. When it changes, work on its segments must restart.
+    /// Returns the number of truncations and relocations since the log was opened. When it changes,
+    /// work on its segments must restart.
     pub fn truncations(&self) -> u64 {
         *self.unsynced.truncations()
     }
 
-    /// Removes all records, and restarts the log at `offset`. This blocks, and is durable when it returns. `lower_checkpoints` works
-    /// as for [`Log::truncate_to`].
+    /// Removes all records, and restarts the log at `offset`. This blocks, and is durable when it
+    /// returns. `lower_checkpoints` works as for [`Log::truncate_to`].
     pub fn truncate_fully_and_start_at(
         &mut self,
         offset: Offset,
@@ -112,8 +118,8 @@ impl Log {
         self.start_over(offset).inspect_err(|_| self.fence())
     }
 
-    /// Deletes the records below `offset`: they can no longer be read, and retention removes their segments. The caller must store the
-    /// offset in a checkpoint.
+    /// Deletes the records below `offset`: they can no longer be read, and retention removes their
+    /// segments. The caller must store the offset in a checkpoint.
     pub fn advance_start(&mut self, offset: Offset) -> Result<(), TruncateError> {
         let end = self.offsets.end;
         if offset > end {
@@ -154,14 +160,16 @@ impl Log {
             while self.active.base() > at.segment {
                 self.drop_newest()?;
             }
-            // Without this sync, the removed segments could reappear, and a recovery that starts in them would miss the gap.
+            // Without this sync, the removed segments could reappear, and a recovery that starts in
+            // them would miss the gap.
             self.disk().sync_dir(&self.dir)?;
         }
         self.active.truncate(at.end, at.position)?;
         let found = FoundSegment { segment: self.active.segment().clone(), len: at.position };
         let (found, _) = find_end(&found)?;
         self.active.reset(&found);
-        // Reset the age of an empty segment. Otherwise it could be rolled for its age, and the next segment would have the same name.
+        // Reset the age of an empty segment. Otherwise it could be rolled for its age, and the next
+        // segment would have the same name.
         self.active_since =
             self.active_since.or(self.active.first_timestamp()).filter(|_| at.position > 0);
         self.forget_from(at.end)
@@ -219,8 +227,8 @@ impl Log {
 
     fn start_over(&mut self, offset: Offset) -> Result<(), TruncateError> {
         self.begin_truncation()?;
-        // A crash must leave a log without a hole, and with an end that the checkpoints do not exceed. Segments below the offset
-        // therefore go oldest first, and the others newest first.
+        // A crash must leave a log without a hole, and with an end that the checkpoints do not
+        // exceed. Segments below the offset therefore go oldest first, and the others newest first.
         let obsolete = self.segments().skip(1).take_while(|it| it.base_offset <= offset).count();
         for Sealed { segment, .. } in self.sealed.drain(..obsolete) {
             segment.remove()?;
@@ -249,8 +257,8 @@ impl Log {
         self.replace_newest(base)
     }
 
-    /// Replaces the active segment with an empty one that has another base. The directory has a segment at all times, because a log without
-    /// segments counts as lost, and is not opened.
+    /// Replaces the active segment with an empty one that has another base. The directory has a
+    /// segment at all times, because a log without segments counts as lost, and is not opened.
     pub(super) fn replace_newest(&mut self, base: Offset) -> io::Result<()> {
         let segment = Segment::new(&self.files, &self.dir, base, 0, 0);
         segment.create()?;

@@ -3,14 +3,16 @@
 use protocol::control::EndTransactionMarker;
 use protocol::ids::{Offset, ProducerEpoch, ProducerId, Sequence, TimestampMs};
 
-/// The properties of a batch that matter for its producer's state. The offsets are those that the leader assigned.
+/// The properties of a batch that matter for its producer's state. The offsets are those that the
+/// leader assigned.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ProducedBatch {
     /// [`ProducerId::NONE`] if the producer is not idempotent; such a batch passes every check.
     pub producer_id: ProducerId,
     /// The epoch of the producer ID.
     pub producer_epoch: ProducerEpoch,
-    /// The sequence of the first record; [`Sequence::NONE`] in markers and in a coordinator's own batches.
+    /// The sequence of the first record; [`Sequence::NONE`] in markers and in a coordinator's own
+    /// batches.
     pub base_sequence: Sequence,
     /// The offset of the first record, even if a compaction has removed it.
     pub base_offset: Offset,
@@ -27,7 +29,8 @@ pub struct ProducedBatch {
 pub enum Kind {
     /// Records of a client, or of a coordinator on its behalf.
     Data {
-        /// True if they belong to a transaction, and stay invisible to read-committed consumers until it ends.
+        /// True if they belong to a transaction, and stay invisible to read-committed consumers
+        /// until it ends.
         transactional: bool,
     },
     /// The marker with which the transaction coordinator ends the producer's transaction.
@@ -40,7 +43,8 @@ impl ProducedBatch {
         self.base_offset.plus(i64::from(self.last_offset_delta))
     }
 
-    /// Returns the sequence of the last record, or [`Sequence::NONE`] if the batch has no sequences.
+    /// Returns the sequence of the last record, or [`Sequence::NONE`] if the batch has no
+    /// sequences.
     pub fn last_sequence(&self) -> Sequence {
         if self.base_sequence == Sequence::NONE {
             return Sequence::NONE;
@@ -48,7 +52,8 @@ impl ProducedBatch {
         self.base_sequence.plus(self.last_offset_delta)
     }
 
-    /// Returns whether the records belong to a transaction. A marker ends a transaction, but does not belong to it.
+    /// Returns whether the records belong to a transaction. A marker ends a transaction, but does
+    /// not belong to it.
     pub(super) fn is_transactional_data(&self) -> bool {
         matches!(self.kind, Kind::Data { transactional: true })
     }

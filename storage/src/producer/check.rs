@@ -11,9 +11,9 @@
 //! | 5 | data | no plain record arrives while the producer's transaction is open | `InvalidTransaction` |
 //! | 6 | markers | the coordinator epoch is not below that of the last marker | `FencedCoordinator` |
 //!
-//! An unknown producer may begin with any sequence: its state may have expired, or its records may have been deleted, and a rejection would
-//! stop it permanently (KIP-360). A batch older than the last five is out of order, since no client with at most five requests in flight
-//! can send it.
+//! An unknown producer may begin with any sequence: its state may have expired, or its records may
+//! have been deleted, and a rejection would stop it permanently (KIP-360). A batch older than the
+//! last five is out of order, since no client with at most five requests in flight can send it.
 
 use protocol::control::EndTransactionMarker;
 use protocol::error::ErrorCode;
@@ -26,19 +26,22 @@ use super::{Kind, KnownBatch, ProducedBatch, ProducerState, Producers};
 pub enum Origin {
     /// A Produce request: everything is checked.
     Client {
-        /// True if the transaction coordinator has confirmed that the transaction is ongoing and includes this partition (KIP-890).
-        /// Otherwise, transactional data is accepted only while its transaction is open here.
+        /// True if the transaction coordinator has confirmed that the transaction is ongoing and
+        /// includes this partition (KIP-890). Otherwise, transactional data is accepted only while
+        /// its transaction is open here.
         verified: bool,
     },
-    /// A group coordinator that writes the offsets of a transaction. Its records have no sequences, so these are not checked.
+    /// A group coordinator that writes the offsets of a transaction. Its records have no sequences,
+    /// so these are not checked.
     Coordinator {
         /// The same as `verified` in `Origin::Client`.
         verified: bool,
     },
     /// WriteTxnMarkers: the transaction coordinator ends transactions.
     Markers {
-        /// The feature level of `transaction.version`. From 2 on, the coordinator increments the epoch with every marker, so a marker with
-        /// the current epoch is a late one from an earlier transaction.
+        /// The feature level of `transaction.version`. From 2 on, the coordinator increments the
+        /// epoch with every marker, so a marker with the current epoch is a late one from an
+        /// earlier transaction.
         transaction_version: i16,
     },
     /// A leader's log, or our own log during a replay: everything is accepted.
@@ -54,10 +57,12 @@ pub enum AppendCheck {
     Duplicate(KnownBatch),
 }
 
-/// The reason why an append is rejected. This always rejects the whole request: no part of it may reach the log.
+/// The reason why an append is rejected. This always rejects the whole request: no part of it may
+/// reach the log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Rejected {
-    /// A newer instance of the producer has taken over. The client aborts, and requests a new epoch.
+    /// A newer instance of the producer has taken over. The client aborts, and requests a new
+    /// epoch.
     #[error("producer {producer_id} has epoch {known}, but the batch has epoch {found}")]
     StaleEpoch {
         /// The producer.
@@ -115,11 +120,12 @@ impl Rejected {
 }
 
 impl Producers {
-    /// Checks whether `batches`, with the offsets that they would get, may be appended. This changes nothing; call it under the same lock
-    /// as the append.
+    /// Checks whether `batches`, with the offsets that they would get, may be appended. This
+    /// changes nothing; call it under the same lock as the append.
     ///
-    /// Each batch is checked against the state after the previous ones. Only batches that are already in the log count as duplicates, and a
-    /// single duplicate makes the whole append a duplicate.
+    /// Each batch is checked against the state after the previous ones. Only batches that are
+    /// already in the log count as duplicates, and a single duplicate makes the whole append a
+    /// duplicate.
     ///
     /// # Errors
     /// [`Rejected`], with the error code for the client.
@@ -128,7 +134,8 @@ impl Producers {
         batches: &[ProducedBatch],
         origin: Origin,
     ) -> Result<AppendCheck, Rejected> {
-        // The producer states after the earlier batches of this append. With a single batch, this stays empty and allocates nothing.
+        // The producer states after the earlier batches of this append. With a single batch, this
+        // stays empty and allocates nothing.
         let mut ahead: Vec<(ProducerId, ProducerState)> = Vec::new();
         for (at, batch) in batches.iter().enumerate() {
             if batch.producer_id == ProducerId::NONE {
@@ -187,7 +194,8 @@ fn check_data(
         let vouched = !batch.is_transactional_data() || origin.vouches_for_transaction();
         return if vouched { Ok(()) } else { Err(invalid) };
     };
-    // This comes before the check of the transaction: a fenced client must learn that it is fenced, since it can recover from that.
+    // This comes before the check of the transaction: a fenced client must learn that it is fenced,
+    // since it can recover from that.
     check_epoch(state, batch, batch.producer_epoch < state.epoch)?;
     let open = state.open_since.is_some();
     let continues = open && state.epoch == batch.producer_epoch;
@@ -236,8 +244,8 @@ fn check_marker(
     origin: Origin,
 ) -> Result<(), Rejected> {
     let Some(state) = state else { return Ok(()) };
-    // From version 2 on, a marker with the current epoch is late, unless no transaction is open: then the marker was already written, and
-    // the response was lost (KAFKA-19999).
+    // From version 2 on, a marker with the current epoch is late, unless no transaction is open:
+    // then the marker was already written, and the response was lost (KAFKA-19999).
     let raises = matches!(origin, Origin::Markers { transaction_version: 2.. });
     let late = raises && batch.producer_epoch == state.epoch && state.open_since.is_some();
     check_epoch(state, batch, batch.producer_epoch < state.epoch || late)?;

@@ -1,9 +1,10 @@
 //! Producers: the state that a partition keeps about its idempotent and transactional producers.
 //!
-//! A producer that gets no response sends its batch again. The log must then contain the batch once, and the producer must learn its
-//! offsets. For this purpose, producers number their records (KIP-98): every batch has a producer ID, an epoch, and the sequence number of
-//! its first record. This module stores the epoch and the last five batches of each producer ID. Five are enough, because a client keeps at
-//! most five requests in flight, and retries only those.
+//! A producer that gets no response sends its batch again. The log must then contain the batch
+//! once, and the producer must learn its offsets. For this purpose, producers number their records
+//! (KIP-98): every batch has a producer ID, an epoch, and the sequence number of its first record.
+//! This module stores the epoch and the last five batches of each producer ID. Five are enough,
+//! because a client keeps at most five requests in flight, and retries only those.
 //!
 //! The callers use it like this:
 //!
@@ -15,14 +16,16 @@
 //! roll, clean shutdown ─► snapshot() ─► <offset>.snapshot
 //! ```
 //!
-//! [`Producers::check`] changes nothing, [`Producers::apply`] cannot fail, and replaying the batches after a snapshot restores exactly the
-//! same state.
+//! [`Producers::check`] changes nothing, [`Producers::apply`] cannot fail, and replaying the
+//! batches after a snapshot restores exactly the same state.
 //!
-//! Transactions are tracked only as far as the log needs them: the start of each open one determines the last stable offset, and the
-//! aborted ones are written to the `.txnindex`. The transaction coordinator decides whether a transaction may continue, and
-//! [`Origin`] carries that decision.
+//! Transactions are tracked only as far as the log needs them: the start of each open one
+//! determines the last stable offset, and the aborted ones are written to the `.txnindex`. The
+//! transaction coordinator decides whether a transaction may continue, and [`Origin`] carries that
+//! decision.
 //!
-//! This module does not assign epochs (InitProducerId does), and does no I/O: the log stores the result of [`Producers::snapshot`].
+//! This module does not assign epochs (InitProducerId does), and does no I/O: the log stores the
+//! result of [`Producers::snapshot`].
 
 mod batch;
 mod check;
@@ -46,10 +49,12 @@ pub use self::state::{KnownBatch, ProducerState, WINDOW};
 
 /// The state of all producers that a partition tracks.
 ///
-/// Invariant: a producer has an open transaction if and only if [`ProducerState::open_since`] is set.
+/// Invariant: a producer has an open transaction if and only if [`ProducerState::open_since`] is
+/// set.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Producers {
-    /// Boxed, so that the map of a partition with one producer takes 400 bytes instead of two thousand.
+    /// Boxed, so that the map of a partition with one producer takes 400 bytes instead of two
+    /// thousand.
     producers: BTreeMap<ProducerId, Box<ProducerState>>,
     transactions: Transactions,
     /// The offset below which every batch has been applied.
@@ -61,11 +66,11 @@ pub struct Producers {
 /// Limits on how many producers are tracked, and for how long.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Limits {
-    /// `producer.id.expiration.ms`: the time after which an idle producer is forgotten. Its next batch may have any sequence, like that of
-    /// a new producer.
+    /// `producer.id.expiration.ms`: the time after which an idle producer is forgotten. Its next
+    /// batch may have any sequence, like that of a new producer.
     pub expiration_ms: i64,
-    /// The maximum number of tracked producers. A client can get new producer IDs freely, so without a limit their state could exhaust
-    /// memory.
+    /// The maximum number of tracked producers. A client can get new producer IDs freely, so
+    /// without a limit their state could exhaust memory.
     pub producers_max: usize,
 }
 
@@ -80,12 +85,14 @@ impl Producers {
         }
     }
 
-    /// Applies a batch that is in the log, whatever its origin. If the batch ended a transaction, returns that transaction: an aborted one
-    /// must be added to the segment's `.txnindex` before the next batch is applied.
+    /// Applies a batch that is in the log, whatever its origin. If the batch ended a transaction,
+    /// returns that transaction: an aborted one must be added to the segment's `.txnindex` before
+    /// the next batch is applied.
     ///
-    /// This never fails: a batch that the leader accepted is valid, even if [`Producers::check`] would have rejected it here. `now` is the
-    /// time at which this broker saw the batch. Expiration depends on it and not on the record's timestamp, since a producer that copies
-    /// old data would otherwise be forgotten at once.
+    /// This never fails: a batch that the leader accepted is valid, even if [`Producers::check`]
+    /// would have rejected it here. `now` is the time at which this broker saw the batch.
+    /// Expiration depends on it and not on the record's timestamp, since a producer that copies old
+    /// data would otherwise be forgotten at once.
     pub fn apply(
         &mut self,
         now: TimestampMs,
@@ -107,7 +114,8 @@ impl Producers {
             (Some(first_offset), Kind::Marker(marker)) => {
                 Some(self.transactions.complete(first_offset, batch.last_offset(), marker.outcome))
             }
-            // The transaction continues, or a marker ends one that wrote nothing to this partition, or the batch is not transactional.
+            // The transaction continues, or a marker ends one that wrote nothing to this partition,
+            // or the batch is not transactional.
             _ => None,
         }
     }
@@ -115,26 +123,28 @@ impl Producers {
     /// Notes that every batch below `end` has been applied, including those without a producer ID.
     ///
     /// # Panics
-    /// If `end` is below the current end. After a truncation, the state must be reloaded from a snapshot.
+    /// If `end` is below the current end. After a truncation, the state must be reloaded from a
+    /// snapshot.
     pub fn advance_end(&mut self, end: Offset) {
         assert!(self.end <= end, "the end cannot move back from {} to {end}", self.end);
         self.end = end;
     }
 
-    /// Notes that the log now begins at `start`. Producers are kept even if all of their records are gone: a batch that is sent again is a
-    /// duplicate as long as its producer is tracked.
+    /// Notes that the log now begins at `start`. Producers are kept even if all of their records
+    /// are gone: a batch that is sent again is a duplicate as long as its producer is tracked.
     pub fn advance_start(&mut self, start: Offset) {
         self.transactions.replicated(start);
         self.end = self.end.max(start);
     }
 
-    /// Notes that everything below `high_watermark` is replicated, so that transactions that ended below it are final.
+    /// Notes that everything below `high_watermark` is replicated, so that transactions that ended
+    /// below it are final.
     pub fn advance_high_watermark(&mut self, high_watermark: Offset) {
         self.transactions.replicated(high_watermark);
     }
 
-    /// Returns the last stable offset of a log with this high watermark that begins at `log_start`. Every transaction below it is decided,
-    /// and read-committed consumers read up to it.
+    /// Returns the last stable offset of a log with this high watermark that begins at `log_start`.
+    /// Every transaction below it is decided, and read-committed consumers read up to it.
     pub fn last_stable_offset(&self, high_watermark: Offset, log_start: Offset) -> Offset {
         match self.transactions.first_unstable() {
             Some(unstable) => unstable.max(log_start).min(high_watermark),
@@ -142,8 +152,9 @@ impl Producers {
         }
     }
 
-    /// Forgets producers that were idle for too long. If there are still too many, evicts the oldest, down to 90% of the limit.
-    /// Producers with an open transaction stay. Returns the number of producers removed.
+    /// Forgets producers that were idle for too long. If there are still too many, evicts the
+    /// oldest, down to 90% of the limit. Producers with an open transaction stay. Returns the
+    /// number of producers removed.
     pub fn forget(&mut self, now: TimestampMs, limits: &Limits) -> usize {
         let before = self.producers.len();
         let silent = |state: &ProducerState| {
@@ -163,7 +174,8 @@ impl Producers {
         Some(TimestampMs(touched.get().saturating_add(expiration_ms)))
     }
 
-    /// Forgets up to `count` producers without an open transaction, in the order of their last offsets.
+    /// Forgets up to `count` producers without an open transaction, in the order of their last
+    /// offsets.
     fn forget_oldest(&mut self, count: usize) {
         let idle = self.producers.iter().filter(|(_, state)| state.open_since.is_none());
         let mut by_age: Vec<_> = idle.map(|(id, state)| (state.last_offset(), *id)).collect();
@@ -173,7 +185,8 @@ impl Producers {
         }
     }
 
-    /// Forgets a producer before it expires, unless its transaction is open. Returns whether it did.
+    /// Forgets a producer before it expires, unless its transaction is open. Returns whether it
+    /// did.
     pub fn evict(&mut self, id: ProducerId) -> bool {
         let is_idle = self.producers.get(&id).is_some_and(|state| state.open_since.is_none());
         if is_idle {
@@ -182,7 +195,8 @@ impl Producers {
         is_idle
     }
 
-    /// Forgets the batches of a producer, so that none of them has a duplicate, and its next batch must have the sequence 0.
+    /// Forgets the batches of a producer, so that none of them has a duplicate, and its next batch
+    /// must have the sequence 0.
     pub fn forget_batches(&mut self, id: ProducerId) {
         if let Some(state) = self.producers.get_mut(&id) {
             state.forget_batches();
@@ -194,8 +208,8 @@ impl Producers {
         self.producers.get(&id).map(AsRef::as_ref)
     }
 
-    /// Returns the snapshot to write when the log rolls or closes, or `None` if nothing was applied since the last one. Call
-    /// [`Producers::saved`] once it is on disk.
+    /// Returns the snapshot to write when the log rolls or closes, or `None` if nothing was applied
+    /// since the last one. Call [`Producers::saved`] once it is on disk.
     pub fn snapshot(&self) -> Option<Snapshot> {
         (self.end > self.saved).then(|| Snapshot::of(self))
     }
@@ -210,8 +224,9 @@ impl Producers {
         self.saved
     }
 
-    /// Returns the first offset that no snapshot covers, or `None` if no producer is tracked. A restart replays the batches from there on.
-    /// Such a batch must not be removed before a snapshot covers it: otherwise, after a restart, the log would not recognize a retry of the
+    /// Returns the first offset that no snapshot covers, or `None` if no producer is tracked. A
+    /// restart replays the batches from there on. Such a batch must not be removed before a
+    /// snapshot covers it: otherwise, after a restart, the log would not recognize a retry of the
     /// batch as a duplicate, and would append it again.
     pub fn replay_start(&self) -> Option<Offset> {
         (!self.is_empty()).then_some(self.saved)

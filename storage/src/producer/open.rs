@@ -7,14 +7,16 @@ use protocol::ids::{Offset, ProducerId};
 
 /// The transactions of a partition that hold back the last stable offset.
 ///
-/// A transaction moves through `undecided → unreplicated → gone`: its first record opens it, its marker decides it, and the decision is
-/// final when the high watermark passes the marker. Both maps are ordered by the offset of the transaction's first record, so the first
-/// unstable offset is the smaller of their first keys.
+/// A transaction moves through `undecided → unreplicated → gone`: its first record opens it, its
+/// marker decides it, and the decision is final when the high watermark passes the marker. Both
+/// maps are ordered by the offset of the transaction's first record, so the first unstable offset
+/// is the smaller of their first keys.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Transactions {
     /// The transactions without a marker, by first offset.
     undecided: BTreeMap<Offset, ProducerId>,
-    /// The transactions whose marker is not yet below the high watermark. Maps the first offset to the offset of the marker.
+    /// The transactions whose marker is not yet below the high watermark. Maps the first offset to
+    /// the offset of the marker.
     unreplicated: BTreeMap<Offset, Offset>,
 }
 
@@ -29,8 +31,9 @@ pub struct CompletedTransaction {
     pub last_offset: Offset,
     /// The outcome. Only aborted transactions are added to the index.
     pub outcome: Outcome,
-    /// The last stable offset once the marker is replicated: the first offset of the next transaction without a marker, or the offset after
-    /// this marker. This is part of the index entry.
+    /// The last stable offset once the marker is replicated: the first offset of the next
+    /// transaction without a marker, or the offset after this marker. This is part of the index
+    /// entry.
     pub last_stable_offset: Offset,
 }
 

@@ -1,4 +1,5 @@
-//! A producer snapshot: the file `<end offset>.snapshot`, which saves startup from reading the whole log.
+//! A producer snapshot: the file `<end offset>.snapshot`, which saves startup from reading the
+//! whole log.
 //!
 //! This is Kafka's format, version 1, with big-endian numbers:
 //!
@@ -17,13 +18,14 @@
 //!   transaction began at i64   −1: none is open
 //! ```
 //!
-//! Kafka writes one row per producer, and so remembers one batch instead of five across a restart: a client that retries an earlier one
-//! then gets an out-of-order error. We write a row for each of the last five batches, oldest first. When Kafka reads such a file, a later
-//! row replaces an earlier one with the same ID, so Kafka ends up with the row that it would have written itself. Sapwood keeps all rows.
-//! (`docs/decisions/producer-snapshots.md`)
+//! Kafka writes one row per producer, and so remembers one batch instead of five across a restart:
+//! a client that retries an earlier one then gets an out-of-order error. We write a row for each of
+//! the last five batches, oldest first. When Kafka reads such a file, a later row replaces an
+//! earlier one with the same ID, so Kafka ends up with the row that it would have written itself.
+//! Sapwood keeps all rows. (`docs/decisions/producer-snapshots.md`)
 //!
-//! The CRC and the exact length protect the file's integrity. If a snapshot is damaged, nothing is lost: the caller takes the next older
-//! one, and reads more of the log.
+//! The CRC and the exact length protect the file's integrity. If a snapshot is damaged, nothing is
+//! lost: the caller takes the next older one, and reads more of the log.
 
 use std::collections::BTreeSet;
 
@@ -41,7 +43,8 @@ const COUNT_AT: usize = 6;
 const ROWS_AT: usize = 10;
 const ROW_LEN: usize = 46;
 
-/// A snapshot to be written by atomic replacement. [`file_name`] derives the file's name from the end offset.
+/// A snapshot to be written by atomic replacement. [`file_name`] derives the file's name from the
+/// end offset.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Snapshot {
     /// The snapshot covers every batch below this offset.
@@ -50,7 +53,8 @@ pub struct Snapshot {
     pub bytes: Vec<u8>,
 }
 
-/// The reason why a snapshot is invalid. The caller takes the next older one, or replays the whole log.
+/// The reason why a snapshot is invalid. The caller takes the next older one, or replays the whole
+/// log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum CorruptSnapshot {
     /// The file is shorter or longer than its header says.
@@ -90,8 +94,8 @@ pub fn file_name(end: Offset) -> String {
     format!("{:020}{SUFFIX}", end.get())
 }
 
-/// Returns the snapshots that startup may load for a log from `log_start` to `log_end`, newest first. All others lie outside the log, and
-/// must be deleted.
+/// Returns the snapshots that startup may load for a log from `log_start` to `log_end`, newest
+/// first. All others lie outside the log, and must be deleted.
 pub fn candidates(snapshots: &[Offset], log_start: Offset, log_end: Offset) -> Vec<Offset> {
     let within = |end: &&Offset| **end > log_start && **end <= log_end;
     let mut found: Vec<_> = snapshots.iter().filter(within).copied().collect();
@@ -99,9 +103,10 @@ pub fn candidates(snapshots: &[Offset], log_start: Offset, log_end: Offset) -> V
     found
 }
 
-/// Returns the snapshots that belong to no segment, and must be deleted. A snapshot taken at a roll belongs to the new segment, and is
-/// named after that segment's base offset. Of the other snapshots, only the latest is kept, and only if it lies above every base offset: a
-/// clean shutdown wrote it.
+/// Returns the snapshots that belong to no segment, and must be deleted. A snapshot taken at a roll
+/// belongs to the new segment, and is named after that segment's base offset. Of the other
+/// snapshots, only the latest is kept, and only if it lies above every base offset: a clean
+/// shutdown wrote it.
 pub fn strays(snapshots: &[Offset], segment_bases: &[Offset]) -> Vec<Offset> {
     let bases: BTreeSet<_> = segment_bases.iter().copied().collect();
     let newest = snapshots.iter().max().filter(|newest| bases.last() < Some(newest));
@@ -124,8 +129,8 @@ impl Snapshot {
         Self { end: producers.end(), bytes }
     }
 
-    /// Parses the file for `end`. Its producers count as last seen at `now`, so that a restart expires none of them; see
-    /// [`Producers::forget`].
+    /// Parses the file for `end`. Its producers count as last seen at `now`, so that a restart
+    /// expires none of them; see [`Producers::forget`].
     ///
     /// # Errors
     /// [`CorruptSnapshot`]: the caller continues without this file.
@@ -193,7 +198,8 @@ pub struct Row {
 }
 
 impl Row {
-    /// Returns the rows of a file whose length and checksum are correct, without checking their values.
+    /// Returns the rows of a file whose length and checksum are correct, without checking their
+    /// values.
     pub fn read_all(bytes: &[u8]) -> Result<Vec<Self>, CorruptSnapshot> {
         Ok(cut(bytes)?.iter().map(Self::read).collect())
     }
@@ -256,7 +262,8 @@ impl Row {
     }
 }
 
-/// Writes a row for each tracked batch of the producer, or a single row if it has no batches. Returns the number of rows.
+/// Writes a row for each tracked batch of the producer, or a single row if it has no batches.
+/// Returns the number of rows.
 fn write_rows(into: &mut Vec<u8>, producer_id: ProducerId, state: &ProducerState) -> i32 {
     let mut row = Row {
         producer_id,

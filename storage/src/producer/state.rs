@@ -16,7 +16,8 @@ pub struct KnownBatch {
     pub last_offset: Offset,
     /// The difference between its last and first offset, and between its last and first sequence.
     pub offset_delta: i32,
-    /// The largest timestamp of its records, which is returned as the log append time in the response to a duplicate.
+    /// The largest timestamp of its records, which is returned as the log append time in the
+    /// response to a duplicate.
     pub timestamp: TimestampMs,
 }
 
@@ -55,7 +56,8 @@ pub struct ProducerState {
     pub coordinator_epoch: i32,
     /// The latest timestamp in the last batch or marker, for DescribeProducers.
     pub last_timestamp: TimestampMs,
-    /// The time at which this broker last saw a batch or marker of the producer. Expiration depends on it.
+    /// The time at which this broker last saw a batch or marker of the producer. Expiration depends
+    /// on it.
     pub touched: TimestampMs,
     /// The first offset of the open transaction, if there is one.
     pub open_since: Option<Offset>,
@@ -102,7 +104,8 @@ impl ProducerState {
         self.last_batch().map_or(Offset(-1), |batch| batch.last_offset)
     }
 
-    /// Returns the batch with exactly this epoch and these sequences, if it was one of the last five.
+    /// Returns the batch with exactly this epoch and these sequences, if it was one of the last
+    /// five.
     ///
     /// A batch of a transaction that has ended is never returned. That transaction may have been
     /// aborted, and a client that reuses its sequences would be told that other records are stored.
@@ -118,8 +121,9 @@ impl ProducerState {
         (is_open || !batch.is_transactional_data()).then_some(known)
     }
 
-    /// Applies a batch of this producer. A different epoch, whether higher or (on a replica) lower, clears the tracked batches. So does
-    /// a sequence that starts over: the leader has forgotten the earlier ones.
+    /// Applies a batch of this producer. A different epoch, whether higher or (on a replica) lower,
+    /// clears the tracked batches. So does a sequence that starts over: the leader has forgotten
+    /// the earlier ones.
     pub(super) fn fold(&mut self, batch: &ProducedBatch) {
         let starts_over =
             batch.base_sequence == Sequence(0) && self.last_sequence().plus(1) != Sequence(0);

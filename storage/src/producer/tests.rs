@@ -50,7 +50,8 @@ fn after(batches: &[ProducedBatch]) -> Producers {
     producers
 }
 
-/// Returns the response that a client would get for a batch: the offsets of a duplicate, or an error code.
+/// Returns the response that a client would get for a batch: the offsets of a duplicate, or an
+/// error code.
 fn send(
     producers: &Producers,
     origin: Origin,
@@ -333,7 +334,8 @@ fn a_snapshot_is_due_whenever_the_log_has_grown() {
     assert_eq!(quiet.snapshot(), None, "nothing new");
 }
 
-/// A step of the simulation: a client sends or retries a batch, a transaction begins or ends, or the broker restarts.
+/// A step of the simulation: a client sends or retries a batch, a transaction begins or ends, or
+/// the broker restarts.
 #[derive(Clone, Debug)]
 enum Step {
     Send { id: i64, records: i32 },
@@ -483,7 +485,8 @@ proptest! {
                     if let Some(snapshot) = producers.snapshot() {
                         producers = Snapshot::load(snapshot.end, &snapshot.bytes, NOW).expect("just written");
                         prop_assert_eq!(Snapshot::of(&producers), snapshot);
-                        // A snapshot does not record which markers are replicated, so the high watermark starts at the log's end.
+                        // A snapshot does not record which markers are replicated, so the high
+                        // watermark starts at the log's end.
                         model.high_watermark = model.end();
                     }
                     for (id, state) in closed.iter() {

@@ -1,4 +1,5 @@
-//! An incremental segment: an object with the newest batches of many partitions, which no remote segment has yet. Only backups need incremental segments.
+//! An incremental segment: an object with the newest batches of many partitions, which no remote
+//! segment has yet. Only backups need incremental segments.
 //!
 //! ```text
 //! incremental-segments/<chain>/<node id>_<number>_<length of its directory>_<length>_<CRC-32>
@@ -30,7 +31,8 @@ pub struct IncrementalSegmentName {
     pub crc: u32,
 }
 
-/// Identifies the batches that one leader has put into incremental segments, without a gap and without a truncation in between.
+/// Identifies the batches that one leader has put into incremental segments, without a gap and
+/// without a truncation in between.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct SliceSequence {
     /// The incremental series of those incremental segments.

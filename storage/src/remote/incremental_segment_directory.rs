@@ -1,4 +1,5 @@
-//! The directory of an incremental segment, which precedes its batches in the same object. `FORMAT.md` has the layout.
+//! The directory of an incremental segment, which precedes its batches in the same object.
+//! `FORMAT.md` has the layout.
 
 use bytes::{Buf, BufMut, Bytes};
 use protocol::ids::{Offset, PartitionIndex, TopicId};

@@ -1,4 +1,5 @@
-//! A remote log: the metadata of an uploaded partition. It grows with each leader that uploads, not with each object.
+//! A remote log: the metadata of an uploaded partition. It grows with each leader that uploads, not
+//! with each object.
 
 use std::cmp::Ordering;
 use std::sync::Arc;
@@ -14,15 +15,18 @@ pub struct RemoteLog {
     pub start: Offset,
     /// The leader epoch of the last record in the last epoch range.
     pub last_epoch: LeaderEpoch,
-    /// They ascend without overlaps, and each ends after `start`. A gap means that a leader had lost those records.
+    /// They ascend without overlaps, and each ends after `start`. A gap means that a leader had
+    /// lost those records.
     pub epoch_ranges: Arc<[EpochRange]>,
-    /// True if its remote segments are a copy of a compacted log. Clients never read them, and a restore downloads them.
+    /// True if its remote segments are a copy of a compacted log. Clients never read them, and a
+    /// restore downloads them.
     pub is_compacted: bool,
     /// The generation of the epoch ranges, if it is compacted.
     pub generation: Generation,
 }
 
-/// A full copy of a compacted log, and the remote segments that continue it. A later generation replaces all of them.
+/// A full copy of a compacted log, and the remote segments that continue it. A later generation
+/// replaces all of them.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Generation {
     /// Grows with each full copy.
@@ -47,7 +51,8 @@ pub struct EpochRange {
 pub struct RemoteUpdate {
     /// The new log start offset.
     pub start: Offset,
-    /// The new last epoch range, and the leader epoch of its last record. It replaces one with the same id.
+    /// The new last epoch range, and the leader epoch of its last record. It replaces one with the
+    /// same id.
     pub epoch_range: Option<(EpochRange, LeaderEpoch)>,
     /// The generation that a compacted log has with that epoch range.
     pub generation: Option<Generation>,
@@ -82,7 +87,8 @@ impl RemoteLog {
             })
     }
 
-    /// Returns whether the current leader may still commit a remote segment that it has uploaded. Once this is false, it stays false.
+    /// Returns whether the current leader may still commit a remote segment that it has uploaded.
+    /// Once this is false, it stays false.
     pub fn may_gain(&self, remote_segment: &RemoteSegment) -> bool {
         match self
             .is_compacted
@@ -93,7 +99,8 @@ impl RemoteLog {
         }
     }
 
-    /// Returns the part of a leader's proposal that moves the log forward. A late or repeated one thus does no harm.
+    /// Returns the part of a leader's proposal that moves the log forward. A late or repeated one
+    /// thus does no harm.
     pub fn admit(&self, proposal: RemoteUpdate) -> RemoteUpdate {
         let order = self.compare_generation(&proposal);
         let has_records = |epoch_range: &EpochRange, start: Offset| {
@@ -103,7 +110,8 @@ impl RemoteLog {
             && (self.is_compacted || self.epoch_ranges.is_empty())
             && proposal.epoch_range.is_some_and(|(it, _)| has_records(&it, proposal.start));
         if is_full_copy {
-            // After an unclean election, it may begin and end before the remote segments that it replaces.
+            // After an unclean election, it may begin and end before the remote segments that it
+            // replaces.
             return proposal;
         }
         let start = proposal.start.max(self.start);

@@ -1,4 +1,5 @@
-//! A remote segment: an object with consecutive batches of one partition. Its name has all that retention and searches need, so a listing is the index.
+//! A remote segment: an object with consecutive batches of one partition. Its name has all that
+//! retention and searches need, so a listing is the index.
 //!
 //! ```text
 //! remote-segments/<topic id>/<partition>/<first offset>_<end offset>_<range's epoch>_<range's number>_<last epoch>_<youngest>_<bytes>
@@ -35,8 +36,9 @@ pub struct RemoteSegment {
 pub struct EpochRangeId {
     /// The epoch of the leader that uploads it. No later leader can extend it.
     pub epoch: LeaderEpoch,
-    /// A random number, because a copy of the cluster reaches the same epochs with other records. In a compacted log, its upper half
-    /// is the number of the epoch range's [generation](super::Generation).
+    /// A random number, because a copy of the cluster reaches the same epochs with other records.
+    /// In a compacted log, its upper half is the number of the epoch range's
+    /// [generation](super::Generation).
     pub number: u64,
 }
 
@@ -46,7 +48,8 @@ impl EpochRangeId {
         Self { epoch, number: (u64::from(generation) << 32) | (random & u64::from(u32::MAX)) }
     }
 
-    /// Returns the number of the epoch range's generation. It has a meaning only in a compacted log.
+    /// Returns the number of the epoch range's generation. It has a meaning only in a compacted
+    /// log.
     pub fn generation(self) -> u32 {
         (self.number >> 32) as u32
     }
@@ -67,7 +70,8 @@ impl RemoteSegmentName {
         format!("{REMOTE_SEGMENTS_PREFIX}{}/{index}/", topic.0.simple())
     }
 
-    /// Returns a string that sorts just before the keys of a partition's remote segments that begin at this offset or later.
+    /// Returns a string that sorts just before the keys of a partition's remote segments that begin
+    /// at this offset or later.
     pub fn key_before(partition: (TopicId, PartitionIndex), first: Offset) -> String {
         format!("{}{:020}", Self::prefix(partition), first.get())
     }

@@ -1,4 +1,5 @@
-//! The index of a remote segment, which follows its batches in the same object. `FORMAT.md` has the layout.
+//! The index of a remote segment, which follows its batches in the same object. `FORMAT.md` has the
+//! layout.
 
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -41,7 +42,8 @@ struct Block {
 }
 
 impl RemoteSegmentIndex {
-    /// Indexes the batches of a remote segment. `aborted` has the aborted transactions that overlap it, even if their markers lie beyond it.
+    /// Indexes the batches of a remote segment. `aborted` has the aborted transactions that overlap
+    /// it, even if their markers lie beyond it.
     pub fn build(
         name: &RemoteSegmentName,
         batches: &[RecordBatch],
@@ -124,8 +126,8 @@ impl RemoteSegmentIndex {
         Ok(index)
     }
 
-    /// Returns the positions of whole blocks: the one with the first batch that ends after `from`, and as many more as `bytes` need.
-    /// The range is empty if there is no such batch.
+    /// Returns the positions of whole blocks: the one with the first batch that ends after `from`,
+    /// and as many more as `bytes` need. The range is empty if there is no such batch.
     pub fn range(&self, from: Offset, bytes: u64) -> Range<u64> {
         let first = self.blocks.partition_point(|block| block.end <= from);
         let (_, start) = self.start_of(first);
@@ -192,7 +194,8 @@ fn blocks_of(batches: &[RecordBatch]) -> Vec<Block> {
     blocks
 }
 
-/// Keeps the transactions that have one of these batches, so that the size of a remote segment limits that of its index.
+/// Keeps the transactions that have one of these batches, so that the size of a remote segment
+/// limits that of its index.
 fn with_batches(
     mut aborted: Vec<AbortedTransaction>,
     batches: &[RecordBatch],

@@ -1,8 +1,9 @@
 //! The aborted transactions of a segment, in memory and in the index file.
 //!
-//! Readers can rebuild the other indexes if they are damaged, but this one is trusted: a missing entry would show aborted records to
-//! consumers. A flush therefore syncs the index before it reports the markers as durable, and a replay of the log corrects the file.
-//! Readers refuse a file that contradicts its [checksum](super::txn_checksum).
+//! Readers can rebuild the other indexes if they are damaged, but this one is trusted: a missing
+//! entry would show aborted records to consumers. A flush therefore syncs the index before it
+//! reports the markers as durable, and a replay of the log corrects the file. Readers refuse a file
+//! that contradicts its [checksum](super::txn_checksum).
 
 use std::io::{self, IoSlice};
 use std::ops::Range;
@@ -46,7 +47,8 @@ enum Known {
 const ENTRIES_KEPT: usize = 16;
 
 impl Segment {
-    /// Notes that the segment has neither an index nor its checksum, which saves readers the look for them.
+    /// Notes that the segment has neither an index nor its checksum, which saves readers the look
+    /// for them.
     pub(crate) fn record_nothing_aborted(&self) {
         lock(&self.aborted).known = Known::Nothing;
     }
@@ -66,11 +68,13 @@ impl Segment {
         }
     }
 
-    /// Like [`TxnIndex::collect`], for all transactions that were aborted in this segment, including those that the file lacks.
+    /// Like [`TxnIndex::collect`], for all transactions that were aborted in this segment,
+    /// including those that the file lacks.
     ///
     /// # Errors
-    /// [`NotFound`](io::ErrorKind::NotFound) if the segment is no longer part of the log. The reader must then start again.
-    /// [`InvalidData`](io::ErrorKind::InvalidData) if the file is damaged.
+    /// [`NotFound`](io::ErrorKind::NotFound) if the segment is no longer part of the log. The
+    /// reader must then start again. [`InvalidData`](io::ErrorKind::InvalidData) if the file is
+    /// damaged.
     pub(crate) fn collect_aborted(
         &self,
         offsets: &Range<Offset>,
@@ -132,8 +136,8 @@ impl Segment {
         aborted.known = Known::Blocks(Arc::new(blocks));
     }
 
-    /// Writes and syncs the entries that the file lacks. Returns whether there were any; if so, the caller must sync the directory. This
-    /// blocks.
+    /// Writes and syncs the entries that the file lacks. Returns whether there were any; if so, the
+    /// caller must sync the directory. This blocks.
     pub(crate) fn save_aborted(&self) -> Result<bool, WriteFileError> {
         let surplus = lock(&self.surplus);
         let (saved, count, bytes) = {
@@ -158,8 +162,9 @@ impl Segment {
         Ok(true)
     }
 
-    /// Makes the file agree with the batches: `found` replaces all entries whose markers lie at or after `from`. Returns whether the file
-    /// has changed; if so, the caller must sync the directory. This blocks.
+    /// Makes the file agree with the batches: `found` replaces all entries whose markers lie at or
+    /// after `from`. Returns whether the file has changed; if so, the caller must sync the
+    /// directory. This blocks.
     pub(crate) fn replace_aborted(
         &self,
         from: Offset,
@@ -168,8 +173,8 @@ impl Segment {
         let _writing = lock(&self.surplus);
         let path = self.path(FileKind::TransactionIndex);
         if let Some(file) = if_exists(self.disk().open(&path, OpenMode::Write))? {
-            // The last process may have been killed before its sync, or the sync may have failed. In both cases, the page cache may show
-            // entries that are not on disk.
+            // The last process may have been killed before its sync, or the sync may have failed.
+            // In both cases, the page cache may show entries that are not on disk.
             file.forget_cached(0..u64::MAX)?;
             file.sync()?;
         }
@@ -199,7 +204,8 @@ impl Segment {
         TxnChecksum::extend(self, index.map_or(0, |index| index.len));
     }
 
-    /// Returns all entries. It blocks, reads the file again, and fails if it is damaged: a rewritten segment must keep all entries.
+    /// Returns all entries. It blocks, reads the file again, and fails if it is damaged: a
+    /// rewritten segment must keep all entries.
     pub(crate) fn read_aborted(&self) -> io::Result<TxnIndex> {
         let surplus = lock(&self.surplus);
         let mut content = self.aborted_file(*surplus)?;
@@ -213,7 +219,8 @@ impl Segment {
         index.map_err(|error| io::Error::new(io::ErrorKind::InvalidData, error))
     }
 
-    /// Returns the file's content. A missing file counts as empty only while the segment is part of the log.
+    /// Returns the file's content. A missing file counts as empty only while the segment is part of
+    /// the log.
     fn aborted_file(&self, surplus: UnusedSpace) -> io::Result<Vec<u8>> {
         if matches!(surplus, UnusedSpace::Gone) {
             return Err(io::ErrorKind::NotFound.into());

@@ -1,10 +1,12 @@
 //! Reads whole batches from a segment's file in order, a megabyte at a time.
 //!
-//! This is for callers that must see every byte: recovery, compaction, and tools that inspect files in an unknown state. Data that is not a
-//! batch is reported instead of skipped, because the start of the next batch cannot be found.
+//! This is for callers that must see every byte: recovery, compaction, and tools that inspect files
+//! in an unknown state. Data that is not a batch is reported instead of skipped, because the start
+//! of the next batch cannot be found.
 //!
-//! A broker may be writing to the file. It appends by copying into a memory map, and other processes may see the bytes appear in any order,
-//! so the very last batch may be incomplete for a moment. Such a batch can be read again with [`Batches::rewind`].
+//! A broker may be writing to the file. It appends by copying into a memory map, and other
+//! processes may see the bytes appear in any order, so the very last batch may be incomplete for a
+//! moment. Such a batch can be read again with [`Batches::rewind`].
 
 use std::io;
 use std::sync::Arc;
@@ -61,7 +63,8 @@ pub enum Piece {
 }
 
 impl Batches {
-    /// Creates a reader for the data between two positions of a file. The first must be the start of a batch, or the end of the data.
+    /// Creates a reader for the data between two positions of a file. The first must be the start
+    /// of a batch, or the end of the data.
     pub fn new(file: Arc<AnyFile>, position: u64, end: u64) -> Self {
         Self { file, position, end, chunk: Bytes::new(), chunk_at: position }
     }
@@ -104,7 +107,8 @@ impl Batches {
         }
     }
 
-    /// Returns the next batch. Fails if its checksum is wrong, or if there is anything other than batches up to the end.
+    /// Returns the next batch. Fails if its checksum is wrong, or if there is anything other than
+    /// batches up to the end.
     pub(crate) fn next_intact(&mut self) -> Result<Option<RecordBatch>, WalkError> {
         let position = self.position;
         let cause = match self.next()? {
@@ -125,7 +129,8 @@ impl Batches {
         Ok(head.first_chunk().map(|bytes| Offset(i64::from_be_bytes(*bytes))))
     }
 
-    /// Returns whether an intact message of format 0 or 1 begins at a position. Only an adopted log can have one.
+    /// Returns whether an intact message of format 0 or 1 begins at a position. Only an adopted log
+    /// can have one.
     pub(crate) fn has_message_at(&mut self, position: u64) -> io::Result<bool> {
         let head = self.bytes(position, LOG_OVERHEAD as u64)?;
         let length = head.last_chunk::<4>().map_or(0, |length| u32::from_be_bytes(*length));

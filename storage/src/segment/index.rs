@@ -1,8 +1,10 @@
-//! The offset index of a segment: the position in the file at which to start searching for an offset (`.index`).
+//! The offset index of a segment: the position in the file at which to start searching for an
+//! offset (`.index`).
 //!
-//! An entry has eight bytes, big-endian: the last offset of a batch, relative to the segment's base, and the batch's position. One is
-//! written for the first batch that begins more than `index.interval.bytes` after the last entry, and never for the first batch of a
-//! segment. Relative offsets and positions fit into 31 bits; a segment is rolled before they overflow.
+//! An entry has eight bytes, big-endian: the last offset of a batch, relative to the segment's
+//! base, and the batch's position. One is written for the first batch that begins more than
+//! `index.interval.bytes` after the last entry, and never for the first batch of a segment.
+//! Relative offsets and positions fit into 31 bits; a segment is rolled before they overflow.
 
 use protocol::ids::Offset;
 

@@ -1,7 +1,7 @@
 //! An index file that is searched in place, with a few small reads.
 //!
-//! It is not mapped: an unreadable sector would raise SIGBUS, and so would a file that a truncation has
-//! shortened. Its descriptor counts against the budget of [open files](crate::files).
+//! It is not mapped: an unreadable sector would raise SIGBUS, and so would a file that a truncation
+//! has shortened. Its descriptor counts against the budget of [open files](crate::files).
 
 use std::io;
 use std::sync::{Arc, Mutex};

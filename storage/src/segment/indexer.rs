@@ -61,7 +61,8 @@ impl Indexer {
     }
 }
 
-/// Returns the entry for the batch's max timestamp if that exceeds `largest`. Otherwise, returns `largest`.
+/// Returns the entry for the batch's max timestamp if that exceeds `largest`. Otherwise, returns
+/// `largest`.
 pub(crate) fn larger(largest: Option<TimeEntry>, batch: &PositionedHeader) -> Option<TimeEntry> {
     let header = &batch.header;
     let found = TimeEntry { timestamp: header.max_timestamp, offset: header.last_offset() };
@@ -71,7 +72,8 @@ pub(crate) fn larger(largest: Option<TimeEntry>, batch: &PositionedHeader) -> Op
     }
 }
 
-/// Returns whether an entry may follow the last one of a time index. An entry without a timestamp never does.
+/// Returns whether an entry may follow the last one of a time index. An entry without a timestamp
+/// never does.
 pub(crate) fn may_follow(entry: TimeEntry, last: Option<&TimeEntry>) -> bool {
     entry.timestamp.get() >= 0 && last.is_none_or(|last| entry.follows(*last))
 }

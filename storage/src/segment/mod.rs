@@ -10,15 +10,17 @@
 //!
 //! # Space
 //!
-//! The active segment's file is longer than its data: it is preallocated in steps that double, so that an append is just a memory copy,
-//! which cannot fail, and a sync writes no metadata. The space after the data is zeros. A batch header is never all zeros (its magic is 2),
-//! so a segment ends where zeros begin. The unused space is trimmed when the segment is sealed or closed.
+//! The active segment's file is longer than its data: it is preallocated in steps that double, so
+//! that an append is just a memory copy, which cannot fail, and a sync writes no metadata. The
+//! space after the data is zeros. A batch header is never all zeros (its magic is 2), so a segment
+//! ends where zeros begin. The unused space is trimmed when the segment is sealed or closed.
 //!
 //! # Indexes
 //!
-//! Correctness does not depend on the offset and time indexes. Their files are created when the first entries are saved, checked where
-//! they are read, and rebuilt from the batches if they are missing or wrong. Only a clean shutdown syncs one of them, the newest time index.
-//! The index of [aborted transactions](txn_index) is trusted, and therefore synced.
+//! Correctness does not depend on the offset and time indexes. Their files are created when the
+//! first entries are saved, checked where they are read, and rebuilt from the batches if they are
+//! missing or wrong. Only a clean shutdown syncs one of them, the newest time index. The index of
+//! [aborted transactions](txn_index) is trusted, and therefore synced.
 
 mod aborted;
 mod batches;
@@ -90,7 +92,8 @@ enum UnusedSpace {
     Gone,
 }
 
-/// The number of index entries to collect before they are written: a page of the offset index, which covers about two megabytes of data.
+/// The number of index entries to collect before they are written: a page of the offset index,
+/// which covers about two megabytes of data.
 const ENTRIES_SAVED_TOGETHER: usize = 512;
 /// A segment up to this size needs no index: it is scanned from its start.
 const UNINDEXED_MAX: u64 = 1 << 20;
@@ -119,8 +122,9 @@ impl Segment {
         })
     }
 
-    /// Creates a segment that was found with a file of `len` bytes, and with these numbers of index entries. A missing index that
-    /// should exist is treated as having one entry, so that the first search finds it incomplete and rebuilds it.
+    /// Creates a segment that was found with a file of `len` bytes, and with these numbers of index
+    /// entries. A missing index that should exist is treated as having one entry, so that the first
+    /// search finds it incomplete and rebuilds it.
     pub(crate) fn existing(
         files: &OpenFiles,
         dir: &Arc<Path>,
@@ -198,13 +202,15 @@ impl Segment {
         }
     }
 
-    /// Seals the segment with this size. The unused space can then be released with [`Segment::trim`].
+    /// Seals the segment with this size. The unused space can then be released with
+    /// [`Segment::trim`].
     pub(crate) fn seal(&self, size: u64, largest: Option<TimeEntry>) {
         *lock(&self.surplus) = UnusedSpace::Uncut(size);
         *lock(&self.largest) = largest;
     }
 
-    /// Returns the largest timestamp of a sealed segment, if it is already known; see [`View::largest`].
+    /// Returns the largest timestamp of a sealed segment, if it is already known; see
+    /// [`View::largest`].
     pub(crate) fn known_largest(&self) -> Option<TimeEntry> {
         *lock(&self.largest)
     }
@@ -220,7 +226,8 @@ impl Segment {
         self.log.set_retired(true);
     }
 
-    /// Undoes [`Segment::retire`] while the files still exist. `sealed_size` is `None` for the active segment.
+    /// Undoes [`Segment::retire`] while the files still exist. `sealed_size` is `None` for the
+    /// active segment.
     pub(crate) fn reinstate(&self, sealed_size: Option<u64>) {
         *lock(&self.surplus) = sealed_size.map_or(UnusedSpace::Growing, UnusedSpace::Cut);
         self.log.set_retired(false);
@@ -249,7 +256,8 @@ impl Segment {
         *lock(&self.surplus) = UnusedSpace::Growing;
     }
 
-    /// Truncates a sealed segment's file to its data. Returns the file if it must be synced afterwards. This blocks.
+    /// Truncates a sealed segment's file to its data. Returns the file if it must be synced
+    /// afterwards. This blocks.
     pub(crate) fn trim(&self) -> io::Result<Option<Arc<AnyFile>>> {
         let mut surplus = lock(&self.surplus);
         if let UnusedSpace::Uncut(size) = *surplus {
@@ -258,7 +266,8 @@ impl Segment {
             if file.size()? > size {
                 file.set_len(size)?;
             }
-            // Only the file's owner may set the time. Otherwise the file keeps the time of the cut, which is later.
+            // Only the file's owner may set the time. Otherwise the file keeps the time of the cut,
+            // which is later.
             drop(file.set_modified(written));
             *surplus = UnusedSpace::Cut(size);
             return Ok(Some(file));
@@ -266,8 +275,8 @@ impl Segment {
         Ok(None)
     }
 
-    /// Writes the entries of both indexes that are only in memory, since recovery can only skip the batches that both cover. Unless
-    /// `all` is set, does so only if they fill a page. This blocks.
+    /// Writes the entries of both indexes that are only in memory, since recovery can only skip the
+    /// batches that both cover. Unless `all` is set, does so only if they fill a page. This blocks.
     pub(crate) fn save_indexes(&self, all: bool) -> io::Result<()> {
         let surplus = lock(&self.surplus);
         let is_due = all || self.offsets().unsaved() >= ENTRIES_SAVED_TOGETHER;
@@ -278,8 +287,8 @@ impl Segment {
         save(self.disk(), &self.path(FileKind::TimeIndex), &self.times)
     }
 
-    /// Syncs the time index if it has changed, because a start after a clean shutdown trusts it up to the last offset entry. This
-    /// blocks.
+    /// Syncs the time index if it has changed, because a start after a clean shutdown trusts it up
+    /// to the last offset entry. This blocks.
     pub(crate) fn sync_time_index(&self) -> io::Result<()> {
         if self.offsets().len() == 0 || !self.times().is_written() {
             return Ok(());
@@ -331,7 +340,8 @@ impl Segment {
         rewrite_or_remove(self.disk(), &self.path(FileKind::TimeIndex), &self.times)
     }
 
-    /// Removes the index entries of batches at or after `offset` or `position`, from memory and durably from the files. This blocks.
+    /// Removes the index entries of batches at or after `offset` or `position`, from memory and
+    /// durably from the files. This blocks.
     pub(crate) fn truncate_indexes(&self, offset: Offset, position: u64) -> io::Result<()> {
         let _writing = lock(&self.surplus);
         let index = self.path(FileKind::OffsetIndex);

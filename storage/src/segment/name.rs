@@ -1,4 +1,5 @@
-//! The names of a segment's files: as in Kafka, twenty digits of base offset, and a suffix for the content.
+//! The names of a segment's files: as in Kafka, twenty digits of base offset, and a suffix for the
+//! content.
 
 use std::path::{Path, PathBuf};
 
@@ -37,7 +38,8 @@ pub enum FileState {
 /// The name of a segment's file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct FileName {
-    /// The offset of the segment's first record; for a snapshot, the offset after the last record that it covers.
+    /// The offset of the segment's first record; for a snapshot, the offset after the last record
+    /// that it covers.
     pub base: Offset,
     /// The file's content.
     pub kind: FileKind,
@@ -49,7 +51,8 @@ pub struct FileName {
 const DIGITS: usize = 20;
 
 impl FileKind {
-    /// All kinds, in the order in which files are removed. The `.log` file goes first, so an interrupted removal leaves no batches behind.
+    /// All kinds, in the order in which files are removed. The `.log` file goes first, so an
+    /// interrupted removal leaves no batches behind.
     pub const ALL: [Self; 6] = [
         Self::Log,
         Self::OffsetIndex,

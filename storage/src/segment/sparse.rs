@@ -1,8 +1,10 @@
 //! A sparse index: a sorted file of fixed-size entries, one for every few kilobytes of a segment.
 //!
-//! The newest entries are kept in memory and written a page at a time, because a system call per entry would cost more than the append
-//! itself. Correctness does not depend on the file: entries must ascend, so missing or torn ones are detected and rebuilt from the segment.
-//! Older entries are [searched in the file](super::index_file); until a search needs them, the index costs nothing.
+//! The newest entries are kept in memory and written a page at a time, because a system call per
+//! entry would cost more than the append itself. Correctness does not depend on the file: entries
+//! must ascend, so missing or torn ones are detected and rebuilt from the segment. Older entries
+//! are [searched in the file](super::index_file); until a search needs them, the index costs
+//! nothing.
 
 use std::fmt;
 use std::io::{self, IoSlice};
@@ -38,7 +40,8 @@ pub(super) enum Floor<E> {
     InFile(Arc<IndexFile<E>>, usize),
 }
 
-/// An index of one segment. The file has `saved` entries; `tail` holds the last entries, saved or not.
+/// An index of one segment. The file has `saved` entries; `tail` holds the last entries, saved or
+/// not.
 #[derive(Clone, Debug)]
 pub(crate) struct Sparse<E> {
     base: Offset,
@@ -103,7 +106,8 @@ impl<E: Entry> Sparse<E> {
         self.tail.push(entry);
     }
 
-    /// Returns the last entry for which `holds` is true. It must be true for a prefix of all entries. `slot` creates a slot for the file.
+    /// Returns the last entry for which `holds` is true. It must be true for a prefix of all
+    /// entries. `slot` creates a slot for the file.
     pub(super) fn floor(
         &mut self,
         holds: impl Fn(&E) -> bool,
@@ -135,7 +139,8 @@ impl<E: Entry> Sparse<E> {
         self.tail.shrink_to_fit();
     }
 
-    /// Returns the bytes that the file lacks, and their position, for [`write_entries`]. Call [`Sparse::saved`] afterwards.
+    /// Returns the bytes that the file lacks, and their position, for [`write_entries`]. Call
+    /// [`Sparse::saved`] afterwards.
     pub(crate) fn pending(&self) -> (u64, Vec<u8>) {
         let mut bytes = Vec::with_capacity(self.unsaved() * E::LEN);
         for entry in self.unsaved_entries() {
@@ -180,7 +185,8 @@ pub(super) fn rewrite<E: Entry>(
     Ok(())
 }
 
-/// Like [`rewrite`]. If the disk is full, removes the outdated file instead, and keeps the entries in memory.
+/// Like [`rewrite`]. If the disk is full, removes the outdated file instead, and keeps the entries
+/// in memory.
 pub(super) fn rewrite_or_remove<E: Entry>(
     disk: &AnyDisk,
     path: &Path,
@@ -202,8 +208,9 @@ pub(crate) fn write_entries(disk: &AnyDisk, path: &Path, at: u64, bytes: &[u8]) 
     if bytes.is_empty() { Ok(()) } else { file.write_at(&[IoSlice::new(bytes)], at) }
 }
 
-/// Reads the first `limit` entries of an index file, up to the first that is out of order or not `valid`. Kafka leaves zeros after the
-/// last entry of an index that it did not close, and a power cut may leave anything.
+/// Reads the first `limit` entries of an index file, up to the first that is out of order or not
+/// `valid`. Kafka leaves zeros after the last entry of an index that it did not close, and a power
+/// cut may leave anything.
 pub(crate) fn read_entries<E: Entry>(
     disk: &AnyDisk,
     path: &Path,

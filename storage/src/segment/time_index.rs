@@ -1,8 +1,10 @@
-//! The time index of a segment (`.timeindex`): it maps a timestamp to the offset at which to start searching for it.
+//! The time index of a segment (`.timeindex`): it maps a timestamp to the offset at which to start
+//! searching for it.
 //!
-//! An entry has twelve bytes, big-endian: the largest timestamp so far, and the last offset of its batch, relative to the segment's base.
-//! No record up to that offset has a later timestamp. A closed segment ends with an entry for its largest timestamp, so that retention
-//! can determine the segment's age without reading it.
+//! An entry has twelve bytes, big-endian: the largest timestamp so far, and the last offset of its
+//! batch, relative to the segment's base. No record up to that offset has a later timestamp. A
+//! closed segment ends with an entry for its largest timestamp, so that retention can determine the
+//! segment's age without reading it.
 
 use protocol::ids::{Offset, TimestampMs};
 

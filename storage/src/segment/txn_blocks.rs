@@ -1,7 +1,7 @@
 //! The outline of a transaction index, with which its file is searched in place.
 //!
-//! The index is trusted, so each block that is read must have the checksum that it had when the whole
-//! file was verified.
+//! The index is trusted, so each block that is read must have the checksum that it had when the
+//! whole file was verified.
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -52,7 +52,8 @@ impl TxnBlocks {
         }
     }
 
-    /// Like [`TxnIndex::collect`]. Adds nothing and returns `None` if a block cannot be read, or has changed.
+    /// Like [`TxnIndex::collect`]. Adds nothing and returns `None` if a block cannot be read, or
+    /// has changed.
     pub(super) fn collect(
         &self,
         offsets: &Range<Offset>,

@@ -1,7 +1,8 @@
-//! The checksum of a transaction index (`.txnsum`), which Kafka's format lacks. It also reveals an index that is short or missing.
+//! The checksum of a transaction index (`.txnsum`), which Kafka's format lacks. It also reveals an
+//! index that is short or missing.
 //!
-//! The checksum covers a prefix of the index, and is only a hint: a mismatch makes the broker rebuild the index from the batches. A
-//! failed or torn write therefore does no harm.
+//! The checksum covers a prefix of the index, and is only a hint: a mismatch makes the broker
+//! rebuild the index from the batches. A failed or torn write therefore does no harm.
 
 use std::io::{self, IoSlice};
 
@@ -31,7 +32,8 @@ impl TxnChecksum {
         index.get(..self.len as usize).is_some_and(|prefix| crc32fast::hash(prefix) == self.crc)
     }
 
-    /// Extends the stored checksum to `len` bytes. It does not read the covered bytes again, so damage to them stays visible.
+    /// Extends the stored checksum to `len` bytes. It does not read the covered bytes again, so
+    /// damage to them stays visible.
     pub(super) fn extend(segment: &Segment, len: u64) {
         let extend = || -> io::Result<()> {
             let old = Self::read(segment)?;

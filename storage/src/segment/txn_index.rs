@@ -1,7 +1,8 @@
-//! The transaction index of a segment: the aborted transactions whose markers are in it (`.txnindex`).
+//! The transaction index of a segment: the aborted transactions whose markers are in it
+//! (`.txnindex`).
 //!
-//! A read-committed consumer gets all records up to the last stable offset, together with a list of the aborted transactions among them,
-//! and drops their records. This index provides the list.
+//! A read-committed consumer gets all records up to the last stable offset, together with a list of
+//! the aborted transactions among them, and drops their records. This index provides the list.
 //!
 //! An entry has 34 bytes, big-endian. Entries are in the order of their markers:
 //!
@@ -9,11 +10,13 @@
 //! version i16 = 0, producer id i64, first offset i64, marker's offset i64, last stable offset i64
 //! ```
 //!
-//! The last field can end a search early: it is the start of the first transaction that had no marker yet when this one ended, or the
-//! offset after this marker. All transactions that are listed later begin at or after it.
+//! The last field can end a search early: it is the start of the first transaction that had no
+//! marker yet when this one ended, or the offset after this marker. All transactions that are
+//! listed later begin at or after it.
 //!
-//! Unlike the other indexes, this one is trusted: a missing file means that nothing was aborted. It can be rebuilt by replaying
-//! the batches of its segment, and must be durable before the recovery point moves past the segment's markers.
+//! Unlike the other indexes, this one is trusted: a missing file means that nothing was aborted. It
+//! can be rebuilt by replaying the batches of its segment, and must be durable before the recovery
+//! point moves past the segment's markers.
 
 use protocol::control::Outcome;
 use protocol::ids::{Offset, ProducerId};
@@ -134,8 +137,8 @@ impl TxnIndex {
         problem.map_or(Ok(index), Err)
     }
 
-    /// Reads the entries up to the first invalid one, and also returns the error for that entry. A power cut may damage the part of the
-    /// file that was not synced.
+    /// Reads the entries up to the first invalid one, and also returns the error for that entry. A
+    /// power cut may damage the part of the file that was not synced.
     pub(super) fn read(base: Offset, bytes: &[u8]) -> (Self, Option<CorruptTxnIndex>) {
         let mut index = Self::default();
         for (at, chunk) in bytes.as_chunks().0.iter().enumerate() {
@@ -165,8 +168,8 @@ impl TxnIndex {
         self.entries.push(entry);
     }
 
-    /// Adds the aborted transactions with records in `from..up_to` to `into`. Search the segment that holds `from` first, and then the
-    /// later ones until one returns [`Search::Done`].
+    /// Adds the aborted transactions with records in `from..up_to` to `into`. Search the segment
+    /// that holds `from` first, and then the later ones until one returns [`Search::Done`].
     pub fn collect(
         &self,
         from: Offset,
@@ -314,7 +317,8 @@ mod tests {
                     Some(false) => mine.clear(),
                 }
             }
-            // A fetch never goes beyond the last stable offset, so every transaction in it is decided.
+            // A fetch never goes beyond the last stable offset, so every transaction in it is
+            // decided.
             let end = i64::try_from(log.len()).expect("small");
             producers.advance_high_watermark(Offset(end));
             let stable = producers.last_stable_offset(Offset(end), Offset::ZERO).get();

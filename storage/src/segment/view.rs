@@ -13,15 +13,16 @@ use super::time_index::TimeEntry;
 use super::{Access, PositionedHeader, Segment, Walk, WalkError, larger};
 use crate::lock;
 
-/// A segment, and the size of its data when the view was created. The segment may have grown since then. It shrinks only in a truncation,
-/// which replaces the removed data with zeros.
+/// A segment, and the size of its data when the view was created. The segment may have grown since
+/// then. It shrinks only in a truncation, which replaces the removed data with zeros.
 #[derive(Debug)]
 pub(crate) struct View {
     pub(crate) segment: Arc<Segment>,
     pub(crate) size: u64,
     /// The base offset of the next segment, or the log end offset.
     pub(crate) end: Offset,
-    /// The position of the batch that holds the requested offset, or of the last batch before it, if known.
+    /// The position of the batch that holds the requested offset, or of the last batch before it,
+    /// if known.
     pub(crate) recent: Option<u64>,
     /// `index.interval.bytes`, in case the index must be rebuilt.
     pub(crate) interval: u64,
@@ -43,7 +44,8 @@ impl View {
         self.first_in(self.walk_to(offset, access)?, |batch| batch.header.last_offset() >= offset)
     }
 
-    /// Like [`Self::locate`], but skips the batches that are not `wanted`, and reads as little as it can. This blocks.
+    /// Like [`Self::locate`], but skips the batches that are not `wanted`, and reads as little as
+    /// it can. This blocks.
     pub(crate) fn peek(
         &self,
         offset: Offset,
@@ -53,7 +55,8 @@ impl View {
         self.first_in(walk, |batch| batch.header.last_offset() >= offset && wanted(&batch.header))
     }
 
-    /// Like [`Self::locate`], but keeps no index file open, and works in a segment that has left its log. This blocks.
+    /// Like [`Self::locate`], but keeps no index file open, and works in a segment that has left
+    /// its log. This blocks.
     pub(crate) fn locate_once(
         &self,
         offset: Offset,
@@ -91,7 +94,8 @@ impl View {
         )
     }
 
-    /// Returns the first batch at or after `position` for which `wanted` is true. Fails if damage would make a reader skip records.
+    /// Returns the first batch at or after `position` for which `wanted` is true. Fails if damage
+    /// would make a reader skip records.
     pub(crate) fn first_from(
         &self,
         position: u64,
@@ -119,8 +123,8 @@ impl View {
         Ok(None)
     }
 
-    /// Returns the end of the last whole batch that ends at or before `limit`, for a read that begins with the batch `first`. If `first`
-    /// ends after `limit`, returns the end of `first`.
+    /// Returns the end of the last whole batch that ends at or before `limit`, for a read that
+    /// begins with the batch `first`. If `first` ends after `limit`, returns the end of `first`.
     pub(crate) fn cut(
         &self,
         first: &PositionedHeader,
@@ -145,10 +149,12 @@ impl View {
         Ok(end)
     }
 
-    /// Returns the largest timestamp of a sealed segment. This blocks, unless the timestamp is already known.
+    /// Returns the largest timestamp of a sealed segment. This blocks, unless the timestamp is
+    /// already known.
     ///
-    /// It is the last entry of the time index, if the whole index reached the disk. Index files are not synced, so a power cut may have
-    /// removed the last entries. The batches after the remaining entries are therefore checked, too.
+    /// It is the last entry of the time index, if the whole index reached the disk. Index files are
+    /// not synced, so a power cut may have removed the last entries. The batches after the
+    /// remaining entries are therefore checked, too.
     pub(crate) fn largest(&self) -> Result<Option<TimeEntry>, WalkError> {
         let known = self.segment.known_largest();
         if known.is_some() {

@@ -164,8 +164,8 @@ impl Segment {
             .map_err(|cause| WalkError::Damaged { position: at.position, cause })
     }
 
-    /// Returns the bytes from `start` to `end`: a slice of the map if there is one and it is resident, otherwise a copy from the file.
-    /// Returns fewer bytes if the file ends earlier.
+    /// Returns the bytes from `start` to `end`: a slice of the map if there is one and it is
+    /// resident, otherwise a copy from the file. Returns fewer bytes if the file ends earlier.
     pub(crate) fn bytes(&self, start: u64, end: u64, access: Access) -> Result<Bytes, WalkError> {
         if let Some(map) = self.log().map().filter(|map| map.readable() >= end) {
             if map.is_resident(start..end) {

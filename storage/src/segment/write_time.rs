@@ -1,7 +1,8 @@
 //! The write time of a segment: the time of its last append on this broker.
 //!
-//! It is the age of records without a timestamp, as in Kafka, and decides nothing else. It is stored as the modification time of the
-//! segment's file. A segment that is rewritten, or copied to a new replica, gets a later one, which keeps such records longer.
+//! It is the age of records without a timestamp, as in Kafka, and decides nothing else. It is
+//! stored as the modification time of the segment's file. A segment that is rewritten, or copied to
+//! a new replica, gets a later one, which keeps such records longer.
 
 use std::io;
 use std::sync::atomic::{AtomicI64, Ordering};

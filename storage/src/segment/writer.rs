@@ -1,8 +1,9 @@
 //! The writer of a log's active segment: decides where and how to write the next batch.
 //!
-//! If a topic has `write.caching`, small appends to a busy segment are copied into its memory map; all other appends use `pwritev`. Both
-//! methods change the same pages. Space is always allocated first, so that a full disk causes a rejection before anything is written, and
-//! never half a batch or a SIGBUS.
+//! If a topic has `write.caching`, small appends to a busy segment are copied into its memory map;
+//! all other appends use `pwritev`. Both methods change the same pages. Space is always allocated
+//! first, so that a full disk causes a rejection before anything is written, and never half a batch
+//! or a SIGBUS.
 
 use std::collections::VecDeque;
 use std::io::{self, IoSlice};
@@ -27,8 +28,9 @@ pub(crate) struct Limits {
     pub(crate) index_interval: u64,
     /// `segment.index.bytes`.
     pub(crate) index_bytes: u64,
-    /// True if small appends are copied into the map. This is cheapest if pages stay dirty for a long time. If a sync follows every append,
-    /// each append finds its page clean again, and causes a page fault.
+    /// True if small appends are copied into the map. This is cheapest if pages stay dirty for a
+    /// long time. If a sync follows every append, each append finds its page clean again, and
+    /// causes a page fault.
     pub(crate) copied: bool,
 }
 
@@ -54,11 +56,13 @@ pub(crate) struct Writer {
     largest: Option<TimeEntry>,
     /// The last entry of the time index.
     last_time_entry: Option<TimeEntry>,
-    /// The largest timestamp of the first batch, from which the segment's age is measured. `None` while the segment is empty.
+    /// The largest timestamp of the first batch, from which the segment's age is measured. `None`
+    /// while the segment is empty.
     first_timestamp: Option<TimestampMs>,
     /// The positions of the last batches, for readers near the end of the log.
     recent: VecDeque<(Offset, u64)>,
-    /// A map from before a truncation, and the position up to which readers may still use it. The file must not shrink below that position.
+    /// A map from before a truncation, and the position up to which readers may still use it. The
+    /// file must not shrink below that position.
     abandoned: Option<(Weak<AnyMap>, u64)>,
 }
 
@@ -106,7 +110,8 @@ impl Writer {
         }
     }
 
-    /// Creates the writer of the next segment, which starts with half of this writer's preallocation step.
+    /// Creates the writer of the next segment, which starts with half of this writer's
+    /// preallocation step.
     pub(crate) fn successor(&self, segment: Arc<Segment>) -> Self {
         let step = (self.step / 2).max(STEP_MIN);
         Self {
@@ -116,7 +121,8 @@ impl Writer {
         }
     }
 
-    /// Creates the writer for a synced copy of the segment in another directory. The copy has no preallocated space.
+    /// Creates the writer for a synced copy of the segment in another directory. The copy has no
+    /// preallocated space.
     pub(crate) fn relocated(&self, dir: &Arc<Path>) -> Self {
         let Self { size, since_entry, largest, last_time_entry, first_timestamp, .. } = *self;
         let allocated = size;
@@ -150,7 +156,8 @@ impl Writer {
         self.first_timestamp
     }
 
-    /// Estimates the time of the first append from its timestamp, for a segment that was found on disk. `None` if it is empty.
+    /// Estimates the time of the first append from its timestamp, for a segment that was found on
+    /// disk. `None` if it is empty.
     pub(crate) fn began(&self, now: TimestampMs) -> Option<TimestampMs> {
         self.first_timestamp.map(|first| if first.get() < 0 { now } else { first.min(now) })
     }
@@ -171,7 +178,8 @@ impl Writer {
         self.file.clone()
     }
 
-    /// Returns whether `bytes` more bytes, ending at `last_offset`, fit into the segment. The segment must not be empty.
+    /// Returns whether `bytes` more bytes, ending at `last_offset`, fit into the segment. The
+    /// segment must not be empty.
     pub(crate) fn has_room(&self, bytes: u64, last_offset: Offset) -> bool {
         let entries = self.segment.offsets().len().max(self.segment.times().len()) as u64;
         let index_full = (entries + 1) * TimeEntry::LEN as u64 > self.limits.index_bytes;
@@ -179,7 +187,8 @@ impl Writer {
         fits && !index_full && relative(self.segment.base(), last_offset).is_some()
     }
 
-    /// Returns whether the segment's indexes can hold offsets from `first` to `last`, since they store them relative to its base.
+    /// Returns whether the segment's indexes can hold offsets from `first` to `last`, since they
+    /// store them relative to its base.
     pub(crate) fn reaches(&self, first: Offset, last: Offset) -> bool {
         first >= self.base() && relative(self.base(), last).is_some()
     }
@@ -190,7 +199,8 @@ impl Writer {
         self.recent.get(found).map(|(_, position)| *position)
     }
 
-    /// Ensures that this number of bytes can be appended without opening a file or allocating space.
+    /// Ensures that this number of bytes can be appended without opening a file or allocating
+    /// space.
     pub(crate) fn reserve(&mut self, bytes: u64) -> io::Result<()> {
         let file = self.pinned()?;
         let needed = self.size + bytes;
@@ -215,7 +225,8 @@ impl Writer {
         Ok(())
     }
 
-    /// Appends batches, for which [`Writer::reserve`] has made room. After an error, the content of the file beyond the data is unknown.
+    /// Appends batches, for which [`Writer::reserve`] has made room. After an error, the content of
+    /// the file beyond the data is unknown.
     pub(crate) fn append(&mut self, batches: &[StampedBatch]) -> io::Result<()> {
         let parts: Vec<IoSlice<'_>> =
             batches.iter().flat_map(StampedBatch::parts).map(IoSlice::new).collect();
@@ -258,7 +269,8 @@ impl Writer {
 
     fn push_largest(&mut self) {
         let mut times = self.segment.times();
-        // A reader may have rebuilt a damaged index, which then ends with the largest timestamp as of the rebuild.
+        // A reader may have rebuilt a damaged index, which then ends with the largest timestamp as
+        // of the rebuild.
         let last = times.last().or(self.last_time_entry);
         if let Some(largest) = self.largest.filter(|largest| may_follow(*largest, last.as_ref())) {
             times.push(largest);
@@ -285,14 +297,15 @@ impl Writer {
         }
     }
 
-    /// Returns a task that prefaults the pages for the next appends. It runs without the log's lock.
+    /// Returns a task that prefaults the pages for the next appends. It runs without the log's
+    /// lock.
     pub(crate) fn ahead(&self) -> Option<Prefault> {
         let map = self.map.clone().filter(|_| self.limits.copied)?;
         Some(Prefault { map, from: self.size })
     }
 
-    /// Completes the indexes and releases the file, since nothing more will be appended. A task trims the unused space later. Returns the
-    /// file if it is unsynced.
+    /// Completes the indexes and releases the file, since nothing more will be appended. A task
+    /// trims the unused space later. Returns the file if it is unsynced.
     pub(crate) fn seal(&mut self) -> Option<Arc<AnyFile>> {
         self.push_largest();
         self.segment.seal(self.end_kept(), self.largest);
@@ -301,7 +314,8 @@ impl Writer {
         self.file.take()
     }
 
-    /// Returns the length to which the file may be truncated: the end of the data, or further if an abandoned map is still in use.
+    /// Returns the length to which the file may be truncated: the end of the data, or further if an
+    /// abandoned map is still in use.
     fn end_kept(&self) -> u64 {
         match &self.abandoned {
             Some((map, end)) if map.strong_count() > 0 => self.size.max(*end),
@@ -314,7 +328,8 @@ impl Writer {
         self.file = None;
     }
 
-    /// Releases everything that an idle segment does not need. Unsynced data is kept. Returns whether it did.
+    /// Releases everything that an idle segment does not need. Unsynced data is kept. Returns
+    /// whether it did.
     pub(crate) fn evict_idle(&mut self, synced: bool) -> bool {
         let busy = std::mem::take(&mut self.appends) > 0;
         let is_idle = !busy && synced;
@@ -332,7 +347,8 @@ impl Writer {
         self.file = file;
     }
 
-    /// Completes the time index, and durably releases the unused space. Returns whether there are index entries to save. This blocks.
+    /// Completes the time index, and durably releases the unused space. Returns whether there are
+    /// index entries to save. This blocks.
     pub(crate) fn finish(&mut self) -> io::Result<bool> {
         self.push_largest();
         if self.surplus() > 0 {
@@ -346,7 +362,8 @@ impl Writer {
     pub(crate) fn trim(&mut self) -> io::Result<()> {
         let keep = self.end_kept();
         if keep < self.allocated {
-            // The map assumes the file's old length, so drop it. A new map is created when it is needed.
+            // The map assumes the file's old length, so drop it. A new map is created when it is
+            // needed.
             self.map = None;
             drop(self.segment.log().take_map());
             let written = self.segment.write_time()?;
@@ -361,8 +378,8 @@ impl Writer {
         Ok(())
     }
 
-    /// Moves the end of the data back to `position`, the start of the batch with `offset`, and zeros everything after it. This blocks, and
-    /// is durable when it returns.
+    /// Moves the end of the data back to `position`, the start of the batch with `offset`, and
+    /// zeros everything after it. This blocks, and is durable when it returns.
     pub(crate) fn truncate(&mut self, offset: Offset, position: u64) -> io::Result<()> {
         assert!(position <= self.size, "a truncation does not extend the log");
         let map = self.segment.log().take_map();
@@ -370,7 +387,8 @@ impl Writer {
             let end = self.abandoned.as_ref().map_or(0, |(_, end)| *end).max(self.size);
             self.abandoned = Some((Arc::downgrade(&map), end));
         }
-        // A recovery begins at an index entry, so no entry may point past a hole that a power cut leaves in the removed data.
+        // A recovery begins at an index entry, so no entry may point past a hole that a power cut
+        // leaves in the removed data.
         self.segment.truncate_indexes(offset, position)?;
         let file = self.pinned()?;
         file.zero(position..self.allocated)?;

@@ -1,4 +1,5 @@
-//! Tests storage through its public API: comparisons with a model, crash tests, and tests of individual behaviors.
+//! Tests storage through its public API: comparisons with a model, crash tests, and tests of
+//! individual behaviors.
 
 mod model;
 mod support;

@@ -85,7 +85,8 @@ pub(crate) fn all(log_end: Offset) -> ReadLimits {
     ReadLimits { max_bytes: usize::MAX, up_to: log_end, at_least_one: true }
 }
 
-/// Reads the log with both a non-blocking and a blocking read, checks that they agree, and returns the bytes.
+/// Reads the log with both a non-blocking and a blocking read, checks that they agree, and returns
+/// the bytes.
 pub(crate) fn read(log: &Log, from: Offset, limits: ReadLimits) -> Bytes {
     let plan = log.read(from, limits).expect("within the log");
     let resident = plan.try_resident().map(|parts| parts.concat());
@@ -120,7 +121,8 @@ pub(crate) fn delete_before(log: &mut Log, start: i64) -> Result<Retained, Appen
     log.delete_before_start()
 }
 
-/// Returns the base of the first segment that is needed to keep `bytes`, and the records from `kept` on.
+/// Returns the base of the first segment that is needed to keep `bytes`, and the records from
+/// `kept` on.
 pub(crate) fn start_keeping(log: &Log, bytes: u64, kept: i64) -> i64 {
     let mut left = log.size_bytes();
     let needless = log.segment_ages().take_while(|segment| {

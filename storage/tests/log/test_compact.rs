@@ -168,8 +168,9 @@ fn recovery_keeps_the_gaps_of_a_log_that_is_no_longer_compacted() {
     assert_eq!(last_of_each(&log), before);
 }
 
-/// On a full disk, there is no room for a producer snapshot, and a restart can restore the producers' state only from their batches.
-/// Compaction used to remove those batches, so that a retried batch was appended twice.
+/// On a full disk, there is no room for a producer snapshot, and a restart can restore the
+/// producers' state only from their batches. Compaction used to remove those batches, so that a
+/// retried batch was appended twice.
 #[test]
 fn the_producers_of_compacted_records_are_known_after_a_crash() {
     let disk = MemDisk::new();
@@ -197,8 +198,9 @@ fn the_producers_of_compacted_records_are_known_after_a_crash() {
     assert_eq!(known(&log), before);
 }
 
-/// If the first records of an epoch had been compacted away, crash recovery used to move the epoch's start offset forward. A follower would
-/// then have kept records of the previous epoch that no other replica has.
+/// If the first records of an epoch had been compacted away, crash recovery used to move the
+/// epoch's start offset forward. A follower would then have kept records of the previous epoch that
+/// no other replica has.
 #[test]
 fn compaction_does_not_change_the_start_of_an_epoch() {
     let disk = MemDisk::new();

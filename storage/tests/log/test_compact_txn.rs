@@ -1,4 +1,5 @@
-//! Compaction of a log with transactions: a read-committed consumer must find the same keys as without compaction.
+//! Compaction of a log with transactions: a read-committed consumer must find the same keys as
+//! without compaction.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
@@ -176,7 +177,8 @@ impl World {
         )
     }
 
-    /// Returns the keys that a read-committed consumer finds, given the batches and the list of aborted transactions.
+    /// Returns the keys that a read-committed consumer finds, given the batches and the list of
+    /// aborted transactions.
     fn found(&self) -> Keys {
         let end = self.last_stable();
         let mut ahead = self.log.aborted_from(Offset::ZERO).run(end).expect("no fault");

@@ -1,13 +1,16 @@
 //! Cuts the power at every change to the disk, and also during the recovery.
 //!
-//! A script of appends, flushes, truncations and deletions runs again and again, each time with the power cut one change later. A seed
-//! determines which unsynced data survives. Then the log is opened, and must have:
+//! A script of appends, flushes, truncations and deletions runs again and again, each time with the
+//! power cut one change later. A seed determines which unsynced data survives. Then the log is
+//! opened, and must have:
 //!
 //! - everything below the last flush that returned (nothing acknowledged is lost);
-//! - exactly what was appended, in order and without a hole, up to its end (nothing torn, stale or foreign is served);
+//! - exactly what was appended, in order and without a hole, up to its end (nothing torn, stale or
+//!   foreign is served);
 //! - leader epochs and producers that agree with the records.
 //!
-//! The script then continues on the recovered log, writing different records at the same offsets, and the power is cut again.
+//! The script then continues on the recovered log, writing different records at the same offsets,
+//! and the power is cut again.
 
 use std::path::Path;
 
@@ -196,7 +199,8 @@ impl Run {
         Ok(())
     }
 
-    /// Opens the log after a power cut, perhaps with further cuts during recovery, and compares it with the expected content.
+    /// Opens the log after a power cut, perhaps with further cuts during recovery, and compares it
+    /// with the expected content.
     fn recover(&mut self, seed: u64, cuts: u64) -> Log {
         let point = match self.expected.points.len() as u64 {
             0 => self.expected.first,
@@ -264,7 +268,8 @@ fn check_producers(log: &Log, found: &[RecordBatch]) {
     }
 }
 
-/// Cuts the power after `cut` disk changes, then at random points, and checks each recovery. Returns the first run's number of changes.
+/// Cuts the power after `cut` disk changes, then at random points, and checks each recovery.
+/// Returns the first run's number of changes.
 fn lives(seed: u64, cut: Option<u64>) -> u64 {
     let mut run = Run::new(seed);
     let (mut log, _) = run.open(0).expect("a new log");
@@ -323,8 +328,9 @@ fn pages_lost_by_a_failed_sync_are_not_served_after_a_restart() {
     assert_eq!(log.end_offset(), end, "what the restart served is still there after the power cut");
 }
 
-/// Recovery treats a file with no preallocated space left as complete, and attributes a gap after it to compaction. This used to go wrong
-/// when a log was closed, reopened, and appended to until it rolled, and a crash then lost the data appended to the first file.
+/// Recovery treats a file with no preallocated space left as complete, and attributes a gap after
+/// it to compaction. This used to go wrong when a log was closed, reopened, and appended to until
+/// it rolled, and a crash then lost the data appended to the first file.
 #[test]
 fn a_log_that_grows_after_a_clean_start_has_no_gaps() {
     let config = LogConfig { segment_bytes: 1000, ..LogConfig::default() };
@@ -371,7 +377,8 @@ fn truncated_batches_do_not_reappear_after_a_shorter_append() {
         let (mut log, _) =
             open_with(&disk.any(), Path::new(DIR), LogConfig::default(), opening(false, Offset(2)));
         assert_eq!(log.end_offset(), Offset(2), "a truncation is durable");
-        // The new batch is as long as the one it replaces, so the next stale batch would follow it without a gap.
+        // The new batch is as long as the one it replaces, so the next stale batch would follow it
+        // without a gap.
         crate::support::append(&mut log, batch_of(&[77], 3000, options)).expect("appended");
         disk.crash(seed + 1000);
         let (log, _) =

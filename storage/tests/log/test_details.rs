@@ -317,8 +317,9 @@ fn segments_roll_and_age_by_the_time_of_their_records() {
     assert_eq!((log.size_bytes(), ages(&log)), (0, Vec::new()));
 }
 
-/// A timestamp of −1 used to count as a time before 1970: each retention pass rolled and deleted the newest segment, and each record
-/// that followed a record without a timestamp caused a roll, too.
+/// A timestamp of −1 used to count as a time before 1970: each retention pass rolled and deleted
+/// the newest segment, and each record that followed a record without a timestamp caused a roll,
+/// too.
 #[test]
 fn records_without_a_timestamp_are_as_old_as_the_last_write() {
     const WRITTEN: i64 = 1_700_000_000_000;

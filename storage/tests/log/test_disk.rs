@@ -1,4 +1,5 @@
-//! Checks that the real and the simulated disk obey the `Disk` contract, and that the simulated disk loses unsynced data in a power cut.
+//! Checks that the real and the simulated disk obey the `Disk` contract, and that the simulated
+//! disk loses unsynced data in a power cut.
 
 use std::convert::identity;
 use std::io::{Error, IoSlice};

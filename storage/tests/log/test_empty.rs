@@ -9,8 +9,8 @@ use storage::log::{Log, LogConfig, OpenError};
 
 use crate::support::{DIR, append, batch, by, flush, mem_disk, open, open_with, opening, read_all};
 
-/// A truncation used to leave the segment's age unchanged, even if it removed all records. The next append then tried to begin a segment
-/// whose name was already taken.
+/// A truncation used to leave the segment's age unchanged, even if it removed all records. The next
+/// append then tried to begin a segment whose name was already taken.
 #[test]
 fn a_log_truncated_to_nothing_accepts_appends() {
     let disk = mem_disk();
@@ -29,8 +29,8 @@ fn try_open(disk: &MemDisk, dir: &str, clean: bool, point: Offset) -> Result<Off
     opened.map(|(log, _)| log.end_offset())
 }
 
-/// A log without its segments used to restart at offset 0: consumers lost their position, and the old files, once restored, conflicted with
-/// the new ones.
+/// A log without its segments used to restart at offset 0: consumers lost their position, and the
+/// old files, once restored, conflicted with the new ones.
 #[test]
 fn a_log_without_its_segments_is_unchanged_and_opens_when_they_are_back() {
     let disk = mem_disk();

@@ -11,8 +11,9 @@ use crate::support::{
     read_all,
 };
 
-/// Retention can remove a segment from the unsynced list while a flush is syncing it. The flush then used to take the next segment off the
-/// list instead. That segment had been filled in the meantime, so its records were acknowledged but never synced.
+/// Retention can remove a segment from the unsynced list while a flush is syncing it. The flush
+/// then used to take the next segment off the list instead. That segment had been filled in the
+/// meantime, so its records were acknowledged but never synced.
 #[test]
 fn a_segment_filled_during_a_flush_is_synced_by_the_next_one() {
     for seed in 0..16 {
@@ -48,7 +49,8 @@ fn sent(sequence: i32) -> RecordBatch {
     batch_of(&[1], 10, options)
 }
 
-/// A snapshot that could not be written used to count as saved. The log then closed without a snapshot, and startup found no producers.
+/// A snapshot that could not be written used to count as saved. The log then closed without a
+/// snapshot, and startup found no producers.
 #[test]
 fn a_producer_snapshot_is_written_later_if_the_disk_is_full() {
     let disk = mem_disk();
@@ -65,7 +67,8 @@ fn a_producer_snapshot_is_written_later_if_the_disk_is_full() {
     assert!(append(&mut log, sent(0)).expect("known").duplicate);
 }
 
-/// Found by simulation: recovery treated a segment as durable although its name was not synced, and no later flush synced the folder.
+/// Found by simulation: recovery treated a segment as durable although its name was not synced, and
+/// no later flush synced the folder.
 #[test]
 fn a_segment_that_was_created_just_before_a_kill_survives_a_later_power_cut() {
     for seed in 0..16 {
@@ -84,7 +87,8 @@ fn a_segment_that_was_created_just_before_a_kill_survives_a_later_power_cut() {
     }
 }
 
-/// Found by simulation: a truncation failed on the producer snapshots of deleted segments, which took the whole log dir offline.
+/// Found by simulation: a truncation failed on the producer snapshots of deleted segments, which
+/// took the whole log dir offline.
 #[test]
 fn a_log_can_be_truncated_while_deleted_segments_wait_for_their_removal() {
     let mut log =

@@ -1,4 +1,5 @@
-//! A follower's log: it has the same records as its leader's, with the same offsets, gaps and start.
+//! A follower's log: it has the same records as its leader's, with the same offsets, gaps and
+//! start.
 
 use std::path::Path;
 
@@ -32,8 +33,8 @@ fn open_after_a_crash(disk: &MemDisk, config: LogConfig, start: i64) -> Log {
     open_with(&disk.any(), Path::new(DIR), config, opening).0
 }
 
-/// A log can have gaps even if its topic is no longer compacted, or if the follower never knew that it was compacted. Valid records used to
-/// be cut off at the first gap.
+/// A log can have gaps even if its topic is no longer compacted, or if the follower never knew that
+/// it was compacted. Valid records used to be cut off at the first gap.
 #[test]
 fn gaps_left_by_compaction_are_valid_in_any_topic() {
     for segment_bytes in [1 << 20, 600] {
@@ -52,8 +53,8 @@ fn gaps_left_by_compaction_are_valid_in_any_topic() {
     }
 }
 
-/// The leader has deleted the records below its start offset, but sends the whole batch that contains that offset. Followers used to reject
-/// that batch.
+/// The leader has deleted the records below its start offset, but sends the whole batch that
+/// contains that offset. Followers used to reject that batch.
 #[test]
 fn a_new_replica_accepts_the_batch_in_which_its_leaders_log_begins() {
     let disk = mem_disk();
@@ -72,7 +73,8 @@ fn a_new_replica_accepts_the_batch_in_which_its_leaders_log_begins() {
     assert_eq!(log.epochs().epoch_at(Offset(5)), Some(LeaderEpoch(3)));
 }
 
-/// Found by simulation: a flush that began before the first batch's segment existed still marked that segment as synced.
+/// Found by simulation: a flush that began before the first batch's segment existed still marked
+/// that segment as synced.
 #[test]
 fn the_first_batch_of_a_new_replica_is_synced_even_if_it_arrives_during_a_flush() {
     for seed in 0..16 {
@@ -91,8 +93,8 @@ fn the_first_batch_of_a_new_replica_is_synced_even_if_it_arrives_during_a_flush(
     }
 }
 
-/// A replica whose records had all been deleted used to keep the last record's epoch. If its leader did not know that epoch, the replica
-/// never joined the ISR again.
+/// A replica whose records had all been deleted used to keep the last record's epoch. If its leader
+/// did not know that epoch, the replica never joined the ISR again.
 #[test]
 fn truncation_forgets_an_epoch_without_records() {
     let mut log = open(&mem_disk().any(), LogConfig::default());
@@ -103,7 +105,8 @@ fn truncation_forgets_an_epoch_without_records() {
     assert_eq!(log.latest_epoch(), LeaderEpoch::NONE);
 }
 
-/// Offsets in an index are relative to the segment's base, and have 31 bits. This limit used to be ignored for an empty segment.
+/// Offsets in an index are relative to the segment's base, and have 31 bits. This limit used to be
+/// ignored for an empty segment.
 #[test]
 fn a_batch_far_ahead_gets_its_own_segment() {
     const FAR: i64 = 5 << 31;
@@ -123,7 +126,8 @@ fn a_batch_far_ahead_gets_its_own_segment() {
     assert_eq!(bases(&log), [FAR, FAR + 1, 2 * FAR, 2 * FAR + 1]);
 }
 
-/// A deposed leader may truncate its log while it is sending a response, so part of the mapped data may arrive as zeros.
+/// A deposed leader may truncate its log while it is sending a response, so part of the mapped data
+/// may arrive as zeros.
 #[test]
 fn a_truncated_batch_of_the_leader_is_rejected() {
     let whole = at(0, 2);
@@ -143,7 +147,8 @@ fn a_truncated_batch_of_the_leader_is_rejected() {
     }
 }
 
-/// After a truncation, the old recovery point used to cover new records at the same offsets, so recovery did not check them for holes.
+/// After a truncation, the old recovery point used to cover new records at the same offsets, so
+/// recovery did not check them for holes.
 #[test]
 fn checkpoints_are_lowered_before_a_truncation() {
     let disk = mem_disk();

@@ -1,8 +1,8 @@
 //! The files of a log dir as the first release wrote them, which every later release must read.
 //!
-//! `fixtures/sapwood-0.1` is the output of [`written`], and its `content.txt` describes in words what must be read from it. A release that
-//! writes different files gets its own fixture; this fixture never changes. A run with `UPDATE_SCRIPTS=1` writes a fixture that
-//! does not exist yet.
+//! `fixtures/sapwood-0.1` is the output of [`written`], and its `content.txt` describes in words
+//! what must be read from it. A release that writes different files gets its own fixture; this
+//! fixture never changes. A run with `UPDATE_SCRIPTS=1` writes a fixture that does not exist yet.
 
 use std::collections::BTreeMap;
 use std::fmt::Write;
@@ -173,8 +173,8 @@ fn write_keys(log: &mut Log) {
     }
 }
 
-/// Runs a round of compaction. Unless `to_end` is set, the round is interrupted when the first swap is committed. Returns the partition's
-/// files at that moment.
+/// Runs a round of compaction. Unless `to_end` is set, the round is interrupted when the first swap
+/// is committed. Returns the partition's files at that moment.
 fn compact(log: &mut Log, to_end: bool) -> Files {
     let disk = log.disk().clone();
     let path = log.dir().to_owned();
@@ -377,7 +377,8 @@ fn files_of_the_first_release_are_read_after_a_clean_shutdown_and_a_crash() {
     }
 }
 
-/// The partition `codecs-0` is excluded, because the compression libraries may compress better one day.
+/// The partition `codecs-0` is excluded, because the compression libraries may compress better one
+/// day.
 #[test]
 fn this_release_writes_the_same_files_as_the_first_one() {
     if std::env::var_os("UPDATE_SCRIPTS").is_some() && !fixture().exists() {

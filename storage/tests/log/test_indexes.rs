@@ -52,7 +52,8 @@ fn indexes_of_sealed_segments_are_unloaded_and_loaded_again() {
     }
 }
 
-/// Indexes are not synced. If a power cut removed the end of one, its segment used to look older than it was, and retention deleted it.
+/// Indexes are not synced. If a power cut removed the end of one, its segment used to look older
+/// than it was, and retention deleted it.
 #[test]
 fn a_time_index_that_lost_its_end_does_not_make_a_segment_older() {
     let (disk, log) = timed();
@@ -65,7 +66,8 @@ fn a_time_index_that_lost_its_end_does_not_make_a_segment_older() {
     assert_eq!(ages(&log)[0], Some(largest));
 }
 
-/// A start used to skip the batches that only the offset index covered. Retention then took the segment for older than it was.
+/// A start used to skip the batches that only the offset index covered. Retention then took the
+/// segment for older than it was.
 #[test]
 fn the_youngest_record_is_found_after_any_stop() {
     let config = LogConfig { index_interval_bytes: 50, ..LogConfig::default() };
@@ -117,8 +119,8 @@ fn timed() -> (MemDisk, Log) {
     (disk, log)
 }
 
-/// If the index had grown since the reader determined the segment's size, the new entries used to count as damage, and the whole segment
-/// was read to rebuild the index.
+/// If the index had grown since the reader determined the segment's size, the new entries used to
+/// count as damage, and the whole segment was read to rebuild the index.
 #[test]
 fn a_reader_of_a_growing_segment_uses_its_index() {
     let disk = mem_disk();
@@ -140,7 +142,8 @@ fn a_reader_of_a_growing_segment_uses_its_index() {
     assert_eq!(found[..8], 300_i64.to_be_bytes());
 }
 
-/// The rebuilt index ends with the largest timestamp as of the rebuild. The log used to add the same entry again, and panicked.
+/// The rebuilt index ends with the largest timestamp as of the rebuild. The log used to add the
+/// same entry again, and panicked.
 #[test]
 fn the_newest_index_grows_after_a_reader_has_rebuilt_it() {
     let disk = mem_disk();
@@ -161,8 +164,9 @@ fn the_newest_index_grows_after_a_reader_has_rebuilt_it() {
     assert_eq!(youngest.offset, Offset(1099));
 }
 
-/// After a power cut, unsynced parts of an index may be zeros. These used to be read as an entry for the first batch, so that the log could
-/// not be truncated, and the whole log dir was taken offline.
+/// After a power cut, unsynced parts of an index may be zeros. These used to be read as an entry
+/// for the first batch, so that the log could not be truncated, and the whole log dir was taken
+/// offline.
 #[test]
 fn a_log_with_a_lost_index_can_be_truncated() {
     let disk = mem_disk();
@@ -184,7 +188,8 @@ fn a_log_with_a_lost_index_can_be_truncated() {
     }
 }
 
-/// On tmpfs and macOS, no data is known to be resident, and every fetch used to ignore its `min_bytes`.
+/// On tmpfs and macOS, no data is known to be resident, and every fetch used to ignore its
+/// `min_bytes`.
 #[test]
 fn a_read_near_the_end_knows_its_size_without_resident_data() {
     let disk = mem_disk();

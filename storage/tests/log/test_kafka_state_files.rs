@@ -1,5 +1,5 @@
-//! Reads the small files of a log dir that Apache Kafka 4.3.1 wrote (see the README next to them), checks their contents, and
-//! writes them again byte for byte.
+//! Reads the small files of a log dir that Apache Kafka 4.3.1 wrote (see the README next to them),
+//! checks their contents, and writes them again byte for byte.
 
 use std::path::{Path, PathBuf};
 
@@ -102,8 +102,8 @@ fn replaying_kafkas_logs_gives_its_snapshots() {
             let (replayed, _) = replayed(partition, end);
             let ids =
                 |producers: &Producers| producers.iter().map(|(id, _)| id).collect::<Vec<_>>();
-            // Producer 0 of plain-0 appears only in the replay: Kafka expired it on restart, seconds after its last write, because its
-            // records have timestamps from 2023.
+            // Producer 0 of plain-0 appears only in the replay: Kafka expired it on restart,
+            // seconds after its last write, because its records have timestamps from 2023.
             assert_eq!(loaded.end(), replayed.end(), "{partition} {end}");
             for id in ids(&loaded) {
                 let both = [&loaded, &replayed].map(|producers| producers.get(id).map(kept));
@@ -221,7 +221,8 @@ fn kafkas_log_dir_is_refused() {
 
 #[test]
 fn kafkas_snapshots_have_one_batch_per_producer() {
-    // Kafka keeps one batch: of the seven that producer 1000 sent, only the last is known after its restart.
+    // Kafka keeps one batch: of the seven that producer 1000 sent, only the last is known after its
+    // restart.
     let bytes = read("plain-0/00000000000000000014.snapshot");
     let loaded = Snapshot::load(Offset(14), &bytes, NOW).expect("a valid file");
     assert_eq!(loaded.get(ProducerId(1000)).map(|state| state.batches().len()), Some(1));

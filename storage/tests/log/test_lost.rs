@@ -1,4 +1,5 @@
-//! Files that were truncated or removed while the log was closed: it opens with what is left, and reports what is missing.
+//! Files that were truncated or removed while the log was closed: it opens with what is left, and
+//! reports what is missing.
 
 use std::path::{Path, PathBuf};
 
@@ -16,7 +17,8 @@ fn segment(base: i64) -> PathBuf {
     Path::new(DIR).join(format!("{base:020}.log"))
 }
 
-/// Returns the records missing after `damage`, from a log that starts at `start` and has ten records in segments of three.
+/// Returns the records missing after `damage`, from a log that starts at `start` and has ten
+/// records in segments of three.
 fn missed(clean: bool, start: i64, damage: impl Fn(&MemDisk)) -> Option<(i64, i64)> {
     let disk = mem_disk();
     let mut log = open(&disk.any(), config());
@@ -104,7 +106,8 @@ fn an_offset_beyond_the_reach_of_the_indexes_is_damage() {
 fn a_lost_sector_that_ends_within_a_length_is_a_torn_tail() {
     let disk = mem_disk();
     let mut log = open(&disk.any(), LogConfig::default());
-    // The second batch begins 11 bytes before the end of a sector, and its length has one bit in them.
+    // The second batch begins 11 bytes before the end of a sector, and its length has one bit in
+    // them.
     let first = (0..501).map(|len| batch(&[1], len)).find(|it| it.size_in_bytes() == 501);
     for batch in [first.expect("a batch of that size"), batch(&[1], 300)] {
         append(&mut log, batch).expect("room");

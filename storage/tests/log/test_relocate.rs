@@ -1,4 +1,5 @@
-//! A log moves to another log dir: while it changes in every possible way, and while its disk fails or loses power.
+//! A log moves to another log dir: while it changes in every possible way, and while its disk fails
+//! or loses power.
 
 use std::io;
 use std::path::Path;
@@ -57,7 +58,8 @@ impl<'a> Mover<'a> {
 proptest! {
     #![proptest_config(ProptestConfig { cases: 200, failure_persistence: None, rng_seed: RngSeed::Fixed(1), ..ProptestConfig::default() })]
 
-    /// Each copy source is taken before the log changes and used afterwards, as happens when a copy step runs without the lock.
+    /// Each copy source is taken before the log changes and used afterwards, as happens when a copy
+    /// step runs without the lock.
     #[test]
     fn a_log_that_changes_during_its_moves_behaves_like_a_vector(
         moves in prop::collection::vec(prop::collection::vec((step(), 0..9000u64), 0..30), 1..4),
@@ -103,7 +105,8 @@ fn log_with_transactions(dir: &LogDir) -> Log {
     log
 }
 
-/// Returns the batches of a log, and the content of its transaction indexes and its leader epoch checkpoint.
+/// Returns the batches of a log, and the content of its transaction indexes and its leader epoch
+/// checkpoint.
 fn content(log: &Log) -> Vec<Vec<u8>> {
     let names = log.disk().list(log.dir()).expect("listed").into_iter().map(|entry| entry.name);
     let files = names.filter(|name| name.ends_with(".txnindex") || name.ends_with("-checkpoint"));
@@ -111,7 +114,8 @@ fn content(log: &Log) -> Vec<Vec<u8>> {
     read_all(log, Offset::ZERO).iter().map(|batch| batch.bytes().to_vec()).chain(files).collect()
 }
 
-/// Starts as a broker does: recovers the moves, removes deleted directories, and opens the log, which must be in exactly one dir.
+/// Starts as a broker does: recovers the moves, removes deleted directories, and opens the log,
+/// which must be in exactly one dir.
 fn restart(disk: &MemDisk, recovery_point: Offset) -> Log {
     let [a, b] = log_dirs(disk);
     let mut paths = Vec::new();
@@ -156,7 +160,8 @@ fn a_power_cut_at_any_point_of_a_move_leaves_exactly_one_complete_log() {
     }
 }
 
-/// The process exits after the error, restarts, and only then loses power. So the first restart sees renames that were never synced.
+/// The process exits after the error, restarts, and only then loses power. So the first restart
+/// sees renames that were never synced.
 #[test]
 fn an_error_at_any_point_of_a_move_loses_nothing() {
     for fault in

@@ -1,4 +1,5 @@
-//! A log on a full disk, or in a process with too many open files: it rejects, postpones or skips the work, and then recovers.
+//! A log on a full disk, or in a process with too many open files: it rejects, postpones or skips
+//! the work, and then recovers.
 
 use std::path::Path;
 
@@ -28,7 +29,8 @@ fn close_files(log: &mut Log) {
     log.evict_idle();
 }
 
-/// The file used to be opened during the first write, where every error is fatal, so the log dir went offline.
+/// The file used to be opened during the first write, where every error is fatal, so the log dir
+/// went offline.
 #[test]
 fn an_append_without_file_descriptors_can_be_retried() {
     for (batches, fault) in [(1, Fault::Open), (3, Fault::Open), (3, Fault::Name)] {
@@ -106,8 +108,8 @@ fn a_segment_that_cannot_be_mapped_is_still_written_and_read() {
     assert_eq!(read_all(&log, Offset::ZERO).len(), 50);
 }
 
-/// All records of the newest segment were too old, so a new one had to be created. There was no room for it, which used to end the
-/// retention pass before anything was deleted.
+/// All records of the newest segment were too old, so a new one had to be created. There was no
+/// room for it, which used to end the retention pass before anything was deleted.
 #[test]
 fn a_full_disk_does_not_keep_retention_from_making_room() {
     let disk = mem_disk();

@@ -1,4 +1,5 @@
-//! Aborted transactions: as in Kafka, each one is indexed in the segment that holds its marker, even after crashes and truncations.
+//! Aborted transactions: as in Kafka, each one is indexed in the segment that holds its marker,
+//! even after crashes and truncations.
 //!
 //! The batches come from a partition that Kafka 4.3.1 wrote, and so does the expected list.
 
@@ -106,7 +107,8 @@ fn the_transaction_index_matches_the_batches_after_a_power_cut() {
     }
 }
 
-/// Found by simulation: recovery accepted entries that were only in the page cache, and consumers got aborted records after a power cut.
+/// Found by simulation: recovery accepted entries that were only in the page cache, and consumers
+/// got aborted records after a power cut.
 #[test]
 fn the_transaction_index_is_durable_after_a_kill_or_a_failed_sync() {
     let config = LogConfig { segment_ms: i64::MAX, ..LogConfig::default() };

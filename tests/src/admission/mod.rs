@@ -1,7 +1,9 @@
-//! The matrix of admission: formats of stores × shapes of trust × protocols × general and prefixed keys × clients' credentials.
+//! The matrix of admission: formats of stores × shapes of trust × protocols × general and prefixed
+//! keys × clients' credentials.
 //!
-//! One broker has a listener for each row, and each client visits each listener. The expectations are Kafka's verdicts. The clients tier
-//! checks them against a live Kafka, and the default tier checks Sapwood against them.
+//! One broker has a listener for each row, and each client visits each listener. The expectations
+//! are Kafka's verdicts. The clients tier checks them against a live Kafka, and the default tier
+//! checks Sapwood against them.
 
 mod certificates;
 mod peer;
@@ -97,7 +99,8 @@ impl Matrix {
         }
     }
 
-    /// Visits every cell on a running broker of this kind. Panics with a table of all cells that differ from the expectations.
+    /// Visits every cell on a running broker of this kind. Panics with a table of all cells that
+    /// differ from the expectations.
     pub fn check(&self, kind: Kind) {
         let mut table = Vec::new();
         let mut clients = vec![(None, PASSWORD), (Some("leaf"), "wrong")];

@@ -13,7 +13,8 @@ const BIT_STRING: u8 = 0x03;
 const SEQUENCE: u8 = 0x30;
 const SET: u8 = 0x31;
 
-/// A key and its certificate, which is valid for 127.0.0.1. Its files are deleted when it is dropped.
+/// A key and its certificate, which is valid for 127.0.0.1. Its files are deleted when it is
+/// dropped.
 #[derive(Debug)]
 pub struct Peer {
     params: CertificateParams,
@@ -26,7 +27,8 @@ pub struct Peer {
 }
 
 impl Peer {
-    /// Signs a certificate with the key of `issuer`, or with its own. A peer that is named after a type of key gets such a key.
+    /// Signs a certificate with the key of `issuer`, or with its own. A peer that is named after a
+    /// type of key gets such a key.
     pub(super) fn new(
         name: &str,
         issuer: Option<&Self>,

@@ -24,7 +24,8 @@ const LIMIT: Duration = Duration::from_secs(120);
 pub(super) struct Visitor(Arc<ClientConfig>);
 
 impl Visitor {
-    /// Creates a client that trusts `authority`, and presents `own` whenever it is asked for a certificate.
+    /// Creates a client that trusts `authority`, and presents `own` whenever it is asked for a
+    /// certificate.
     pub(super) fn new(authority: &Peer, own: Option<&Peer>) -> Self {
         let trusted = Some(vec![authority.certificate.der().clone()]);
         let options = TlsOptions { trusted, ..TlsOptions::default() };
@@ -39,7 +40,8 @@ impl Visitor {
         Self(Arc::new(config))
     }
 
-    /// Returns whether the listener serves this client. With a password, it logs in as `ada`. Panics if the listener is silent.
+    /// Returns whether the listener serves this client. With a password, it logs in as `ada`.
+    /// Panics if the listener is silent.
     pub(super) fn gets_in(&self, address: SocketAddr, password: Option<&str>) -> bool {
         // Kafka opens its listeners one after the other.
         let socket = wait::until("the listener", LIMIT, || TcpStream::connect(address).ok());

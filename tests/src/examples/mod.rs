@@ -2,13 +2,16 @@
 //!
 //! An HTML comment before a block, invisible on the rendered page, says how the block is tested:
 //!
-//! - `<!-- run: python confluent-kafka==2.16.1 -->` runs it; `<!-- run slow: … -->` runs it only with the soak tests;
-//! - `<!-- step: restore -->` names a block that the test of its page runs, with brokers of its own;
+//! - `<!-- run: python confluent-kafka==2.16.1 -->` runs it; `<!-- run slow: … -->` runs it only
+//!   with the soak tests;
+//! - `<!-- step: restore -->` names a block that the test of its page runs, with brokers of its
+//!   own;
 //! - `<!-- prints: hello -->` gives text that the output must contain;
 //! - `<!-- not run: why -->` gives the reason why the block is not run.
 //!
-//! A shell block without such a comment is run by the shell. The blocks refer to the broker as a reader would, as `localhost:9092` or
-//! `127.0.0.1:9092`, and the runner substitutes the address of the broker under test.
+//! A shell block without such a comment is run by the shell. The blocks refer to the broker as a
+//! reader would, as `localhost:9092` or `127.0.0.1:9092`, and the runner substitutes the address of
+//! the broker under test.
 
 mod page;
 mod run;

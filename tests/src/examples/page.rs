@@ -33,7 +33,8 @@ pub struct Example {
     pub prints: Vec<String>,
 }
 
-/// The pages that are checked: `README.md` and everything below `docs/`, as paths relative to the workspace.
+/// The pages that are checked: `README.md` and everything below `docs/`, as paths relative to the
+/// workspace.
 pub fn pages() -> Result<Vec<PathBuf>> {
     let mut pages = vec![PathBuf::from("README.md")];
     let mut folders = vec![PathBuf::from("docs")];

@@ -98,7 +98,8 @@ impl Runner {
     }
 
     fn python(&self, text: &str, packages: &[&str]) -> Result<Command> {
-        // Use the same directory name as the test client in `tests/peers` that uses these packages, so that they are installed only once.
+        // Use the same directory name as the test client in `tests/peers` that uses these packages,
+        // so that they are installed only once.
         let first = packages.first().context("no package is named")?;
         let name = first.split("==").next().unwrap_or(first);
         let mut python = Command::new("python3");
@@ -142,7 +143,8 @@ impl Runner {
         Ok(Command::new(peer.join("example")))
     }
 
-    /// A program that uses the packages pinned by the test client `name`. The two share a target directory, so the packages compile once.
+    /// A program that uses the packages pinned by the test client `name`. The two share a target
+    /// directory, so the packages compile once.
     fn rust(&self, text: &str, name: &str) -> Result<Command> {
         let peer = install::always(&format!("rust-{name}"), |dir| {
             let sources = workspace().join("tests/peers").join(name);

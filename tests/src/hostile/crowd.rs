@@ -1,4 +1,5 @@
-//! A crowd: a request in which one list or a pair of lists is full. It is generated from the request's schema.
+//! A crowd: a request in which one list or a pair of lists is full. It is generated from the
+//! request's schema.
 
 use std::fmt;
 
@@ -8,7 +9,8 @@ use uuid::Uuid;
 
 use super::values::{self, Place};
 
-/// The lists that get one element even if they are not full, because a handler does little without them.
+/// The lists that get one element even if they are not full, because a handler does little without
+/// them.
 const NEVER_EMPTY: &[&str] = &[
     "topics",
     "partitions",
@@ -30,7 +32,8 @@ pub struct Crowd {
     pub(super) version: i16,
     /// The paths of the full lists, such as `.topics.partitions`.
     full: Vec<String>,
-    /// True if its only full list repeats one topic, partition, group or transactional id that exists.
+    /// True if its only full list repeats one topic, partition, group or transactional id that
+    /// exists.
     repeats: bool,
     has_long_names: bool,
     body: Node,
@@ -51,7 +54,8 @@ enum Length {
     Empty,
     One,
     Full,
-    /// Full, with other names and numbers than the list beside it, so that searching one for an element of the other takes longest.
+    /// Full, with other names and numbers than the list beside it, so that searching one for an
+    /// element of the other takes longest.
     Disjoint,
     /// Full, with its first element in every position.
     Repeated,
@@ -83,8 +87,8 @@ impl Shape {
 }
 
 impl Crowd {
-    /// Returns two crowds for each list of a request, with distinct and with repeated items, and one for each pair of lists. A request
-    /// without lists has one crowd.
+    /// Returns two crowds for each list of a request, with distinct and with repeated items, and
+    /// one for each pair of lists. A request without lists has one crowd.
     pub(super) fn all(api: ApiKey, version: i16, fields: &'static [Field]) -> Vec<Self> {
         let plan = |full: Vec<String>, repeats: bool| {
             let body = Planner::new(version, &full, repeats).structure("", fields, false);
@@ -100,13 +104,15 @@ impl Crowd {
         if crowds.is_empty() { vec![plan(Vec::new(), false)] } else { crowds }
     }
 
-    /// Returns the same crowd with long strings in its lists, or `None` if its full lists have no strings.
+    /// Returns the same crowd with long strings in its lists, or `None` if its full lists have no
+    /// strings.
     pub(super) fn with_long_names(&self) -> Option<Self> {
         let long = Self { has_long_names: true, ..self.clone() };
         (long.body(100, 0, &[]).len() > 10 * LONG_NAME_LEN).then_some(long)
     }
 
-    /// Encodes the body, with as many elements as `limit` allows for all lists together. `serial` names its group or transaction.
+    /// Encodes the body, with as many elements as `limit` allows for all lists together. `serial`
+    /// names its group or transaction.
     pub(super) fn body(&self, limit: usize, serial: usize, topics: &[Uuid]) -> Vec<u8> {
         let is_flexible = self.is_extension() || versions::is_flexible(self.api, self.version);
         let name_len_min = if self.has_long_names { LONG_NAME_LEN } else { 0 };

@@ -1,4 +1,5 @@
-//! The schemas of the extensions. The validator does not look into these requests, so it has none for them.
+//! The schemas of the extensions. The validator does not look into these requests, so it has none
+//! for them.
 
 use bytes::Bytes;
 use protocol::extension::*;
@@ -105,7 +106,8 @@ const SCHEMAS: &[(ApiKey, &[Field])] = &[
     (ApiKey::HintBacklogs, &[field("groups", array(INT64))]),
 ];
 
-/// Returns the crowds of each extension. Panics if one has no schema, or if its schema no longer fits it.
+/// Returns the crowds of each extension. Panics if one has no schema, or if its schema no longer
+/// fits it.
 pub(super) fn crowds() -> Vec<Vec<Crowd>> {
     macro_rules! each {
         ($($request:ident = $tag:literal => $response:ty;)+) => {

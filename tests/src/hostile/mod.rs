@@ -1,7 +1,8 @@
-//! The hostile tenant: a user with ordinary permissions who tries to exhaust a broker (docs/internals/testing.md).
+//! The hostile tenant: a user with ordinary permissions who tries to exhaust a broker
+//! (docs/internals/testing.md).
 //!
-//! Its attacks are derived from the APIs that the broker advertises, the table of extensions and the console's routes. So it attacks a
-//! new one without being told.
+//! Its attacks are derived from the APIs that the broker advertises, the table of extensions and
+//! the console's routes. So it attacks a new one without being told.
 
 mod crowd;
 mod extensions;
@@ -36,7 +37,8 @@ use crate::raw_client::{RawClient, frame};
 pub const USER: &str = "eve";
 /// Its password.
 pub const PASSWORD: &str = "secret";
-/// The limits that APIs have on their items. A request above its limit is refused early, so the tenant tries each.
+/// The limits that APIs have on their items. A request above its limit is refused early, so the
+/// tenant tries each.
 pub const LIMITS: [usize; 4] = [100, 1000, 20_000, 120_000];
 /// The topic that no attack writes to, so that a fetch of it waits.
 const EMPTY_TOPIC: &str = "t-empty";
@@ -70,7 +72,8 @@ impl Tenant {
         Self { ports, topics, token: routes::token(ports.http), serial: 0, client: None }
     }
 
-    /// Returns the attacks, grouped by route, or by API and version. An API has a version for each of its shapes, the newest first.
+    /// Returns the attacks, grouped by route, or by API and version. An API has a version for each
+    /// of its shapes, the newest first.
     pub fn attacks(&self) -> Vec<Vec<Attack>> {
         let versions = RawClient::connect(self.ports.open).call(0, &ApiVersionsRequest::default());
         let apis = versions.api_keys.iter().flat_map(|api| {
@@ -79,11 +82,13 @@ impl Tenant {
         });
         let crowds = apis.chain(extensions::crowds());
         let crowds = crowds.map(|crowds| crowds.into_iter().map(Attack::Crowd).collect::<Vec<_>>());
-        // The routes come first, so that the results of their forms expire during the other attacks.
+        // The routes come first, so that the results of their forms expire during the other
+        // attacks.
         Route::all().into_iter().map(|route| vec![Attack::Route(route)]).chain(crowds).collect()
     }
 
-    /// Encodes a request with up to `limit` items. It names a new group, member and transactional id.
+    /// Encodes a request with up to `limit` items. It names a new group, member and transactional
+    /// id.
     pub fn encode(&mut self, attack: &Attack, limit: usize) -> Vec<u8> {
         self.serial += 1;
         match attack {
@@ -92,7 +97,8 @@ impl Tenant {
         }
     }
 
-    /// Sends an encoded request, and waits for the response or the end of the connection. Returns the status of an HTTP response.
+    /// Sends an encoded request, and waits for the response or the end of the connection. Returns
+    /// the status of an HTTP response.
     pub fn call(&mut self, attack: &Attack, request: &[u8]) -> Option<u16> {
         if let Attack::Route(_) = attack {
             return routes::visit(self.ports.http, request);
@@ -102,7 +108,8 @@ impl Tenant {
         None
     }
 
-    /// Opens a connection that never reads. If `wait` is not zero, it begins with a fetch that holds back all responses for that long.
+    /// Opens a connection that never reads. If `wait` is not zero, it begins with a fetch that
+    /// holds back all responses for that long.
     pub fn pusher(&self, attack: &Attack, requests: Vec<u8>, wait: Duration) -> Pusher {
         if let Attack::Route(_) = attack {
             return Pusher::new(TcpStream::connect(self.ports.http).expect("it accepts"), requests);
@@ -114,7 +121,8 @@ impl Tenant {
         Pusher::new(stream, requests)
     }
 
-    /// Attacks on this many connections, which never read, until the time is over and each API and route has had its turn.
+    /// Attacks on this many connections, which never read, until the time is over and each API and
+    /// route has had its turn.
     pub fn flood(&mut self, connections: usize, time: Duration) {
         let attacks = self.attacks();
         let began = wait::now();
@@ -135,7 +143,8 @@ impl Tenant {
         }
     }
 
-    /// Cycles through the limits, with and without a waiting fetch. Small requests come in numbers, and each abandons some state.
+    /// Cycles through the limits, with and without a waiting fetch. Small requests come in numbers,
+    /// and each abandons some state.
     fn next_pusher(&mut self, attack: &Attack, turn: usize) -> Pusher {
         let limit = LIMITS[turn % LIMITS.len()];
         let requests: Vec<_> =
@@ -150,7 +159,8 @@ impl Tenant {
 }
 
 impl Attack {
-    /// Returns the same attack with strings of 4,000 bytes in its full lists, or `None` if these have no strings.
+    /// Returns the same attack with strings of 4,000 bytes in its full lists, or `None` if these
+    /// have no strings.
     pub fn with_long_names(&self) -> Option<Self> {
         match self {
             Self::Crowd(crowd) => crowd.with_long_names().map(Self::Crowd),
@@ -182,7 +192,8 @@ fn waiting_fetch(wait: Duration) -> Vec<u8> {
     frame(12, &fetch(EMPTY_TOPIC, 0).with_min_bytes(1).with_max_wait_ms(wait.as_millis() as i32))
 }
 
-/// Returns the crowds for each shape that an API has in these versions. The newest version with a shape stands for the others.
+/// Returns the crowds for each shape that an API has in these versions. The newest version with a
+/// shape stands for the others.
 fn shapes(key: ApiKey, versions: RangeInclusive<i16>) -> Vec<Vec<Crowd>> {
     let fields = validator::request_schema(key).expect("each API has a schema").fields;
     let mut versions: Vec<_> = versions.rev().collect();

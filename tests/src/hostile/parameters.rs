@@ -1,4 +1,5 @@
-//! The parameters of a route. Their names are read from the console's sources, and their values make the route do its real work.
+//! The parameters of a route. Their names are read from the console's sources, and their values
+//! make the route do its real work.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -6,7 +7,8 @@ use regex::Regex;
 
 use super::routes::{Route, pattern};
 
-/// The most items in a parameter of a query. More would exceed the longest URI that the port accepts.
+/// The most items in a parameter of a query. More would exceed the longest URI that the port
+/// accepts.
 const QUERY_MAX: usize = 2000;
 /// The most items in a field of a form. More would exceed the items that one change may have.
 const FORM_MAX: usize = 19_000;
@@ -39,7 +41,8 @@ impl<'a> Reader<'a> {
     }
 }
 
-/// Returns an escaped value with up to `limit` items, or `None` to omit the parameter. An unknown parameter gets a long text.
+/// Returns an escaped value with up to `limit` items, or `None` to omit the parameter. An unknown
+/// parameter gets a long text.
 pub(super) fn value(route: &Route, name: &str, limit: usize) -> Option<String> {
     let count = limit.min(if route.is_post { FORM_MAX } else { QUERY_MAX });
     let is_query = !route.is_post;

@@ -1,4 +1,5 @@
-//! The routes of the HTTP port. A router cannot list its routes, so they are read from the console's sources.
+//! The routes of the HTTP port. A router cannot list its routes, so they are read from the
+//! console's sources.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{BufRead, BufReader, Write};
@@ -110,7 +111,8 @@ pub(super) fn token(address: SocketAddr) -> String {
     wait::until_slowly("a form", Duration::from_secs(120), read).expect("the form has a token")
 }
 
-/// Sends an encoded request, and reads the whole response, or a live view up to its first event. Returns the status.
+/// Sends an encoded request, and reads the whole response, or a live view up to its first event.
+/// Returns the status.
 pub(super) fn visit(address: SocketAddr, request: &[u8]) -> Option<u16> {
     let mut stream = RawClient::connect(address).into_stream();
     let (first, rest) = request.split_at(request.iter().position(|byte| *byte == b'\n')? + 1);

@@ -81,7 +81,8 @@ impl Ports {
         created.topics[0].topic_id
     }
 
-    /// Gives the hostile tenant its permissions, the topics `t0` to `t9`, and the group and transactional id `t0`. Returns the topics' ids.
+    /// Gives the hostile tenant its permissions, the topics `t0` to `t9`, and the group and
+    /// transactional id `t0`. Returns the topics' ids.
     pub(super) fn furnish(&self) -> Vec<Uuid> {
         for resource in [TOPIC, GROUP, TRANSACTIONAL_ID] {
             self.allow(USER, ALL, resource, PREFIXED, "t");

@@ -1,4 +1,5 @@
-//! The values in a crowd. They are chosen by the names of the fields, so that a request passes validation and reaches the real work.
+//! The values in a crowd. They are chosen by the names of the fields, so that a request passes
+//! validation and reaches the real work.
 
 use std::sync::LazyLock;
 
@@ -8,7 +9,8 @@ use uuid::Uuid;
 
 use crate::raw_client::one_record;
 
-/// A message set of format 0: an offset, a size, a checksum, the format, attributes, a null key and the value `x`.
+/// A message set of format 0: an offset, a size, a checksum, the format, attributes, a null key and
+/// the value `x`.
 const MESSAGE_SET: &[u8] =
     b"\0\0\0\0\0\0\0\0\0\0\0\x0f\x35\xb4\x92\xf2\0\0\xff\xff\xff\xff\0\0\0\x01x";
 
@@ -22,11 +24,13 @@ static BATCH: LazyLock<Bytes> = LazyLock::new(|| {
 pub(super) struct Place<'a> {
     pub(super) api: ApiKey,
     pub(super) version: i16,
-    /// The number of the request. Each request has its own group, member and transactional id, and never returns to them.
+    /// The number of the request. Each request has its own group, member and transactional id, and
+    /// never returns to them.
     pub(super) serial: usize,
     /// The ids of the topics `t0`, `t1` and so on.
     pub(super) topics: &'a [Uuid],
-    /// The position in the innermost list. The topic, group and transactional id `t0` exist, so a repeated item names them.
+    /// The position in the innermost list. The topic, group and transactional id `t0` exist, so a
+    /// repeated item names them.
     pub(super) index: usize,
 }
 
@@ -37,7 +41,8 @@ pub(super) fn number(name: &str, len: usize, place: Place<'_>) -> i128 {
     }
     match name {
         "index" | "partition" | "partition_index" => place.index as i128,
-        // Version 0 cannot merely validate, and only a quota limits topics. A single broker refuses two replicas.
+        // Version 0 cannot merely validate, and only a quota limits topics. A single broker refuses
+        // two replicas.
         "replication_factor" if place.version == 0 => 2,
         "acks" | "validate_only" | "num_partitions" | "replication_factor" | "action" => 1,
         // This is the code of a topic.

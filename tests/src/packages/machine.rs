@@ -1,5 +1,5 @@
-//! A Debian system that is booted with systemd, and has rpm, Docker and Podman. It has its own processes and network, so its services
-//! can use their usual ports.
+//! A Debian system that is booted with systemd, and has rpm, Docker and Podman. It has its own
+//! processes and network, so its services can use their usual ports.
 
 use super::CleanRoot;
 use crate::process::{Cgroup, Child, ran, wait};

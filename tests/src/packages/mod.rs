@@ -16,7 +16,8 @@ use std::process::Command;
 use std::time::Duration;
 use tempfile::TempDir;
 
-/// Packing takes seconds, but building the static binary from scratch takes half an hour on two busy cores.
+/// Packing takes seconds, but building the static binary from scratch takes half an hour on two
+/// busy cores.
 const LIMIT: Duration = Duration::from_secs(3600);
 
 /// The output directory of `packaging/build`.
@@ -65,7 +66,8 @@ impl Packages {
         Ok(self.dir.path().join(format!("sapwood-{}-1.{ARCH}.rpm", self.version)))
     }
 
-    /// Builds the root file system of the container image with the same binary, and returns its path.
+    /// Builds the root file system of the container image with the same binary, and returns its
+    /// path.
     pub fn image(&self) -> Result<PathBuf> {
         let mut build = Command::new(workspace().join("packaging/build"));
         ran("packaging/build", build.env("OUT", self.dir.path()).arg("image"), LIMIT)?;
@@ -105,7 +107,8 @@ impl Packages {
     }
 }
 
-/// Builds the static binary, or reuses the previous build. `SAPWOOD_STATIC_BINARY` names another binary to use instead.
+/// Builds the static binary, or reuses the previous build. `SAPWOOD_STATIC_BINARY` names another
+/// binary to use instead.
 pub fn static_binary() -> Result<PathBuf> {
     if let Some(path) = std::env::var_os("SAPWOOD_STATIC_BINARY") {
         return Ok(path.into());
@@ -148,7 +151,8 @@ impl CleanRoot {
         self.root.join(path)
     }
 
-    /// A command that runs in this root, with its own namespaces so that nothing is left behind outside.
+    /// A command that runs in this root, with its own namespaces so that nothing is left behind
+    /// outside.
     pub fn command(&self, program: &str) -> Command {
         let mut command = Command::new("unshare");
         command.args(["--mount", "--pid", "--fork", "--kill-child"]);

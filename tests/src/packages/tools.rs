@@ -30,7 +30,8 @@ pub(super) fn with_rpmbuild(program: PathBuf) -> Result<Command> {
     with_tools(program, &[], &[])
 }
 
-/// Returns a command that runs `packaging/release` with all of its tools, and with these binaries instead of release builds.
+/// Returns a command that runs `packaging/release` with all of its tools, and with these binaries
+/// instead of release builds.
 pub fn release_command(native: &Path, foreign: &Path) -> Result<Command> {
     let mut command = with_tools(
         workspace().join("packaging/release"),

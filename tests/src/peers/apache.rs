@@ -1,4 +1,5 @@
-//! Apache Kafka 4.4.0 and its tools, from the published jars. It is the reference (oracle): every suite is first run against it.
+//! Apache Kafka 4.4.0 and its tools, from the published jars. It is the reference (oracle): every
+//! suite is first run against it.
 
 use super::commands;
 use crate::process::{Child, Properties, ran, wait};
@@ -31,7 +32,8 @@ pub fn jars() -> Result<PathBuf> {
 /// A command that runs one of Kafka's own tools, given by its class.
 pub fn tool(class: &str) -> Result<Command> {
     let mut java = Command::new("java");
-    // A tool runs for seconds only: skip the optimizing compiler, and use a single-threaded collector.
+    // A tool runs for seconds only: skip the optimizing compiler, and use a single-threaded
+    // collector.
     java.args(["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xshare:auto", "-cp"]);
     java.arg(format!("{}/*", jars()?.display())).arg(class);
     Ok(java)

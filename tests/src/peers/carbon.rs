@@ -1,4 +1,5 @@
-//! Debian's Graphite: the Carbon daemon, which receives samples, and the tool that reads the stored ones.
+//! Debian's Graphite: the Carbon daemon, which receives samples, and the tool that reads the stored
+//! ones.
 
 use super::debian::Root;
 use crate::process::{Child, free_port, ran, wait};

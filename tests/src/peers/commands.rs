@@ -1,4 +1,5 @@
-//! Installs the packages of each peer (a real client or tool) with the package manager of its language.
+//! Installs the packages of each peer (a real client or tool) with the package manager of its
+//! language.
 
 use super::install;
 use crate::process::{ran, workspace};
@@ -24,7 +25,8 @@ pub fn python_packages(name: &str, packages: &[&str]) -> Result<PathBuf> {
     })
 }
 
-/// Installs these packages (`name@version`), and returns the directory that holds their `node_modules`.
+/// Installs these packages (`name@version`), and returns the directory that holds their
+/// `node_modules`.
 pub fn node_modules(name: &str, packages: &[&str]) -> Result<PathBuf> {
     install::once(name, &packages.join(" "), |dir| npm_install(dir, packages))
 }
@@ -44,14 +46,16 @@ pub(super) fn npm_install(dir: &Path, packages: &[&str]) -> Result<()> {
     ran("npm install", npm.arg(dir).args(packages), LIMIT).map(drop)
 }
 
-/// Returns a directory with the jars of these artifacts (`group:artifact:version`, optionally with a classifier) and their dependencies.
+/// Returns a directory with the jars of these artifacts (`group:artifact:version`, optionally with
+/// a classifier) and their dependencies.
 pub fn maven(name: &str, artifacts: &[&str]) -> Result<PathBuf> {
     let list: String = artifacts.iter().map(|artifact| element("dependency", artifact)).collect();
     let project = format!("<dependencies>{list}</dependencies>");
     install::once(name, &artifacts.join(" "), |dir| run_maven(dir, &project, "copy-dependencies"))
 }
 
-/// Like [`maven`], but without dependencies, and the artifacts may be several versions of one library.
+/// Like [`maven`], but without dependencies, and the artifacts may be several versions of one
+/// library.
 pub(super) fn maven_jars(name: &str, artifacts: &[String]) -> Result<PathBuf> {
     let list: String = artifacts.iter().map(|artifact| element("artifactItem", artifact)).collect();
     let project = format!(
@@ -113,8 +117,8 @@ pub(super) fn sources(name: &str) -> PathBuf {
     workspace().join("tests").join("peers").join(name)
 }
 
-/// Compiles the Java program `class` under `tests/peers/<source>`, and the classes there that it uses, against the jars in `jars`. Returns
-/// the class path.
+/// Compiles the Java program `class` under `tests/peers/<source>`, and the classes there that it
+/// uses, against the jars in `jars`. Returns the class path.
 pub fn java_classes(name: &str, source: &str, class: &str, jars: &Path) -> Result<String> {
     let source = sources(source);
     let files = java_files(&source).context("list the Java sources")?;

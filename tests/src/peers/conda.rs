@@ -9,7 +9,8 @@ use std::time::Duration;
 
 const LIMIT: Duration = Duration::from_secs(900);
 
-/// Installs these packages, such as `etcd=3.4`, with their dependencies. Returns a directory that has their programs in `bin`.
+/// Installs these packages, such as `etcd=3.4`, with their dependencies. Returns a directory that
+/// has their programs in `bin`.
 pub fn environment(name: &str, packages: &[&str]) -> Result<PathBuf> {
     let create = |dir: &Path| {
         let mut micromamba = Command::new("micromamba");

@@ -1,4 +1,5 @@
-//! Kafka Connect: distributed workers, which are controlled over HTTP, and MirrorMaker, which is built on them.
+//! Kafka Connect: distributed workers, which are controlled over HTTP, and MirrorMaker, which is
+//! built on them.
 
 use super::commands;
 use crate::process::{Child, free_port, http, wait};
@@ -78,8 +79,8 @@ impl Worker {
         Ok(())
     }
 
-    /// Restarts the connector's only task if it has failed, as an operator would: Connect gives up on a task that starts while another
-    /// worker shuts down.
+    /// Restarts the connector's only task if it has failed, as an operator would: Connect gives up
+    /// on a task that starts while another worker shuts down.
     pub fn start_failed(&self, connector: &str) -> Result<()> {
         if self.status(connector)?.contains("\"FAILED\"") {
             http::request(

@@ -1,5 +1,6 @@
-//! Copiers: two processes that read the topic `from` and write to the topic `to` in transactions. By default they run
-//! `tests/peers/python/copier.py` (librdkafka). That script also writes the input and checks the copies, even if another program copies.
+//! Copiers: two processes that read the topic `from` and write to the topic `to` in transactions.
+//! By default they run `tests/peers/python/copier.py` (librdkafka). That script also writes the
+//! input and checks the copies, even if another program copies.
 
 use std::ops::Range;
 use std::path::PathBuf;
@@ -15,7 +16,8 @@ use crate::process::{Child, ran, wait, workspace};
 const LIMIT: Duration = Duration::from_secs(120);
 const NAMES: [&str; 2] = ["one", "two"];
 
-/// A function that returns the command of a copier, given the bootstrap addresses and the copier's name.
+/// A function that returns the command of a copier, given the bootstrap addresses and the copier's
+/// name.
 type MakeCommand = fn(&str, &str) -> Command;
 
 /// Two copiers. [`Copiers::revive`] restarts one that has died or has given up.
@@ -66,7 +68,8 @@ impl Copiers {
         Child::start(name, &mut command, &log).expect("a copier")
     }
 
-    /// Writes the records with these numbers, and starts the copiers if necessary. Records are numbered from 0.
+    /// Writes the records with these numbers, and starts the copiers if necessary. Records are
+    /// numbered from 0.
     pub fn fill(&mut self, numbers: Range<u32>) {
         self.run(&["fill", &numbers.start.to_string(), &numbers.end.to_string()]);
         if self.running.is_empty() {
@@ -97,7 +100,8 @@ impl Copiers {
 
     /// Waits until this many records are copied, and checks that each was copied once and in order.
     pub fn finish(&mut self, records: u32) {
-        // The copiers may be far behind on a busy machine, so the time limit starts again whenever they make progress.
+        // The copiers may be far behind on a busy machine, so the time limit starts again whenever
+        // they make progress.
         let mut copied = 0;
         while copied < records {
             let more = wait::until("more records to be copied", LIMIT, || {

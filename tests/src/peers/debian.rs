@@ -1,5 +1,5 @@
-//! Programs from Debian packages, unpacked into cargo's target directory instead of installed. This needs no privileges, starts no
-//! services, and does not change the machine.
+//! Programs from Debian packages, unpacked into cargo's target directory instead of installed. This
+//! needs no privileges, starts no services, and does not change the machine.
 
 use super::install;
 use crate::process::ran;
@@ -48,7 +48,8 @@ fn unpack(dir: &Path, packages: &[&str]) -> Result<()> {
 }
 
 fn download(dir: &Path, packages: &[&str]) -> Result<()> {
-    // When run as root, apt would download as an unprivileged user that cannot write to this directory.
+    // When run as root, apt would download as an unprivileged user that cannot write to this
+    // directory.
     let mut apt = Command::new("apt-get");
     apt.current_dir(dir).args(["download", "-qq", "-o", "APT::Sandbox::User=root"]).args(packages);
     ran("apt-get download", &mut apt, LIMIT).map(drop)

@@ -1,4 +1,5 @@
-//! A client that writes and reads while the broker is killed, frozen or cut off: `tests/peers/python/endurance.py`.
+//! A client that writes and reads while the broker is killed, frozen or cut off:
+//! `tests/peers/python/endurance.py`.
 
 use super::{Peer, commands};
 use crate::process::{Child, ran, wait};
@@ -42,7 +43,8 @@ impl Endurance {
         Ok(Self { bootstrap, topic, dir, packages, power_cuts: false, settings: Vec::new() })
     }
 
-    /// Allows the loss of records that were read but not yet acknowledged, for tests that cut the power.
+    /// Allows the loss of records that were read but not yet acknowledged, for tests that cut the
+    /// power.
     #[must_use]
     pub fn under_power_cuts(mut self) -> Self {
         self.power_cuts = true;
@@ -76,7 +78,8 @@ impl Endurance {
         Child::start(act, &mut self.command(act), &self.dir.path().join(format!("{act}.log")))
     }
 
-    /// Like [`Endurance::ship`], with another client, whose program takes the same arguments and keeps the same files.
+    /// Like [`Endurance::ship`], with another client, whose program takes the same arguments and
+    /// keeps the same files.
     pub fn ship_with(&self, peer: Peer) -> Result<Child> {
         let mut command = peer.into_command();
         command.args(["ship", &self.bootstrap, &self.topic]).arg(self.dir.path());

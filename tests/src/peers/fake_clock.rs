@@ -1,7 +1,7 @@
 //! A wall clock that a test can set for a child process, by preloading libfaketime.
 //!
-//! Only the wall clock is fake. The monotonic clock, which timers use, stays correct, as on a machine whose clock is adjusted by hand or by
-//! NTP.
+//! Only the wall clock is fake. The monotonic clock, which timers use, stays correct, as on a
+//! machine whose clock is adjusted by hand or by NTP.
 
 use super::debian::Root;
 use crate::process::wait;

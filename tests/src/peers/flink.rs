@@ -15,8 +15,9 @@ const CONNECTOR: &str = "4.0.1-2.0";
 /// The time limit for all statements of a run, on a busy machine.
 const SQL_LIMIT: Duration = Duration::from_secs(300);
 
-/// Starts a job that copies the topic `from` to the topic `to`, with its checkpoints in `dir`. The job fails `failures` times before it has
-/// copied half of the `records`. `naming` is the sink's strategy for naming its transactions.
+/// Starts a job that copies the topic `from` to the topic `to`, with its checkpoints in `dir`. The
+/// job fails `failures` times before it has copied half of the `records`. `naming` is the sink's
+/// strategy for naming its transactions.
 pub fn flink_job(
     bootstrap: &str,
     dir: &Path,
@@ -29,7 +30,8 @@ pub fn flink_job(
     Child::start("Flink", &mut java, &dir.join("flink.log"))
 }
 
-/// Runs statements of Flink SQL one after the other, and returns the rows of the queries, one on each line.
+/// Runs statements of Flink SQL one after the other, and returns the rows of the queries, one on
+/// each line.
 pub fn flink_sql(statements: &[&str]) -> Result<String> {
     let parts = [
         "table-api-java-bridge",
@@ -44,7 +46,8 @@ pub fn flink_sql(statements: &[&str]) -> Result<String> {
     )
 }
 
-/// Installs Flink with these additional parts as the peer `name`, and returns the command that runs `class`.
+/// Installs Flink with these additional parts as the peer `name`, and returns the command that runs
+/// `class`.
 fn program(name: &str, class: &str, version: &str, parts: &[&str]) -> Result<Command> {
     let flink = |part: &str, version: &str| format!("org.apache.flink:flink-{part}:{version}");
     let parts = ["streaming-java", "clients", "connector-base"].iter().chain(parts);

@@ -10,8 +10,8 @@ const LIMIT: Duration = Duration::from_secs(600);
 /// The number of records that pass through each chain of consumer groups.
 const RECORDS: u32 = 10_000;
 
-/// Runs the tests of `kgo` with these names, from the release that our own peer program uses. Each must pass. Topics have a replica
-/// on each broker in `bootstrap`.
+/// Runs the tests of `kgo` with these names, from the release that our own peer program uses. Each
+/// must pass. Topics have a replica on each broker in `bootstrap`.
 pub fn franz_go_tests(bootstrap: &str, tests: &[&str]) -> Result<()> {
     let dir = install::always("go-franz-go-tests", |dir| {
         let mut go = Command::new("go");

@@ -5,12 +5,15 @@ use anyhow::{Context, Result};
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
 
-/// A file, written last, that holds the recipe: a description of what was installed. If it is missing or differs, the peer is reinstalled.
+/// A file, written last, that holds the recipe: a description of what was installed. If it is
+/// missing or differs, the peer is reinstalled.
 const MARKER: &str = ".installed";
 
-/// Returns the directory of the peer `name`, after running `install` there unless it has already succeeded with this `recipe`.
+/// Returns the directory of the peer `name`, after running `install` there unless it has already
+/// succeeded with this `recipe`.
 ///
-/// Other processes that want the same peer wait. A failed attempt is repeated once, as downloads fail now and then.
+/// Other processes that want the same peer wait. A failed attempt is repeated once, as downloads
+/// fail now and then.
 pub fn once(name: &str, recipe: &str, install: impl Fn(&Path) -> Result<()>) -> Result<PathBuf> {
     let dir = peers_dir().join(name);
     let _lock = lock(name)?;
@@ -29,8 +32,8 @@ pub fn once(name: &str, recipe: &str, install: impl Fn(&Path) -> Result<()>) -> 
     Ok(dir)
 }
 
-/// Runs `build` in the directory of the peer `name` on every call, one process at a time. Use this for tools that track by themselves what
-/// is out of date.
+/// Runs `build` in the directory of the peer `name` on every call, one process at a time. Use this
+/// for tools that track by themselves what is out of date.
 pub fn always(name: &str, build: impl Fn(&Path) -> Result<()>) -> Result<PathBuf> {
     let dir = peers_dir().join(name);
     let _lock = lock(name)?;

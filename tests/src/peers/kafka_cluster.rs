@@ -10,8 +10,8 @@ use tempfile::TempDir;
 const LIMIT: Duration = Duration::from_secs(180);
 const CONTROLLER_ID: &str = "100";
 
-/// Brokers with a separate process for their metadata: ZooKeeper before Kafka 3, otherwise a KRaft controller. Any broker can therefore be
-/// killed without the loss of a quorum.
+/// Brokers with a separate process for their metadata: ZooKeeper before Kafka 3, otherwise a KRaft
+/// controller. Any broker can therefore be killed without the loss of a quorum.
 #[derive(Debug)]
 pub struct KafkaCluster {
     /// The brokers, ordered by `node.id`, which starts at 1.
@@ -22,7 +22,8 @@ pub struct KafkaCluster {
 }
 
 impl KafkaCluster {
-    /// Starts this many brokers of a release, each with a replica of every partition. Returns when all of them are serving.
+    /// Starts this many brokers of a release, each with a replica of every partition. Returns when
+    /// all of them are serving.
     pub fn start(release: &str, count: usize) -> Result<Self> {
         Self::start_with(release, count, |_| ())
     }
@@ -94,7 +95,8 @@ impl KafkaCluster {
         self.await_serving(id)
     }
 
-    /// Waits until a broker lists itself. It responds to ApiVersions before it has joined the cluster.
+    /// Waits until a broker lists itself. It responds to ApiVersions before it has joined the
+    /// cluster.
     fn await_serving(&mut self, id: usize) -> Result<()> {
         let (properties, child) = &mut self.brokers[id - 1];
         let address = properties.address().to_string();

@@ -1,4 +1,5 @@
-//! Clients that several suites use, each defined once: two suites with different package lists would overwrite each other's installation.
+//! Clients that several suites use, each defined once: two suites with different package lists
+//! would overwrite each other's installation.
 
 use super::Peer;
 use super::commands::{JAVA_LOGGER, maven};
@@ -39,7 +40,8 @@ impl Peer {
         Self::jvm("spring", "spring", "JobWorker", &jars)
     }
 
-    /// Runs the program `class` of `tests/peers/groups` with this version of Kafka Streams, which includes the Java client.
+    /// Runs the program `class` of `tests/peers/groups` with this version of Kafka Streams, which
+    /// includes the Java client.
     pub fn with_streams(version: &str, class: &str) -> Result<Self> {
         let name = &format!("streams-service-{version}");
         let streams = format!("org.apache.kafka:kafka-streams:{version}");

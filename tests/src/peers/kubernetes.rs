@@ -1,4 +1,5 @@
-//! Helm, and a Kubernetes cluster of one node that runs real pods in namespaces of its own (`tests/peers/kubernetes/`).
+//! Helm, and a Kubernetes cluster of one node that runs real pods in namespaces of its own
+//! (`tests/peers/kubernetes/`).
 
 use std::fs;
 use std::path::PathBuf;
@@ -19,7 +20,8 @@ const CONDA_PACKAGES: &[&str] =
 const DEBIAN_PACKAGES: &str = "containerd runc containernetworking-plugins nftables libnftables1 libnftnl11 libmnl0 libjansson4 \
                                libxtables12 libedit2";
 
-/// The Go module and the file of each custom resource definition, by the name that the tests use for it.
+/// The Go module and the file of each custom resource definition, by the name that the tests use
+/// for it.
 const DEFINITIONS: [(&str, &str, &str); 5] = [
     ("certificate", CERT_MANAGER, "deploy/crds/cert-manager.io_certificates.yaml"),
     (
@@ -46,7 +48,8 @@ const DEFINITIONS: [(&str, &str, &str); 5] = [
 const CERT_MANAGER: &str = "github.com/cert-manager/cert-manager@v1.19.1";
 const PROMETHEUS: &str = "github.com/prometheus-operator/prometheus-operator@v0.86.1";
 
-/// Returns a directory with the definitions of the custom resources that the chart creates, as `NAME.yaml`.
+/// Returns a directory with the definitions of the custom resources that the chart creates, as
+/// `NAME.yaml`.
 pub fn custom_resource_definitions() -> Result<PathBuf> {
     install::once("custom-resources", &format!("{DEFINITIONS:?}"), |dir| {
         let cache = dir.join("modules");
@@ -65,11 +68,13 @@ pub fn helm() -> Result<PathBuf> {
     Ok(conda::environment("helm", &["kubernetes-helm=4"])?.join("bin/helm"))
 }
 
-/// A running cluster. Its node has the address 10.88.0.1, the zone `north`, and the image `sapwood.test/sapwood:test`.
+/// A running cluster. Its node has the address 10.88.0.1, the zone `north`, and the image
+/// `sapwood.test/sapwood:test`.
 #[derive(Debug)]
 pub struct Kubernetes {
     _script: Child,
-    /// The directories with `kubectl`, `helm`, `nft` and `sapwood`, followed by those of the system.
+    /// The directories with `kubectl`, `helm`, `nft` and `sapwood`, followed by those of the
+    /// system.
     path: String,
     keeper: Keeper,
 }
@@ -108,7 +113,8 @@ impl Kubernetes {
         Ok(Self { _script: script, path, keeper })
     }
 
-    /// Runs shell commands on the node, in a scratch directory. `$CHART` is the path of the chart. The error has their output.
+    /// Runs shell commands on the node, in a scratch directory. `$CHART` is the path of the chart.
+    /// The error has their output.
     pub fn try_shell(&self, script: &str) -> Result<String> {
         let dir = self.keeper.dir();
         let mut shell = Command::new("bash");

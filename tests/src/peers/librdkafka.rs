@@ -1,7 +1,8 @@
 //! librdkafka's own test suite, built from the sources that its authors publish for Node.
 //!
-//! The suite needs a broker and Kafka's scripts in `KAFKA_PATH`. Tests are selected by name. Each must be reported as passed,
-//! and must have taken time: in quick mode a test may pass without doing anything.
+//! The suite needs a broker and Kafka's scripts in `KAFKA_PATH`. Tests are selected by name. Each
+//! must be reported as passed, and must have taken time: in quick mode a test may pass without
+//! doing anything.
 
 use super::{commands, install};
 use crate::process::{binary, ran, run};
@@ -16,8 +17,9 @@ use tempfile::TempDir;
 const PACKAGE: &str = "@confluentinc/kafka-javascript@1.10.1";
 /// The directory of librdkafka in the package.
 const SOURCES: &str = "node_modules/@confluentinc/kafka-javascript/deps/librdkafka";
-/// TLS and SASL are disabled: they need headers that few machines have, and a broker that supports them. Optimization is disabled to speed
-/// up the build, since the suite spends most of its time waiting anyway.
+/// TLS and SASL are disabled: they need headers that few machines have, and a broker that supports
+/// them. Optimization is disabled to speed up the build, since the suite spends most of its time
+/// waiting anyway.
 const CONFIGURE: &str =
     "--disable-ssl --disable-gssapi --disable-curl --disable-zstd --disable-optimization";
 /// The directories and targets to build.
@@ -25,10 +27,12 @@ const BUILT: [(&str, &str); 3] =
     [("src", "librdkafka.a"), ("src-cpp", "librdkafka++.a"), ("tests", "test-runner")];
 /// The suite's slowest tests wait half a minute each for compactions and session timeouts.
 const LIMIT: Duration = Duration::from_secs(600);
-/// The Kafka version that the suite assumes. Below 3.0, the suite calls `kafka-topics.sh` with `--zookeeper`.
+/// The Kafka version that the suite assumes. Below 3.0, the suite calls `kafka-topics.sh` with
+/// `--zookeeper`.
 const VERSION: &str = "4.4.0";
 
-/// The suite, with a directory that serves as its `KAFKA_PATH`. The `bin` subdirectory holds links to our binary.
+/// The suite, with a directory that serves as its `KAFKA_PATH`. The `bin` subdirectory holds links
+/// to our binary.
 #[derive(Debug)]
 pub struct Suite {
     runner: PathBuf,
@@ -67,7 +71,8 @@ impl Suite {
         Self { parts, ..self }
     }
 
-    /// Runs `tests` in parallel against the brokers at `bootstrap`, and returns the suite's output if all have passed.
+    /// Runs `tests` in parallel against the brokers at `bootstrap`, and returns the suite's output
+    /// if all have passed.
     pub fn run(&self, bootstrap: &str, tests: &[&str], options: &[&str]) -> Result<String> {
         let path = |name: &str| self.dir.path().join(name);
         let conf = format!("bootstrap.servers={bootstrap}\ntest.topic.random=true\n");
@@ -104,7 +109,8 @@ fn build(sources: &Path) -> Result<()> {
     Ok(())
 }
 
-/// The numbers of these tests. The suite selects tests by number, and runs every test whose name begins with one of the numbers.
+/// The numbers of these tests. The suite selects tests by number, and runs every test whose name
+/// begins with one of the numbers.
 fn numbers(tests: &[&str]) -> String {
     let numbers = tests.iter().filter_map(|test| test.split('_').next());
     numbers.collect::<Vec<_>>().join(",")

@@ -1,11 +1,13 @@
 //! Real peers: existing clients and tools, installed by name and run against a broker.
 //!
-//! A peer is a small program in its own language (under `tests/peers/`), or a tool as published by its authors. Its packages are installed
-//! once below cargo's target directory ([`install`]). All programs share the same scenarios and report format ([`report`]), so a test only
-//! says which peer runs which scenarios.
+//! A peer is a small program in its own language (under `tests/peers/`), or a tool as published by
+//! its authors. Its packages are installed once below cargo's target directory ([`install`]). All
+//! programs share the same scenarios and report format ([`report`]), so a test only says which peer
+//! runs which scenarios.
 //!
-//! `SAPWOOD_TEST_BROKER` selects the broker under test ([`Broker`]): ours, or Apache Kafka itself. A scenario that fails against Apache
-//! Kafka indicates a bug in the test, so every suite is run there first.
+//! `SAPWOOD_TEST_BROKER` selects the broker under test ([`Broker`]): ours, or Apache Kafka itself.
+//! A scenario that fails against Apache Kafka indicates a bug in the test, so every suite is run
+//! there first.
 
 pub mod apache;
 mod azurite;

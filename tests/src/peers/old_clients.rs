@@ -1,11 +1,11 @@
-//! Clients older than Kafka 0.11, and the current client with which they exchange records. All of them run the scenarios that
-//! `tests/peers/python/exchange.py` describes.
+//! Clients older than Kafka 0.11, and the current client with which they exchange records. All of
+//! them run the scenarios that `tests/peers/python/exchange.py` describes.
 
 use super::{Peer, commands};
 use anyhow::Result;
 
-/// Packages that the old Python clients import but do not require: codecs, xxhash for the LZ4 header checksum of message format 0, and
-/// a setuptools that still has `pkg_resources`.
+/// Packages that the old Python clients import but do not require: codecs, xxhash for the LZ4
+/// header checksum of message format 0, and a setuptools that still has `pkg_resources`.
 const PYTHON_EXTRAS: [&str; 4] =
     ["python-snappy==0.7.3", "lz4==4.4.5", "xxhash==3.5.0", "setuptools==75.8.0"];
 
@@ -17,7 +17,8 @@ const STORM: [&str; 3] = [
 ];
 
 impl Peer {
-    /// Runs the program `class` of `tests/peers/old-java` with this Kafka artifact (`name:version`).
+    /// Runs the program `class` of `tests/peers/old-java` with this Kafka artifact
+    /// (`name:version`).
     pub fn old_java(artifact: &str, class: &str) -> Result<Self> {
         let name = &format!("old-{}", artifact.replace(':', "-"));
         let client = format!("org.apache.kafka:{artifact}");
@@ -28,14 +29,16 @@ impl Peer {
     /// Runs Storm's old `KafkaSpout`, with the program `tests/peers/storm/Spout.java`.
     pub fn storm_spout() -> Result<Self> {
         let jars = commands::maven("storm", &STORM)?;
-        // Storm sends log4j to SLF4J, and Kafka sends SLF4J to log4j. These jars would close the loop.
+        // Storm sends log4j to SLF4J, and Kafka sends SLF4J to log4j. These jars would close the
+        // loop.
         for jar in ["log4j-over-slf4j-1.6.6.jar", "log4j-slf4j-impl-2.8.jar"] {
             drop(std::fs::remove_file(jars.join(jar)));
         }
         Self::jvm("storm", "storm", "Spout", &jars)
     }
 
-    /// Runs the consumer of Logstash's input with `zk_connect`, with the program `tests/peers/old-logstash/Input.java`.
+    /// Runs the consumer of Logstash's input with `zk_connect`, with the program
+    /// `tests/peers/old-logstash/Input.java`.
     pub fn old_logstash_input() -> Result<Self> {
         let jars = commands::maven("old-logstash", &["org.apache.kafka:kafka_2.10:0.8.2.2"])?;
         Self::jvm("old-logstash", "old-logstash", "Input", &jars)

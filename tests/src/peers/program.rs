@@ -1,4 +1,5 @@
-//! Our peer programs: one for each client, all with the same arguments, scenarios and report format.
+//! Our peer programs: one for each client, all with the same arguments, scenarios and report
+//! format.
 
 use super::report::Report;
 use super::{Broker, commands, stored_codecs};
@@ -11,14 +12,17 @@ use tempfile::TempDir;
 
 /// The time limit for all scenarios of a peer, on a machine that may be compiling at the same time.
 const LIMIT: Duration = Duration::from_secs(300);
-/// A client that is denied access must get an error. If it is still waiting after this time, it counts as hung.
+/// A client that is denied access must get an error. If it is still waiting after this time, it
+/// counts as hung.
 const REFUSAL_LIMIT: Duration = Duration::from_secs(60);
 /// The number of records of a scenario: several batches for each partition.
 const LINES: usize = 600;
-/// The number of records for a client that may be denied access: Java's client retries for each record, with growing delays.
+/// The number of records for a client that may be denied access: Java's client retries for each
+/// record, with growing delays.
 const FEW_LINES: usize = 4;
 
-/// Scenarios that write and read a topic with each codec: `codec-x` writes to `<prefix>codec-x` with that codec only.
+/// Scenarios that write and read a topic with each codec: `codec-x` writes to `<prefix>codec-x`
+/// with that codec only.
 pub const CODECS: [&str; 5] =
     ["codec-none", "codec-gzip", "codec-snappy", "codec-lz4", "codec-zstd"];
 
@@ -51,8 +55,8 @@ impl Peer {
         Ok(Self::new(name, node))
     }
 
-    /// Runs the program `class` of `tests/peers/java` with this version of the Java client. The client's log appears only in the output of
-    /// a failing test.
+    /// Runs the program `class` of `tests/peers/java` with this version of the Java client. The
+    /// client's log appears only in the output of a failing test.
     pub fn java(version: &str, class: &str) -> Result<Self> {
         let name = &format!("java-{version}");
         let client = format!("org.apache.kafka:kafka-clients:{version}");
@@ -89,8 +93,8 @@ impl Peer {
         self.command
     }
 
-    /// Starts the broker under test and runs the listed scenarios against it. Checks that each scenario succeeds, and that the stored
-    /// batches have the expected codec.
+    /// Starts the broker under test and runs the listed scenarios against it. Checks that each
+    /// scenario succeeds, and that the stored batches have the expected codec.
     pub fn run(mut self, lists: &[&[&str]]) -> Result<()> {
         let scenarios = &lists.concat();
         let mut broker = Broker::start()?;
@@ -106,8 +110,9 @@ impl Peer {
         verdict.with_context(|| format!("{}\n{output}\n{}", self.name, broker.output_tail()))
     }
 
-    /// Runs one scenario against a running broker, with the credentials in the environment variables `who`, on topics whose names begin
-    /// with `prefix`. Returns the outcome that the peer reports.
+    /// Runs one scenario against a running broker, with the credentials in the environment
+    /// variables `who`, on topics whose names begin with `prefix`. Returns the outcome that the
+    /// peer reports.
     pub fn try_as(
         &self,
         who: &[(&str, String)],
@@ -125,8 +130,8 @@ impl Peer {
         outcome.with_context(|| format!("{} did not report {scenario}\n{output}", self.name))
     }
 
-    /// Runs scenarios that must succeed against a running broker, with the records in the file `lines`, on topics whose names begin with
-    /// `prefix`.
+    /// Runs scenarios that must succeed against a running broker, with the records in the file
+    /// `lines`, on topics whose names begin with `prefix`.
     pub fn run_on(
         &self,
         bootstrap: &str,

@@ -1,4 +1,5 @@
-//! Debian's Prometheus: checks the committed configuration and rules, and runs a server that scrapes the brokers under test.
+//! Debian's Prometheus: checks the committed configuration and rules, and runs a server that
+//! scrapes the brokers under test.
 
 use super::debian::Root;
 use crate::process::{Child, CmdOutput, free_port, http, run, wait, workspace};
@@ -14,7 +15,8 @@ use tempfile::TempDir;
 
 const LIMIT: Duration = Duration::from_secs(120);
 
-/// Replacements that shorten the periods after which the rules notice a lagging group, and forget failed requests.
+/// Replacements that shorten the periods after which the rules notice a lagging group, and forget
+/// failed requests.
 const SHORTER: [(&str, &str); 3] =
     [("offset 10m", "offset 5s"), ("[10m]", "[5s]"), ("[2m]", "[5s]")];
 
@@ -66,7 +68,8 @@ pub struct Prometheus {
 }
 
 impl Prometheus {
-    /// Starts it for the HTTP ports of these nodes, and waits until it has scraped each of them a few times.
+    /// Starts it for the HTTP ports of these nodes, and waits until it has scraped each of them a
+    /// few times.
     pub fn watching(nodes: &[SocketAddr]) -> Result<Self> {
         let targets: Vec<String> = nodes.iter().map(|node| format!("--target {node}")).collect();
         Self::generated(&targets.join(" "))
@@ -114,7 +117,8 @@ impl Prometheus {
         Ok(values.filter_map(number).collect())
     }
 
-    /// Waits until the query `evidence` has a result, and then until exactly these alerts are pending or firing. `expected` is sorted.
+    /// Waits until the query `evidence` has a result, and then until exactly these alerts are
+    /// pending or firing. `expected` is sorted.
     ///
     /// # Panics
     /// If that does not happen in time, or if an annotation is not filled in.
@@ -134,7 +138,8 @@ impl Prometheus {
         assert!(outcome.is_ok(), "expected {expected:?}, found {:?}", self.alerts());
     }
 
-    /// The sorted names of the alerts that are pending or firing. Fails if a rule or an annotation cannot be evaluated.
+    /// The sorted names of the alerts that are pending or firing. Fails if a rule or an annotation
+    /// cannot be evaluated.
     fn alerts(&self) -> Result<Vec<String>> {
         let mut names = Vec::new();
         for rule in self.rules()? {

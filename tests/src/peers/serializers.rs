@@ -1,4 +1,5 @@
-//! The clients of a schema registry: one worker in each language, with the command line of `tests/peers/python/serializers.py`.
+//! The clients of a schema registry: one worker in each language, with the command line of
+//! `tests/peers/python/serializers.py`.
 
 use super::Peer;
 use super::commands::{self, JAVA_LOGGER};
@@ -64,7 +65,8 @@ impl Serializers {
         }
     }
 
-    /// Starts a worker that registers new schemas and prints a record for each, until it is told to finish.
+    /// Starts a worker that registers new schemas and prints a record for each, until it is told to
+    /// finish.
     pub fn write(self, urls: &str, environment: &[(&str, &str)]) -> Result<SerializerRun> {
         let dir = TempDir::new().context("a directory for the worker")?;
         let jobs = commands::sources("serializers").join("jobs.json");
@@ -72,7 +74,8 @@ impl Serializers {
         self.start(command.arg(format!("{self:?}").to_lowercase()), dir)
     }
 
-    /// Starts a worker that prints the order in each record that it supports. `records` has one on each line.
+    /// Starts a worker that prints the order in each record that it supports. `records` has one on
+    /// each line.
     pub fn read(
         self,
         urls: &str,
@@ -112,7 +115,8 @@ impl SerializerRun {
         Ok(output.lines().flat_map(serde_json::from_str).filter(Value::is_object).collect())
     }
 
-    /// Lets a writer end after its round, waits for the worker, and returns the objects that it has printed.
+    /// Lets a writer end after its round, waits for the worker, and returns the objects that it has
+    /// printed.
     pub fn finish(mut self) -> Result<Vec<Value>> {
         fs::write(self.dir.path().join("stop"), "").context("tell the worker to stop")?;
         self.child.wait(LIMIT)?;

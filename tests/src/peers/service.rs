@@ -1,5 +1,5 @@
-//! A typical service, which writes to a topic and reads it in a group: `tests/peers/python/service.py`, or its equivalent in another
-//! language.
+//! A typical service, which writes to a topic and reads it in a group:
+//! `tests/peers/python/service.py`, or its equivalent in another language.
 
 use super::{Peer, commands};
 use crate::process::{Child, wait};
@@ -32,7 +32,8 @@ pub enum Library {
 }
 
 impl Library {
-    /// The group of the services with this library. Different libraries may have no assignor in common.
+    /// The group of the services with this library. Different libraries may have no assignor in
+    /// common.
     pub fn group(self) -> &'static str {
         match self {
             Self::Java(_) => "java-classic",

@@ -11,9 +11,11 @@ const ATTRIBUTES: usize = 21;
 /// The size of base offset and length, which the length itself does not include.
 const OVERHEAD: usize = 12;
 
-/// The compression codecs of the batches stored for `topic`, by Kafka's numbers: 0 none, 1 gzip, 2 snappy, 3 lz4, 4 zstd.
+/// The compression codecs of the batches stored for `topic`, by Kafka's numbers: 0 none, 1 gzip, 2
+/// snappy, 3 lz4, 4 zstd.
 ///
-/// Sapwood and Apache Kafka use the same file format, so this works for the log directory of either broker.
+/// Sapwood and Apache Kafka use the same file format, so this works for the log directory of either
+/// broker.
 pub fn stored_codecs(log_dir: &Path, topic: &str) -> BTreeSet<u8> {
     let partitions = fs::read_dir(log_dir).into_iter().flatten().flatten();
     let of_topic = partitions.filter(|entry| {

@@ -1,4 +1,5 @@
-//! Kafka Streams, with the application and the driver from Kafka's own smoke test: `tests/peers/streams/Streams.java`.
+//! Kafka Streams, with the application and the driver from Kafka's own smoke test:
+//! `tests/peers/streams/Streams.java`.
 
 use super::commands;
 use crate::process::Child;
@@ -6,7 +7,8 @@ use anyhow::Result;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-/// The latest 3.x and 4.x releases that have complete test jars. The smoke test of 4.3 does not run with the library of 4.4.
+/// The latest 3.x and 4.x releases that have complete test jars. The smoke test of 4.3 does not run
+/// with the library of 4.4.
 pub const STREAMS: [&str; 2] = ["3.9.2", "4.3.1"];
 
 /// An installed release of Kafka Streams.
@@ -34,7 +36,8 @@ impl Streams {
         self.start("process", &[name, protocol], dir)
     }
 
-    /// Starts the driver, which writes records for this many seconds, and succeeds if the application's results are right.
+    /// Starts the driver, which writes records for this many seconds, and succeeds if the
+    /// application's results are right.
     pub fn driver(&self, seconds: u32, dir: &Path) -> Result<Child> {
         self.start("drive", &[&seconds.to_string()], dir)
     }

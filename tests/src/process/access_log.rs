@@ -1,4 +1,5 @@
-//! Test records: lines of a web server's access log. The timestamps are current, and the seed determines everything else.
+//! Test records: lines of a web server's access log. The timestamps are current, and the seed
+//! determines everything else.
 
 use super::wait;
 use std::fmt::Write as _;
@@ -22,7 +23,8 @@ const AGENTS: [&str; 4] = [
     "-",
 ];
 const STATUS: [u16; 6] = [200, 200, 200, 304, 404, 500];
-/// The number of distinct client addresses: enough for every partition of a test to get several keys.
+/// The number of distinct client addresses: enough for every partition of a test to get several
+/// keys.
 const CLIENTS: u64 = 48;
 
 /// A record: its position in the log, the client's address as key, and the line as value.
@@ -57,7 +59,8 @@ impl AccessLog {
         &self.lines
     }
 
-    /// Writes the lines in the format that peers read: sequence number, key and line, separated by tabs.
+    /// Writes the lines in the format that peers read: sequence number, key and line, separated by
+    /// tabs.
     pub fn write_to(&self, path: &Path) -> io::Result<()> {
         let mut text = String::new();
         for Line { seq, key, text: line } in &self.lines {
@@ -90,7 +93,8 @@ fn clf_time(second: i64) -> String {
         ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"];
     let days = second.div_euclid(86_400);
     let clock = second.rem_euclid(86_400);
-    // Civil date from days since the epoch, counting years from March so that the leap day comes last.
+    // Civil date from days since the epoch, counting years from March so that the leap day comes
+    // last.
     let shifted = days + 719_468;
     let era = shifted.div_euclid(146_097);
     let day_of_era = shifted.rem_euclid(146_097);

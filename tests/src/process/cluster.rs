@@ -26,7 +26,8 @@ pub struct NewCluster {
 }
 
 impl Cluster {
-    /// Starts this many brokers, each with a replica of every partition. Returns when all of them are serving.
+    /// Starts this many brokers, each with a replica of every partition. Returns when all of them
+    /// are serving.
     pub fn start(count: usize) -> Result<Self> {
         Self::start_with(count, |_, _| ())
     }
@@ -54,7 +55,8 @@ impl Cluster {
         Ok(Self { brokers: Vec::new(), controllers: Vec::new(), known, _dir: dir })
     }
 
-    /// Starts a single broker, which others may join. Its `__consumer_offsets` topic will have three replicas.
+    /// Starts a single broker, which others may join. Its `__consumer_offsets` topic will have
+    /// three replicas.
     pub fn of_one() -> Result<Self> {
         let mut cluster = Self::empty()?;
         cluster.join("broker,controller")?;
@@ -80,7 +82,8 @@ impl Cluster {
         Ok(cluster)
     }
 
-    /// Starts another broker, which finds the controllers by their addresses. Returns when it is serving.
+    /// Starts another broker, which finds the controllers by their addresses. Returns when it is
+    /// serving.
     pub fn join(&mut self, roles: &str) -> Result<()> {
         let mut properties = self.properties(self.brokers.len() + 1, roles)?;
         if !roles.contains("controller") {

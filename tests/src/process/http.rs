@@ -9,7 +9,8 @@ use anyhow::{Context, Result};
 use reqwest::RequestBuilder;
 use tokio::runtime::{Builder, Handle};
 
-/// Ends a test whose broker hangs. It also covers a streamed search by an unoptimized build on a busy machine.
+/// Ends a test whose broker hangs. It also covers a streamed search by an unoptimized build on a
+/// busy machine.
 const TIMEOUT: Duration = Duration::from_secs(120);
 
 /// A response.
@@ -59,7 +60,8 @@ pub fn put(address: SocketAddr, path: &str, json: &str) -> Result<Response> {
     send(address, "PUT", path, "content-type: application/json\r\n", json)
 }
 
-/// Sends a `POST` request with the fields of a form, and with additional headers like [`request_with`].
+/// Sends a `POST` request with the fields of a form, and with additional headers like
+/// [`request_with`].
 pub fn post(address: SocketAddr, path: &str, headers: &str, fields: &str) -> Result<Response> {
     let kind = "content-type: application/x-www-form-urlencoded";
     let headers = format!("{headers}{kind}\r\ncontent-length: {}\r\n", fields.len());

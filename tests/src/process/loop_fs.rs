@@ -10,7 +10,8 @@ use std::time::Duration;
 use tempfile::TempDir;
 
 const LIMIT: Duration = Duration::from_secs(60);
-/// `EXT4_IOC_SHUTDOWN`, which XFS has too, and its flag to discard the journal too, so that unsynced data is lost.
+/// `EXT4_IOC_SHUTDOWN`, which XFS has too, and its flag to discard the journal too, so that
+/// unsynced data is lost.
 const SHUTDOWN: libc::c_ulong = 0x8004_587d;
 const NO_LOG_FLUSH: u32 = 2;
 
@@ -53,7 +54,8 @@ impl LoopFs {
     /// Restores the power: mounts the image again, and ext4 replays its journal.
     pub fn power_on(&mut self) -> Result<()> {
         self.unmount()?;
-        // A mount namespace of another test may still hold the dead file system, which would then be mounted again. This detaches it.
+        // A mount namespace of another test may still hold the dead file system, which would then
+        // be mounted again. This detaches it.
         fs::remove_dir(self.path()).and_then(|()| fs::create_dir(self.path()))?;
         self.mount_image()
     }
@@ -109,7 +111,8 @@ pub(super) fn may_mount() -> bool {
 
 #[expect(unsafe_code, reason = "cutting the power takes an ioctl")]
 fn ioctl_shutdown(root: &File, flag: &u32) -> libc::c_int {
-    // SAFETY: the descriptor is open for the duration of the call, and this ioctl reads one u32 through the pointer.
+    // SAFETY: the descriptor is open for the duration of the call, and this ioctl reads one u32
+    // through the pointer.
     unsafe { libc::ioctl(root.as_raw_fd(), SHUTDOWN, std::ptr::from_ref(flag)) }
 }
 

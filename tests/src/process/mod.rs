@@ -1,8 +1,9 @@
 //! Child processes that a test starts, waits for and signals. They never outlive the test.
 //!
-//! The tests in this package run the product as a user would: a real binary, real sockets, real files. A [`Child`] writes its output to a
-//! file, so that it never blocks on a full pipe, and a failing test can show the last lines. It is killed by its own pid when it is
-//! dropped. Tests always wait for a condition ([`wait::until`]), never just for time to pass.
+//! The tests in this package run the product as a user would: a real binary, real sockets, real
+//! files. A [`Child`] writes its output to a file, so that it never blocks on a full pipe, and a
+//! failing test can show the last lines. It is killed by its own pid when it is dropped. Tests
+//! always wait for a condition ([`wait::until`]), never just for time to pass.
 
 mod access_log;
 mod cgroup;
@@ -37,7 +38,8 @@ pub use ready::{is_serving, wait_until_serving};
 pub use sapwood::{Environment, Sapwood, binary, build};
 pub use terminal::Terminal;
 
-/// Keeps the journal from restoring a segment of a killed broker, as if its entries had never reached the disk.
+/// Keeps the journal from restoring a segment of a killed broker, as if its entries had never
+/// reached the disk.
 pub fn revoke_journal_entries(segment: &std::path::Path) {
     let folder = segment.parent().expect("a segment is in a directory");
     for entry in std::fs::read_dir(folder).expect("the partition exists").flatten() {

@@ -4,15 +4,16 @@ use super::binary;
 use anyhow::{Context, Result, ensure};
 use std::process::{Command, Stdio};
 
-/// A command that runs the binary under test, without the environment variables that configure brokers or clients.
+/// A command that runs the binary under test, without the environment variables that configure
+/// brokers or clients.
 pub fn sapwood_command() -> Result<Command> {
     let mut command = Command::new(binary()?);
     remove_inherited_settings(&mut command);
     Ok(command)
 }
 
-/// Removes the inherited variables that configure brokers or clients. A broker would take the tests'
-/// own switches, such as `SAPWOOD_BINARY`, for unknown settings, and refuse to start.
+/// Removes the inherited variables that configure brokers or clients. A broker would take the
+/// tests' own switches, such as `SAPWOOD_BINARY`, for unknown settings, and refuse to start.
 pub fn remove_inherited_settings(command: &mut Command) {
     let ours = |name: &String| name.starts_with("SAPWOOD_") || name.starts_with("KAFKA_");
     for (name, _) in std::env::vars().filter(|(name, _)| ours(name)) {
@@ -50,7 +51,8 @@ impl CmdOutput {
     }
 }
 
-/// Runs `sapwood` with these arguments against the brokers at `bootstrap`, and returns its output. It must succeed.
+/// Runs `sapwood` with these arguments against the brokers at `bootstrap`, and returns its output.
+/// It must succeed.
 pub fn run_sapwood(bootstrap: &str, words: &str) -> Result<String> {
     let words: Vec<&str> = words.split(' ').chain(["-b", bootstrap]).collect();
     let printed = CmdOutput::by_sapwood(&words)?;

@@ -9,7 +9,8 @@ pub fn workspace() -> &'static Path {
         .expect("the tests package lies one level below the workspace")
 }
 
-/// Cargo's target directory. Everything that a test builds or installs is below it, so `cargo clean` removes it.
+/// Cargo's target directory. Everything that a test builds or installs is below it, so
+/// `cargo clean` removes it.
 pub fn target_dir() -> PathBuf {
     match std::env::var_os("CARGO_TARGET_DIR") {
         Some(dir) => workspace().join(dir),

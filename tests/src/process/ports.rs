@@ -4,10 +4,12 @@ use std::net::{Ipv4Addr, TcpListener};
 use std::ops::Range;
 use std::sync::atomic::{AtomicU32, Ordering};
 
-/// Below the kernel's ephemeral port range, so that an outgoing connection cannot take a port between the check and its use.
+/// Below the kernel's ephemeral port range, so that an outgoing connection cannot take a port
+/// between the check and its use.
 const PORTS: Range<u32> = 10_000..32_000;
 
-/// Returns a free port. Each call in a process returns a different one, because a broker's port is chosen long before the broker starts.
+/// Returns a free port. Each call in a process returns a different one, because a broker's port is
+/// chosen long before the broker starts.
 pub fn free_port() -> u16 {
     static HANDED_OUT: AtomicU32 = AtomicU32::new(0);
     // Concurrent test processes start at port numbers that are far apart.

@@ -20,12 +20,14 @@ pub fn cpu_seconds(pid: u32) -> f64 {
         / TICKS
 }
 
-/// The resident memory of a process in bytes, without mapped files: a mapped log is page cache, which the kernel can reclaim.
+/// The resident memory of a process in bytes, without mapped files: a mapped log is page cache,
+/// which the kernel can reclaim.
 pub fn resident_bytes(pid: u32) -> u64 {
     status_bytes(pid, "RssAnon:")
 }
 
-/// The peak resident memory of a process since [`forget_peak_bytes`], in bytes, including mapped files.
+/// The peak resident memory of a process since [`forget_peak_bytes`], in bytes, including mapped
+/// files.
 pub fn peak_bytes(pid: u32) -> u64 {
     status_bytes(pid, "VmHWM:")
 }

@@ -15,13 +15,15 @@ pub struct Properties {
 }
 
 impl Properties {
-    /// A broker on free loopback ports, with its log directory at `dir/data`. Topics have three partitions by default, and new groups do
-    /// not wait for more members, which would only slow tests down.
+    /// A broker on free loopback ports, with its log directory at `dir/data`. Topics have three
+    /// partitions by default, and new groups do not wait for more members, which would only slow
+    /// tests down.
     pub fn alone(dir: &Path) -> Self {
         Self::at((Ipv4Addr::LOCALHOST, free_port()).into(), free_port(), dir)
     }
 
-    /// Like [`Properties::alone`], with the broker listening at `address`, and its controller on another port.
+    /// Like [`Properties::alone`], with the broker listening at `address`, and its controller on
+    /// another port.
     pub fn at(address: SocketAddr, controller: u16, dir: &Path) -> Self {
         let mut properties = Self { values: BTreeMap::new(), address, dir: dir.to_owned() };
         let controller = SocketAddr::new(address.ip(), controller);
@@ -49,8 +51,9 @@ impl Properties {
         properties
     }
 
-    /// The settings that `sapwood server secure FOLDER --port PORT` wrote for a host, which must be a loopback address. The node
-    /// has no HTTP port, and listens only on that address. It also has a plaintext listener, on which tests see that it serves.
+    /// The settings that `sapwood server secure FOLDER --port PORT` wrote for a host, which must be
+    /// a loopback address. The node has no HTTP port, and listens only on that address. It also has
+    /// a plaintext listener, on which tests see that it serves.
     ///
     /// # Panics
     /// If the file cannot be read, or the node's directory cannot be created next to `folder`.
@@ -74,7 +77,8 @@ impl Properties {
         properties
     }
 
-    /// Enables ACLs, and gives a broker a second listener, for SCRAM-SHA-256. Clients of the plaintext listener are super users.
+    /// Enables ACLs, and gives a broker a second listener, for SCRAM-SHA-256. Clients of the
+    /// plaintext listener are super users.
     pub fn enable_scram_and_acls(&mut self) {
         self.set(
             "authorizer.class.name",

@@ -1,4 +1,5 @@
-//! Checks whether a broker is serving, with the request that every broker answers first: ApiVersions, version 0.
+//! Checks whether a broker is serving, with the request that every broker answers first:
+//! ApiVersions, version 0.
 
 use super::wait::{self, TimedOut};
 use std::io::{self, Read, Write};

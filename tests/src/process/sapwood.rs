@@ -11,7 +11,8 @@ use std::sync::OnceLock;
 use std::time::Duration;
 use tempfile::TempDir;
 
-/// A single broker starts within a second on an idle machine, but tests may share the machine with compilers.
+/// A single broker starts within a second on an idle machine, but tests may share the machine with
+/// compilers.
 const START_LIMIT: Duration = Duration::from_secs(60);
 /// The time limit for a graceful shutdown, which closes every log.
 const STOP_LIMIT: Duration = Duration::from_secs(60);
@@ -142,7 +143,8 @@ impl Sapwood {
         Self::launch(properties, command)
     }
 
-    /// Starts the broker without waiting until it is serving. `command` may wrap it in another program, such as strace.
+    /// Starts the broker without waiting until it is serving. `command` may wrap it in another
+    /// program, such as strace.
     pub fn launch(properties: &Properties, mut command: Command) -> Result<Child> {
         let file = properties.write().context("write server.properties")?;
         remove_inherited_settings(&mut command);
@@ -213,7 +215,8 @@ impl Sapwood {
         change(&mut self.properties);
     }
 
-    /// Like [`Sapwood::restart`], but does not wait: a broker that cannot reach a controller never becomes ready.
+    /// Like [`Sapwood::restart`], but does not wait: a broker that cannot reach a controller never
+    /// becomes ready.
     pub fn restart_alone(&mut self) -> Result<()> {
         // The old process must release its ports before the new one binds them.
         self.kill();

@@ -30,9 +30,11 @@ pub fn kill(pid: u32) {
     send(pid, libc::SIGKILL);
 }
 
-/// Stops the process where it is, like a virtual machine that is being migrated (SIGSTOP). Its connections stay open.
+/// Stops the process where it is, like a virtual machine that is being migrated (SIGSTOP). Its
+/// connections stay open.
 ///
-/// One thread receives the signal, and the others keep running until that thread is scheduled. So this waits until they have stopped.
+/// One thread receives the signal, and the others keep running until that thread is scheduled. So
+/// this waits until they have stopped.
 pub fn freeze(pid: u32) {
     send(pid, libc::SIGSTOP);
     let is_active = |thread: fs::DirEntry| {
@@ -43,7 +45,8 @@ pub fn freeze(pid: u32) {
         let mut threads = fs::read_dir(format!("/proc/{pid}/task")).into_iter().flatten().flatten();
         (!threads.any(is_active)).then_some(())
     });
-    // The thread that receives the signal may be blocked on a disk that hangs. The process then stops later.
+    // The thread that receives the signal may be blocked on a disk that hangs. The process then
+    // stops later.
     drop(stopped);
 }
 
@@ -56,7 +59,7 @@ pub fn thaw(pid: u32) {
 fn send(pid: u32, signal: libc::c_int) {
     let pid = libc::pid_t::try_from(pid).expect("a pid fits pid_t");
     assert!(pid > 1, "the pid must not refer to a process group or init");
-    // SAFETY: kill(2) touches no memory of ours. The pid belongs to a child that has not been reaped, so it cannot have been given to
-    // another process; `Child` ensures this.
+    // SAFETY: kill(2) touches no memory of ours. The pid belongs to a child that has not been
+    // reaped, so it cannot have been given to another process; `Child` ensures this.
     unsafe { libc::kill(pid, signal) };
 }

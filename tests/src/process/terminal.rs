@@ -27,7 +27,8 @@ pub struct Terminal {
 }
 
 impl Terminal {
-    /// Starts a command with a new controlling terminal. It may use colours, unless the command itself sets `NO_COLOR`.
+    /// Starts a command with a new controlling terminal. It may use colours, unless the command
+    /// itself sets `NO_COLOR`.
     pub fn start(mut command: Command, columns: u16, rows: u16) -> Result<Self> {
         let master = File::from(openpt(OpenptFlags::RDWR | OpenptFlags::NOCTTY)?);
         fcntl_setfd(&master, FdFlags::CLOEXEC)?;
@@ -89,7 +90,8 @@ impl Terminal {
         Ok(tcgetattr(&self.master)?.local_modes.contains(LocalModes::ICANON | LocalModes::ECHO))
     }
 
-    /// Waits until the text on the screen meets a condition, and returns it. The error shows the screen.
+    /// Waits until the text on the screen meets a condition, and returns it. The error shows the
+    /// screen.
     pub fn wait_for(&self, what: &str, is_shown: impl Fn(&str) -> bool) -> Result<String> {
         super::wait::until(what, LIMIT, || Some(self.text()).filter(|text| is_shown(text)))
             .with_context(|| format!("the screen shows:\n{}", self.text()))
@@ -127,6 +129,7 @@ fn control_standard_input(command: &mut Command) {
         rustix::process::setsid()?;
         Ok(rustix::process::ioctl_tiocsctty(rustix::stdio::stdin())?)
     };
-    // SAFETY: between fork and exec, `take` makes two system calls, and neither allocates nor locks.
+    // SAFETY: between fork and exec, `take` makes two system calls, and neither allocates nor
+    // locks.
     unsafe { command.pre_exec(take) };
 }

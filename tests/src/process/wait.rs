@@ -39,7 +39,8 @@ pub fn until<T>(
     }
 }
 
-/// Like [`until`], with long pauses. Use it for a probe that starts a process, which would otherwise take CPU from the brokers.
+/// Like [`until`], with long pauses. Use it for a probe that starts a process, which would
+/// otherwise take CPU from the brokers.
 pub fn until_slowly<T>(
     what: &str,
     limit: Duration,

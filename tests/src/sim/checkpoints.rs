@@ -1,7 +1,7 @@
 //! Checkpoints, as a power cut would leave them.
 //!
-//! Recovery trusts a log up to its recovery point. If that point is beyond the synced records, recovery mistakes torn records for
-//! complete ones, or reports a loss that never happened.
+//! Recovery trusts a log up to its recovery point. If that point is beyond the synced records,
+//! recovery mistakes torn records for complete ones, or reports a loss that never happened.
 
 use std::path::Path;
 
@@ -13,8 +13,8 @@ use storage::disk::MemDisk;
 use super::check::is_compacted;
 use super::world::World;
 
-/// Returns a node's recovery points. Includes only uncompacted partitions that are in the same log dir as the checkpoint and that still
-/// have records before their recovery point.
+/// Returns a node's recovery points. Includes only uncompacted partitions that are in the same log
+/// dir as the checkpoint and that still have records before their recovery point.
 pub(super) fn recovery_points(world: &World, id: NodeId) -> Offsets {
     let disk = world.disk(id);
     let mut points = Offsets::new();

@@ -1,4 +1,5 @@
-//! Decisions: the rules that the controller must follow for every partition, even if breaking them does not lose records at once.
+//! Decisions: the rules that the controller must follow for every partition, even if breaking them
+//! does not lose records at once.
 
 use engine::metadata::{Image, Partition};
 use protocol::ids::{NodeId, TopicName};
@@ -29,8 +30,9 @@ pub(super) fn broken_rule(
         .then_some("has finished a reassignment before all new replicas were in sync")
 }
 
-/// Detects the removal of a replica that leaves a replicated partition with one complete copy. Only a new replica that is not in sync
-/// may go at any time. A single decision must lie between the two states, because a later one may shrink the ISR.
+/// Detects the removal of a replica that leaves a replicated partition with one complete copy. Only
+/// a new replica that is not in sync may go at any time. A single decision must lie between the two
+/// states, because a later one may shrink the ISR.
 pub(super) fn has_deleted_last_spare(last: &Partition, now: &Partition) -> bool {
     let is_unfinished = |id| last.reassignment.adding.contains(id) && !last.isr.contains(id);
     last.replicas.iter().any(|id| !now.replicas.contains(id) && !is_unfinished(id))
@@ -42,8 +44,9 @@ fn in_sync_min(shape: &Shape, image: &Image, topic: &TopicName) -> usize {
     own.and_then(|value| value.parse().ok()).unwrap_or(shape.in_sync_min)
 }
 
-/// Detects a reassignment that ended before a new replica was in sync. Skips the check if the partition has changed three or more times,
-/// because the replica may have joined the ISR and left it again.
+/// Detects a reassignment that ended before a new replica was in sync. Skips the check if the
+/// partition has changed three or more times, because the replica may have joined the ISR and left
+/// it again.
 fn has_finished_early(last: &Partition, now: &Partition) -> bool {
     let is_settled = |of: &Partition, id: &NodeId| {
         of.replicas.contains(id) && !of.reassignment.adding.contains(id)

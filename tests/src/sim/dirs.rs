@@ -1,4 +1,5 @@
-//! Faults of log dirs: one or all disks of a node fail or are replaced, or partition directories disappear from them.
+//! Faults of log dirs: one or all disks of a node fail or are replaced, or partition directories
+//! disappear from them.
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -21,8 +22,9 @@ const TECHNICIAN: u32 = 77;
 /// The longest time until a leader has removed silent followers from the ISR.
 const FALLING_BEHIND: Duration = Duration::from_secs(10);
 
-/// Replaces the victim's machine with one that has empty disks. Returns false and does nothing if the cluster could not survive that: if a
-/// controller was lost before, or if the victim has the last complete replica of a partition.
+/// Replaces the victim's machine with one that has empty disks. Returns false and does nothing if
+/// the cluster could not survive that: if a controller was lost before, or if the victim has the
+/// last complete replica of a partition.
 pub(super) async fn replace_all(
     world: &World,
     fleet: &mut Fleet,
@@ -46,7 +48,8 @@ pub(super) async fn replace_all(
     true
 }
 
-/// Fails one of the victim's disks, and lets the node run without it. Then repairs the disk and restarts the node.
+/// Fails one of the victim's disks, and lets the node run without it. Then repairs the disk and
+/// restarts the node.
 pub(super) async fn fail(
     world: &World,
     fleet: &mut Fleet,
@@ -64,8 +67,9 @@ pub(super) async fn fail(
     fleet.start().await;
 }
 
-/// Replaces one of several disks, as `docs/operating/disks.md` describes. The new disk is empty or holds an older copy of the data. The broker
-/// may be unregistered first. Returns whether the disk was replaced.
+/// Replaces one of several disks, as `docs/operating/disks.md` describes. The new disk is empty or
+/// holds an older copy of the data. The broker may be unregistered first. Returns whether the disk
+/// was replaced.
 pub(super) async fn replace(
     world: &World,
     fleet: &mut Fleet,
@@ -106,7 +110,8 @@ pub(super) async fn replace(
     true
 }
 
-/// Deletes the directory of a partition while the node is down. Returns false if the node has none, or the loss would be unsafe.
+/// Deletes the directory of a partition while the node is down. Returns false if the node has none,
+/// or the loss would be unsafe.
 pub(super) async fn lose_partition(
     world: &World,
     fleet: &mut Fleet,
@@ -128,8 +133,8 @@ pub(super) async fn lose_partition(
     true
 }
 
-/// Lets the victim's followers fall behind by different amounts, and then deletes the victim's directories of the journal topic. Returns
-/// whether they were deleted.
+/// Lets the victim's followers fall behind by different amounts, and then deletes the victim's
+/// directories of the journal topic. Returns whether they were deleted.
 pub(super) async fn lose_last(
     world: &World,
     fleet: &mut Fleet,
@@ -169,8 +174,8 @@ pub(super) async fn lose_last(
     is_lost
 }
 
-/// Restarts the victim after a while. In a blackout (all nodes lose power), no leader removes the victim from the ISR, so the victim itself
-/// must report that it has lost data.
+/// Restarts the victim after a while. In a blackout (all nodes lose power), no leader removes the
+/// victim from the ISR, so the victim itself must report that it has lost data.
 async fn restart_later(fleet: &mut Fleet, is_blackout: bool, away: Duration) {
     if is_blackout {
         for process in fleet.processes.iter_mut() {

@@ -1,15 +1,19 @@
-//! Durability, the most important invariant: every replica that the controller counts on has all [promised](super::promised) data on its
-//! disk. Promised data means records that were acknowledged with `acks=all`, committed offsets, and transaction markers.
+//! Durability, the most important invariant: every replica that the controller counts on has all
+//! [promised](super::promised) data on its disk. Promised data means records that were acknowledged
+//! with `acks=all`, committed offsets, and transaction markers.
 //!
-//! The controller counts on the members of the ISR, any of which it may elect at any moment, and on the eligible leader replicas (KIP-966).
-//! This module reads their disks directly, as a power cut would leave them, whether their brokers run or not. It therefore detects a loss
-//! as soon as the loss becomes possible, before a replica without the records is elected and the last good copy is truncated.
+//! The controller counts on the members of the ISR, any of which it may elect at any moment, and on
+//! the eligible leader replicas (KIP-966). This module reads their disks directly, as a power cut
+//! would leave them, whether their brokers run or not. It therefore detects a loss as soon as the
+//! loss becomes possible, before a replica without the records is elected and the last good copy is
+//! truncated.
 //!
-//! A partition is checked immediately after each new promise and each change of its metadata. A later check could miss an empty replica
-//! that has joined the ISR, because it catches up within milliseconds. All partitions are checked after each fault, and periodically.
+//! A partition is checked immediately after each new promise and each change of its metadata. A
+//! later check could miss an empty replica that has joined the ISR, because it catches up within
+//! milliseconds. All partitions are checked after each fault, and periodically.
 //!
-//! A replica that has lost a disk is exempt from the check until the controller unfences its broker again. By then, the broker must have
-//! reported which replicas it has lost.
+//! A replica that has lost a disk is exempt from the check until the controller unfences its broker
+//! again. By then, the broker must have reported which replicas it has lost.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -77,8 +81,8 @@ impl Durability {
         Self { state: Arc::new(Mutex::new(state)), changed: Arc::default() }
     }
 
-    /// Keeps checking the disks. Returns as soon as any promise is broken: simulating the consequences would take a long time and reveal
-    /// nothing new.
+    /// Keeps checking the disks. Returns as soon as any promise is broken: simulating the
+    /// consequences would take a long time and reveal nothing new.
     pub(super) async fn watch(&self, world: &World) {
         while !world.history.has_broken() {
             let next = Instant::now() + PERIOD;
@@ -147,7 +151,8 @@ impl Durability {
         self.changed.notify_one();
     }
 
-    /// Stops requiring the records before `offset` to survive, because a client has asked to delete them.
+    /// Stops requiring the records before `offset` to survive, because a client has asked to delete
+    /// them.
     pub(super) fn release(&self, partition: &TopicPartition, offset: Offset, now: Duration) {
         if let Some(Watched { promised, .. }) = self.state.lock().partitions.get_mut(partition) {
             promised.release(offset, now);
@@ -161,25 +166,28 @@ impl Durability {
         Some(last.next())
     }
 
-    /// Returns whether the partition has lost its last complete replica. If so, its log start offset may have moved backwards.
+    /// Returns whether the partition has lost its last complete replica. If so, its log start
+    /// offset may have moved backwards.
     pub(super) fn has_restarted(&self, partition: &TopicPartition) -> bool {
         self.state.lock().restarted.contains(partition)
     }
 
-    /// Returns the partitions whose last in-sync or eligible replica may have been lost. Only these may need an unclean election.
+    /// Returns the partitions whose last in-sync or eligible replica may have been lost. Only these
+    /// may need an unclean election.
     pub(super) fn at_risk(&self) -> Vec<TopicPartition> {
         self.state.lock().at_risk.iter().cloned().collect()
     }
 
-    /// Announces that a broker is going to lose its replicas of the topic `only`, or of all topics. Returns false if that would lose the
-    /// last complete replica of a partition.
+    /// Announces that a broker is going to lose its replicas of the topic `only`, or of all topics.
+    /// Returns false if that would lose the last complete replica of a partition.
     ///
-    /// The [journal](JOURNAL) is an exception. If it loses its last complete replica, the operator elects an incomplete one, and only the
-    /// records of the best remaining replica must survive.
+    /// The [journal](JOURNAL) is an exception. If it loses its last complete replica, the operator
+    /// elects an incomplete one, and only the records of the best remaining replica must survive.
     pub(super) fn give_up(&self, world: &World, id: NodeId, only: Option<&str>) -> bool {
         let image = world.metadata.image();
         let mut state = self.state.lock();
-        // This check does not follow topics into the trash, and the tenant is about to bring one back.
+        // This check does not follow topics into the trash, and the tenant is about to bring one
+        // back.
         if state.is_narrowing || state.is_undeleting {
             return false;
         }
@@ -190,8 +198,8 @@ impl Durability {
         {
             for (partition, held) in topic.numbered() {
                 let of = TopicPartition { topic: topic.name.clone(), partition };
-                // A leader may be proposing to shrink the ISR to itself. The other replicas then become ineligible, although they have
-                // every record.
+                // A leader may be proposing to shrink the ISR to itself. The other replicas then
+                // become ineligible, although they have every record.
                 if held.leader == Some(id) {
                     led.push(of.clone());
                 }
@@ -199,7 +207,8 @@ impl Durability {
                 if held.replicas.contains(&id) && !counted_on(held).any(|(one, _)| is_whole(&one)) {
                     last.push((of, held));
                 }
-                // The controller may already have decided to remove the old replicas of a reassignment.
+                // The controller may already have decided to remove the old replicas of a
+                // reassignment.
                 let Reassignment { removing, .. } = &held.reassignment;
                 let mut target = held.replicas.iter().filter(|one| !removing.contains(one));
                 if !removing.is_empty()
@@ -232,7 +241,8 @@ impl Durability {
         true
     }
 
-    /// Sets whether a reassignment to a single replica is in flight. No cluster survives the loss of that replica's disk.
+    /// Sets whether a reassignment to a single replica is in flight. No cluster survives the loss
+    /// of that replica's disk.
     pub(super) fn set_narrowing(&self, is_narrowing: bool) {
         self.state.lock().is_narrowing = is_narrowing;
     }
@@ -252,7 +262,8 @@ impl Durability {
         self.check_replicas(world, true);
     }
 
-    /// Checks the in-sync and eligible replicas. Skips those that are known to be complete, unless `all` is true.
+    /// Checks the in-sync and eligible replicas. Skips those that are known to be complete, unless
+    /// `all` is true.
     fn check_replicas(&self, world: &World, all: bool) {
         let image = world.metadata.image();
         let mut state = self.state.lock();

@@ -7,7 +7,8 @@ use rand::rngs::SmallRng;
 use rand::seq::IndexedRandom;
 use storage::disk::Fault;
 
-/// The direction in which a link between two machines is affected. Real cables and switches can fail in one direction only.
+/// The direction in which a link between two machines is affected. Real cables and switches can
+/// fail in one direction only.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Direction {
     Both,
@@ -39,7 +40,8 @@ pub(super) enum NodeFault {
     CutConnections {
         percent: u8,
     },
-    /// Some connections deliver nothing in one direction for a while. Other connections between the same machines work.
+    /// Some connections deliver nothing in one direction for a while. Other connections between the
+    /// same machines work.
     StallConnections {
         percent: u8,
         lasts: Duration,
@@ -75,7 +77,8 @@ pub(super) enum NodeFault {
         latency: Duration,
         lasts: Duration,
     },
-    /// Packets between the victim and another node are delayed, or lost if `latency` is `None`. Both can still reach all other nodes.
+    /// Packets between the victim and another node are delayed, or lost if `latency` is `None`.
+    /// Both can still reach all other nodes.
     Link {
         /// The index of the other node, counted from the victim.
         other: usize,
@@ -94,12 +97,14 @@ pub(super) enum NodeFault {
         room: u64,
         lasts: Duration,
     },
-    /// One of several log dirs fails, and the node keeps running without it. Then the disk is repaired and the node restarted.
+    /// One of several log dirs fails, and the node keeps running without it. Then the disk is
+    /// repaired and the node restarted.
     BrokenDir {
         dir: usize,
         lasts: Duration,
     },
-    /// One of several disks is replaced by an empty one, or by one with an older copy of its contents.
+    /// One of several disks is replaced by an empty one, or by one with an older copy of its
+    /// contents.
     ReplaceDir {
         dir: usize,
         is_old: bool,
@@ -110,8 +115,8 @@ pub(super) enum NodeFault {
         nth: usize,
         away: Duration,
     },
-    /// A firewall cuts the victim's followers off, one after the other. Once the victim is alone in the ISR, it loses its replicas of the
-    /// `journal` topic.
+    /// A firewall cuts the victim's followers off, one after the other. Once the victim is alone in
+    /// the ISR, it loses its replicas of the `journal` topic.
     LoseLastReplica {
         gap: Duration,
     },
@@ -123,7 +128,8 @@ pub(super) enum NodeFault {
     WrongDate {
         ahead: i64,
         restarts: bool,
-        /// True if another node's clock gets the same error first, and is corrected when the victim's clock jumps.
+        /// True if another node's clock gets the same error first, and is corrected when the
+        /// victim's clock jumps.
         is_inherited: bool,
     },
 }
@@ -242,7 +248,8 @@ const KINDS: &[Kind] = &[
         turns: rng.random_range(2..6),
     }),
     kind("wrong clock", 2, Requires::SeveralNodes, |rng| NodeFault::WrongDate {
-        // The clock is never set back by an hour or more: the node would reject incoming records as too far in the future.
+        // The clock is never set back by an hour or more: the node would reject incoming records as
+        // too far in the future.
         ahead: one_of(rng, &[-30, 10, 120, 200 * 60]) * 60_000,
         restarts: rng.random(),
         is_inherited: rng.random(),
@@ -258,7 +265,8 @@ fn one_of<T: Copy>(rng: &mut SmallRng, these: &[T]) -> T {
     *these.choose(rng).expect("not empty")
 }
 
-/// The maximum number of fault kinds in one run. With few kinds, each occurs more often, and some bugs appear only then.
+/// The maximum number of fault kinds in one run. With few kinds, each occurs more often, and some
+/// bugs appear only then.
 const KINDS_MAX: usize = 4;
 
 /// Draws some of the kinds that are possible with this many nodes and log dirs per node.

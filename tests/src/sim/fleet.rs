@@ -28,7 +28,8 @@ impl Fleet {
         Self { processes, absent: None, has_lost_a_controller: false }
     }
 
-    /// Starts all stopped nodes at the same time, since a cluster needs a majority to start. Returns whether all of them are serving.
+    /// Starts all stopped nodes at the same time, since a cluster needs a majority to start.
+    /// Returns whether all of them are serving.
     pub(super) async fn start(&mut self) -> bool {
         let absent = self.absent;
         let is_wanted = |process: &&mut Process| !process.runs() && Some(process.id) != absent;

@@ -116,9 +116,11 @@ pub enum Event {
         /// The next offset to read in each partition.
         offsets: BTreeMap<TopicPartition, Offset>,
     },
-    /// The cluster with this name may have lost unsynced records at this point, such as those that were acknowledged with `acks=1`.
+    /// The cluster with this name may have lost unsynced records at this point, such as those that
+    /// were acknowledged with `acks=1`.
     UnsyncedLost(&'static str),
-    /// Some connections deliver nothing for this long. A request may then arrive after its own retry.
+    /// Some connections deliver nothing for this long. A request may then arrive after its own
+    /// retry.
     Stalled(Duration),
     /// A fault struck, or something else happened that explains the run.
     Struck(String),

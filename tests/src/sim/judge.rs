@@ -5,8 +5,9 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use super::{Outcome, Scale, run, write_log};
 
-/// Checks that no seed breaks a promise. For the default seeds, returns how often each kind of fault occurred, because runs without faults
-/// prove nothing. `test` is the filter that selects the calling test.
+/// Checks that no seed breaks a promise. For the default seeds, returns how often each kind of
+/// fault occurred, because runs without faults prove nothing. `test` is the filter that selects the
+/// calling test.
 pub fn judge(
     test: &str,
     usual: &std::ops::Range<u64>,
@@ -44,7 +45,8 @@ pub fn assert_repeatable(seed: u64, scale: Scale) {
     assert_eq!(first.trace, second.trace, "the runs of seed {seed} differ at {parted:?}");
 }
 
-/// The number of failed runs to report. After that many failures, no more runs are started. `SAPWOOD_REPORTS` changes it.
+/// The number of failed runs to report. After that many failures, no more runs are started.
+/// `SAPWOOD_REPORTS` changes it.
 const REPORTS: u64 = 3;
 
 fn reports() -> u64 {
@@ -84,7 +86,8 @@ fn run_all(seeds: std::ops::Range<u64>, scale: Scale) -> Vec<Outcome> {
         };
         let judged = |mut outcome: Outcome| {
             if outcome.violations.is_empty() {
-                // Drop the events of a successful run: nothing reads them, and thousands of runs are kept.
+                // Drop the events of a successful run: nothing reads them, and thousands of runs
+                // are kept.
                 outcome.events = Vec::new();
             }
             outcome
@@ -98,7 +101,8 @@ fn run_all(seeds: std::ops::Range<u64>, scale: Scale) -> Vec<Outcome> {
     })
 }
 
-/// Returns the report of a failed run. If this was the only seed that ran, the report lists all events.
+/// Returns the report of a failed run. If this was the only seed that ran, the report lists all
+/// events.
 fn report(outcome: &Outcome, (test, scale): (&str, Scale), is_alone: bool) -> String {
     let is_short = matches!(scale, Scale::Alone | Scale::Cluster | Scale::Replicas);
     let executable = if is_short { "sim" } else { "scenarios" };

@@ -3,8 +3,9 @@
 use engine::metadata::Image;
 use protocol::ids::NodeId;
 
-/// Returns the partitions that have no leader `now`, although their leader from `before` the blackout is alive. Only that leader counts,
-/// because an in-flight ISR change may have removed its followers from the ISR.
+/// Returns the partitions that have no leader `now`, although their leader from `before` the
+/// blackout is alive. Only that leader counts, because an in-flight ISR change may have removed its
+/// followers from the ISR.
 pub(super) fn leaderless(before: &Image, now: &Image) -> Vec<String> {
     let mut found = Vec::new();
     for topic in now.topics().iter() {

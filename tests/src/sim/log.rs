@@ -24,7 +24,8 @@ impl FormatTime for VirtualTime {
     }
 }
 
-/// Writes the log to standard error. The filter selects messages, such as `debug` or `broker=debug,warn`.
+/// Writes the log to standard error. The filter selects messages, such as `debug` or
+/// `broker=debug,warn`.
 pub fn write_log(filter: &str) {
     let filter: Targets = filter.parse().expect("the filter must look like `broker=debug,warn`");
     let lines = tracing_subscriber::fmt::layer()

@@ -1,4 +1,5 @@
-//! The simulation: whole brokers with their clients, disks and network on one thread, in virtual time and from one seed.
+//! The simulation: whole brokers with their clients, disks and network on one thread, in virtual
+//! time and from one seed.
 //!
 //! ```text
 //!              seed ─► plan: topics, clients, faults
@@ -9,10 +10,11 @@
 //!                           └─► check: the promises against the logs
 //! ```
 //!
-//! The code under test is the code that ships: the broker from its configuration to its logs, Raft, and our client. Four things are
-//! simulated, each behind an interface in the production code: the disk ([`storage::disk::MemDisk`]), the streams between clients and
-//! brokers (`network`), the object `store`, and time, which jumps from event to event. All randomness comes from the seed, so a seed
-//! always gives the same run.
+//! The code under test is the code that ships: the broker from its configuration to its logs, Raft,
+//! and our client. Four things are simulated, each behind an interface in the production code: the
+//! disk ([`storage::disk::MemDisk`]), the streams between clients and brokers (`network`), the
+//! object `store`, and time, which jumps from event to event. All randomness comes from the seed,
+//! so a seed always gives the same run.
 //!
 //! `docs/decisions/simulation.md` says what the simulation cannot see.
 

@@ -1,4 +1,5 @@
-//! The nemesis (the fault injector): carries out the [faults](super::fault) against nodes, their disks and their network.
+//! The nemesis (the fault injector): carries out the [faults](super::fault) against nodes, their
+//! disks and their network.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -23,7 +24,8 @@ pub type FaultCounts = std::collections::BTreeMap<&'static str, u32>;
 /// The time limit for a cluster with one missing node to elect all leaders.
 const TAKEOVER: Duration = Duration::from_secs(30);
 
-/// Carries out the faults, each at its time and on its victim. At the end, all nodes are running again on healthy disks.
+/// Carries out the faults, each at its time and on its victim. At the end, all nodes are running
+/// again on healthy disks.
 pub(super) async fn inject_faults(world: &World, fleet: &mut Fleet, plan: &Plan) -> FaultCounts {
     let began = Instant::now();
     let mut fault_counts = FaultCounts::new();
@@ -160,13 +162,15 @@ fn strike_network(world: &World, fleet: &Fleet, victim: usize, fault: NodeFault)
 /// Shuts a node down, and starts it again.
 async fn restart(fleet: &mut Fleet, victim: usize) {
     let process = &mut fleet.processes[victim];
-    // A shutdown waits for the disk. On a slow disk, it would take as long as all its syncs combined.
+    // A shutdown waits for the disk. On a slow disk, it would take as long as all its syncs
+    // combined.
     process.disk.set_latency(Work::Sync, Duration::ZERO);
     process.stop().await;
     fleet.start().await;
 }
 
-/// Starts a node after a power cut. The power may fail `again` during the start, after this many disk operations.
+/// Starts a node after a power cut. The power may fail `again` during the start, after this many
+/// disk operations.
 async fn restore_power(fleet: &mut Fleet, victim: usize, again: Option<u64>) {
     if let Some(changes) = again {
         let process = &mut fleet.processes[victim];
@@ -195,7 +199,8 @@ async fn correct_dates(fleet: &mut Fleet, restarts: bool) {
     }
 }
 
-/// Cuts the power of all nodes, and restarts them. The victim may come back much later if the others can go on without it.
+/// Cuts the power of all nodes, and restarts them. The victim may come back much later if the
+/// others can go on without it.
 async fn cut_all_power(
     world: &World,
     fleet: &mut Fleet,
@@ -232,8 +237,9 @@ async fn cut_all_power(
 
 /// Makes a disk operation fail, and then restarts the broker, as an operator or systemd would.
 ///
-/// For a sync fault, syncs are slowed down so that the failing one covers more data, and the power is cut some time after the restart.
-/// Until then, data that is in the page cache but was never written looks fine.
+/// For a sync fault, syncs are slowed down so that the failing one covers more data, and the power
+/// is cut some time after the restart. Until then, data that is in the page cache but was never
+/// written looks fine.
 async fn fail_once(world: &World, fleet: &mut Fleet, victim: usize, fault: Fault, nth: u64) {
     let disk = fleet.processes[victim].disk.clone();
     let is_sync = fault == Fault::Sync;
@@ -257,7 +263,8 @@ async fn fail_once(world: &World, fleet: &mut Fleet, victim: usize, fault: Fault
     }
 }
 
-/// Ends a process after this many more disk operations, whatever it is doing then. Waits at most 5 s, since an idle broker does not write.
+/// Ends a process after this many more disk operations, whatever it is doing then. Waits at most 5
+/// s, since an idle broker does not write.
 async fn die_after(process: &mut Process, changes: u64, death: Crash) {
     if process.disk.is_powered() {
         process.disk.cut_power_after(changes);

@@ -1,5 +1,6 @@
-//! The network: in-memory streams between clients and brokers. The streams add latency and split frames. Faults can cut, delay or silence
-//! them, in one direction or both, and between two machines or all of them.
+//! The network: in-memory streams between clients and brokers. The streams add latency and split
+//! frames. Faults can cut, delay or silence them, in one direction or both, and between two
+//! machines or all of them.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -115,7 +116,8 @@ impl Way {
 pub(super) enum Trouble {
     /// Packets are lost without an error. Retransmissions arrive once the fault is over.
     Silence,
-    /// Like `Silence`, but only for packets to a listener. Responses on outgoing connections still arrive.
+    /// Like `Silence`, but only for packets to a listener. Responses on outgoing connections still
+    /// arrive.
     Firewall,
     /// Like `Firewall`, but the packets are answered with a reset, as if the process had ended.
     Refusal,
@@ -151,23 +153,24 @@ impl Network {
         self.0.lock().listeners.insert(at, listener);
     }
 
-    /// Cuts all connections from and to a host. Its current process cannot connect again, and the host is unreachable until a new process
-    /// listens.
+    /// Cuts all connections from and to a host. Its current process cannot connect again, and the
+    /// host is unreachable until a new process listens.
     pub(super) fn unplug(&self, host: &str) -> Vec<StreamListener> {
         self.cut(Some(host), 1.0);
         *self.0.lock().ended.entry(host.to_owned()).or_default() += 1;
         self.refuse(host)
     }
 
-    /// Refuses new connections to a host, and lets the existing ones close gracefully. Returns its listeners.
+    /// Refuses new connections to a host, and lets the existing ones close gracefully. Returns its
+    /// listeners.
     pub(super) fn refuse(&self, host: &str) -> Vec<StreamListener> {
         let mut state = self.0.lock();
         let there = state.listeners.extract_if(.., |at, _| at.host == host);
         there.map(|(_, listener)| listener).collect()
     }
 
-    /// Cuts this fraction of all connections, or of one host's connections, even in the middle of a frame. Returns the number of cut
-    /// connections.
+    /// Cuts this fraction of all connections, or of one host's connections, even in the middle of a
+    /// frame. Returns the number of cut connections.
     pub(super) fn cut(&self, of: Option<&str>, share: f64) -> usize {
         let mut state = self.0.lock();
         let links = std::mem::take(&mut state.links);

@@ -1,4 +1,5 @@
-//! Catches panics that tasks would swallow. Each run has its own thread, which separates its panics from those of other runs.
+//! Catches panics that tasks would swallow. Each run has its own thread, which separates its panics
+//! from those of other runs.
 
 use std::cell::RefCell;
 use std::panic::{self, AssertUnwindSafe};
@@ -8,7 +9,8 @@ thread_local! {
     static PANICS: RefCell<Option<Vec<String>>> = const { RefCell::new(None) };
 }
 
-/// Runs `work`, and returns its result (`None` if it panicked) and the messages of all panics on this thread, including caught ones.
+/// Runs `work`, and returns its result (`None` if it panicked) and the messages of all panics on
+/// this thread, including caught ones.
 pub(super) fn watched<T>(work: impl FnOnce() -> T) -> (Option<T>, Vec<String>) {
     static HOOK: Once = Once::new();
     HOOK.call_once(|| {

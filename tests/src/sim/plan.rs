@@ -1,10 +1,11 @@
 //! The plan of a run: its clients and its faults, all drawn from the seed.
 //!
-//! Each seed uses only a few kinds of faults. If every run mixed a dozen kinds, a bug that needs three failed syncs in a row, or a
-//! quiet period, would never be triggered. For the same reason, each seed uses only some of the clients.
+//! Each seed uses only a few kinds of faults. If every run mixed a dozen kinds, a bug that needs
+//! three failed syncs in a row, or a quiet period, would never be triggered. For the same reason,
+//! each seed uses only some of the clients.
 //!
-//! Most runs are short, so that more combinations can be tried in the same time. Some are long enough for sessions,
-//! transactional ids and records to expire.
+//! Most runs are short, so that more combinations can be tried in the same time. Some are long
+//! enough for sessions, transactional ids and records to expire.
 
 use std::time::Duration;
 
@@ -34,7 +35,8 @@ pub(super) enum Conduct {
     /// They commit often, but may give up a partition or die without a commit.
     #[default]
     Careless,
-    /// They commit rarely, but always before they give up a partition. In a run without faults, they must read no record twice.
+    /// They commit rarely, but always before they give up a partition. In a run without faults,
+    /// they must read no record twice.
     Careful,
 }
 
@@ -57,7 +59,8 @@ pub(super) struct WriterPlan {
     pub(super) compression: Compression,
     /// The maximum number of records that are sent at once.
     pub(super) burst: u32,
-    /// The maximum number of padding bytes in a value, in addition to the writer id and record number that identify the record.
+    /// The maximum number of padding bytes in a value, in addition to the writer id and record
+    /// number that identify the record.
     pub(super) padding: usize,
     /// The retention time of the topic. `None`: longer than the run.
     pub(super) retention: Option<Duration>,
@@ -93,7 +96,8 @@ pub(super) struct Plan {
     pub(super) writers: Vec<WriterPlan>,
     /// The retention time of the [journal](JOURNAL).
     pub(super) retention: Option<Duration>,
-    /// The number of members in the classic group, and whether they keep their partitions during a rebalance.
+    /// The number of members in the classic group, and whether they keep their partitions during a
+    /// rebalance.
     pub(super) members: u32,
     pub(super) is_cooperative: bool,
     /// The number of members in the group with the consumer protocol (KIP-848).
@@ -103,15 +107,16 @@ pub(super) struct Plan {
     pub(super) copiers: u32,
     /// The share group, if the run has one.
     pub(super) queue: Option<QueuePlan>,
-    /// The `transaction.version`. In version 1, all transactions of a producer share an epoch, so a delayed request may become part of a
-    /// later transaction.
+    /// The `transaction.version`. In version 1, all transactions of a producer share an epoch, so a
+    /// delayed request may become part of a later transaction.
     pub(super) transaction_version: i16,
     pub(super) operator: OperatorPlan,
     /// The faults, in order of time.
     pub(super) faults: Vec<PlannedFault>,
     /// The time during which writers write.
     pub(super) length: Duration,
-    /// True for a long run. Long runs also check that the ISR is stable after the faults have ended.
+    /// True for a long run. Long runs also check that the ISR is stable after the faults have
+    /// ended.
     pub(super) is_long: bool,
     /// True if a client creates and deletes topics.
     pub(super) has_tenant: bool,
@@ -127,7 +132,8 @@ pub(super) const DEAD_LETTERS: &str = "dlq.events";
 pub(super) const COPIES: &str = "copies";
 /// The compacted topic.
 pub(super) const SETTINGS: &str = "settings";
-/// The topic whose old records are deleted, by retention and by the operator. Only the [durability check](super::durability) reads it.
+/// The topic whose old records are deleted, by retention and by the operator. Only the [durability
+/// check](super::durability) reads it.
 pub(super) const JOURNAL: &str = "journal";
 /// The number of its partitions.
 pub(super) const JOURNAL_PARTITIONS: i32 = 4;
@@ -146,7 +152,8 @@ impl Plan {
         let retention = *retentions.choose(&mut rng).expect("not empty");
         let members = [0, 0, 1, 2, 3][rng.random_range(0..5)];
         let is_cooperative = rng.random();
-        // Two copiers take partitions over from each other. Copiers make a run longer, so not every run has them.
+        // Two copiers take partitions over from each other. Copiers make a run longer, so not every
+        // run has them.
         let copiers = [0, 0, 0, 1, 2][rng.random_range(0..5)];
         let mut plan = Self {
             settings: settings(&mut rng, &shape),
@@ -187,8 +194,9 @@ impl Plan {
         plan
     }
 
-    /// Draws the plans of a link's source and of its new cluster. The second one also selects the clients. The two lowest bits of the seed
-    /// say which of them have several nodes. Every fifth seed has no faults.
+    /// Draws the plans of a link's source and of its new cluster. The second one also selects the
+    /// clients. The two lowest bits of the seed say which of them have several nodes. Every fifth
+    /// seed has no faults.
     pub(super) fn of_link(seed: u64) -> [Self; 2] {
         let mut rng = SmallRng::seed_from_u64(seed);
         let length = Duration::from_secs(rng.random_range(20..36));
@@ -198,7 +206,8 @@ impl Plan {
             plan.settings.push("group.consumer.session.timeout.ms=6000".into());
             Self { faults: faults(&mut rng, &plan.shape, length), length, is_long: false, ..plan }
         });
-        // The clusters share a network, and the settings of each allow for the latency that it has drawn.
+        // The clusters share a network, and the settings of each allow for the latency that it has
+        // drawn.
         here.shape.latency_max = here.shape.latency_max.min(source.shape.latency_max);
         if seed.is_multiple_of(5) {
             source.calm_down();
@@ -305,7 +314,8 @@ fn settings(rng: &mut SmallRng, shape: &Shape) -> Vec<String> {
         format!("metadata.log.max.record.bytes.between.snapshots={}", rng.random_range(1..8) * 256),
     ];
     if shape.roles.len() > 1 {
-        // Short enough for followers to drop out of the ISR during a run, but long enough for a healthy follower to fetch and sync twice.
+        // Short enough for followers to drop out of the ISR during a run, but long enough for a
+        // healthy follower to fetch and sync twice.
         let lag =
             Duration::from_secs(rng.random_range(2..6)) + 12 * (shape.latency_max + shape.work_max);
         settings.extend([

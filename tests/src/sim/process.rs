@@ -26,12 +26,13 @@ use super::shape::Role;
 use super::topics::COORDINATORS;
 use super::world::{CONTROLLER_PORT, PORT, World};
 
-/// The time limit for startup, for shutdown, and for the tasks of a dead process to end. They may wait for minutes for a slow disk, or
-/// for a response that never comes.
+/// The time limit for startup, for shutdown, and for the tasks of a dead process to end. They may
+/// wait for minutes for a slow disk, or for a response that never comes.
 const TIMEOUT: Duration = Duration::from_secs(600);
 
-/// The longest time that a slow disk delays a piece of blocking work. The work runs at once, and then waits for the total latency of its
-/// syncs. Without a limit, that wait could outlast the fault by minutes.
+/// The longest time that a slow disk delays a piece of blocking work. The work runs at once, and
+/// then waits for the total latency of its syncs. Without a limit, that wait could outlast the
+/// fault by minutes.
 const WAIT_MAX: Duration = Duration::from_secs(15);
 
 /// The time that a supervisor waits before it restarts a process that exited.
@@ -61,12 +62,14 @@ pub(super) struct Process {
     backups: (u64, BTreeMap<PathBuf, FolderCopy>),
     running: Option<Node>,
     lives: u64,
-    /// The remains of earlier processes. Their tasks end by themselves, and must then have freed their memory.
+    /// The remains of earlier processes. Their tasks end by themselves, and must then have freed
+    /// their memory.
     remains: Vec<(JoinHandle<()>, Weak<Broker>)>,
 }
 
 impl Process {
-    /// Creates a node with these settings (`key=value`) on top of those of the simulation. It does not run yet.
+    /// Creates a node with these settings (`key=value`) on top of those of the simulation. It does
+    /// not run yet.
     pub(super) fn new(world: World, id: NodeId, role: Role, settings: Vec<String>) -> Self {
         Self {
             id,
@@ -83,7 +86,8 @@ impl Process {
         }
     }
 
-    /// Starts the broker, and returns whether it is serving. A failed start is reported as a violation unless the power was cut.
+    /// Starts the broker, and returns whether it is serving. A failed start is reported as a
+    /// violation unless the power was cut.
     pub(super) async fn start(&mut self) -> bool {
         self.lives += 1;
         let disk = self.disk.this_life();
@@ -244,14 +248,15 @@ impl Process {
         self.backups = (self.lives, self.world.shape.dirs().filter_map(copy).collect());
     }
 
-    /// Returns the copy of a log dir, but only if the broker has restarted since the backup: otherwise the broker could not detect that the
-    /// copy is old.
+    /// Returns the copy of a log dir, but only if the broker has restarted since the backup:
+    /// otherwise the broker could not detect that the copy is old.
     pub(super) fn backup(&self, dir: &Path) -> Option<FolderCopy> {
         let (life, copies) = &self.backups;
         copies.get(dir).filter(|_| *life < self.lives).cloned()
     }
 
-    /// Sets its clock's offset from the true time, in milliseconds. Returns whether the offset changed.
+    /// Sets its clock's offset from the true time, in milliseconds. Returns whether the offset
+    /// changed.
     pub(super) fn set_clock(&self, error: i64) -> bool {
         self.clock_error.swap(error, Ordering::Relaxed) != error
     }
@@ -308,7 +313,8 @@ impl Process {
         }
         let Some(node) = self.running.take() else { return };
         let broker = Arc::downgrade(node.broker());
-        // The tasks of a real process would be gone. Here they run until they notice that their disk and network no longer work.
+        // The tasks of a real process would be gone. Here they run until they notice that their
+        // disk and network no longer work.
         let end = tokio::spawn(async move {
             for listener in listeners {
                 listener.close().await;
@@ -318,7 +324,8 @@ impl Process {
         self.remains.push((end, broker));
     }
 
-    /// Waits while the machine is down. If `is_silent`, the other nodes notice the outage only when this node's session expires.
+    /// Waits while the machine is down. If `is_silent`, the other nodes notice the outage only when
+    /// this node's session expires.
     pub(super) async fn stay_down(&self, time: Duration, is_silent: bool) {
         let ways = if is_silent { Way::of(&self.host) } else { Vec::new() };
         self.world.network.trouble(&ways, Trouble::Silence);

@@ -1,4 +1,5 @@
-//! The promises of one partition: everything that a replica must have on its disk before it may be in sync or eligible to lead.
+//! The promises of one partition: everything that a replica must have on its disk before it may be
+//! in sync or eligible to lead.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -17,7 +18,8 @@ pub(super) struct Promised {
     pub(super) records: BTreeMap<Offset, Promise>,
     /// The offset of the last commit that a group coordinator has returned to a client.
     pub(super) commit: Option<Offset>,
-    /// The transactions that their coordinator has completed, by producer and start time. Each must have a marker in this partition.
+    /// The transactions that their coordinator has completed, by producer and start time. Each must
+    /// have a marker in this partition.
     pub(super) markers: BTreeMap<ProducerId, BTreeSet<TimestampMs>>,
     /// The requests to delete records, each with its time and the first offset that it keeps.
     releases: Vec<(Duration, Offset)>,
@@ -100,7 +102,8 @@ impl Promised {
     }
 }
 
-/// Returns the markers of the completed transactions in a log, each with its producer and the start time of its transaction.
+/// Returns the markers of the completed transactions in a log, each with its producer and the start
+/// time of its transaction.
 pub(super) fn markers(log: &SavedLog) -> Vec<(TopicPartition, ProducerId, TimestampMs)> {
     let mut prepared = BTreeMap::new();
     let mut markers = Vec::new();

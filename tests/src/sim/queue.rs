@@ -46,7 +46,8 @@ impl Queue {
     /// Waits until the group has finished all records, and checks how it did that.
     pub(super) async fn finish(&self, world: &World, admin: &Admin, logs: &Logs) {
         let log = |of: &TopicPartition| logs.get(of).map_or(&[][..], Vec::as_slice);
-        // A start offset from before a power cut may lie beyond records that the leader has not looked at yet.
+        // A start offset from before a power cut may lie beyond records that the leader has not
+        // looked at yet.
         let drained = async {
             loop {
                 let starts = admin.share_offsets(WORKERS).await.unwrap_or_default();

@@ -18,13 +18,15 @@ use super::saved::SavedLogs;
 use super::topics::{events, used_partitions};
 use super::world::World;
 
-/// The time limit for records to be synced. A disk that was slow may still be busy with its last sync.
+/// The time limit for records to be synced. A disk that was slow may still be busy with its last
+/// sync.
 const SYNCING: Duration = Duration::from_secs(20);
 
 /// The batches of a replica, by base offset.
 type Log = BTreeMap<Offset, Bytes>;
 
-/// Waits until all replicas are in sync and identical, and all their records are visible. Reports a violation on timeout.
+/// Waits until all replicas are in sync and identical, and all their records are visible. Reports a
+/// violation on timeout.
 pub(super) async fn converge(world: &World, admin: &Admin, max_wait: Duration) {
     let limit = Instant::now() + max_wait;
     while let Err(why) = compare_all(world, admin).await {
@@ -48,7 +50,8 @@ async fn compare_all(world: &World, admin: &Admin) -> Result<(), String> {
     out_of_sync(&world.metadata.image()).map_or(Ok(()), Err)
 }
 
-/// Waits until every replica has synced all its records, including those that no request has waited for. Reports a violation on timeout.
+/// Waits until every replica has synced all its records, including those that no request has waited
+/// for. Reports a violation on timeout.
 pub(super) async fn sync(world: &World) {
     let limit = Instant::now() + SYNCING;
     while let Some(why) = unsynced(world) {
@@ -82,7 +85,8 @@ pub(super) fn out_of_sync(image: &Image) -> Option<String> {
     ))
 }
 
-/// Returns the log end offset of a partition if all its replicas are identical. The partition must not be compacted.
+/// Returns the log end offset of a partition if all its replicas are identical. The partition must
+/// not be compacted.
 fn compare(world: &World, of: &TopicPartition) -> Result<Offset, String> {
     let image = world.metadata.image();
     let partition = image.partition(&of.topic, of.partition).ok_or("the topic does not exist")?;

@@ -14,7 +14,8 @@ use super::workload::{Found, READER, READER_OF_COPIES, TIMEOUT, Workload, groups
 use super::world::World;
 use super::{link, panics, replication};
 
-/// The longest time that a broker can remain unaware that another has taken over from it, because of silent or slow links or a hung disk.
+/// The longest time that a broker can remain unaware that another has taken over from it, because
+/// of silent or slow links or a hung disk.
 const TAKEOVER: Duration = Duration::from_secs(60);
 
 /// The outcome of a run.
@@ -51,7 +52,8 @@ pub enum Scale {
     Alone,
     /// Three to five nodes.
     Cluster,
-    /// The replicas of one partition and a controller, without the rest of their brokers (`replication`).
+    /// The replicas of one partition and a controller, without the rest of their brokers
+    /// (`replication`).
     Replicas,
     /// Two clusters with a `link` between them.
     Link,

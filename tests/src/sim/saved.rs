@@ -60,7 +60,8 @@ struct Segment {
 }
 
 impl SavedLogs {
-    /// Reads what a replica has synced since the last call. Returns its log, and whether that has changed.
+    /// Reads what a replica has synced since the last call. Returns its log, and whether that has
+    /// changed.
     pub(super) fn read(
         &mut self,
         world: &World,
@@ -78,7 +79,8 @@ impl SavedLogs {
             }
         }
         for (name, saved) in files {
-            // Include the output of a finished compaction, even if its files have not been renamed yet.
+            // Include the output of a finished compaction, even if its files have not been renamed
+            // yet.
             if !name.ends_with(".log") && !name.ends_with(".log.swap") {
                 continue;
             }
@@ -126,7 +128,8 @@ impl Segment {
         let mut end = base;
         let mut flushed_end = base;
         let mut position = 0;
-        // The last batch is followed by preallocated space, or by a torn batch. The checksum does not cover the base offset.
+        // The last batch is followed by preallocated space, or by a torn batch. The checksum does
+        // not cover the base offset.
         for batch in batches(bytes.into()).map_while(Result::ok) {
             let header = batch.header();
             if header.base_offset < end || batch.verify_crc().is_err() {

@@ -1,7 +1,9 @@
-//! The seesaw: two brokers that cannot replicate from each other take turns leading a partition, and each accepts records with `acks=1`.
+//! The seesaw: two brokers that cannot replicate from each other take turns leading a partition,
+//! and each accepts records with `acks=1`.
 //!
-//! Their logs then diverge in several epochs, so the follower has to truncate more than once (KIP-279). Nothing else is written to the
-//! partition, so later records cannot mask a stuck follower. Random faults hardly ever produce this state.
+//! Their logs then diverge in several epochs, so the follower has to truncate more than once
+//! (KIP-279). Nothing else is written to the partition, so later records cannot mask a stuck
+//! follower. Random faults hardly ever produce this state.
 
 use std::time::Duration;
 
@@ -21,7 +23,8 @@ const ID: u32 = 95;
 /// The time for which the brokers are separated. The follower has left the ISR by then.
 pub(super) const DURATION: Duration = Duration::from_secs(10);
 
-/// Moves the leadership back and forth between two brokers. Gives up if other faults get in the way.
+/// Moves the leadership back and forth between two brokers. Gives up if other faults get in the
+/// way.
 pub(super) async fn swing(world: World, pair: [NodeId; 2], turns: u32) {
     let [one, other] = pair.map(|id| world.host(id));
     let ways = [Way::to_port(&one, &other, PORT), Way::to_port(&other, &one, PORT)];

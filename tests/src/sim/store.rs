@@ -115,7 +115,8 @@ pub(super) enum StoreFault {
     Late,
     /// No request gets a response.
     Away,
-    /// The bucket seems to have no backups and refuses all else, like a folder whose file system is not mounted.
+    /// The bucket seems to have no backups and refuses all else, like a folder whose file system is
+    /// not mounted.
     Unmounted,
 }
 

@@ -20,7 +20,8 @@ pub(super) fn partitions() -> impl Iterator<Item = TopicPartition> {
     events(EVENTS).chain([TopicPartition { topic: topic(SETTINGS), partition: PartitionIndex(0) }])
 }
 
-/// Returns the partitions of the `events` topic or of the `copies` topic, which have the same partition count.
+/// Returns the partitions of the `events` topic or of the `copies` topic, which have the same
+/// partition count.
 pub(super) fn events(name: &str) -> impl Iterator<Item = TopicPartition> + use<> {
     partitions_of(name, EVENTS_PARTITIONS)
 }

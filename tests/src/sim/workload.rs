@@ -1,4 +1,5 @@
-//! The workload: all clients of a run, from their first request until they have received everything that they were promised.
+//! The workload: all clients of a run, from their first request until they have received everything
+//! that they were promised.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -26,10 +27,12 @@ use super::replicas;
 use super::topics::{events, make_topics, partitions, topic, used_partitions};
 use super::world::World;
 
-/// The time limit for everything after the last fault. Earlier sessions, retries and backoffs have to expire first.
+/// The time limit for everything after the last fault. Earlier sessions, retries and backoffs have
+/// to expire first.
 pub(super) const TIMEOUT: Duration = Duration::from_secs(400);
 
-/// The time limit for replicas to catch up. Disks that were slow first have to work off their backlog.
+/// The time limit for replicas to catch up. Disks that were slow first have to work off their
+/// backlog.
 const HEALING: Duration = Duration::from_secs(200);
 
 /// The ids of all clients but the writers, whose ids are in the plan.
@@ -155,8 +158,8 @@ impl Workload {
         }
     }
 
-    /// Waits until all clients have received what they were promised, and returns the contents of the logs. `is_calm` is true if the last
-    /// fault ended long ago.
+    /// Waits until all clients have received what they were promised, and returns the contents of
+    /// the logs. `is_calm` is true if the last fault ended long ago.
     pub(super) async fn finish(mut self, world: &World, is_calm: bool) -> Found {
         // Dropping the set ends the task.
         let mut on_call = JoinSet::new();
@@ -296,7 +299,8 @@ async fn watch_commits(
     }
 }
 
-/// Reads the partitions up to their current ends. Reports a violation and returns `None` if that fails.
+/// Reads the partitions up to their current ends. Reports a violation and returns `None` if that
+/// fails.
 pub(super) async fn read(
     world: &World,
     admin: &Admin,
@@ -338,7 +342,8 @@ async fn read_to_ends(
     while !ends.iter().all(|(of, end)| consumer.position(of).is_some_and(|at| at >= *end)) {
         let records = consumer.poll(Duration::from_secs(1)).await?;
         if records.is_empty() {
-            // The copy of a link is truncated if its source has lost records, and never regains its end.
+            // The copy of a link is truncated if its source has lost records, and never regains its
+            // end.
             for (of, end) in end_offsets(admin, &all).await? {
                 ends.entry(of).and_modify(|known| *known = end.min(*known));
             }
@@ -354,8 +359,8 @@ pub(super) fn last_records(logs: &Logs) -> Vec<(TopicPartition, Place)> {
     logs.iter().filter_map(|(of, all)| Some((of.clone(), Place::of(all.last()?)))).collect()
 }
 
-/// Returns when the group has committed the last record of each `events` partition. A commit from an earlier leader epoch may be for
-/// records that have since been lost.
+/// Returns when the group has committed the last record of each `events` partition. A commit from
+/// an earlier leader epoch may be for records that have since been lost.
 pub(super) async fn drained(admin: &Admin, group: &str, last: &[(TopicPartition, Place)]) {
     loop {
         let committed = admin.committed_offsets(group).await.unwrap_or_default();
@@ -370,8 +375,9 @@ pub(super) async fn drained(admin: &Admin, group: &str, last: &[(TopicPartition,
     }
 }
 
-/// Deletes and purges all topics, and checks that their directories disappear. Stray directories may remain: startup set them aside because
-/// their topic is not in the metadata, and only an operator can tell whether their records are needed.
+/// Deletes and purges all topics, and checks that their directories disappear. Stray directories
+/// may remain: startup set them aside because their topic is not in the metadata, and only an
+/// operator can tell whether their records are needed.
 async fn give_back(world: &World, admin: &Admin) {
     let topics = [EVENTS, COPIES, SETTINGS, JOURNAL].map(topic);
     if let Err(error) = admin.delete_topics(&topics).await {

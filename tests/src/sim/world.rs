@@ -42,7 +42,8 @@ pub(super) struct World {
 }
 
 impl World {
-    /// Creates an empty world. Must be called in the run's Tokio runtime, whose clock stands still between events.
+    /// Creates an empty world. Must be called in the run's Tokio runtime, whose clock stands still
+    /// between events.
     pub(super) fn new(seed: u64, shape: Shape) -> Self {
         Self::with_history(seed, shape, History::begin())
     }
@@ -76,7 +77,8 @@ impl World {
         Self { name, network, ..Self::with_history(!self.seed, shape, history) }
     }
 
-    /// Creates a second cluster with the same bucket, history and host names, but in a network of its own.
+    /// Creates a second cluster with the same bucket, history and host names, but in a network of
+    /// its own.
     pub(super) fn elsewhere(&self, shape: Shape) -> Self {
         let bucket = self.bucket.for_next_user();
         let history = self.history.clone();
@@ -93,7 +95,8 @@ impl World {
         &self.disks[usize::try_from(id.get() - 1).expect("node ids start at 1")]
     }
 
-    /// Returns the files of a replica by name, with the content that is certain to survive a power cut.
+    /// Returns the files of a replica by name, with the content that is certain to survive a power
+    /// cut.
     pub(super) fn saved_files(&self, id: NodeId, of: &TopicPartition) -> Vec<(String, Saved)> {
         let files = |name: &str| -> Vec<_> {
             self.shape.dirs().flat_map(|dir| self.disk(id).saved_files(&dir.join(name))).collect()
@@ -102,8 +105,8 @@ impl World {
         if !current.is_empty() {
             return current;
         }
-        // During a move between log dirs, the `-future` directory is the replica once the original has been renamed to `-delete` with the
-        // same id.
+        // During a move between log dirs, the `-future` directory is the replica once the original
+        // has been renamed to `-delete` with the same id.
         let names: Vec<String> =
             self.shape.dirs().flat_map(|dir| self.disk(id).saved_folders(&dir)).collect();
         let originals = names.iter().filter_map(|name| name.strip_suffix("-delete"));
@@ -137,7 +140,8 @@ impl World {
         self.cluster_for(client, Duration::from_secs(30))
     }
 
-    /// Like `cluster`, with a custom operation timeout. A broker with a slow disk takes a long time to stop.
+    /// Like `cluster`, with a custom operation timeout. A broker with a slow disk takes a long time
+    /// to stop.
     pub(super) fn cluster_for(&self, client: u32, max_wait: Duration) -> Cluster {
         self.cluster_at(self.shape.brokers(), client, max_wait)
     }

@@ -5,8 +5,8 @@ use super::Finding;
 /// The changelog, which may name files that no longer exist.
 const HISTORY: &str = "CHANGELOG.md";
 
-/// Finds source files that a page names in backticks and that do not exist in the workspace. A page may omit the first directories of a
-/// path.
+/// Finds source files that a page names in backticks and that do not exist in the workspace. A page
+/// may omit the first directories of a path.
 pub fn missing_sources(pages: &[(String, String)], sources: &[(String, String)]) -> Vec<Finding> {
     let is_there = |name: &str| {
         let end = format!("/{name}");

@@ -38,7 +38,8 @@ const LAYERS: &[(&str, &[&str])] = &[
     ),
 ];
 
-/// The file that puts the parts of a broker together, and the part that must work without the others.
+/// The file that puts the parts of a broker together, and the part that must work without the
+/// others.
 const BROKER: &str = "broker/server/src/broker.rs";
 const LOGS: &str = "broker/server/src/logs/";
 

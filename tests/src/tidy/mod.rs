@@ -1,8 +1,9 @@
 //! The tidy test: reads the sources and checks rules that the compiler cannot.
 //!
-//! The architecture has rules: the inner layers (rings 1 and 2) read no clock, and `group` does not use `txn`.
-//! Each module here checks one kind of rule. The checks search the text, with comments, literals and tests blanked out ([`source`]). That
-//! is less precise than a parser, but much simpler.
+//! The architecture has rules: the inner layers (rings 1 and 2) read no clock, and `group` does not
+//! use `txn`. Each module here checks one kind of rule. The checks search the text, with comments,
+//! literals and tests blanked out ([`source`]). That is less precise than a parser, but much
+//! simpler.
 //!
 //! A finding names the file, the line and the rule.
 

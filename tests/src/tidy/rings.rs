@@ -1,14 +1,16 @@
-//! Checks that the two inner layers (rings 1 and 2) are deterministic, by restricting the crates and the parts of `std` that they may use.
+//! Checks that the two inner layers (rings 1 and 2) are deterministic, by restricting the crates
+//! and the parts of `std` that they may use.
 //!
-//! Ring 1 is pure. Ring 2 does I/O only through an injected disk, and gets the time as an argument. That is why both can be replayed and
-//! simulated, and failing runs can be shrunk. A single read of a clock would make the simulator's seed meaningless. So would iterating over
-//! a `HashMap`, whose order differs from run to run.
+//! Ring 1 is pure. Ring 2 does I/O only through an injected disk, and gets the time as an argument.
+//! That is why both can be replayed and simulated, and failing runs can be shrunk. A single read of
+//! a clock would make the simulator's seed meaningless. So would iterating over a `HashMap`, whose
+//! order differs from run to run.
 
 use super::Finding;
 use super::source::Source;
 
-/// The paths that belong to rings 1 and 2: directories, or single files without the `.rs` extension.
-/// Cargo and Clippy check the crate `engine`.
+/// The paths that belong to rings 1 and 2: directories, or single files without the `.rs`
+/// extension. Cargo and Clippy check the crate `engine`.
 const RINGS: &[&str] = &[
     "protocol/src",
     "storage/src",
@@ -20,11 +22,13 @@ const RINGS: &[&str] = &[
 /// The manifest that names all dependencies of the workspace.
 const MANIFEST: &str = include_str!("../../../Cargo.toml");
 
-/// The crates that rings 1 and 2 may use. Every other dependency of the workspace is forbidden, including new ones.
+/// The crates that rings 1 and 2 may use. Every other dependency of the workspace is forbidden,
+/// including new ones.
 const CRATES: &str = "protocol storage engine config kafka_protocol bytes uuid thiserror tracing arc_swap base64 serde serde_json \
                       crc_fast crc32fast flate2 lz4_flex twox_hash snap zstd aws_lc_rs jsonwebtoken libgssapi proptest";
 
-/// The parts of the language, of `std` and of the allowed crates that rings 1 and 2 must not use, each with the reason.
+/// The parts of the language, of `std` and of the allowed crates that rings 1 and 2 must not use,
+/// each with the reason.
 const FORBIDDEN: &[(&str, &str)] = &[
     ("async", "the runtime belongs to ring 3"),
     ("await", "the runtime belongs to ring 3"),
@@ -41,7 +45,8 @@ const FORBIDDEN: &[(&str, &str)] = &[
     ("std::process", "processes belong to ring 3"),
 ];
 
-/// The files that implement the injected disk, or have a module with a crate's name, each with the forbidden names that it may use.
+/// The files that implement the injected disk, or have a module with a crate's name, each with the
+/// forbidden names that it may use.
 const EXCEPTIONS: &[(&str, &[&str])] = &[
     ("protocol/src/validator", &["schemas"]),
     ("protocol/src/kraft", &["schemas"]),
@@ -50,7 +55,8 @@ const EXCEPTIONS: &[(&str, &[&str])] = &[
     ("storage/src/map", &["std::fs", "libc", "memmap2"]),
 ];
 
-/// The client, which belongs to ring 3 (the outer layer, which does I/O) but also runs in simulations.
+/// The client, which belongs to ring 3 (the outer layer, which does I/O) but also runs in
+/// simulations.
 const CLIENT: &str = "client/src";
 
 /// The only place where the client may use the outside world directly.
@@ -102,7 +108,8 @@ fn is_in(path: &str, place: &str) -> bool {
     path.strip_prefix(place).is_some_and(|rest| rest.starts_with('/') || rest == ".rs")
 }
 
-/// Returns the dependencies of the workspace that are not in [`CRATES`], spelled as in Rust code (`_` for `-`).
+/// Returns the dependencies of the workspace that are not in [`CRATES`], spelled as in Rust code
+/// (`_` for `-`).
 fn forbidden_crates() -> Vec<String> {
     let lines = MANIFEST.lines().skip_while(|line| *line != "[workspace.dependencies]").skip(1);
     let lines = lines.take_while(|line| !line.starts_with('['));

@@ -1,6 +1,7 @@
 //! A source file, with comments, literals and tests blanked out.
 //!
-//! Blanking keeps every line break and the length of every line, so a position in the code is also a position in the file.
+//! Blanking keeps every line break and the length of every line, so a position in the code is also
+//! a position in the file.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -38,8 +39,8 @@ pub fn workspace() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("..")
 }
 
-/// Reads the Rust files of the workspace that are not tests. Tests are the files in `tests` directories, and modules declared with
-/// `#[cfg(test)]`.
+/// Reads the Rust files of the workspace that are not tests. Tests are the files in `tests`
+/// directories, and modules declared with `#[cfg(test)]`.
 pub fn sources() -> Vec<Source> {
     // Reading them takes seconds, and several tests need them.
     static SOURCES: LazyLock<Vec<Source>> = LazyLock::new(read_sources);
@@ -115,7 +116,8 @@ fn without_tests(code: &str) -> String {
     code
 }
 
-/// The end of the item that begins at `start`: after its body, or after the semicolon of an item without one.
+/// The end of the item that begins at `start`: after its body, or after the semicolon of an item
+/// without one.
 fn item_end(code: &str, start: usize) -> usize {
     let mut depth = 0usize;
     for (at, c) in code[start..].char_indices() {

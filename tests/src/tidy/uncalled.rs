@@ -1,18 +1,21 @@
 //! Finds functions that only tests call.
 //!
-//! Such a function is either dead code or a copy of logic that runs elsewhere, so its tests prove nothing. The compiler reports unused
-//! functions only if they are private. This module counts how often each name occurs. It misses a function that shares its name with one
-//! that is called, but it has no false positives.
+//! Such a function is either dead code or a copy of logic that runs elsewhere, so its tests prove
+//! nothing. The compiler reports unused functions only if they are private. This module counts how
+//! often each name occurs. It misses a function that shares its name with one that is called, but
+//! it has no false positives.
 
 use std::collections::HashMap;
 
 use super::Finding;
 use super::source::Source;
 
-/// Code that also has callers outside this workspace's programs: the client library, and the simulated disk and test helpers.
+/// Code that also has callers outside this workspace's programs: the client library, and the
+/// simulated disk and test helpers.
 const FOR_OTHERS: &[&str] = &["client/src/", "storage/src/disk/mem/", "tests/src/"];
 
-/// The functions with which tests select the disk code that the product uses on macOS, make a task panic, and count locks.
+/// The functions with which tests select the disk code that the product uses on macOS, make a task
+/// panic, and count locks.
 const TEST_HOOKS: &[&str] = &["into_portable", "inject_panic", "shared_locks_taken"];
 
 /// Finds public functions that no program of the workspace calls.

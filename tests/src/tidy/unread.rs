@@ -1,7 +1,8 @@
 //! Finds configuration keys that are declared as supported but never read.
 //!
-//! A row in the config table declares that the broker supports the key, so the code must read the key's typed field somewhere. Keys that
-//! are not read yet are listed in a file beside this module, and must be removed from the list once they are read.
+//! A row in the config table declares that the broker supports the key, so the code must read the
+//! key's typed field somewhere. Keys that are not read yet are listed in a file beside this module,
+//! and must be removed from the list once they are read.
 
 use std::collections::BTreeSet;
 

@@ -1,9 +1,10 @@
-//! Finds words that no committed file may contain: paths that exist on one machine only, and comments
-//! that read like a translation.
+//! Finds words that no committed file may contain: paths that exist on one machine only, and
+//! comments that read like a translation.
 
 use super::Finding;
 
-/// Prefixes of paths that exist on one machine only. They are split in two, so that this file contains none of them.
+/// Prefixes of paths that exist on one machine only. They are split in two, so that this file
+/// contains none of them.
 const MACHINE_PATHS: &[&str] = &[
     concat!("/wo", "rk/"),
     concat!("/ro", "ot/"),
@@ -15,7 +16,8 @@ const MACHINE_PATHS: &[&str] = &[
 /// The data directories of Kafka's container images, which are the same on every machine.
 const IMAGE_PATHS: &[&str] = &["/tmp/kafka-logs", "/tmp/kraft-combined-logs"];
 
-/// First words of a free relative clause, such as "What the log holds". A noun phrase or a verb says it better: "The records of the log".
+/// First words of a free relative clause, such as "What the log holds". A noun phrase or a verb
+/// says it better: "The records of the log".
 const CLAUSES: &[&str] =
     &["What ", "Whatever ", "Who ", "Whoever ", "Whether ", "How many ", "How much ", "How long "];
 

@@ -1,7 +1,9 @@
-//! A trial: real broker processes on a test network, with clients that write and read while the network, disks and processes fail.
+//! A trial: real broker processes on a test network, with clients that write and read while the
+//! network, disks and processes fail.
 //!
-//! The test breaks something, says how soon clients must resume, and finally calls [`Trial::end`]. That checks that no acknowledged
-//! record is lost, duplicated or out of order, that readers have skipped nothing, and that all replicas are in sync again.
+//! The test breaks something, says how soon clients must resume, and finally calls [`Trial::end`].
+//! That checks that no acknowledged record is lost, duplicated or out of order, that readers have
+//! skipped nothing, and that all replicas are in sync again.
 
 pub mod walk;
 
@@ -12,14 +14,17 @@ use crate::peers::Endurance;
 use crate::process::lab::{Host, Lab};
 use crate::process::{Child, CmdOutput, Properties, wait};
 
-/// The broker session timeout. When a broker's session expires, other brokers take over its partitions.
+/// The broker session timeout. When a broker's session expires, other brokers take over its
+/// partitions.
 pub const SESSION: Duration = Duration::from_secs(3);
-/// The longest time that clients may stall: a session timeout, a controller election, and the search for the new leader. That takes about
-/// eight seconds, but tests may share the machine with compilers.
+/// The longest time that clients may stall: a session timeout, a controller election, and the
+/// search for the new leader. That takes about eight seconds, but tests may share the machine with
+/// compilers.
 pub const FAILOVER_MAX: Duration = Duration::from_secs(20);
 /// The time limit for all replicas to be in sync again after the last fault.
 pub const HEALED_MAX: Duration = Duration::from_secs(60);
-/// The time that the broker needs to answer all requests that were already replicated when a fault began.
+/// The time that the broker needs to answer all requests that were already replicated when a fault
+/// began.
 const ANSWERED: Duration = Duration::from_millis(500);
 /// The number of acknowledged records that proves that clients have resumed.
 const MORE: usize = 100;
@@ -66,7 +71,8 @@ impl Trial {
         trial
     }
 
-    /// Waits until clients get new requests acknowledged, which must happen within this time. Returns how long it took.
+    /// Waits until clients get new requests acknowledged, which must happen within this time.
+    /// Returns how long it took.
     pub fn go_on(&mut self, within: Duration) -> Duration {
         let began = wait::now();
         wait::pause(ANSWERED);

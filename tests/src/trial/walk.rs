@@ -1,7 +1,8 @@
 //! A random walk through the faults of network, disks and processes.
 //!
-//! Each step breaks the network in a different way, or heals it, and at the same time injects a fault into one machine or all of them. The
-//! cluster need not make progress during the walk: with enough faults it cannot. Its guarantees are checked at the end.
+//! Each step breaks the network in a different way, or heals it, and at the same time injects a
+//! fault into one machine or all of them. The cluster need not make progress during the walk: with
+//! enough faults it cannot. Its guarantees are checked at the end.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -78,7 +79,8 @@ impl Walk {
         lab.network.heal().expect("the network heals");
     }
 
-    /// Chooses the directions to cut: none, those between one host and the others or the clients, those out of one host, or a random set.
+    /// Chooses the directions to cut: none, those between one host and the others or the clients,
+    /// those out of one host, or a random set.
     fn cut(&mut self, hosts: &[Host]) -> BTreeSet<Way> {
         let one = [*hosts.choose(&mut self.rng).expect("the list is not empty")];
         let all = between(hosts, hosts);

@@ -1,4 +1,5 @@
-//! Responses that clients act on, checked over the wire. Each of them was wrong once; the comments describe the consequences.
+//! Responses that clients act on, checked over the wire. Each of them was wrong once; the comments
+//! describe the consequences.
 
 use std::time::Duration;
 
@@ -19,7 +20,8 @@ fn topic(name: &str) -> TopicName {
     TopicName(text(name))
 }
 
-/// Starts a broker, connects a client, and creates the topic `t` with one partition and these settings.
+/// Starts a broker, connects a client, and creates the topic `t` with one partition and these
+/// settings.
 fn begin(settings: &[(&str, &str)]) -> (Sapwood, RawClient) {
     let broker = Sapwood::start().expect("a broker");
     let mut client = RawClient::connect(broker.address());
@@ -37,7 +39,8 @@ fn begin(settings: &[(&str, &str)]) -> (Sapwood, RawClient) {
     (broker, client)
 }
 
-/// If a coordinator that was just found answers NOT_COORDINATOR, librdkafka reports the error to the application.
+/// If a coordinator that was just found answers NOT_COORDINATOR, librdkafka reports the error to
+/// the application.
 #[test]
 fn a_coordinator_is_returned_only_once_it_is_ready() {
     let (broker, _) = begin(&[]);
@@ -115,7 +118,8 @@ fn deleting_offsets_of_an_unknown_partition_is_an_error() {
     assert_eq!(errors, expected.map(|(name, index, code)| (name.to_owned(), index, code)));
 }
 
-/// Previously, responses always had the value that means "not requested". Without an authorizer, all operations are allowed.
+/// Previously, responses always had the value that means "not requested". Without an authorizer,
+/// all operations are allowed.
 #[test]
 fn authorized_operations_are_returned_on_request() {
     const TOPICS: i32 = 0b1101_1111_1000;
@@ -147,7 +151,8 @@ fn authorized_operations_are_returned_on_request() {
     assert_eq!(client.call(5, &groups).groups[0].authorized_operations, GROUPS);
 }
 
-/// Some tools still create topics with configs that Kafka has removed. Previously, these were stored but hidden, and values were untrimmed.
+/// Some tools still create topics with configs that Kafka has removed. Previously, these were
+/// stored but hidden, and values were untrimmed.
 #[test]
 fn removed_configs_are_ignored_and_values_are_trimmed() {
     let set = [("message.format.version", "2.8"), ("retention.ms", " 5000 ")];
@@ -162,7 +167,8 @@ fn removed_configs_are_ignored_and_values_are_trimmed() {
     assert_eq!(response, [(text("retention.ms"), Some(text("5000")))]);
 }
 
-/// Previously, appending 0.4 MB to a list config took 29 seconds, during which nothing else could be changed.
+/// Previously, appending 0.4 MB to a list config took 29 seconds, during which nothing else could
+/// be changed.
 #[test]
 fn a_list_config_has_a_maximum_length() {
     use incremental_alter_configs_request::{AlterConfigsResource, AlterableConfig};
@@ -187,7 +193,8 @@ fn a_list_config_has_a_maximum_length() {
     assert!(refused.error_message.is_some_and(|why| why.contains("the maximum is 32767")));
 }
 
-/// Previously, clients could write to `__share_group_state`, and add any internal topic to a transaction.
+/// Previously, clients could write to `__share_group_state`, and add any internal topic to a
+/// transaction.
 #[test]
 fn clients_cannot_change_the_records_of_any_internal_topic() {
     use add_partitions_to_txn_request::AddPartitionsToTxnTopic;
@@ -231,7 +238,8 @@ fn clients_cannot_change_the_records_of_any_internal_topic() {
     }
 }
 
-/// Java cannot decode a string of more than 32,767 bytes, and each item of a request may have a message.
+/// Java cannot decode a string of more than 32,767 bytes, and each item of a request may have a
+/// message.
 #[test]
 fn an_error_message_that_quotes_the_request_stays_short() {
     let (_broker, mut client) = begin(&[]);

@@ -1,5 +1,5 @@
-//! Runs the load tester against a live broker: it reads back what it writes, reports missing records, and writes its results in
-//! formats that other tools read.
+//! Runs the load tester against a live broker: it reads back what it writes, reports missing
+//! records, and writes its results in formats that other tools read.
 
 use std::path::Path;
 use std::process::Stdio;
@@ -72,7 +72,8 @@ fn a_queue_is_drained_by_all_members_and_its_group_is_deleted() {
     assert!(late.code != Some(0) && late.err.contains("the group got no records"), "{late:?}");
 }
 
-/// Writes records with these sequence numbers, as if the records with the missing numbers had been lost.
+/// Writes records with these sequence numbers, as if the records with the missing numbers had been
+/// lost.
 fn write_numbers(broker: &Sapwood, numbers: &[u64]) {
     let runtime = tokio::runtime::Runtime::new().expect("a runtime");
     runtime.block_on(async {
@@ -149,7 +150,8 @@ fn committed_records_are_read_once_and_aborted_ones_never() {
     assert!(all["aggregatedTransactionLatency50pct"].as_f64() >= Some(50.0));
     assert_eq!(all["verified"]["aborted"], 0);
 
-    // One record per transaction. A consumer that starts later can also tell which records it must not see.
+    // One record per transaction. A consumer that starts later can also tell which records it must
+    // not see.
     let line = ["produce", "-t", "small", "-n", "40", "-c", "2", "--txn-ms", "0", "--verify"];
     let printed = bench(&broker, dir.path(), &line);
     assert_eq!(printed.code, Some(0), "{}{}", printed.out, printed.err);

@@ -251,7 +251,8 @@ fn a_server_starts_with_flags_instead_of_a_configuration_file() {
     let data = dir.path().join("data");
     let mut start = Command::new(binary().expect("the binary"));
     start.args(["server", "start", "--node-id", "7", "--listen", &at, "--advertise", &at]);
-    // The broker reads settings from the environment, and must not mistake the tests' own variables for settings.
+    // The broker reads settings from the environment, and must not mistake the tests' own variables
+    // for settings.
     start.arg("--dir").arg(&data).env_clear();
     let mut child = Child::start("server", &mut start, &dir.path().join("out")).expect("a server");
     let listed = wait::until("the broker to respond", LIMIT, || {
@@ -309,7 +310,8 @@ fn an_open_transaction_is_shown_and_aborted_in_one_partition() {
         let line = ["txn", "abort", "money:0", "--start-offset", "0", "-b", &at];
         CmdOutput::by_sapwood(&[&line, more].concat()).expect("sapwood runs")
     };
-    // The transaction is not hanging, as its coordinator will end it. So `txn abort` prints a warning.
+    // The transaction is not hanging, as its coordinator will end it. So `txn abort` prints a
+    // warning.
     assert_eq!(json_of(&broker, &["txn", "find-hanging"]), json!([]));
     let is_told = |output: &CmdOutput| {
         let warning = "warning: it belongs to the transactional id \"bank\"";
@@ -345,7 +347,8 @@ fn terminating_a_transaction_aborts_it_and_fences_its_producer() {
         assert!(output.err.contains(missing), "{line:?}: {}", output.err);
         assert_eq!(output.code, Some(3), "{line:?} must report an error");
     }
-    // Given a mistyped transactional id, Kafka's own tool creates that id instead of reporting an error.
+    // Given a mistyped transactional id, Kafka's own tool creates that id instead of reporting an
+    // error.
     assert_eq!(terminate("bnak", &["-y"]).code, Some(3));
     assert_eq!(json_of(&broker, &["txn", "list"]).as_array().map(Vec::len), Some(1));
     assert_eq!(terminate("bank", &[]).code, Some(2), "there is no terminal");

@@ -1,4 +1,5 @@
-//! Our own client against a real broker process: it must keep the guarantees that it gives to applications.
+//! Our own client against a real broker process: it must keep the guarantees that it gives to
+//! applications.
 
 use bytes::Bytes;
 use client::admin::{ConfigChange, NewTopic, Resource};
@@ -56,7 +57,8 @@ async fn ship(
         let record = Record::new(topic.clone(), number.clone()).key(key);
         deliveries.push((number, producer.send(record).await.expect("send the record")));
         if deliveries.len() % 100 == 0 {
-            // This pause limits the rate: high enough to produce several batches, but low enough for a debug build of the broker.
+            // This pause limits the rate: high enough to produce several batches, but low enough
+            // for a debug build of the broker.
             tokio::time::sleep(Duration::from_millis(5)).await;
         }
     }
@@ -109,7 +111,8 @@ async fn an_idempotent_producer_writes_once_and_in_order_despite_broker_crashes(
     assert_eq!(stored_codecs(&broker.properties().log_dir(), "lines"), BTreeSet::from([LZ4]));
 }
 
-/// Two members share the partitions and read each record once between them. When one leaves, the other takes over its partitions.
+/// Two members share the partitions and read each record once between them. When one leaves, the
+/// other takes over its partitions.
 async fn two_members_share(assignor: Assignor) -> (EventLog, EventLog) {
     let (_broker, client, topic) = begin().await;
     let options = ConsumerOptions { assignors: vec![assignor], ..Member::options("readers") };
@@ -160,7 +163,8 @@ async fn a_cooperative_member_keeps_the_partitions_that_are_not_revoked() {
     assert_eq!(read, given, "the second member reads the revoked partitions");
 }
 
-/// Creates a consumer that the test polls manually. Its auto-commit interval is so long that it never elapses.
+/// Creates a consumer that the test polls manually. Its auto-commit interval is so long that it
+/// never elapses.
 fn by_hand(
     client: &TestClient,
     topic: &TopicName,
@@ -211,7 +215,8 @@ async fn no_record_is_skipped_if_a_member_closes_during_a_rebalance() {
         (slows.share(), leavers.share()) == (2, 2)
     })
     .await;
-    // A third member joins. The leaving member notices and rejoins, and both must wait for the slow member.
+    // A third member joins. The leaving member notices and rejoins, and both must wait for the slow
+    // member.
     let third = Member::join(
         &client,
         &topic,
@@ -238,7 +243,8 @@ async fn no_record_is_skipped_if_a_member_closes_during_a_rebalance() {
     .await;
     leaver.close().await.expect("a member can close during a rebalance");
     slow.close().await.expect("the other member closes too");
-    // Between two generations the coordinator accepted no commits, so the third member reads those records again.
+    // Between two generations the coordinator accepted no commits, so the third member reads those
+    // records again.
     until("the third member to read the rest", async || committed(&client).await == 40).await;
     let mut read = BTreeSet::new();
     for events in [&slows, &leavers, third.events()] {
@@ -378,7 +384,8 @@ async fn the_admin_client_describes_and_changes_a_cluster() {
     let view = client.cluster().require(std::slice::from_ref(&topic)).await.expect("the topic");
     assert_eq!(view.topics[&topic].partitions.len(), 6);
 
-    // Clients commit −2 for partitions that they have not read. Brokers store it, although it is not a valid offset.
+    // Clients commit −2 for partitions that they have not read. Brokers store it, although it is
+    // not a valid offset.
     let read = CommittedOffset::at(Offset(42));
     let unread = CommittedOffset::at(Offset(-2));
     let second = partition(&topic, 1);

@@ -1,4 +1,5 @@
-//! Compaction, checked over the wire and on disk: the last record of every key is kept, and the others are removed.
+//! Compaction, checked over the wire and on disk: the last record of every key is kept, and the
+//! others are removed.
 
 use client::admin::{Admin, ConfigChange, NewTopic, Resource};
 use client::cluster::{Cluster, ClusterOptions};

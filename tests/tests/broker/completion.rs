@@ -11,7 +11,8 @@ fn sapwood(arguments: &[&str]) -> CmdOutput {
     CmdOutput::by_sapwood(arguments).expect("sapwood runs")
 }
 
-/// The completions that bash offers for the last word of `line`, with the script that the binary prints.
+/// The completions that bash offers for the last word of `line`, with the script that the binary
+/// prints.
 fn offered_by_bash(line: &[&str]) -> BTreeSet<String> {
     let dir = TempDir::new().expect("a directory");
     let script = dir.path().join("sapwood.bash");

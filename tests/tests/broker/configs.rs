@@ -14,11 +14,13 @@ use sapwood_tests::test_client::TestClient;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-/// Kafka's config keys, each with its kind (such as `topic` or `broker`). The broker's key definitions are checked against the same list.
+/// Kafka's config keys, each with its kind (such as `topic` or `broker`). The broker's key
+/// definitions are checked against the same list.
 const KAFKAS_KEYS: &str = include_str!("../../../broker/config/src/testdata/kafka_keys.tsv");
 /// A key that exists only for Kafka's own tests. Neither Kafka nor our broker returns it.
 const HIDDEN: &str = "internal.segment.bytes";
-/// Keys that Kafka's list of broker keys omits, because only its authorizer and SASL clients read them.
+/// Keys that Kafka's list of broker keys omits, because only its authorizer and SASL clients read
+/// them.
 const READ_BY_OTHERS: [&str; 3] =
     ["allow.everyone.if.no.acl.found", "sasl.oauthbearer.header.urlencode", "super.users"];
 /// The text that marks the description of a key that Kafka does not have.
@@ -53,7 +55,8 @@ struct Fixture {
 }
 
 impl Fixture {
-    /// Starts a broker whose file sets a retention time of two hours, and creates a topic that sets one key.
+    /// Starts a broker whose file sets a retention time of two hours, and creates a topic that sets
+    /// one key.
     async fn begin() -> Self {
         let broker = Sapwood::start_with(|properties| {
             properties.set("log.retention.hours", "2");
@@ -99,7 +102,8 @@ impl Fixture {
     }
 }
 
-/// Checks that all of Kafka's keys are present, and that a key is described as Sapwood-specific if and only if Kafka does not have it.
+/// Checks that all of Kafka's keys are present, and that a key is described as Sapwood-specific if
+/// and only if Kafka does not have it.
 fn are_kafkas_and_our_own(all: &BTreeMap<String, Entry>, whose: &str) {
     let released = kafkas(whose);
     let other = kafkas("other");
@@ -157,7 +161,8 @@ async fn describing_a_topic_returns_kafkas_configs_and_their_sources() {
         assert_eq!(entry.config_source, expected, "{key}: {:?}", entry.synonyms);
     }
     assert_eq!(all["retention.ms"].value.as_deref(), Some("7200000"));
-    // Kafka omits a value that was set in another unit, and reports `retention.ms` as a default. We report its real source.
+    // Kafka omits a value that was set in another unit, and reports `retention.ms` as a default. We
+    // report its real source.
     assert_eq!(
         story(&all["retention.ms"]),
         ["log.retention.hours=2 4", "log.retention.hours=168 5"]

@@ -1,4 +1,5 @@
-//! `sapwood dev`: the README's commands, the demo, and the data of the single broker and of clusters.
+//! `sapwood dev`: the README's commands, the demo, and the data of the single broker and of
+//! clusters.
 
 use std::collections::BTreeSet;
 use std::net::{SocketAddr, TcpListener};

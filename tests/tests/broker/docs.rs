@@ -54,7 +54,8 @@ fn the_index_lists_every_page() {
     }
 }
 
-/// All our source code. Whitespace is normalized, because a long message may be split across several lines.
+/// All our source code. Whitespace is normalized, because a long message may be split across
+/// several lines.
 fn sources() -> String {
     fn gather(folder: &Path, text: &mut String) {
         for entry in fs::read_dir(folder).expect("a folder of sources") {
@@ -77,7 +78,8 @@ fn normalized(text: &str) -> String {
     text.split_whitespace().collect::<Vec<_>>().join(" ")
 }
 
-/// Checks the messages in the first column of the tables in docs/reference/errors.md. A `…` in a message stands for any text.
+/// Checks the messages in the first column of the tables in docs/reference/errors.md. A `…` in a
+/// message stands for any text.
 #[test]
 fn every_message_in_the_error_index_exists_in_the_code() {
     let page = fs::read_to_string(workspace().join("docs/reference/errors.md"))

@@ -41,7 +41,8 @@ fn metrics_are_pushed_again_after_graphite_has_restarted() {
     let began = wait::wall_ms() / 1000;
     let _broker = broker(listener.local_addr().expect("an address"));
     for name in ["test.b1.sapwood_broker_state", "test.b1.sapwood_connections.listener.PLAINTEXT"] {
-        // The connection is dropped after the expected sample. The broker must reconnect to send the next sample.
+        // The connection is dropped after the expected sample. The broker must reconnect to send
+        // the next sample.
         let found = lines(&listener).find_map(|line| sample(&line, name));
         let (value, time) = found.expect("the connection stays open until the sample arrives");
         assert!(time >= began && (value - 3.0).abs() <= 3.0, "{name}: {value} at {time}");

@@ -92,7 +92,8 @@ fn a_log_dir_that_refuses_records_is_unhealthy() {
     assert_unhealthy(&broker, "storage.min.free.bytes");
 }
 
-/// Starts a broker whose only replica has two segments of one batch each, after a bit was flipped at a position of one of them.
+/// Starts a broker whose only replica has two segments of one batch each, after a bit was flipped
+/// at a position of one of them.
 fn broker_with_flipped_bit(segment: u8, position: usize) -> Sapwood {
     let mut broker = Sapwood::start().expect("a broker");
     let at = broker.address().to_string();

@@ -1,4 +1,5 @@
-//! Starts brokers with the variables and mounted files of Kafka's container images, in a directory that stands for the image's root.
+//! Starts brokers with the variables and mounted files of Kafka's container images, in a directory
+//! that stands for the image's root.
 
 use std::fs;
 use std::net::{SocketAddr, TcpStream};
@@ -66,7 +67,8 @@ impl Container {
         command
     }
 
-    /// Returns whether the broker would start, and the settings and problems that `check-config` prints.
+    /// Returns whether the broker would start, and the settings and problems that `check-config`
+    /// prints.
     fn check(&self) -> (bool, String) {
         let output =
             CmdOutput::by(&mut self.command(&["server", "check-config"])).expect("it runs");

@@ -1,4 +1,5 @@
-//! `kafka-server-start` and `kafka-server-stop`: our broker, started and stopped with Kafka's scripts.
+//! `kafka-server-start` and `kafka-server-stop`: our broker, started and stopped with Kafka's
+//! scripts.
 
 use sapwood_tests::process::{Properties, Sapwood, binary, is_serving, wait};
 use std::fs;
@@ -20,7 +21,8 @@ fn out(output: &Output) -> String {
     String::from_utf8_lossy(&output.stdout).into_owned()
 }
 
-/// Settings whose node id is the broker's port, so that no other broker on this machine has the same id.
+/// Settings whose node id is the broker's port, so that no other broker on this machine has the
+/// same id.
 fn settings(dir: &Path) -> (Properties, String) {
     let mut properties = Properties::alone(dir);
     let node = properties.address().port().to_string();
@@ -97,7 +99,8 @@ fn without_a_configuration_file_kafkas_usage_is_printed() {
     assert_eq!((printed.status.code(), out(&printed).as_str()), (Some(1), usage));
 }
 
-/// As in Kafka's guide: each directory is formatted with the same list of controllers. Then a controller is removed and added again.
+/// As in Kafka's guide: each directory is formatted with the same list of controllers. Then a
+/// controller is removed and added again.
 #[test]
 fn three_formatted_nodes_form_the_listed_quorum() {
     let dirs = [(); 3].map(|()| TempDir::new().expect("a directory"));

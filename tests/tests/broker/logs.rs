@@ -147,7 +147,8 @@ fn unknown_loggers_and_levels_are_rejected() {
     assert!(printed.err.contains("--broker ID"), "{}", printed.err);
 }
 
-/// Previously, a client that requested thousands of topics, none of which could be created, filled the log with a line for each.
+/// Previously, a client that requested thousands of topics, none of which could be created, filled
+/// the log with a line for each.
 #[test]
 fn a_request_for_many_resources_logs_one_line() {
     const MANY: usize = 500;

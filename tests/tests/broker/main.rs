@@ -1,6 +1,6 @@
 //! The default tier: real brokers with our own client. Only the ignored tests, which belong to the
-//! soak tier, may need root, the network or another toolchain. Tests with load or long timers belong
-//! to the extended tier (docs/internals/testing.md).
+//! soak tier, may need root, the network or another toolchain. Tests with load or long timers
+//! belong to the extended tier (docs/internals/testing.md).
 
 mod answers;
 mod bench;

@@ -79,7 +79,8 @@ async fn every_metric_is_on_the_metrics_page() {
     lag_is_that_of_the_command_line(&fixture);
 }
 
-/// Compares the lag on the metrics page with that of the command line. Repeats this until they agree, as retention may still be active.
+/// Compares the lag on the metrics page with that of the command line. Repeats this until they
+/// agree, as retention may still be active.
 fn lag_is_that_of_the_command_line(fixture: &MetricsFixture) {
     let mut seen = None;
     let agree = wait::until("both to report the same lag", LIMIT, || {
@@ -90,7 +91,8 @@ fn lag_is_that_of_the_command_line(fixture: &MetricsFixture) {
     assert!(seen.is_some_and(|(_, lag)| lag > 0.0), "{seen:?}");
 }
 
-/// Returns two values from the metrics page: the sum of the group's per-partition lags, and the total that the page itself reports.
+/// Returns two values from the metrics page: the sum of the group's per-partition lags, and the
+/// total that the page itself reports.
 fn lag_on_the_page(fixture: &MetricsFixture) -> (f64, f64) {
     let samples = Samples::of(fixture.http).expect("the page");
     let value = |name: &str| samples.get(name).unwrap_or_else(|| panic!("{name}"));
@@ -194,7 +196,8 @@ fn a_recovering_broker_is_alive_but_not_ready() {
     let mut properties = Properties::alone(dir.path());
     properties.set("http.listener", &http.to_string());
     Sapwood::start_from(properties.clone()).expect("a broker").stop().expect("a clean shutdown");
-    // Startup reads this file first. With a pipe in its place, the broker blocks until the pipe is opened for writing.
+    // Startup reads this file first. With a pipe in its place, the broker blocks until the pipe is
+    // opened for writing.
     let pipe = properties.log_dir().join(".kafka_cleanshutdown");
     fs::remove_file(&pipe).expect("remove the clean shutdown marker");
     assert!(Command::new("mkfifo").arg(&pipe).status().expect("mkfifo runs").success());

@@ -1,4 +1,5 @@
-//! The share group `workers` and the streams group `counter`, for the tests that move them between clusters and releases.
+//! The share group `workers` and the streams group `counter`, for the tests that move them between
+//! clusters and releases.
 
 use std::net::SocketAddr;
 use std::time::Duration;

@@ -1,4 +1,5 @@
-//! Retention as clients see it: files are deleted, the start offset moves, and consumers begin there.
+//! Retention as clients see it: files are deleted, the start offset moves, and consumers begin
+//! there.
 
 use bytes::Bytes;
 use client::admin::NewTopic;
@@ -68,7 +69,8 @@ impl Retained {
         }
     }
 
-    /// Reads all records from the beginning, and returns their offsets and their values without padding.
+    /// Reads all records from the beginning, and returns their offsets and their values without
+    /// padding.
     async fn read(&self) -> Vec<(i64, String)> {
         let read = self.client.read_all(&self.of.topic, 1).await.expect("the topic is read");
         let shown = |record: &client::consumer::Record| {
@@ -83,7 +85,8 @@ impl Retained {
         self.broker.properties().log_dir().join(self.of.to_string())
     }
 
-    /// Waits until the files of segments before the start offset are removed, including their indexes.
+    /// Waits until the files of segments before the start offset are removed, including their
+    /// indexes.
     fn await_files_from(&self, start: i64) {
         let gone = wait::until("old segments to be deleted", LIMIT, || {
             let files = fs::read_dir(self.dir()).expect("the partition's folder").flatten();
@@ -131,7 +134,8 @@ async fn segments_with_only_old_records_are_deleted() {
     let day = DAY_MS.to_string();
     let kept = Retained::with(&[("retention.ms", &day)]).await;
     let now = wait::wall_ms();
-    // A segment's age is that of its newest record, so a segment with both old and new records is kept.
+    // A segment's age is that of its newest record, so a segment with both old and new records is
+    // kept.
     kept.write(SIX_SEGMENTS, "old", now - 2 * DAY_MS).await;
     kept.write(20, "new", now).await;
     let newest = SIX_SEGMENTS as i64;
@@ -162,7 +166,8 @@ async fn a_log_with_only_old_records_becomes_empty_and_keeps_its_end_offset() {
     assert_eq!(kept.extent().await, (150, 153));
 }
 
-/// Previously, `retention.bytes=0` deleted nothing: all records were in the newest segment, which was kept whatever its size.
+/// Previously, `retention.bytes=0` deleted nothing: all records were in the newest segment, which
+/// was kept whatever its size.
 #[tokio::test]
 async fn a_topic_with_retention_bytes_of_zero_becomes_empty() {
     let kept = Retained::with(&[("retention.bytes", "0")]).await;
@@ -171,8 +176,8 @@ async fn a_topic_with_retention_bytes_of_zero_becomes_empty() {
     assert_eq!(kept.read().await, []);
 }
 
-/// Previously, a follower deleted records by its own settings and clock, and once it became the leader, the other replicas deleted them
-/// too.
+/// Previously, a follower deleted records by its own settings and clock, and once it became the
+/// leader, the other replicas deleted them too.
 #[tokio::test]
 async fn followers_delete_only_what_their_leader_deletes() {
     const EAGER: usize = 2;

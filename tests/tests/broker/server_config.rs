@@ -228,7 +228,8 @@ fn a_loopback_address_is_refused_if_nodes_on_other_hosts_need_it() {
 /// The Java package of Kafka's configuration providers.
 const PROVIDERS: &str = "org.apache.kafka.common.config.provider";
 
-/// Declares Kafka's three providers. They may read only the directory `@`, and variables that begin with `POD_`.
+/// Declares Kafka's three providers. They may read only the directory `@`, and variables that begin
+/// with `POD_`.
 fn with_providers(text: &str) -> File {
     let file = File::with("");
     let dir = file.path.parent().expect("a directory");

@@ -1,4 +1,5 @@
-//! The signals that a broker receives. Previously, all but SIGTERM and SIGINT killed it without a line in the log.
+//! The signals that a broker receives. Previously, all but SIGTERM and SIGINT killed it without a
+//! line in the log.
 
 use std::process::Command;
 use std::time::Duration;

@@ -68,7 +68,8 @@ fn comments_begin_with_a_noun_phrase_or_a_verb() {
     assert_none(&words::clauses(&files(&["rs"])));
 }
 
-/// Regression test: criterion enabled zerocopy's `derive`, so the tests built every crate above zerocopy a second time.
+/// Regression test: criterion enabled zerocopy's `derive`, so the tests built every crate above
+/// zerocopy a second time.
 #[test]
 fn the_tests_build_each_crate_with_the_same_features_as_cargo_run() {
     let crates = |flags: &str| -> BTreeSet<String> {

@@ -33,7 +33,8 @@ impl Fixture {
         self.client.call(version, request)
     }
 
-    /// Sends a request in every version that is served. `request` creates the request for a version.
+    /// Sends a request in every version that is served. `request` creates the request for a
+    /// version.
     fn every<R: RequestBody>(&mut self, request: impl Fn(i16) -> R) {
         for version in self.advertised.take(R::KEY) {
             self.call(version, &request(version));
@@ -101,7 +102,8 @@ fn share_and_streams_groups(fixture: &mut Fixture) {
     fixture.every(|_| StreamsGroupHeartbeatRequest::default());
 }
 
-/// Java clients 3.3 to 3.7 cannot parse a response that has a feature with the minimum level 0 (KAFKA-17011).
+/// Java clients 3.3 to 3.7 cannot parse a response that has a feature with the minimum level 0
+/// (KAFKA-17011).
 #[test]
 fn features_that_can_be_disabled_are_listed_only_from_version_4_of_api_versions() {
     let broker = Sapwood::start().expect("a broker");
@@ -150,8 +152,9 @@ fn produce(fixture: &mut Fixture, timeout_ms: i32) -> (i16, i64) {
     (answer.error_code, answer.base_offset)
 }
 
-/// Previously, a quarter of the batches were stored but answered with REQUEST_TIMED_OUT, so retries duplicated them. Also, a topic with one
-/// replica and `min.insync.replicas=2` accepted nothing at all.
+/// Previously, a quarter of the batches were stored but answered with REQUEST_TIMED_OUT, so retries
+/// duplicated them. Also, a topic with one replica and `min.insync.replicas=2` accepted nothing at
+/// all.
 #[test]
 fn a_slow_disk_causes_no_timeout_and_min_insync_replicas_is_capped() {
     let broker = Sapwood::start().expect("a broker");
@@ -174,7 +177,8 @@ fn version_0_of_list_offsets_returns_the_start_of_each_segment() {
     create(&mut fixture, Vec::new());
     assert_eq!([produce(&mut fixture, 1000), produce(&mut fixture, 1000)], [(0, 0), (0, 1)]);
     let mut listed = |time, offsets_max| {
-        // This struct field belongs to a later version. In version 0 it holds the maximum number of offsets.
+        // This struct field belongs to a later version. In version 0 it holds the maximum number of
+        // offsets.
         let partition = ListOffsetsPartition::default()
             .with_timestamp(time)
             .with_current_leader_epoch(offsets_max);
@@ -442,7 +446,8 @@ fn replicas(fixture: &mut Fixture) {
     });
 }
 
-/// Users, ACLs and quotas. Brokers and controllers serve these requests, but only brokers describe quotas.
+/// Users, ACLs and quotas. Brokers and controllers serve these requests, but only brokers describe
+/// quotas.
 fn rights(fixture: &mut Fixture) {
     fixture.every::<DescribeAclsRequest>(|_| DescribeAclsRequest::default());
     fixture.every::<CreateAclsRequest>(|_| CreateAclsRequest::default());

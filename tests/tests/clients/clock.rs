@@ -1,4 +1,5 @@
-//! The wall clock jumps by a day, forward and back, and the broker keeps working. In a cluster, a wrong clock deletes nothing.
+//! The wall clock jumps by a day, forward and back, and the broker keeps working. In a cluster, a
+//! wrong clock deletes nothing.
 
 use bytes::Bytes;
 use client::admin::NewTopic;
@@ -108,7 +109,8 @@ impl Fixture {
         }
     }
 
-    /// Waits until retention has deleted an old record. The topic with the default retention time of a week must lose nothing.
+    /// Waits until retention has deleted an old record. The topic with the default retention time
+    /// of a week must lose nothing.
     async fn retention_takes_the_old_and_nothing_else(&self) {
         let hour = partition(&TopicName::new("hour").expect("a topic name"), 0);
         let old = TimestampMs(self.now() - 2 * HOUR_MS);
@@ -125,7 +127,8 @@ impl Fixture {
         }
     }
 
-    /// If retention deletes a segment and the clock is then set back, its files must be removed without waiting for the clock to catch up.
+    /// If retention deletes a segment and the clock is then set back, its files must be removed
+    /// without waiting for the clock to catch up.
     fn old_files_are_removed(&self) {
         let dir = self.broker.properties().log_dir().join("hour-0");
         let gone = wait::until("old files to be removed", LIMIT, || {
@@ -146,7 +149,8 @@ impl Fixture {
         .await;
     }
 
-    /// A member dies silently while the clock is set back by another day. The other member must still get its partitions.
+    /// A member dies silently while the clock is set back by another day. The other member must
+    /// still get its partitions.
     async fn a_silent_member_is_given_up(&self) {
         let runtime = tokio::runtime::Builder::new_multi_thread()
             .worker_threads(1)
@@ -198,7 +202,8 @@ async fn clients_keep_working_when_the_wall_clock_jumps_by_a_day() {
     life.commits_are_kept().await;
 }
 
-/// Before, the hour for the topic's owner counted from the wrong date, and had passed at the next start.
+/// Before, the hour for the topic's owner counted from the wrong date, and had passed at the next
+/// start.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_undelete_with_a_clock_that_is_behind_still_spares_old_records() {
     let clock = FakeClock::new().expect("a clock");
@@ -233,7 +238,8 @@ async fn an_undelete_with_a_clock_that_is_behind_still_spares_old_records() {
     assert_eq!(client.extent(&partition(&spared, 0)).await.expect("the extent"), (0, 1));
 }
 
-/// An open transaction blocks `read_committed` consumers. A clock jump does not time it out, so it is reported as overdue.
+/// An open transaction blocks `read_committed` consumers. A clock jump does not time it out, so it
+/// is reported as overdue.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_overdue_transaction_is_reported() {
     let clock = FakeClock::new().expect("a clock");
@@ -332,14 +338,16 @@ impl ThreeBrokers {
         until(&format!("sapwood_clock_wrong to be {expected}"), has_value).await;
     }
 
-    /// Waits long enough for retention and the coordinators' periodic cleanup to delete everything that they consider too old.
+    /// Waits long enough for retention and the coordinators' periodic cleanup to delete everything
+    /// that they consider too old.
     async fn some_rounds(&self) {
         tokio::time::sleep(Duration::from_secs(2)).await;
     }
 }
 
-/// Previously, one wrong clock made retention delete half of a 15-minute-old topic on all three replicas. After the clock was corrected, a
-/// clean restart deleted more. The only sign was a log line at INFO level.
+/// Previously, one wrong clock made retention delete half of a 15-minute-old topic on all three
+/// replicas. After the clock was corrected, a clean restart deleted more. The only sign was a log
+/// line at INFO level.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn one_wrong_clock_among_three_deletes_nothing_and_is_reported() {
     let mut three = ThreeBrokers::begin().await;
@@ -386,7 +394,8 @@ async fn one_wrong_clock_among_three_deletes_nothing_and_is_reported() {
     }
 }
 
-/// Before, the follower noted its wrong time for the segment, and deleted all its records on all three brokers once it led.
+/// Before, the follower noted its wrong time for the segment, and deleted all its records on all
+/// three brokers once it led.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_follower_whose_clock_was_behind_deletes_nothing_when_it_leads() {
     let mut three = ThreeBrokers::begin().await;

@@ -1,4 +1,5 @@
-//! Kafka Connect with an exactly-once source: workers are killed and frozen, brokers are killed, and every line is written exactly once.
+//! Kafka Connect with an exactly-once source: workers are killed and frozen, brokers are killed,
+//! and every line is written exactly once.
 
 use std::fs::File;
 use std::io::Write;

@@ -1,4 +1,5 @@
-//! Flink's sink writes each record exactly once, although the job fails and brokers are killed. Flink SQL uses the schema registry.
+//! Flink's sink writes each record exactly once, although the job fails and brokers are killed.
+//! Flink SQL uses the schema registry.
 
 use std::time::Duration;
 
@@ -19,7 +20,8 @@ fn a_flink_job_that_fails_writes_each_record_once() {
     writes_each_once("INCREMENTING");
 }
 
-/// After a failure, the sink asks the broker which of its transactions are open, and reuses their transactional ids.
+/// After a failure, the sink asks the broker which of its transactions are open, and reuses their
+/// transactional ids.
 #[test]
 #[ignore = "soak tier"]
 fn a_flink_job_that_reuses_transactional_ids_writes_each_record_once() {

@@ -17,8 +17,9 @@ fn franz_go_produces_consumes_in_groups_and_administers() {
     Peer::go("franz-go").expect("the peer").run(&[&CODECS, &scenarios]).expect("franz-go");
 }
 
-/// Groups of both protocols pass records to each other while members join and leave, with and without transactions. One test is skipped: it
-/// expects a subscription pattern to match internal topics, but our broker excludes them.
+/// Groups of both protocols pass records to each other while members join and leave, with and
+/// without transactions. One test is skipped: it expects a subscription pattern to match internal
+/// topics, but our broker excludes them.
 #[test]
 #[ignore = "soak tier"]
 fn franz_gos_own_tests_of_groups_and_transactions_pass() {

@@ -1,4 +1,5 @@
-//! A group changes from the classic protocol to the consumer protocol and back, one member at a time, while it is reading.
+//! A group changes from the classic protocol to the consumer protocol and back, one member at a
+//! time, while it is reading.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};

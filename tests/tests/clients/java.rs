@@ -1,4 +1,5 @@
-//! The Java client as used by Logstash's Kafka plugin, and transactions with all client versions that support them.
+//! The Java client as used by Logstash's Kafka plugin, and transactions with all client versions
+//! that support them.
 
 use std::fmt::Write as _;
 use std::fs;
@@ -110,7 +111,8 @@ fn logstash_reads_every_line_in_order_from_a_hundred_local_tails_behind() {
     run_peer("catch-up");
 }
 
-/// Writes the access log that Logstalgia ships as its example, with the client's host as the key of each line.
+/// Writes the access log that Logstalgia ships as its example, with the client's host as the key of
+/// each line.
 fn write_access_log(path: &Path) {
     let package = debian::Root::unpacked("logstalgia", &["logstalgia"]).expect("the package");
     let log = fs::read_to_string(package.path("usr/share/logstalgia/example.log")).expect("a log");
@@ -123,7 +125,8 @@ fn write_access_log(path: &Path) {
     fs::write(path, rows).expect("write the lines");
 }
 
-/// Members of the consumer protocol notice each other only at their next heartbeat, so this takes a while.
+/// Members of the consumer protocol notice each other only at their next heartbeat, so this takes a
+/// while.
 #[test]
 #[ignore = "soak tier"]
 fn logstash_threads_share_partitions_in_the_consumer_protocol() {

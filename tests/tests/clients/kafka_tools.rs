@@ -171,8 +171,8 @@ fn the_console_tools_write_and_read_keys_and_groups_are_described_and_reset() {
     assert!(!groups(&["--list"]).lines().any(|group| group == "readers"));
 }
 
-/// Reads a coordinator's topic with one of Kafka's formatters, which prints the key and the value of each record whose type it supports.
-/// Our own script must print the same.
+/// Reads a coordinator's topic with one of Kafka's formatters, which prints the key and the value
+/// of each record whose type it supports. Our own script must print the same.
 fn formatted(broker: &Broker, topic: &str, formatter: &str) -> Vec<(Value, Value)> {
     let formatter = format!("org.apache.kafka.tools.consumer.{formatter}");
     let all =
@@ -266,7 +266,8 @@ fn kafkas_load_tools_run_and_dump_log_segments_reads_our_files() {
         last.split(',').nth(4).and_then(|field| field.trim().parse().ok()).expect("records read");
     assert!(count >= 20_000, "{read}");
     if let Some(log_dir) = broker.log_dir() {
-        // The tool reports the preallocated end of an active segment as corrupt, even for Apache Kafka's own files.
+        // The tool reports the preallocated end of an active segment as corrupt, even for Apache
+        // Kafka's own files.
         broker.stop().expect("a clean shutdown");
         let partition = log_dir.join("load-0");
         let dump = |file: &str| {

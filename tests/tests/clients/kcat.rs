@@ -1,4 +1,5 @@
-//! Debian's kcat on librdkafka 2.0.2: a common tool for operators, and a client that mishandles tagged fields with default values.
+//! Debian's kcat on librdkafka 2.0.2: a common tool for operators, and a client that mishandles
+//! tagged fields with default values.
 
 use sapwood_tests::peers::{Broker, debian::Root};
 use sapwood_tests::process::{AccessLog, Child, ran, wait};
@@ -70,7 +71,8 @@ fn parse(row: &str) -> (u32, u64, String, String) {
     (partition.parse().expect("a partition"), offset.parse().expect("an offset"), key, line)
 }
 
-/// Checks that each partition has the lines of its keys in the order in which they were sent, at offsets from 0 without gaps.
+/// Checks that each partition has the lines of its keys in the order in which they were sent, at
+/// offsets from 0 without gaps.
 fn check(records: &[(u32, u64, String, String)], log: &AccessLog) {
     assert_eq!(records.len(), log.lines().len());
     for partition in 0..3 {
@@ -97,8 +99,8 @@ fn kcat_lists_produces_and_consumes_with_every_codec() {
     let log = AccessLog::of(400, 11);
     for (number, codec) in (0..).zip(["none", "gzip", "snappy", "lz4", "zstd"]) {
         let topic = format!("kcat-{codec}");
-        // librdkafka does not compress a batch if that makes it larger, as with a single line. With this linger time, the lines are sent
-        // together.
+        // librdkafka does not compress a batch if that makes it larger, as with a single line. With
+        // this linger time, the lines are sent together.
         kcat.produce(&topic, &log, &["-z", codec, "-X", "linger.ms=1000"]);
         check(&kcat.read(&topic), &log);
         if let Some(log_dir) = kcat.broker.log_dir() {
@@ -176,7 +178,8 @@ fn a_kcat_group_loses_no_record_in_a_rebalance() {
     wait::until("the first lines", LIMIT, || (count(&[&one]) >= 200).then_some(()))
         .expect("the first lines arrive");
     let two = member("two");
-    // The only sign that the group is stable is that the new member receives records, so keep writing until it does.
+    // The only sign that the group is stable is that the new member receives records, so keep
+    // writing until it does.
     wait::until("the second member to get partitions", LIMIT, || {
         kcat.produce("grouped", &second, &[]);
         (count(&[&two]) > 0).then_some(())

@@ -1,12 +1,13 @@
-//! librdkafka's own test suite, run against our broker, with links to our binary in place of Kafka's scripts.
+//! librdkafka's own test suite, run against our broker, with links to our binary in place of
+//! Kafka's scripts.
 //!
 //! This skips tests of authentication and TLS, and those that need another program.
 
 use sapwood_tests::peers::{Broker, Suite};
 use sapwood_tests::process::Cluster;
 
-/// Starts a broker with settings that the suite relies on. Without Kafka's default initial rebalance delay, a new group with two members
-/// would rebalance twice.
+/// Starts a broker with settings that the suite relies on. Without Kafka's default initial
+/// rebalance delay, a new group with two members would rebalance twice.
 fn broker(auto_create: bool) -> Broker {
     let broker = Broker::start_with(|properties| {
         properties
@@ -103,7 +104,8 @@ fn librdkafkas_suite_commits_and_aborts_transactions() {
     suite.run(&cluster.bootstrap(), &tests, &[]).expect("all pass");
 }
 
-/// Two tests are left out: 0171 needs zstd, and 0174 fails if the machine is too slow for its time limit.
+/// Two tests are left out: 0171 needs zstd, and 0174 fails if the machine is too slow for its time
+/// limit.
 #[test]
 #[ignore = "soak tier"]
 fn librdkafkas_suite_works_in_share_groups() {

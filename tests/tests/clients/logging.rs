@@ -37,7 +37,8 @@ fn lines_of(path: &Path) -> BTreeSet<String> {
     fs::read_to_string(path).unwrap_or_default().lines().map(str::to_owned).collect()
 }
 
-/// Returns the two configurations of `docs/clients/log-shippers.md`, for files in `dir` and this broker.
+/// Returns the two configurations of `docs/clients/log-shippers.md`, for files in `dir` and this
+/// broker.
 fn documented(dir: &Path, bootstrap: &str) -> [String; 2] {
     let examples = page(Path::new("docs/clients/log-shippers.md")).expect("the page");
     let local = format!("{}/", dir.display());
@@ -49,7 +50,8 @@ fn documented(dir: &Path, bootstrap: &str) -> [String; 2] {
     configs.collect::<Vec<_>>().try_into().expect("one to write and one to read")
 }
 
-/// Without `action.resumeRetryCount`, rsyslog discarded all lines for 30 seconds after it had failed to reach the brokers.
+/// Without `action.resumeRetryCount`, rsyslog discarded all lines for 30 seconds after it had
+/// failed to reach the brokers.
 #[test]
 #[ignore = "soak tier"]
 fn rsyslog_configured_as_documented_loses_no_line_while_brokers_restart() {
@@ -64,7 +66,8 @@ fn rsyslog_configured_as_documented_loses_no_line_while_brokers_restart() {
     let ship = start(&root, dir.path(), "ship", &shipper);
     let read = start(&root, dir.path(), "read", &reader);
     let mut sent = BTreeSet::new();
-    // Writes a line every few milliseconds, so that rsyslog is busy when it notices that a broker is gone.
+    // Writes a line every few milliseconds, so that rsyslog is busy when it notices that a broker
+    // is gone.
     let mut write_more = |sent: &mut BTreeSet<String>| {
         let goal = sent.len() + 500;
         let written = wait::until("more lines", LIMIT, || {
@@ -101,7 +104,8 @@ fn rsyslog_configured_as_documented_loses_no_line_while_brokers_restart() {
     await_all(&sent);
 }
 
-/// Burrow does not start without ZooKeeper, although it uses ZooKeeper only for its notifiers' lock.
+/// Burrow does not start without ZooKeeper, although it uses ZooKeeper only for its notifiers'
+/// lock.
 fn start_zookeeper(dir: &Path, port: u16) -> Child {
     let artifacts = [
         "org.apache.zookeeper:zookeeper:3.8.4",

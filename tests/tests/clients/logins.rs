@@ -1,5 +1,6 @@
-//! Common clients authenticate: with every SASL mechanism that they support, with and without TLS, and with a certificate. Each client
-//! writes and reads a topic that its user may access, and must report the right error for a wrong password or a forbidden topic.
+//! Common clients authenticate: with every SASL mechanism that they support, with and without TLS,
+//! and with a certificate. Each client writes and reads a topic that its user may access, and must
+//! report the right error for a wrong password or a forbidden topic.
 
 mod kcat;
 mod kerberos;
@@ -43,8 +44,9 @@ fn kafka_python(version: &str, scenario: &str, stranger: &'static str) {
     logs_in(&Peer::kafka_python(version).expect("the peer"), scenario, MECHANISMS, &words);
 }
 
-/// This client uses SaslHandshake v0, which cannot report an authentication failure: the broker closes the connection, as Kafka does.
-/// Its producer waits for an unauthorized topic as if it were being created, so the test checks the admin client's error instead.
+/// This client uses SaslHandshake v0, which cannot report an authentication failure: the broker
+/// closes the connection, as Kafka does. Its producer waits for an unauthorized topic as if it were
+/// being created, so the test checks the admin client's error instead.
 #[test]
 fn kafka_python_2_0_logs_in() {
     kafka_python("2.0.2", "codec-none", "<authenticating>");

@@ -1,4 +1,5 @@
-//! `sapwood migrate`: the method that it recommends, the differences that it lists, and the commands that it prints.
+//! `sapwood migrate`: the method that it recommends, the differences that it lists, and the
+//! commands that it prints.
 
 use sapwood_tests::peers::apache::ApacheKafka;
 use sapwood_tests::process::{CmdOutput, Sapwood, run_sapwood};

@@ -1,4 +1,5 @@
-//! MirrorMaker between two brokers: even if it is killed, each record is copied exactly once, and groups resume at their offsets.
+//! MirrorMaker between two brokers: even if it is killed, each record is copied exactly once, and
+//! groups resume at their offsets.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -71,7 +72,8 @@ fn mirror_maker_copies_each_record_once_and_groups_continue_in_the_target_cluste
         wait::until("records in the other cluster", LIMIT, there).expect("in time");
     };
     await_records(RECORDS);
-    // MirrorMaker cannot translate most offsets of records that were copied before it was last started.
+    // MirrorMaker cannot translate most offsets of records that were copied before it was last
+    // started.
     let group = || {
         let lag = run_sapwood(target, "group lag -t --no-headers").expect("the groups");
         (lag.split_whitespace().nth(2) == Some("3")).then_some(())

@@ -1,6 +1,8 @@
-//! Clients that Kafka 4 no longer serves. Each one exchanges records and committed offsets with a current client, in both directions.
+//! Clients that Kafka 4 no longer serves. Each one exchanges records and committed offsets with a
+//! current client, in both directions.
 //!
-//! Apache Kafka 4 cannot be the reference here. To compare with Kafka 3, start one and give its address in `SAPWOOD_TEST_BROKER`.
+//! Apache Kafka 4 cannot be the reference here. To compare with Kafka 3, start one and give its
+//! address in `SAPWOOD_TEST_BROKER`.
 
 use std::fs;
 use std::path::Path;
@@ -21,12 +23,14 @@ const LIMIT: Duration = Duration::from_secs(300);
 enum Format {
     V0,
     V1,
-    /// Format 1 in a client that assumes consecutive offsets inside a compressed message. It misreads compacted topics of any broker.
+    /// Format 1 in a client that assumes consecutive offsets inside a compressed message. It
+    /// misreads compacted topics of any broker.
     V1WithoutGaps,
 }
 
-/// The old and the current client take turns to write a topic with each codec and to commit offsets inside its first batches. Both must
-/// then read the same records, from the start and from the committed offsets.
+/// The old and the current client take turns to write a topic with each codec and to commit offsets
+/// inside its first batches. Both must then read the same records, from the start and from the
+/// committed offsets.
 fn exchange(old: &Peer, format: Format, codecs: &[&str]) {
     let current = Peer::current_client().expect("the current client");
     let broker = Broker::start_with(|properties| {
@@ -72,7 +76,8 @@ fn exchange(old: &Peer, format: Format, codecs: &[&str]) {
     }
 }
 
-/// Writes a topic with zstd and transactions, and waits for its compaction, which leaves gaps in batches and removes whole ones.
+/// Writes a topic with zstd and transactions, and waits for its compaction, which leaves gaps in
+/// batches and removes whole ones.
 fn write_sparse(current: &Peer, bootstrap: &str, lines: &Path, prefix: &str) {
     let kept = (0..200_u32).filter(|&n| !matches!(n % 10, 3 | 6) && !(20..45).contains(&(n % 100)));
     let rows = kept.map(|n| format!("{n}\tkey {n}\t{}\n", "a line of a log ".repeat(20)));

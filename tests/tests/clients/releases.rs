@@ -1,4 +1,5 @@
-//! Many releases of each client library. A sample is not enough: Java 3.3 to 3.7 once failed at ApiVersions, while 2.8 and 3.9 worked.
+//! Many releases of each client library. A sample is not enough: Java 3.3 to 3.7 once failed at
+//! ApiVersions, while 2.8 and 3.9 worked.
 
 use sapwood_tests::peers::Step::{Consume, Create, Produce, Scram, Stream, Transaction};
 use sapwood_tests::peers::{Program, Releases, Step};

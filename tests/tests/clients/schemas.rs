@@ -165,7 +165,8 @@ async fn assert_each_id_has_one_schema(url: &str, records: &[Value]) {
     assert_eq!(get("/sapwood/check").await["problems"], json!([]), "{url}");
 }
 
-/// Asserts that a new worker of each language, which has cached nothing, decodes all records that it supports.
+/// Asserts that a new worker of each language, which has cached nothing, decodes all records that
+/// it supports.
 fn assert_workers_read(
     languages: &[Serializers],
     urls: &str,
@@ -182,7 +183,8 @@ fn assert_workers_read(
     }
 }
 
-/// Writes the records to a topic as they are, and asserts that `sapwood topic consume` prints their orders.
+/// Writes the records to a topic as they are, and asserts that `sapwood topic consume` prints their
+/// orders.
 fn assert_consume_decodes(broker: &Sapwood, records: &[Value]) {
     let file = file_with(records);
     run(broker, "topic create orders -p 1");

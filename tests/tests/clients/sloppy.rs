@@ -1,4 +1,5 @@
-//! Compares the meaning of sloppy requests with Apache Kafka. The cases and the accepted differences are in `tests/peers/sloppy`.
+//! Compares the meaning of sloppy requests with Apache Kafka. The cases and the accepted
+//! differences are in `tests/peers/sloppy`.
 
 use std::process::Command;
 use std::time::Duration;

@@ -1,4 +1,5 @@
-//! Kafka Streams with `exactly_once_v2`: in streams groups, and in its own smoke test while its processes and the brokers are killed.
+//! Kafka Streams with `exactly_once_v2`: in streams groups, and in its own smoke test while its
+//! processes and the brokers are killed.
 
 use std::path::Path;
 use std::time::Duration;
@@ -69,7 +70,8 @@ fn a_streams_group_processes_each_record_once_while_processes_and_brokers_are_ki
 }
 
 fn survives(version: &str, protocol: &str) {
-    // Before Kafka 4, the driver closes all windows with a record dated two days ahead, which brokers now refuse by default (KIP-1030).
+    // Before Kafka 4, the driver closes all windows with a record dated two days ahead, which
+    // brokers now refuse by default (KIP-1030).
     let mut cluster = Cluster::start_with(3, |_, properties| {
         hurry(properties);
         properties

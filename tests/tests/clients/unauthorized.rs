@@ -21,7 +21,8 @@ use sapwood_tests::raw_client::RawClient;
 use fixture::{guard, populate};
 use prober::{address, probe};
 
-/// The APIs for which Kafka repeats the top-level error for each item. Clients only read the top-level error.
+/// The APIs for which Kafka repeats the top-level error for each item. Clients only read the
+/// top-level error.
 const REPEATING: [ApiKey; 2] =
     [ApiKey::AlterPartitionReassignments, ApiKey::DescribeUserScramCredentials];
 

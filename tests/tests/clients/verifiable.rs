@@ -1,4 +1,5 @@
-//! Kafka's verifiable clients, which its own system tests use: members of the consumer protocol join, leave and are killed while they read.
+//! Kafka's verifiable clients, which its own system tests use: members of the consumer protocol
+//! join, leave and are killed while they read.
 
 use std::collections::BTreeMap;
 use std::process::Command;
@@ -82,8 +83,9 @@ fn short_timeouts(properties: &mut Properties) {
         .set("num.partitions", "6");
 }
 
-/// Stops the producer, and waits until the members have read all records that were acknowledged. There may be more records: the producer
-/// never retries, and reports an error even if only the response was lost.
+/// Stops the producer, and waits until the members have read all records that were acknowledged.
+/// There may be more records: the producer never retries, and reports an error even if only the
+/// response was lost.
 fn read_to_the_end(producer: &mut Child, members: &[Child]) {
     producer.stop(LIMIT).expect("the producer stops");
     let sent = events(producer, "producer_send_success");

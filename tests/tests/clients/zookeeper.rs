@@ -1,4 +1,5 @@
-//! The consumers and tools that find everything through ZooKeeper: those of Kafka 0.8.2 and 2.8, Logstash's old input, and Storm's spout.
+//! The consumers and tools that find everything through ZooKeeper: those of Kafka 0.8.2 and 2.8,
+//! Logstash's old input, and Storm's spout.
 
 use std::collections::BTreeSet;
 use std::fs::{self, File};

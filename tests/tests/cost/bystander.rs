@@ -1,6 +1,7 @@
 //! A bystander: another client, which requests metadata continuously.
 //!
-//! Its delay is the part of a wait during which the broker had a processor. The rest of the wait depends on the machine's other work.
+//! Its delay is the part of a wait during which the broker had a processor. The rest of the wait
+//! depends on the machine's other work.
 
 use std::net::SocketAddr;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -12,7 +13,8 @@ use protocol::messages::MetadataRequest;
 use sapwood_tests::process::{cpu_seconds, wait};
 use sapwood_tests::raw_client::{RawClient, frame};
 
-/// The pause between two requests. It is a tenth of the longest acceptable delay, yet long enough to keep their own cost negligible.
+/// The pause between two requests. It is a tenth of the longest acceptable delay, yet long enough
+/// to keep their own cost negligible.
 const PAUSE: Duration = Duration::from_millis(10);
 
 pub(crate) struct Bystander {
@@ -47,7 +49,8 @@ impl Wait {
         Self { began: wait::now(), broker, worked: cpu_seconds(broker) }
     }
 
-    /// Returns the broker's processor time since the beginning. The clock only caps it, since several threads may work at once.
+    /// Returns the broker's processor time since the beginning. The clock only caps it, since
+    /// several threads may work at once.
     fn delay(self) -> Duration {
         let worked = (cpu_seconds(self.broker) - self.worked).max(0.0);
         Duration::from_secs_f64(worked).min(self.began.elapsed())

@@ -1,4 +1,5 @@
-//! Sets up the broker that receives the test requests: its users, topics, group and transactional id.
+//! Sets up the broker that receives the test requests: its users, topics, group and transactional
+//! id.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -19,7 +20,8 @@ use uuid::Uuid;
 pub(crate) const USER: &str = "eve";
 pub(crate) const PASSWORD: &str = "secret";
 
-/// Enables the authorizer, and adds a listener on which [`USER`] can log in. Clients of the usual listener are super users.
+/// Enables the authorizer, and adds a listener on which [`USER`] can log in. Clients of the usual
+/// listener are super users.
 pub(crate) fn guard(properties: &mut Properties, address: SocketAddr) {
     for key in ["listeners", "advertised.listeners"] {
         properties.set(key, &format!("{},USERS://{address}", properties.get(key)));
@@ -37,8 +39,8 @@ pub(crate) fn guard(properties: &mut Properties, address: SocketAddr) {
         .set("super.users", "User:ANONYMOUS");
 }
 
-/// Creates the topics `t0`, `t1` and so on, a group `t0` with an offset for every partition, and a transactional id `t0`. Returns the
-/// ids of the topics.
+/// Creates the topics `t0`, `t1` and so on, a group `t0` with an offset for every partition, and a
+/// transactional id `t0`. Returns the ids of the topics.
 pub(crate) fn populate(
     client: &mut RawClient,
     topics: usize,

@@ -1,4 +1,5 @@
-//! The footprint of a group, which its tenant pays, is at least the heap that its coordinator keeps for it.
+//! The footprint of a group, which its tenant pays, is at least the heap that its coordinator keeps
+//! for it.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -117,7 +118,8 @@ fn handle(coordinator: &mut Coordinator, after: Duration, input: Input) {
     }
 }
 
-/// Lets members join 20 groups. Returns the heap that they keep, the growth that was charged for them, and their footprint.
+/// Lets members join 20 groups. Returns the heap that they keep, the growth that was charged for
+/// them, and their footprint.
 fn measure(join: Join, members: u64, topics: &[String]) -> [usize; 3] {
     let image = Arc::new(Image::default());
     let groups = Vec::from_iter((0..20).map(|number| GroupId::new(&format!("group-{number}"))));
@@ -159,7 +161,8 @@ fn the_charge_for_each_type_of_group_covers_its_heap_with_short_and_long_names()
     }
 }
 
-/// Returns the bytes that a join with one topic allocates, in a group whose 20 members have `width` topics each.
+/// Returns the bytes that a join with one topic allocates, in a group whose 20 members have `width`
+/// topics each.
 fn allocated_by_a_join(join: Join, width: usize) -> isize {
     let image = Arc::new(Image::default());
     let group = GroupId::new("group");

@@ -1,4 +1,5 @@
-//! A group's work costs its own size, whatever else its coordinator holds. The tests count allocated bytes, and names that are visited.
+//! A group's work costs its own size, whatever else its coordinator holds. The tests count
+//! allocated bytes, and names that are visited.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -70,7 +71,8 @@ impl Host {
         Caller { size_max: usize::MAX, ..caller(&GROUP.into(), number, &self.image) }
     }
 
-    /// Lets a member join. One that joins again gives up its partitions, and takes those of its target that are free.
+    /// Lets a member join. One that joins again gives up its partitions, and takes those of its
+    /// target that are free.
     fn join(&mut self, join: Join, number: u64) {
         let reply = self.call(join(self.caller(number), &[TOPIC.into()]));
         if let Some(Reply::ShareHeartbeat(Ok(reply))) = reply
@@ -153,8 +155,8 @@ fn allocated_by(work: impl FnOnce()) -> isize {
     heap::allocated_by_this_thread() - before
 }
 
-/// Forms a group with two partitions for each member. Returns it, and the bytes that this has allocated. Each member must
-/// end with `owned` partitions.
+/// Forms a group with two partitions for each member. Returns it, and the bytes that this has
+/// allocated. Each member must end with `owned` partitions.
 fn form(join: Join, members: u64, owned: usize) -> (Host, isize) {
     let mut host = Host::new(2 * members);
     let bytes = allocated_by(|| {
@@ -174,7 +176,8 @@ fn form(join: Join, members: u64, owned: usize) -> (Host, isize) {
 fn forming_a_group_costs_the_same_for_each_member() {
     let _shared = PROCESS.read();
     for (kind, join) in TYPES {
-        // The members of a share group get all partitions up to 256, so both of its sizes must reach that.
+        // The members of a share group get all partitions up to 256, so both of its sizes must
+        // reach that.
         let (sizes, owned) = if kind == "share" { ([128, 2_048], 256) } else { ([64, 1_024], 2) };
         let [small, large] = sizes.map(|members| form(join, members, owned).1);
         // The exponent is at most 1.15.
@@ -209,7 +212,8 @@ fn only_a_large_group_waits_for_its_assignment_and_for_at_most_a_second() {
     }
 }
 
-/// Regression: in a share group of 100, the last members got their first records after five seconds.
+/// Regression: in a share group of 100, the last members got their first records after five
+/// seconds.
 #[test]
 fn a_new_member_is_told_when_its_assignment_is_due() {
     let _shared = PROCESS.read();

@@ -1,11 +1,13 @@
-//! An allocator that counts the memory and the allocations of all threads, except those that opt out.
+//! An allocator that counts the memory and the allocations of all threads, except those that opt
+//! out.
 
 use std::alloc::{GlobalAlloc, Layout, System};
 use std::cell::Cell;
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::atomic::{AtomicIsize, AtomicUsize};
 
-/// The size of the buffer that a connection takes for each attempt to read, and releases if nothing has arrived.
+/// The size of the buffer that a connection takes for each attempt to read, and releases if nothing
+/// has arrived.
 const RECEIVE_BUFFER: isize = 16 << 10;
 
 static HELD: AtomicIsize = AtomicIsize::new(0);
@@ -56,8 +58,9 @@ pub(crate) fn allocations() -> usize {
     ALLOCATIONS.load(Relaxed)
 }
 
-/// Returns the bytes that were allocated so far, including those that were freed since. It leaves out receive buffers, because the
-/// scheduler decides how many of them fall between a request and its response.
+/// Returns the bytes that were allocated so far, including those that were freed since. It leaves
+/// out receive buffers, because the scheduler decides how many of them fall between a request and
+/// its response.
 pub(crate) fn allocated() -> usize {
     ALLOCATED.load(Relaxed)
 }
@@ -67,8 +70,8 @@ struct Counting;
 #[global_allocator]
 static ALLOCATOR: Counting = Counting;
 
-/// Counts a change of the heap's size. This code is not optimised, and its time counts against the broker's limit for a request, so it
-/// touches only the counters that change.
+/// Counts a change of the heap's size. This code is not optimised, and its time counts against the
+/// broker's limit for a request, so it touches only the counters that change.
 fn count(bytes: isize) {
     let is_counted = THREAD.with(|thread| {
         thread.held.set(thread.held.get() + bytes);
@@ -93,7 +96,8 @@ fn count(bytes: isize) {
 }
 
 #[expect(unsafe_code, reason = "an allocator's trait is unsafe to implement")]
-// SAFETY: forwards every call to the system's allocator with the same arguments, and otherwise only updates counters.
+// SAFETY: forwards every call to the system's allocator with the same arguments, and otherwise only
+// updates counters.
 unsafe impl GlobalAlloc for Counting {
     unsafe fn alloc(&self, layout: Layout) -> *mut u8 {
         count(layout.size().cast_signed());

@@ -1,4 +1,5 @@
-//! The items that fill a request: "things", such as topics or groups, and their "parts", such as partitions.
+//! The items that fill a request: "things", such as topics or groups, and their "parts", such as
+//! partitions.
 
 use std::collections::BTreeMap;
 
@@ -75,7 +76,8 @@ impl Items<'_> {
         (0..parts).map(|at| part(number(at))).collect()
     }
 
-    /// Returns a long comma-separated list for `Kind::LongNames`, and otherwise a name that is unique to `number`.
+    /// Returns a long comma-separated list for `Kind::LongNames`, and otherwise a name that is
+    /// unique to `number`.
     pub(crate) fn text(&self, number: i32) -> StrBytes {
         match self.kind {
             Kind::LongNames => StrBytes::from_string("a,b,".repeat(LONG / 4)),

@@ -1,12 +1,15 @@
-//! Limits on the cost of a single request. On a broker with 100 topics, a worst-case request of one megabyte, in any version of any API,
-//! must delay other clients by less than 100 ms of the broker's processor time. The memory that it uses and the size of its response may
-//! each be up to forty times the size of the request.
+//! Limits on the cost of a single request. On a broker with 100 topics, a worst-case request of one
+//! megabyte, in any version of any API, must delay other clients by less than 100 ms of the
+//! broker's processor time. The memory that it uses and the size of its response may each be up to
+//! forty times the size of the request.
 //!
-//! [`recipes`] has one recipe for each API: a function that builds the request. The test fails if the broker announces an API without a
-//! recipe, so new APIs cannot be forgotten. [`unauthorized`] uses the same recipes to check what a user without permissions can learn,
-//! and [`many_topics`] to check that a request about one item does not grow with the broker's topics.
+//! [`recipes`] has one recipe for each API: a function that builds the request. The test fails if
+//! the broker announces an API without a recipe, so new APIs cannot be forgotten. [`unauthorized`]
+//! uses the same recipes to check what a user without permissions can learn, and [`many_topics`] to
+//! check that a request about one item does not grow with the broker's topics.
 //!
-//! [`tenant`] measures the hostile tenant, whose requests are generated from their schemas, with the allocator in [`heap`].
+//! [`tenant`] measures the hostile tenant, whose requests are generated from their schemas, with
+//! the allocator in [`heap`].
 
 mod bystander;
 mod fixture;
@@ -30,7 +33,8 @@ use sapwood_tests::process::Sapwood;
 use sapwood_tests::raw_client::RawClient;
 use siege::{Attacker, Siege, Versions};
 
-/// This process. A test that measures its heap and its processor time locks it for writing, and all others for reading.
+/// This process. A test that measures its heap and its processor time locks it for writing, and all
+/// others for reading.
 static PROCESS: RwLock<()> = RwLock::new(());
 
 /// The attackers run one after the other, so that they do not disturb each other's measurements.
@@ -55,7 +59,8 @@ fn no_older_request_delays_others_or_costs_many_times_its_size() {
     attack(Versions::Older);
 }
 
-/// Regression: a request for 110,000 groups took ten times the processor time of any other request of its size.
+/// Regression: a request for 110,000 groups took ten times the processor time of any other request
+/// of its size.
 #[test]
 fn offset_fetch_has_the_same_limit_on_groups_as_describe_groups() {
     let _shared = PROCESS.read();

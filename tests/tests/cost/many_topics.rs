@@ -1,7 +1,7 @@
 //! A request about one item allocates no more beside many topics than beside few, in any API.
 //!
-//! The broker runs in this process, so that its heap can be counted. A scan that allocates nothing goes unnoticed here; the part `apis` of
-//! `bench/compare growth` measures processor time.
+//! The broker runs in this process, so that its heap can be counted. A scan that allocates nothing
+//! goes unnoticed here; the part `apis` of `bench/compare growth` measures processor time.
 
 use std::collections::BTreeMap;
 use std::fmt::Debug;
@@ -34,7 +34,8 @@ const MANY: usize = 2_200;
 const BYTES_PER_TOPIC: usize = 4;
 /// The broker's other work can only add to a measurement, so the lowest of several counts.
 const ATTEMPTS: usize = 3;
-/// The attempts for a request that exceeds its limit, and the pause between them, in which that other work may end.
+/// The attempts for a request that exceeds its limit, and the pause between them, in which that
+/// other work may end.
 const ATTEMPTS_MAX: usize = 30;
 const PAUSE: Duration = Duration::from_millis(100);
 /// The APIs whose recipes list all topics.

@@ -15,7 +15,8 @@ use super::fixture::{PASSWORD, USER};
 use super::items::{Items, Kind};
 use super::recipes::{self, Sender};
 
-/// The responses of a broker as text, by API, version and kind of request. `None` means that the broker closed the connection.
+/// The responses of a broker as text, by API, version and kind of request. `None` means that the
+/// broker closed the connection.
 type Responses = BTreeMap<(i16, i16, String), Option<String>>;
 
 struct Prober<'a> {
@@ -41,7 +42,8 @@ impl Prober<'_> {
 impl Sender for Prober<'_> {
     fn every<R: RequestBody<Response: Debug>>(&mut self, request: impl Fn(i16, Items<'_>) -> R) {
         let versions = self.advertised.take(R::KEY);
-        // Skip the APIs that are part of authentication. ApiVersions does reveal a metadata log offset, but that is public.
+        // Skip the APIs that are part of authentication. ApiVersions does reveal a metadata log
+        // offset, but that is public.
         if [ApiKey::ApiVersions, ApiKey::SaslHandshake, ApiKey::SaslAuthenticate].contains(&R::KEY)
         {
             return;
@@ -61,7 +63,8 @@ impl Sender for Prober<'_> {
     }
 }
 
-/// Sends all recipes to `address`, in the versions that `sapwood` serves. Versions that identify topics by id use `ids`.
+/// Sends all recipes to `address`, in the versions that `sapwood` serves. Versions that identify
+/// topics by id use `ids`.
 pub(super) fn probe(
     sapwood: &Sapwood,
     address: SocketAddr,

@@ -1,6 +1,7 @@
 //! The recipes: for each API, a request that names many items.
 //!
-//! The requests refer to existing topics and groups where possible, and change nothing that later recipes need.
+//! The requests refer to existing topics and groups where possible, and change nothing that later
+//! recipes need.
 
 use std::fmt::Debug;
 

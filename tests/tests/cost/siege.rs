@@ -16,14 +16,16 @@ use super::recipes::Sender;
 
 /// The size of a request.
 const MEGABYTE: usize = 1 << 20;
-/// The longest acceptable delay of another client: a tenth of a second, minus the pause between two of its requests.
+/// The longest acceptable delay of another client: a tenth of a second, minus the pause between two
+/// of its requests.
 const DELAY_MAX: Duration = Duration::from_millis(90);
 /// The limit for a request's memory and response size, as a multiple of its own size.
 const TIMES_MAX: u64 = 40;
-/// The limit for a request's CPU time, in seconds. A request with quadratic cost takes many seconds, and any other takes at most a
-/// quarter of a second.
+/// The limit for a request's CPU time, in seconds. A request with quadratic cost takes many
+/// seconds, and any other takes at most a quarter of a second.
 const PROCESSOR_MAX: f64 = 1.0;
-/// The number of attempts. On a busy machine any request occasionally takes twice as long, but an expensive one is slow every time.
+/// The number of attempts. On a busy machine any request occasionally takes twice as long, but an
+/// expensive one is slow every time.
 const ATTEMPTS: usize = 5;
 
 /// The client that sends the requests.
@@ -69,10 +71,12 @@ struct Cost {
 }
 
 impl Siege {
-    /// Starts a broker with a hundred topics, and a group that has committed offsets for all of them.
+    /// Starts a broker with a hundred topics, and a group that has committed offsets for all of
+    /// them.
     pub(crate) fn begin(attacker: Attacker, versions: Versions) -> Self {
-        // A single worker thread: with more of them, a long request would delay others only occasionally.
-        // The allocator returns freed memory at once. Otherwise a request could reuse the memory of the previous one, and seem free.
+        // A single worker thread: with more of them, a long request would delay others only
+        // occasionally. The allocator returns freed memory at once. Otherwise a request could reuse
+        // the memory of the previous one, and seem free.
         let environment =
             vec![("TOKIO_WORKER_THREADS", "1".into()), ("MIMALLOC_PURGE_DELAY", "0".into())];
         let guarded = (Ipv4Addr::LOCALHOST, free_port()).into();
@@ -144,7 +148,8 @@ impl Sender for Siege {
             (Versions::Older, Attacker::SuperUser) => {}
             (Versions::Older, _) => versions.truncate(1),
         }
-        // If a client has not authenticated, the broker rejects larger requests without reading them.
+        // If a client has not authenticated, the broker rejects larger requests without reading
+        // them.
         let bytes =
             if self.attacker == Attacker::Unauthenticated { MEGABYTE * 2 / 5 } else { MEGABYTE };
         for (version, kind) in
@@ -159,7 +164,8 @@ impl Sender for Siege {
     }
 }
 
-/// Encodes a request of about this length. Returns `None` if the request does not grow with its `size`.
+/// Encodes a request of about this length. Returns `None` if the request does not grow with its
+/// `size`.
 fn of_length(bytes: usize, frame: impl Fn(usize) -> Vec<u8>) -> Option<Vec<u8>> {
     let few = frame(8).len();
     let more = frame(16).len();

@@ -1,7 +1,9 @@
-//! The cost of the hostile tenant, for a broker that runs in this process so that its heap can be counted.
+//! The cost of the hostile tenant, for a broker that runs in this process so that its heap can be
+//! counted.
 //!
-//! A step is an allocation. If a request with twice the items takes more than three times the steps, its work is not linear. A loop that
-//! allocates nothing takes no steps, so the processor time has a limit too.
+//! A step is an allocation. If a request with twice the items takes more than three times the
+//! steps, its work is not linear. A loop that allocates nothing takes no steps, so the processor
+//! time has a limit too.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -21,22 +23,27 @@ use super::{PROCESS, heap};
 
 /// The value of `client.memory.max.bytes`.
 const BUDGET: isize = 64 << 20;
-/// The memory that the broker may use beyond the budget: one request may overcommit its memory pool, and the allocator also counts buffers of
-/// connections and the offsets that groups have committed.
+/// The memory that the broker may use beyond the budget: one request may overcommit its memory
+/// pool, and the allocator also counts buffers of connections and the offsets that groups have
+/// committed.
 const ALLOWANCE: isize = 64 << 20;
-/// The memory that the broker's periodic work and the growth of its buffers may add to the cost of a request.
+/// The memory that the broker's periodic work and the growth of its buffers may add to the cost of
+/// a request.
 const BYTES_NOISE: usize = 8 << 20;
 /// The steps that the broker's periodic work may add to a measurement.
 const STEPS_NOISE: usize = 20_000;
 /// The steps that a calm broker may take in 300 ms.
 const STEPS_CALM: usize = 5000;
-/// The bytes of requests that a calm broker may hold. An idle connection keeps its buffer for a while.
+/// The bytes of requests that a calm broker may hold. An idle connection keeps its buffer for a
+/// while.
 const REQUEST_BYTES_CALM: f64 = 500_000.0;
-/// The limit for a request's processor time, in seconds. Comparing two full lists pairwise takes many times as long.
+/// The limit for a request's processor time, in seconds. Comparing two full lists pairwise takes
+/// many times as long.
 const PROCESSOR_MAX: f64 = 2.0;
 /// The time for which a connection pushes requests, and for which its fetch waits.
 const PUSH: Duration = Duration::from_millis(1500);
-/// The time limit for the memory pools to empty. Abandoned members and sessions expire after at most two minutes.
+/// The time limit for the memory pools to empty. Abandoned members and sessions expire after at
+/// most two minutes.
 const RELEASE_LIMIT: Duration = Duration::from_secs(180);
 /// The requests whose unread responses the short sweep tries. The sweep of all limits tries all.
 const SAMPLES: [&str; 7] = [
@@ -49,7 +56,8 @@ const SAMPLES: [&str; 7] = [
     "GET /topics/{topic}/tail",
 ];
 
-/// Sends every attack, but with short lists. The longer ones just exceed the thousand items that a network thread handles itself.
+/// Sends every attack, but with short lists. The longer ones just exceed the thousand items that a
+/// network thread handles itself.
 #[test]
 #[ignore = "soak tier: measures the processor time of an optimized broker"]
 fn every_attack_takes_linear_steps_and_releases_its_memory() {
@@ -152,7 +160,8 @@ struct Sweep {
 }
 
 impl Sweep {
-    /// Checks that twice the items take about twice the steps. It tries again before it complains, since the first request may load state.
+    /// Checks that twice the items take about twice the steps. It tries again before it complains,
+    /// since the first request may load state.
     fn double(&mut self, attack: &Attack, half: usize) {
         let mut steps = [0; 2];
         for _ in 0..3 {
@@ -187,7 +196,8 @@ impl Sweep {
         heap::allocations() - steps
     }
 
-    /// Checks that a request takes no more memory than its tenant is charged for it and for the buffer that receives it.
+    /// Checks that a request takes no more memory than its tenant is charged for it and for the
+    /// buffer that receives it.
     fn weigh(&mut self, attack: &Attack, limit: usize) {
         let request = self.tenant.encode(attack, limit);
         let frame = Bytes::copy_from_slice(&request[SIZE_LEN..]);
@@ -202,7 +212,8 @@ impl Sweep {
         }
     }
 
-    /// Sends many requests, each for a group, member, session or transaction that the tenant never uses again.
+    /// Sends many requests, each for a group, member, session or transaction that the tenant never
+    /// uses again.
     fn abandon(&mut self, attack: &Attack) {
         self.watch(attack, "abandoned", |tenant| {
             for _ in 0..30 {
@@ -212,7 +223,8 @@ impl Sweep {
         });
     }
 
-    /// Pushes requests on eight connections that never read, first directly and then behind a fetch that waits.
+    /// Pushes requests on eight connections that never read, first directly and then behind a fetch
+    /// that waits.
     fn never_read(&mut self, attack: &Attack, limit: usize) {
         let request = self.tenant.encode(attack, limit);
         for (manner, fetch) in [("unread", Duration::ZERO), ("behind a fetch", 2 * PUSH)] {
@@ -231,7 +243,8 @@ impl Sweep {
         await_calm(self.ports);
     }
 
-    /// Checks the broker's memory during `act`. After an offence, its remains do not count against the later attacks.
+    /// Checks the broker's memory during `act`. After an offence, its remains do not count against
+    /// the later attacks.
     fn watch(&mut self, attack: &Attack, manner: &str, act: impl FnOnce(&mut Tenant)) {
         heap::take_peak();
         let before = heap::held() - self.idle;
@@ -253,8 +266,8 @@ impl Sweep {
     }
 }
 
-/// Waits until the broker has worked off the requests of closed connections, so that they do not count against the next attack. Those
-/// that wait for room take no steps yet.
+/// Waits until the broker has worked off the requests of closed connections, so that they do not
+/// count against the next attack. Those that wait for room take no steps yet.
 fn await_calm(ports: Ports) {
     let _busy_is_no_offence = wait::until("a calm broker", Duration::from_secs(30), || {
         let requests = memory_usage(ports)?[r#"sapwood_memory_pool_bytes{category="requests"}"#];
@@ -264,12 +277,14 @@ fn await_calm(ports: Ports) {
     });
 }
 
-/// Waits until the memory pools hold no more than they do on a quiet broker. Returns a row for each holding that stays higher.
+/// Waits until the memory pools hold no more than they do on a quiet broker. Returns a row for each
+/// holding that stays higher.
 fn unreleased(ports: Ports, quiet: &BTreeMap<String, f64>) -> Vec<String> {
     let mut rows = vec!["| all | gone | the tenant has no room for the metrics |".to_owned()];
     let _rows_tell = wait::until_slowly("empty accounts", RELEASE_LIMIT, || {
         let mut held = memory_usage(ports)?;
-        // The client list remembers a client that has gone, and its groups, transactional ids and producers are stored.
+        // The client list remembers a client that has gone, and its groups, transactional ids and
+        // producers are stored.
         held.retain(|name, bytes| {
             let is_stored =
                 ["activity", "coordinators", "producers"].iter().any(|it| name.contains(it));
@@ -282,8 +297,8 @@ fn unreleased(ports: Ports, quiet: &BTreeMap<String, f64>) -> Vec<String> {
     rows
 }
 
-/// Returns the bytes of each holding. On a quiet broker, they are zero except for this request itself. The tenant asks for them, so
-/// there are none while it lacks room.
+/// Returns the bytes of each holding. On a quiet broker, they are zero except for this request
+/// itself. The tenant asks for them, so there are none while it lacks room.
 fn memory_usage(ports: Ports) -> Option<BTreeMap<String, f64>> {
     let page =
         http::request_with(ports.http, "GET", "/metrics", &format!("{}\r\n", authorization()));

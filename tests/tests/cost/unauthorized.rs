@@ -8,7 +8,8 @@ use sapwood_tests::raw_client::RawClient;
 use super::fixture::{guard, populate};
 use super::prober::{address, probe};
 
-/// If no response changes when topics, groups and transactional ids are created, then no response reveals their names, number or settings.
+/// If no response changes when topics, groups and transactional ids are created, then no response
+/// reveals their names, number or settings.
 #[test]
 fn a_user_without_permissions_cannot_tell_what_exists() {
     let _shared = super::PROCESS.read();

@@ -1,4 +1,5 @@
-//! A tenant pays for the groups, transactions, producers and names that it leaves behind, and takes no room from another.
+//! A tenant pays for the groups, transactions, producers and names that it leaves behind, and takes
+//! no room from another.
 
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -74,7 +75,8 @@ impl Tenants {
         run_sapwood(&self.broker.address().to_string(), words).expect(words)
     }
 
-    /// Lets Eve create state until she gets an error that clients retry, and checks that Ada still can. Returns the refused number.
+    /// Lets Eve create state until she gets an error that clients retry, and checks that Ada still
+    /// can. Returns the refused number.
     fn exhaust(&mut self, create: Create, count_max: usize) -> usize {
         self.exhaust_until(ErrorCode::CoordinatorLoadInProgress, create, count_max)
     }
@@ -376,7 +378,8 @@ fn existing_groups_and_transactional_ids_keep_working_when_new_ones_are_refused(
     assert_eq!(eve.call(1, &restarted).error_code, 0, "a new id, and a new topic of its pattern");
 }
 
-/// Sends one batch of an invented producer to the first partitions of a topic. Returns the first error code.
+/// Sends one batch of an invented producer to the first partitions of a topic. Returns the first
+/// error code.
 fn produce(
     client: &mut RawClient,
     (topic, partitions): (&str, i32),

@@ -15,7 +15,8 @@ use tempfile::TempDir;
 
 /// The time limit for any step.
 const LIMIT: Duration = Duration::from_secs(120);
-/// The options of a light test, whose result depends neither on the speed of the machine nor on its free space.
+/// The options of a light test, whose result depends neither on the speed of the machine nor on its
+/// free space.
 const LIGHT: &str = "--p99 1m --space 64MiB -s 100";
 
 /// Returns a light test of the cluster at `bootstrap`. It keeps its files and profiles in `dir`.

@@ -1,4 +1,5 @@
-//! `sapwood topic dump` and `sapwood topic load`, and the formats that must not change records either.
+//! `sapwood topic dump` and `sapwood topic load`, and the formats that must not change records
+//! either.
 
 use std::fs;
 use std::net::SocketAddr;
@@ -14,7 +15,8 @@ use sapwood_tests::peers::apache::ApacheKafka;
 use sapwood_tests::process::{CmdOutput, Sapwood, run_sapwood, wait};
 use sapwood_tests::test_client::TestClient;
 
-/// Creates a topic whose records have every combination of null, empty and binary parts. Its last partition has only an aborted record.
+/// Creates a topic whose records have every combination of null, empty and binary parts. Its last
+/// partition has only an aborted record.
 async fn fill(address: SocketAddr) {
     let client = TestClient::to(address);
     let topic = client.create(NewTopic::new("original").partitions(3)).await.expect("a topic");

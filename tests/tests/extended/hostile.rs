@@ -1,4 +1,5 @@
-//! Clients that lie, stall, flood and never read. After each attack, the broker must still serve, and its memory use must stay bounded.
+//! Clients that lie, stall, flood and never read. After each attack, the broker must still serve,
+//! and its memory use must stay bounded.
 
 use protocol::StrBytes;
 use protocol::messages::{
@@ -26,7 +27,8 @@ fn frame(key: i16, version: i16, flexible: bool, body: &[u8]) -> Vec<u8> {
     framed
 }
 
-/// Request bodies with count and length fields, at various positions, that claim more data than the frame holds.
+/// Request bodies with count and length fields, at various positions, that claim more data than the
+/// frame holds.
 fn oversized_claims() -> Vec<Vec<u8>> {
     let huge = [0x7f, 0xff, 0xff, 0xff];
     let huge_varint = [0xff, 0xff, 0xff, 0xff, 0x07];
@@ -45,7 +47,8 @@ fn false_lengths_and_counts_in_any_request_do_not_harm_a_broker() {
     for key in 0..=95 {
         for version in 0..=18 {
             for body in oversized_claims() {
-                // Use a new connection for each body, as the broker may close it. Do not wait: most of these requests get no response.
+                // Use a new connection for each body, as the broker may close it. Do not wait: most
+                // of these requests get no response.
                 let bytes =
                     [frame(key, version, false, &body), frame(key, version, true, &body)].concat();
                 let mut stream = siege.connect();
@@ -104,7 +107,8 @@ fn garbage_and_other_protocols_are_rejected() {
     siege.check("garbage");
 }
 
-/// Kafka decodes such text with replacement characters. Previously, our brokers closed the connection.
+/// Kafka decodes such text with replacement characters. Previously, our brokers closed the
+/// connection.
 #[test]
 fn requests_with_invalid_utf_8_are_answered() {
     let siege = Siege::begin();
@@ -124,7 +128,8 @@ fn requests_with_invalid_utf_8_are_answered() {
     }
 }
 
-/// Flexible versions can encode a longer string than the records of the coordinators can. Such an id once made a coordinator panic.
+/// Flexible versions can encode a longer string than the records of the coordinators can. Such an
+/// id once made a coordinator panic.
 #[test]
 fn strings_of_more_than_32_767_bytes_are_refused() {
     let siege = Siege::begin();
@@ -148,14 +153,16 @@ fn strings_of_more_than_32_767_bytes_are_refused() {
 #[test]
 fn incomplete_frames_use_no_more_memory_than_was_sent() {
     let mut siege = Siege::begin();
-    // Some clients announce a megabyte and send half of it. Others announce the largest possible frame, and send almost nothing.
+    // Some clients announce a megabyte and send half of it. Others announce the largest possible
+    // frame, and send almost nothing.
     let promises = (0..300)
         .map(|_| half_frame(1 << 20, 1 << 19))
         .chain((0..300).map(|_| half_frame(100 << 20, 1 << 10)));
     let held: Vec<TcpStream> = promises
         .map(|bytes| {
             let mut stream = siege.connect();
-            // A broker with a memory budget stops reading before all connections have sent their bytes.
+            // A broker with a memory budget stops reading before all connections have sent their
+            // bytes.
             stream.set_write_timeout(Some(Duration::from_millis(100))).expect("a write timeout");
             stream.write_all(&bytes).ok();
             stream
@@ -183,7 +190,8 @@ fn clients_that_never_read_block_only_themselves() {
         .map(|_| {
             let mut stream = siege.connect();
             stream.set_write_timeout(Some(Duration::from_millis(200))).expect("a write timeout");
-            // Send until the unread responses make the broker stop reading, or until enough has been sent.
+            // Send until the unread responses make the broker stop reading, or until enough has
+            // been sent.
             for _ in 0..100 {
                 if stream.write_all(&many).is_err() {
                     break;

@@ -69,7 +69,8 @@ impl Fixture {
         samples.get("sapwood_partition_visits_total").expect("the number of visits")
     }
 
-    /// Waits until the periodic tasks have visited the partitions, and then left them alone for a second.
+    /// Waits until the periodic tasks have visited the partitions, and then left them alone for a
+    /// second.
     async fn await_quiet(&self) {
         let started = wait::now();
         loop {

@@ -99,7 +99,8 @@ fn large_metadata() -> MetadataRequest {
         .with_allow_auto_topic_creation(false)
 }
 
-/// Sends most of a request that exceeds the room of any tenant, so that the connection keeps the overcommit.
+/// Sends most of a request that exceeds the room of any tenant, so that the connection keeps the
+/// overcommit.
 fn overcommit(stream: &mut TcpStream) {
     let size = i32::try_from(2 * BUDGET).expect("a small budget");
     stream.write_all(&size.to_be_bytes()).expect("the length is sent");
@@ -114,7 +115,8 @@ fn as_follower(mut client: RawClient) -> RawClient {
     client
 }
 
-/// Regression: the broker read all these requests, and their responses took 271 MB for one connection.
+/// Regression: the broker read all these requests, and their responses took 271 MB for one
+/// connection.
 #[tokio::test]
 async fn large_queries_behind_a_waiting_fetch_are_not_all_read() {
     let it = Fixture::start(1, &[("client.memory.max.bytes", "67108864")]).await;
@@ -343,7 +345,8 @@ async fn a_large_request_for_tails_is_refused_without_the_permission_of_a_node()
     assert!(refused.content.is_none());
 }
 
-/// Each login to the console moved a thread's tasks to a new thread. A hundred threads then kept 300 MB that had been freed.
+/// Each login to the console moved a thread's tasks to a new thread. A hundred threads then kept
+/// 300 MB that had been freed.
 #[tokio::test]
 async fn logins_to_the_console_start_no_threads() {
     let it = Fixture::start(1, &[GUARDED[0], ("super.users", "User:ANONYMOUS;User:ada")]).await;
@@ -462,7 +465,8 @@ async fn one_tenant_cannot_keep_all_fetch_sessions() {
     assert!(has_session(&mut it.ada()));
 }
 
-/// Each unsent response kept its deleted segment mapped, so a tenant could fill the disk beyond its quota.
+/// Each unsent response kept its deleted segment mapped, so a tenant could fill the disk beyond its
+/// quota.
 #[tokio::test]
 async fn an_unsent_response_does_not_keep_a_deleted_segment() {
     const APPENDS: i64 = 300;

@@ -1,4 +1,5 @@
-//! Tables and pages in a real terminal: they fit, and have colours and units. Pipes get none of that.
+//! Tables and pages in a real terminal: they fit, and have colours and units. Pipes get none of
+//! that.
 
 use std::collections::BTreeSet;
 use std::process::Command;
@@ -23,7 +24,8 @@ const AMERICA: &str = "logs.production.kubernetes.ingress-nginx.frontend.america
 /// A name that tries to conceal text, to imitate paint, and to take more columns than it seems to.
 const HOSTILE: &str = "\x1b[8m\x1b_0\x1b\\\x1b[35m日本語のとても長いグループの名前日本語のとても長いグループの名前\u{202e}-and-a-long-tail";
 
-/// The commands that print tables or pages. `TOPIC`, `NAME`, `FILE`, `SCHEMA` and `LOG` stand for those of the [`Desk`].
+/// The commands that print tables or pages. `TOPIC`, `NAME`, `FILE`, `SCHEMA` and `LOG` stand for
+/// those of the [`Desk`].
 const COMMANDS: &[&str] = &[
     "acl create --allow NAME --operation read --topic TOPIC",
     "acl list",

@@ -1,5 +1,6 @@
-//! A log that cannot be opened at startup: nothing is created in its place, nothing is lost, and it is served once it can be opened. If a
-//! log is missing records, the broker serves the remaining ones and reports the loss.
+//! A log that cannot be opened at startup: nothing is created in its place, nothing is lost, and it
+//! is served once it can be opened. If a log is missing records, the broker serves the remaining
+//! ones and reports the loss.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -63,7 +64,8 @@ impl Unopened {
         })
         .expect("a broker with two log dirs");
         let client = TestClient::to(broker.address());
-        // The next partition goes to the other directory, and so would a wrongly created replacement for this partition.
+        // The next partition goes to the other directory, and so would a wrongly created
+        // replacement for this partition.
         let topic = client.create(NewTopic::new("shut").partitions(1)).await.expect("the topic");
         client.create(NewTopic::new("open").partitions(2)).await.expect("another topic");
         let records = (0..EXTENT.1).map(|number| Record::new(topic.clone(), number.to_string()));
@@ -102,7 +104,8 @@ async fn a_repaired_log_is_served_without_a_restart() {
     assert_eq!(offline(), Some(0.0));
 }
 
-/// Previously, the log's checkpoints were lost when the broker wrote new checkpoint files without that log, and deleted records came back.
+/// Previously, the log's checkpoints were lost when the broker wrote new checkpoint files without
+/// that log, and deleted records came back.
 #[tokio::test]
 async fn the_checkpoints_of_a_log_survive_a_broker_that_could_not_open_it() {
     let mut unopened = Unopened::begin().await;

@@ -23,14 +23,16 @@ fn a_seed_with_a_restore_gives_the_same_remote_segment_each_time() {
 fn a_thousand_seeds_pass_with_a_second_cluster() {
     assert_repeatable(1, Partial(Backups));
     let counts = judge("consistent_backups", &(0..1_000), Partial(Backups));
-    // Seven faults of the store, nine other faults, three kinds of backups, two kinds of restores, and the surviving producer.
+    // Seven faults of the store, nine other faults, three kinds of backups, two kinds of restores,
+    // and the surviving producer.
     assert!(counts.is_none_or(|all| all.len() == 22 && all.values().all(|count| *count >= 50)));
 }
 
 #[test]
 fn damaged_objects_are_repaired_or_shown() {
     judge("damaged_objects", &(0..4), Partial(DamagedObjects));
-    // The response to a repair is lost, and a garbage collection finds the new remote segment before the leader tries again.
+    // The response to a repair is lost, and a garbage collection finds the new remote segment
+    // before the leader tries again.
     judge("damaged_objects", &(2_260..2_261), Partial(DamagedObjects));
 }
 
@@ -38,7 +40,8 @@ fn damaged_objects_are_repaired_or_shown() {
 #[ignore = "soak tier"]
 fn five_thousand_seeds_pass_with_a_store_that_harms_objects() {
     let counts = judge("damaged_objects", &(0..5_000), Partial(DamagedObjects));
-    // Remote segments, incremental segments, backups, the only copy of some records, and the last copy on a follower.
+    // Remote segments, incremental segments, backups, the only copy of some records, and the last
+    // copy on a follower.
     assert!(counts.is_none_or(|all| all.len() == 5 && all.values().all(|count| *count >= 200)));
 }
 

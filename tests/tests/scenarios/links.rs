@@ -64,7 +64,8 @@ fn a_seed_gives_the_same_migration_each_time() {
     assert_repeatable(2, Scale::Link);
 }
 
-/// Asserts that each kind of event has occurred at least `min` times, unless other seeds were selected.
+/// Asserts that each kind of event has occurred at least `min` times, unless other seeds were
+/// selected.
 fn assert_occurred(counts: Option<&BTreeMap<&str, u32>>, kinds: &[&str], min: u32) {
     let Some(counts) = counts else { return };
     for kind in kinds {

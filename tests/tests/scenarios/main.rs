@@ -1,5 +1,5 @@
-//! The long simulations, which belong to the system tier: partial failures, links, tiers, backups, schemas and queues
-//! (docs/internals/testing.md).
+//! The long simulations, which belong to the system tier: partial failures, links, tiers, backups,
+//! schemas and queues (docs/internals/testing.md).
 
 mod backups;
 mod leadership;

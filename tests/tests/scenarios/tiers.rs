@@ -23,6 +23,7 @@ fn a_seed_with_a_store_gives_the_same_remote_segment_each_time() {
 #[ignore = "soak tier"]
 fn five_thousand_seeds_pass_with_a_failing_store() {
     let counts = judge("tiered_logs", &(0..5_000), Partial(Tiers));
-    // Seven faults of the store, nine other faults, five changes by the owner, and four kinds of requests.
+    // Seven faults of the store, nine other faults, five changes by the owner, and four kinds of
+    // requests.
     assert!(counts.is_none_or(|all| all.len() == 25 && all.values().all(|count| *count >= 50)));
 }

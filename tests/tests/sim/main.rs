@@ -1,4 +1,5 @@
-//! Runs brokers under simulation (docs/internals/testing.md): whatever goes wrong, they keep all promises to clients.
+//! Runs brokers under simulation (docs/internals/testing.md): whatever goes wrong, they keep all
+//! promises to clients.
 
 mod mutations;
 

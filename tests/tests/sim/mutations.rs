@@ -7,7 +7,8 @@ use std::process::Command;
 use sapwood_tests::process::{target_dir, workspace};
 use sapwood_tests::sim::{By, SWITCH, mutations};
 
-/// Builds the product once with all faults, and switches them on one by one. `SAPWOOD_MUTATION=n` selects one.
+/// Builds the product once with all faults, and switches them on one by one. `SAPWOOD_MUTATION=n`
+/// selects one.
 #[test]
 #[ignore = "soak tier"]
 fn every_mutation_is_detected() {
@@ -76,7 +77,8 @@ fn test_of(by: By) -> &'static str {
     }
 }
 
-/// Runs the simulation that should notice the fault, until a seed fails. That seed must pass without the fault.
+/// Runs the simulation that should notice the fault, until a seed fails. That seed must pass
+/// without the fault.
 fn first_failing_seed(tree: &Path, home: &Path, number: usize, by: By) -> Option<u64> {
     let test = test_of(by);
     let [package, target] = match by {

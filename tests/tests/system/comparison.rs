@@ -1,4 +1,5 @@
-//! Runs each suite of `bench/compare` briefly against all its brokers, to check that it still works.
+//! Runs each suite of `bench/compare` briefly against all its brokers, to check that it still
+//! works.
 
 use std::collections::BTreeSet;
 use std::fs;

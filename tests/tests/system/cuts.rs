@@ -149,8 +149,8 @@ fn broken_promises(
     broken
 }
 
-/// Previously, the leader shrank the ISR to itself and refused `acks=all` for the whole fault, while
-/// `cluster health` found nothing.
+/// Previously, the leader shrank the ISR to itself and refused `acks=all` for the whole fault,
+/// while `cluster health` found nothing.
 #[test]
 fn a_wrong_mtu_is_bypassed() {
     let broken =

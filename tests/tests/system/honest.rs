@@ -163,7 +163,8 @@ fn check_connections(clients: &mut [RawClient]) {
     }
 }
 
-/// Runs the clients of both libraries at the same time, each with this many readers of the huge record.
+/// Runs the clients of both libraries at the same time, each with this many readers of the huge
+/// record.
 fn run_real(peers: &[Peer], address: SocketAddr, prefix: &str, counts: Counts, readers: usize) {
     thread::scope(|scope| {
         for (number, peer) in peers.iter().enumerate() {

@@ -24,7 +24,8 @@ fn with_a_second_disk(host: Host, properties: &mut Properties) {
         .set("http.listener", &format!("{}:{HTTP_PORT}", host.ip()));
 }
 
-/// Regression test: `/metrics` and the sampler of the lag waited for the lock of a partition whose append was blocked.
+/// Regression test: `/metrics` and the sampler of the lag waited for the lock of a partition whose
+/// append was blocked.
 #[test]
 #[ignore = "slow: the broker samples the lag every ten seconds"]
 fn metrics_and_lag_samples_continue_while_an_append_hangs() {
@@ -35,7 +36,8 @@ fn metrics_and_lag_samples_continue_while_an_append_hangs() {
         let output = lab.run_cli(&words.split(' ').collect::<Vec<_>>());
         assert_eq!(output.code, Some(0), "{words}: {output:?}");
     };
-    // Broker 2 stays empty; it exists because a single broker does not check its disks. Only `held` is on the disk that hangs.
+    // Broker 2 stays empty; it exists because a single broker does not check its disks. Only `held`
+    // is on the disk that hangs.
     run(&lab, "cluster cordon 2");
     run(&lab, &format!("cluster cordon 1 --log-dir {dir}"));
     run(&lab, "topic create free -p 1");

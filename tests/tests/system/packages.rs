@@ -1,4 +1,5 @@
-//! The packages: their contents, and the systemd unit, configuration file and container health check that they ship.
+//! The packages: their contents, and the systemd unit, configuration file and container health
+//! check that they ship.
 
 use sapwood_tests::authority::{Authority, text};
 use sapwood_tests::packages::{Packages, Packed};
@@ -167,7 +168,8 @@ fn the_health_check_of_the_container_only_depends_on_its_own_broker() {
     let check = image.lines().find(|line| line.starts_with("HEALTHCHECK")).expect("a health check");
     let (_, words) = check.split_once(" CMD ").expect("a command");
     let words: Vec<String> = serde_json::from_str(words).expect("a list of words");
-    // Use a private copy of the binary, so that no other broker is running from it, just as in a container.
+    // Use a private copy of the binary, so that no other broker is running from it, just as in a
+    // container.
     let dir = tempfile::tempdir().expect("a directory");
     let program = dir.path().join("sapwood");
     ran("cp", Command::new("cp").arg(binary().expect("the binary")).arg(&program), LIMIT)

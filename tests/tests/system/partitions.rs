@@ -1,5 +1,5 @@
-//! Three brokers on separate virtual hosts suffer silent network failures and disk failures while clients write and read. The last
-//! tests are random walks through all faults.
+//! Three brokers on separate virtual hosts suffer silent network failures and disk failures while
+//! clients write and read. The last tests are random walks through all faults.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -44,7 +44,8 @@ fn a_leader_cut_off_from_other_brokers_acknowledges_nothing_and_is_replaced() {
     trial.end();
 }
 
-/// Cuts the network in the directions that `ways` returns, waits until clients continue, and checks the results.
+/// Cuts the network in the directions that `ways` returns, waits until clients continue, and checks
+/// the results.
 fn survives_cut(ways: impl FnOnce(&Trial) -> BTreeSet<Way>) {
     let mut trial = Trial::begin();
     let ways = ways(&trial);
@@ -100,7 +101,8 @@ fn leads(trial: &Trial) -> usize {
     leads.unwrap_or_else(|| panic!("{brokers}"))
 }
 
-/// Fills the first disk of broker 1, waits until it has lost partitions to other leaders, and returns how many it still leads.
+/// Fills the first disk of broker 1, waits until it has lost partitions to other leaders, and
+/// returns how many it still leads.
 fn leads_with_a_full_disk(trial: &mut Trial) -> usize {
     let before = leads(trial);
     trial.lab.machines[0].disk.fill(0).expect("the disk is full");
@@ -128,7 +130,8 @@ fn with_two_log_dirs(host: Host, properties: &mut Properties) {
     properties.set("log.dirs", &both);
 }
 
-/// Previously, writes to the partitions on the full disk were refused until an operator freed space, although other brokers had room.
+/// Previously, writes to the partitions on the full disk were refused until an operator freed
+/// space, although other brokers had room.
 #[test]
 fn partitions_on_a_full_disk_are_led_by_other_brokers() {
     let mut trial = Trial::begin_with(with_two_log_dirs);
@@ -138,7 +141,8 @@ fn partitions_on_a_full_disk_are_led_by_other_brokers() {
 
 const CONSOLES: u16 = 9644;
 
-/// Like [`with_two_log_dirs`], with the metadata log in the second directory, and with a metrics page.
+/// Like [`with_two_log_dirs`], with the metadata log in the second directory, and with a metrics
+/// page.
 fn with_one_disk_for_partitions_alone(host: Host, properties: &mut Properties) {
     with_two_log_dirs(host, properties);
     let second = properties.dir().join("second").display().to_string();
@@ -149,8 +153,8 @@ fn with_one_disk_for_partitions_alone(host: Host, properties: &mut Properties) {
         .set("http.listener", &format!("{}:{CONSOLES}", host.ip()));
 }
 
-/// Three brokers with a few idle topics. Broker 1 leads all their partitions, and broker 2 has a replica of each, in one of its two log
-/// directories.
+/// Three brokers with a few idle topics. Broker 1 leads all their partitions, and broker 2 has a
+/// replica of each, in one of its two log directories.
 struct Idle {
     lab: Lab,
     /// A topic that has a replica on broker 2's failing disk.
@@ -206,7 +210,8 @@ impl Idle {
         wait::until(what, FAILOVER_MAX, is_met).expect("in time");
     }
 
-    /// Checks that the replicas on the broken disk leave the ISR, and that the ISR then stays the same.
+    /// Checks that the replicas on the broken disk leave the ISR, and that the ISR then stays the
+    /// same.
     fn replicas_leave_once(&self) {
         self.await_under_replicated("replicas on that disk to leave the ISR", |count| count > 0.0);
         wait::pause(SESSION);
@@ -247,7 +252,8 @@ fn idle_replicas_leave_the_isr_once_when_their_disk_is_full_hangs_or_fails() {
     idle.replicas_come_back();
 }
 
-/// Previously, a checkpoint that could not be written blocked all housekeeping, and every new partition.
+/// Previously, a checkpoint that could not be written blocked all housekeeping, and every new
+/// partition.
 #[test]
 fn a_hanging_disk_blocks_neither_new_leaders_nor_retention_on_the_other_disk() {
     let mut idle = Idle::begin();
@@ -321,7 +327,8 @@ fn no_acknowledged_record_is_lost_on_a_long_walk_through_random_faults() {
     walk(2, Duration::from_secs(600));
 }
 
-/// Transactions copy each record exactly once, even if brokers freeze, are cut off, or lose data between a commit and its markers.
+/// Transactions copy each record exactly once, even if brokers freeze, are cut off, or lose data
+/// between a commit and its markers.
 #[test]
 #[ignore = "soak tier"]
 fn each_record_is_copied_once_on_a_walk_through_random_faults() {

@@ -1,4 +1,5 @@
-//! The verdict names each broken pipeline, and clears when it is repaired. The rules wait for up to a minute, so the test takes three.
+//! The verdict names each broken pipeline, and clears when it is repaired. The rules wait for up to
+//! a minute, so the test takes three.
 
 use std::net::{Ipv4Addr, SocketAddr};
 use std::time::Duration;
@@ -108,7 +109,8 @@ impl Site {
         http::request_with(self.http, "GET", path, &header).expect("a page").body
     }
 
-    /// Waits until the overview, and then `doctor`, show all these texts. Returns the rows of `doctor`.
+    /// Waits until the overview, and then `doctor`, show all these texts. Returns the rows of
+    /// `doctor`.
     fn await_verdict(&mut self, in_overview: &[&str], in_doctor: &[&str]) -> Vec<String> {
         let has_all = |text: &str, parts: &[&str]| parts.iter().all(|part| text.contains(part));
         let rows = wait::until("the verdict", LIMIT, || {

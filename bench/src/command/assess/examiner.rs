@@ -33,7 +33,8 @@ const SEARCH_SHARE: f64 = 0.75;
 const TRIAL_MIN: Duration = Duration::from_millis(300);
 /// The time for which producers and consumers wait for a broker. A failover takes less.
 const TIMEOUT: Duration = Duration::from_secs(45);
-/// The time for which an interrupted test waits for its topic to be created, so that it can remove it.
+/// The time for which an interrupted test waits for its topic to be created, so that it can remove
+/// it.
 const CREATION_WAIT: Duration = Duration::from_secs(5);
 const PARTITIONS_PER_BROKER: usize = 4;
 /// The most bytes that a record takes on disk beside its value: the header of a batch, and its own.
@@ -179,7 +180,8 @@ impl<'a> Examiner<'a> {
         Ok((search.found(), last.expect("a search tries at least one rate")))
     }
 
-    /// Runs a trial on a new topic, and removes the topic however the trial ends. A further signal abandons the removal.
+    /// Runs a trial on a new topic, and removes the topic however the trial ends. A further signal
+    /// abandons the removal.
     async fn try_rate(
         &mut self,
         rate: f64,
@@ -205,7 +207,8 @@ impl<'a> Examiner<'a> {
             removed = Box::pin(topic.remove()) => removed,
             _ = signals.next(), if measured.is_err() => Err(topic.left_behind(interrupted())),
         };
-        // If the creation failed, its reason matters more. It is likely to be that of the removal too.
+        // If the creation failed, its reason matters more. It is likely to be that of the removal
+        // too.
         if exists {
             removed?;
         }
@@ -263,7 +266,8 @@ impl<'a> Examiner<'a> {
         plan.interval = (length / 72).max(Duration::from_millis(100));
         if let Some(writing) = &mut plan.writing {
             writing.rate = Rate::PerSecond(rate);
-            // A longer queue would only hold records that are too late anyway, and an overloaded cluster would take long to drain it.
+            // A longer queue would only hold records that are too late anyway, and an overloaded
+            // cluster would take long to drain it.
             let queued = rate * self.record_bytes() * plan.grace.as_secs_f64() * 2.0;
             let least = writing.options.request_bytes;
             writing.options.buffer_bytes =
@@ -288,7 +292,8 @@ impl<'a> Examiner<'a> {
         Ok(space as f64 / self.setup.replicas as f64 / self.record_bytes())
     }
 
-    /// Returns the limit that the lowest missed rate shows. If that rate was only just missed, a higher one may show more.
+    /// Returns the limit that the lowest missed rate shows. If that rate was only just missed, a
+    /// higher one may show more.
     fn limit(&self, found: Option<f64>) -> Limit {
         let shown = self.missed.iter().filter_map(|(rate, limit)| Some((rate, limit.as_ref()?)));
         if let Some((_, limit)) = shown.min_by(|one, other| one.0.total_cmp(other.0)) {
@@ -325,8 +330,8 @@ fn replicas(arguments: &Assess, survey: &Survey) -> usize {
     arguments.replicas.map_or(usual, |given| given.unsigned_abs().into())
 }
 
-/// Returns a plan without a topic and a rate. Its readers have no group, so none is left behind. All clusters get the producer and
-/// consumer settings of the first one.
+/// Returns a plan without a topic and a rate. Its readers have no group, so none is left behind.
+/// All clusters get the producer and consumer settings of the first one.
 fn template(arguments: &Assess, session: &Session, partitions: usize) -> Result<Plan, Failure> {
     // A producer and a consumer keep about two processors busy.
     let processors = std::thread::available_parallelism().map_or(1, usize::from);

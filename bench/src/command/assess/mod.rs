@@ -1,8 +1,9 @@
 //! `sapwood bench` without a command: assesses a cluster, or two, in about a minute each.
 //!
-//! An [`Examiner`] searches for the highest sustainable rate, and then measures the latencies at half of it. Each
-//! rate is a [`Trial`](trial::Trial) with readers, on a [`ScratchTopic`](scratch_topic::ScratchTopic) of its own. A
-//! [`Survey`](survey::Survey) of the brokers tells how much it may write, and what held it back.
+//! An [`Examiner`] searches for the highest sustainable rate, and then measures the latencies at
+//! half of it. Each rate is a [`Trial`](trial::Trial) with readers, on a
+//! [`ScratchTopic`](scratch_topic::ScratchTopic) of its own. A [`Survey`](survey::Survey) of the
+//! brokers tells how much it may write, and what held it back.
 
 mod examiner;
 mod grade;
@@ -44,8 +45,8 @@ pub(super) struct Assess {
     /// Highest rate to try, such as 50k, to spare a cluster that is in use
     #[arg(long, value_name = "RATE")]
     max: Option<Rate>,
-    /// Disk space that the test may use at a time, for all replicas together; at most a quarter of what is left before a disk is under
-    /// pressure [default: 16GiB]
+    /// Disk space that the test may use at a time, for all replicas together; at most a quarter of
+    /// what is left before a disk is under pressure [default: 16GiB]
     #[arg(long, value_name = "SIZE", value_parser = client::quantity::bytes)]
     space: Option<u64>,
     /// Replication factor [default: 3, or the number of brokers if there are fewer]
@@ -118,8 +119,8 @@ impl Assess {
     }
 }
 
-/// Tests one cluster after the other, because they share the tester's processors. Returns the assessments and results of those that have
-/// finished, and the failure of one that has not.
+/// Tests one cluster after the other, because they share the tester's processors. Returns the
+/// assessments and results of those that have finished, and the failure of one that has not.
 async fn take_turns(
     examiners: Vec<Examiner<'_>>,
     signals: &mut Signals,
@@ -144,7 +145,8 @@ async fn take_turns(
     (assessments, results, Ok(()))
 }
 
-/// Names the cluster if it can no longer be reached, since the request that has failed is only a symptom.
+/// Names the cluster if it can no longer be reached, since the request that has failed is only a
+/// symptom.
 fn unfinished(cluster: &str, failure: Failure) -> Failure {
     match failure.exit() {
         Exit::Unreachable => failure.so(format!("{cluster} went down or stopped responding")),

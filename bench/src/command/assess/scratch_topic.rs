@@ -13,7 +13,8 @@ use crate::command::topic::create;
 /// The time for which the records remain if the tester is killed before it removes the topic.
 const RETENTION: Duration = Duration::from_secs(600);
 
-/// A topic of the tester. Its name contains the random id of a run, so no other topic has that name.
+/// A topic of the tester. Its name contains the random id of a run, so no other topic has that
+/// name.
 #[derive(Debug)]
 pub(super) struct ScratchTopic {
     admin: Admin,
@@ -33,7 +34,8 @@ impl ScratchTopic {
         }
     }
 
-    /// Creates the topic. Its settings keep the cluster's defaults from compacting it, or from deleting records before they are read.
+    /// Creates the topic. Its settings keep the cluster's defaults from compacting it, or from
+    /// deleting records before they are read.
     pub(super) async fn create(&self, partitions: i32, replicas: i16) -> Result<(), Failure> {
         let topic = NewTopic::new(self.name.as_str())
             .partitions(partitions)

@@ -1,4 +1,5 @@
-//! A search for the highest rate that a cluster sustains: multiplies the rate until it is too high, then bisects the range.
+//! A search for the highest rate that a cluster sustains: multiplies the rate until it is too high,
+//! then bisects the range.
 
 /// The lowest rate to try, in records per second.
 const RATE_MIN: f64 = 15.0;
@@ -68,7 +69,8 @@ mod tests {
 
     use super::*;
 
-    /// Runs a search on a cluster that sustains `limit`, checks the precision of its result, and returns the number of steps.
+    /// Runs a search on a cluster that sustains `limit`, checks the precision of its result, and
+    /// returns the number of steps.
     fn steps_to_find(limit: f64, mut search: Search) -> usize {
         let mut steps = 0;
         while let Some(rate) = search.next() {

@@ -1,6 +1,7 @@
 //! A survey: the state of the brokers between two trials.
 //!
-//! Everything in it is optional. A broker may be down, may not be Sapwood, or may not let this user see its disks.
+//! Everything in it is optional. A broker may be down, may not be Sapwood, or may not let this user
+//! see its disks.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
@@ -35,7 +36,8 @@ pub(super) struct Survey {
     /// The live brokers that the tester can reach.
     pub(super) brokers: BTreeSet<NodeId>,
     dirs: Vec<(NodeId, LogDir)>,
-    /// The total time for which each broker has throttled clients with our client id, in milliseconds.
+    /// The total time for which each broker has throttled clients with our client id, in
+    /// milliseconds.
     throttled_ms: BTreeMap<NodeId, i64>,
 }
 
@@ -56,10 +58,12 @@ impl Survey {
         Ok(Self { at: clock::now(), brokers, dirs, throttled_ms })
     }
 
-    /// Returns the bytes that a trial may store, on all brokers together, since they may share one disk.
+    /// Returns the bytes that a trial may store, on all brokers together, since they may share one
+    /// disk.
     ///
-    /// That is at most a quarter of the space below `usage_max_percent`, from which a broker deletes the records of other topics. The rest
-    /// is for their growth, and for the space that segments reserve. A disk that is already fuller has no room, unless the user gives an
+    /// That is at most a quarter of the space below `usage_max_percent`, from which a broker
+    /// deletes the records of other topics. The rest is for their growth, and for the space that
+    /// segments reserve. A disk that is already fuller has no room, unless the user gives an
     /// amount, which may then take up to half of the free space.
     pub(super) fn space(&self, given: Option<u64>, usage_max_percent: u64) -> Result<u64, Failure> {
         let room = |(broker, dir): &(NodeId, LogDir)| {
@@ -99,7 +103,8 @@ impl Survey {
         Duration::from_millis(self.throttled_ms.iter().filter_map(more).max().unwrap_or(0))
     }
 
-    /// Returns the broker whose disk was slowest since an earlier survey, and the share of that time in which records waited for it.
+    /// Returns the broker whose disk was slowest since an earlier survey, and the share of that
+    /// time in which records waited for it.
     pub(super) fn slowest_disk_since(&self, before: &Self) -> Option<(NodeId, f64)> {
         // The average still holds this much of its earlier value.
         let kept = (-(self.at - before.at).div_duration_f64(SATURATION_WINDOW)).exp();

@@ -34,7 +34,8 @@ impl Trial {
         p99_limit: Duration,
     ) -> Self {
         let rate = plan.writing.as_ref().and_then(|it| it.rate.per_second()).unwrap_or_default();
-        // A trial overloads the cluster on purpose. The records that it never sent are not errors: they lower the rate that it reached.
+        // A trial overloads the cluster on purpose. The records that it never sent are not errors:
+        // they lower the rate that it reached.
         outcome.total.stats.errors.remove(OMITTED);
         // The rates fall while the last records drain, which would only distort the charts.
         let end = plan.duration.unwrap_or_default() + plan.interval / 2;

@@ -101,7 +101,8 @@ impl RunMonitor<'_> {
 fn a_run_that_only_reads_lasts_from_its_first_read_to_its_last() {
     let plan = plan();
     let mut monitor = monitor(&plan);
-    // Seven seconds to join a group, a six-second stall between two reads, and then the idle time that ends the run.
+    // Seven seconds to join a group, a six-second stall between two reads, and then the idle time
+    // that ends the run.
     for (now, read) in [(7, None), (8, Some((7, 8))), (14, Some((8, 14))), (19, None), (24, None)] {
         if let Some((began, ended)) = read {
             monitor.reads(seconds(began), seconds(ended));

@@ -289,7 +289,8 @@ fn total(dates: &[String; 2], done: Progress, span: Duration, joined: Duration) 
     )
 }
 
-/// Formats a rate as Java does, even if `span` is zero. That happens if all records arrived while the consumer was joining the group.
+/// Formats a rate as Java does, even if `span` is zero. That happens if all records arrived while
+/// the consumer was joining the group.
 fn rate(what: f64, span: Duration) -> String {
     match what / span.as_secs_f64() {
         endless if endless.is_infinite() => "Infinity".into(),

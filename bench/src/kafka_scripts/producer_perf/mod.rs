@@ -1,4 +1,5 @@
-//! `kafka-producer-perf-test`: writes records as fast as possible or at a given rate, and measures their latencies.
+//! `kafka-producer-perf-test`: writes records as fast as possible or at a given rate, and measures
+//! their latencies.
 
 mod options;
 mod stats;
@@ -214,7 +215,8 @@ impl Load {
     }
 }
 
-/// Waits for each record in turn. A record that completes before an earlier one in another partition is therefore noticed slightly late.
+/// Waits for each record in turn. A record that completes before an earlier one in another
+/// partition is therefore noticed slightly late.
 async fn settle(
     mut sent: mpsc::Receiver<Sent>,
     warmup: u64,

@@ -86,8 +86,9 @@ pub(super) const PARSER: Parser = Parser {
     tells_defaults: true,
 };
 
-/// Returns the duration of each transaction, or `None` if transactions are not used. They are enabled by `--transactional-id`,
-/// `--transaction-duration-ms` or a `transactional.id` in the properties. If the properties have no such ID, one is added.
+/// Returns the duration of each transaction, or `None` if transactions are not used. They are
+/// enabled by `--transactional-id`, `--transaction-duration-ms` or a `transactional.id` in the
+/// properties. If the properties have no such ID, one is added.
 pub(super) fn transaction(parsed: &Parsed, config: &mut Properties) -> Option<Duration> {
     let id = parsed.text(&TRANSACTIONAL_ID);
     let length = parsed.number(&TRANSACTION_DURATION_MS).map(Duration::from_millis);

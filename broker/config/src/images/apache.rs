@@ -22,7 +22,8 @@ const PASSWORDS: [(&str, &str); 3] = [
     ("KAFKA_SSL_TRUSTSTORE_CREDENTIALS", "ssl.truststore.password"),
 ];
 
-/// Sets the locations and passwords of the stores. A node without TLS may share these variables, but not the files.
+/// Sets the locations and passwords of the stores. A node without TLS may share these variables,
+/// but not the files.
 pub(super) fn keystores(image: &mut Translation<'_>) {
     if !image.listeners().values().any(|protocol| protocol.uses_tls()) {
         return;
@@ -46,7 +47,8 @@ pub(super) fn keystores(image: &mut Translation<'_>) {
     }
 }
 
-/// Sets the cluster id. Other programs also use the name `CLUSTER_ID`, so it only counts in an image or next to Kafka's variables.
+/// Sets the cluster id. Other programs also use the name `CLUSTER_ID`, so it only counts in an
+/// image or next to Kafka's variables.
 pub(super) fn cluster_id(image: &mut Translation<'_>) {
     let is_kafkas =
         |key: &String| image.variable_of(key).is_some_and(|name| name.starts_with(KAFKA_PREFIX));
@@ -84,8 +86,9 @@ pub(super) fn listeners(image: &mut Translation<'_>) {
     }
 }
 
-/// Sets the protocols that `confluentinc/confluent-local` defaults to, if the listeners are its three. They may lack
-/// `PLAINTEXT_HOST` if the controller listener is not named, which Kafka itself would refuse.
+/// Sets the protocols that `confluentinc/confluent-local` defaults to, if the listeners are its
+/// three. They may lack `PLAINTEXT_HOST` if the controller listener is not named, which Kafka
+/// itself would refuse.
 fn confluent_local(image: &mut Translation<'_>) {
     let Some(Ok(Endpoints(own))) = image.get("listeners").map(Endpoints::parse) else { return };
     let mut names: Vec<&str> = own.iter().map(|one| one.name.as_str()).collect();
@@ -100,8 +103,9 @@ fn confluent_local(image: &mut Translation<'_>) {
     }
 }
 
-/// Replaces the ZooKeeper that Testcontainers starts in the broker's container with the broker's own ZooKeeper service. If a real
-/// ZooKeeper runs at that address, other brokers may share it. The port is then in use, and this broker does not start.
+/// Replaces the ZooKeeper that Testcontainers starts in the broker's container with the broker's
+/// own ZooKeeper service. If a real ZooKeeper runs at that address, other brokers may share it. The
+/// port is then in use, and this broker does not start.
 fn embedded_zookeeper(image: &mut Translation<'_>) {
     const VARIABLE: &str = "KAFKA_ZOOKEEPER_CONNECT";
     let port = image.variable(VARIABLE).and_then(|address| address.strip_prefix("localhost:"));

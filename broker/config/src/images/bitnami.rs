@@ -1,4 +1,5 @@
-//! The conventions of `bitnami/kafka`, besides its prefix `KAFKA_CFG_`: variables for users and certificates, and some defaults.
+//! The conventions of `bitnami/kafka`, besides its prefix `KAFKA_CFG_`: variables for users and
+//! certificates, and some defaults.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -12,7 +13,8 @@ use crate::layers::Origin;
 use crate::listeners::{ListenerName, SecurityProtocol};
 use crate::problem::Problem;
 
-/// The variables that are neither keys nor about security. Each can also be given in a file, which `<variable>_FILE` names.
+/// The variables that are neither keys nor about security. Each can also be given in a file, which
+/// `<variable>_FILE` names.
 const VARIABLES: [&str; 4] = [
     "KAFKA_CLIENT_LISTENER_NAME",
     "KAFKA_ENABLE_KRAFT",
@@ -30,7 +32,8 @@ const ALIASES: [(&str, &str); 3] = [
     ("KAFKA_SEGMENT_BYTES", "log.segment.bytes"),
 ];
 
-/// The variables that the image passes to a shell or to Kafka's command line, with their replacements.
+/// The variables that the image passes to a shell or to Kafka's command line, with their
+/// replacements.
 const COMMANDS: [(&str, &str); 7] = [
     ("KAFKA_NODE_ID_COMMAND", "KAFKA_CFG_NODE_ID"),
     ("KAFKA_BROKER_ID_COMMAND", "KAFKA_CFG_NODE_ID"),
@@ -44,7 +47,8 @@ const COMMANDS: [(&str, &str); 7] = [
     ("KAFKA_EXTRA_FLAGS", "a KAFKA_CFG_ variable for each key"),
 ];
 
-/// The variables that can change who gets in, and that only the image also reads from `<variable>_FILE`.
+/// The variables that can change who gets in, and that only the image also reads from
+/// `<variable>_FILE`.
 const NOT_FROM_FILES: [&str; 4] =
     ["JAVA_TOOL_OPTIONS", "KAFKA_HEAP_OPTS", "KAFKA_MOUNTED_CONF_DIR", "KAFKA_OPTS"];
 
@@ -58,7 +62,8 @@ pub(super) fn reads(variable: &str) -> bool {
     VARIABLES.contains(&variable.strip_suffix("_FILE").unwrap_or(variable))
 }
 
-/// Returns whether the variables were written for Bitnami's image. A stray `KAFKA_CFG_` variable must not enable its default users.
+/// Returns whether the variables were written for Bitnami's image. A stray `KAFKA_CFG_` variable
+/// must not enable its default users.
 fn is_in_use(image: &Translation<'_>) -> bool {
     let by_prefix =
         |key| image.variable_of(key).is_some_and(|name| name.starts_with(BITNAMI_PREFIX));
@@ -68,8 +73,8 @@ fn is_in_use(image: &Translation<'_>) -> bool {
             .any(|name| image.variable(name).is_some())
 }
 
-/// Returns whether a security variable or the certificates of Bitnami's image are present. That image also accepts `KAFKA_LISTENERS`,
-/// so they may be meant for it, or be left over from it.
+/// Returns whether a security variable or the certificates of Bitnami's image are present. That
+/// image also accepts `KAFKA_LISTENERS`, so they may be meant for it, or be left over from it.
 fn has_security_conventions(image: &Translation<'_>) -> bool {
     let is_bitnamis = |(name, value): &(String, String)| {
         !value.is_empty() && security_variables::image_of(name) == Some(Image::Bitnami)
@@ -82,7 +87,8 @@ fn has_security_conventions(image: &Translation<'_>) -> bool {
         || uses_certificates && CERTIFICATES.into_iter().any(has_files)
 }
 
-/// Returns a default that the other images do not have. Refuses to guess if the variables may have been written for one of them.
+/// Returns a default that the other images do not have. Refuses to guess if the variables may have
+/// been written for one of them.
 fn own_default(image: &mut Translation<'_>, variable: &str, value: &str) -> Option<String> {
     if is_in_use(image) {
         return Some(value.into());
@@ -147,7 +153,8 @@ pub(super) fn defaults(image: &mut Translation<'_>) {
     }
 }
 
-/// Refuses a JAAS file other than `kafka_jaas.conf` beside variables with users. The image would ignore the users of the file.
+/// Refuses a JAAS file other than `kafka_jaas.conf` beside variables with users. The image would
+/// ignore the users of the file.
 pub(super) fn check_foreign_jaas_file(image: &mut Translation<'_>, file: &Path) {
     let variables =
         ["KAFKA_CLIENT_PASSWORDS", "KAFKA_CLIENT_PASSWORDS_FILE", "KAFKA_BROKER_PASSWORD"];
@@ -213,7 +220,8 @@ fn client_auth(image: &mut Translation<'_>, listeners: &BTreeMap<ListenerName, S
     }
 }
 
-/// Sets a key, unless it is set. Refuses another value from a variable that only the other images obey.
+/// Sets a key, unless it is set. Refuses another value from a variable that only the other images
+/// obey.
 fn set_unless_contradicted(image: &mut Translation<'_>, key: &str, value: &str, variable: &str) {
     let is_foreign =
         |name: &&str| !name.starts_with(BITNAMI_PREFIX) && !name.starts_with(SAPWOOD_PREFIX);
@@ -225,10 +233,12 @@ fn set_unless_contradicted(image: &mut Translation<'_>, key: &str, value: &str, 
     image.set_default(key, value, Origin::Environment(variable.into()));
 }
 
-/// Refuses `KAFKA_TLS_<listener>_CLIENT_AUTH` for an unknown listener, because the one that was meant would stay open.
+/// Refuses `KAFKA_TLS_<listener>_CLIENT_AUTH` for an unknown listener, because the one that was
+/// meant would stay open.
 fn check_listener_variables(image: &mut Translation<'_>) {
     let listeners = image.listeners();
-    // Nodes with different roles often share their variables, so a listener in the map may belong to another node.
+    // Nodes with different roles often share their variables, so a listener in the map may belong
+    // to another node.
     let map = image.get("listener.security.protocol.map").unwrap_or_default();
     let mapped = map.split(',').filter_map(|pair| pair.split_once(':'));
     let known: Vec<ListenerName> =
@@ -347,7 +357,8 @@ fn clients(image: &mut Translation<'_>, has_own: bool) -> Vec<User> {
     names.into_iter().zip(passwords).collect()
 }
 
-/// Returns the user with which nodes log in to each other. `role` is the middle of its variables' names.
+/// Returns the user with which nodes log in to each other. `role` is the middle of its variables'
+/// names.
 fn node_user(
     image: &mut Translation<'_>,
     role: &str,

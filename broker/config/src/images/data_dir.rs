@@ -1,6 +1,7 @@
 //! The place of the data in an image.
 //!
-//! Each image has its own default for `log.dirs`, and users mount their volumes there. So the broker looks for the volume.
+//! Each image has its own default for `log.dirs`, and users mount their volumes there. So the
+//! broker looks for the volume.
 
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
@@ -16,7 +17,8 @@ use crate::problem::{Problem, Severity};
 const DIRS: [&str; 4] =
     ["/var/lib/kafka/data", "/bitnami/kafka/data", "/tmp/kraft-combined-logs", "/tmp/kafka-logs"];
 
-/// Sets `log.dirs` to the user's volume, unless it is set. `default` is the directory for a container without such a volume.
+/// Sets `log.dirs` to the user's volume, unless it is set. `default` is the directory for a
+/// container without such a volume.
 pub(super) fn choose(image: &mut Translation<'_>, default: &Path) {
     if image.root().is_none() {
         return;
@@ -83,7 +85,8 @@ fn mounts(image: &Translation<'_>) -> Vec<PathBuf> {
     points.filter(|point| !["/", "/tmp"].contains(point)).map(|point| image.path(point)).collect()
 }
 
-/// The images run as different users, so a volume that was prepared for one of them may belong to another user.
+/// The images run as different users, so a volume that was prepared for one of them may belong to
+/// another user.
 fn unwritable(dir: &Path) -> Option<Problem> {
     let (existing, info) = dir.ancestors().find_map(|dir| Some((dir, dir.metadata().ok()?)))?;
     (access(existing, Access::WRITE_OK) == Err(Errno::ACCESS)).then(|| {

@@ -1,6 +1,7 @@
 //! The JAAS file that `-Djava.security.auth.login.config` names.
 //!
-//! As in Kafka, a listener uses the section `<listener>.KafkaServer`, or else `KafkaServer`. The key `sasl.jaas.config` takes precedence.
+//! As in Kafka, a listener uses the section `<listener>.KafkaServer`, or else `KafkaServer`. The
+//! key `sasl.jaas.config` takes precedence.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -82,7 +83,8 @@ fn reject_stored_users(image: &mut Translation<'_>, listener: &ListenerName) {
     }
 }
 
-/// Replaces the placeholders in the values of an entry. The error is a system property that has no value.
+/// Replaces the placeholders in the values of an entry. The error is a system property that has no
+/// value.
 fn expanded<'e>(image: &Translation<'_>, entry: &'e Jaas) -> Result<Jaas, &'e str> {
     let mut options = BTreeMap::new();
     for (name, value) in &entry.options {
@@ -97,7 +99,8 @@ fn find(image: &Translation<'_>) -> Option<(PathBuf, &'static str)> {
     let named = java_options::property(image, PROPERTY).map(|(path, variable)| {
         (path.trim_matches(['=', '"', '\'']).trim_start_matches("file:"), variable)
     });
-    // Older releases of Bitnami's image created their file from variables, and Compose files still name it.
+    // Older releases of Bitnami's image created their file from variables, and Compose files still
+    // name it.
     let named = named.filter(|(path, _)| !BITNAMI_FILES.contains(path));
     let named = named.map(|(path, variable)| (PathBuf::from(path), variable));
     named.or_else(|| Some((mounted.filter(|_| image.root().is_some())?, "KAFKA_OPTS")))
@@ -131,7 +134,8 @@ fn parse(text: &str) -> Option<BTreeMap<String, Vec<Jaas>>> {
     (open.is_none() && pending.trim().is_empty()).then_some(sections)
 }
 
-/// Adds an entry to a section. Kafka takes each option from the first entry of its module that has it.
+/// Adds an entry to a section. Kafka takes each option from the first entry of its module that has
+/// it.
 fn add(entries: &mut Vec<Jaas>, entry: Jaas) {
     match entries.iter_mut().find(|earlier| earlier.module == entry.module) {
         Some(earlier) => {
@@ -143,7 +147,8 @@ fn add(entries: &mut Vec<Jaas>, entry: Jaas) {
     }
 }
 
-/// Returns the length of the comment, quoted text or single character at the start. `None` if it has no end.
+/// Returns the length of the comment, quoted text or single character at the start. `None` if it
+/// has no end.
 fn token_length(text: &str) -> Option<usize> {
     if text.starts_with("//") {
         Some(text.find('\n').unwrap_or(text.len()))

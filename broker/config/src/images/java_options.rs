@@ -39,13 +39,15 @@ pub(super) fn names<'a>(image: &Translation<'a>) -> Vec<(&'a str, &'static str)>
     names
 }
 
-/// Replaces each `${name}` with that system property, as Java does in a JAAS file. The error is a name that has no value.
+/// Replaces each `${name}` with that system property, as Java does in a JAAS file. The error is a
+/// name that has no value.
 pub(super) fn expand<'t>(image: &Translation<'_>, text: &'t str) -> Result<String, &'t str> {
     let mut expanded = String::new();
     let mut rest = text;
     while let Some((before, after)) = rest.split_once("${") {
         let Some((name, after)) = after.split_once('}') else { break };
-        // Java removes quotation marks in some variables and keeps them in others, so they are ambiguous.
+        // Java removes quotation marks in some variables and keeps them in others, so they are
+        // ambiguous.
         let is_plain = |value: &&str| !value.is_empty() && !value.contains(['"', '\'']);
         let value = match name {
             "/" => Some("/"),

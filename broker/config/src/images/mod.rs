@@ -1,7 +1,8 @@
 //! Translates the conventions of Kafka's container images into configuration keys.
 //!
-//! `apache/kafka`, `confluentinc/cp-kafka` and `bitnami/kafka` have start-up scripts that turn variables and mounted files into a
-//! `server.properties`. This module follows their rules, so the rest of the broker knows only keys (docs/migrating/container-images.md).
+//! `apache/kafka`, `confluentinc/cp-kafka` and `bitnami/kafka` have start-up scripts that turn
+//! variables and mounted files into a `server.properties`. This module follows their rules, so the
+//! rest of the broker knows only keys (docs/migrating/container-images.md).
 //!
 //! Conventions that depend on paths apply only in Sapwood's own images, which set [`ROOT`].
 
@@ -25,7 +26,8 @@ use super::listeners::{Endpoints, ListenerName, ProtocolMap, SecurityProtocol};
 use super::problem::{Problem, Severity};
 use super::value::Value;
 
-/// The variable that tells the broker that it runs in an image. Its value is the image's root directory.
+/// The variable that tells the broker that it runs in an image. Its value is the image's root
+/// directory.
 const ROOT: &str = "SAPWOOD_IMAGE_ROOT";
 
 /// The paths at which the images expect a mounted `server.properties`, in order of precedence.
@@ -50,7 +52,8 @@ pub(crate) fn root(environment: &[(String, String)]) -> Option<&Path> {
     found.map(|(_, value)| Path::new(value))
 }
 
-/// Returns the configuration file that the user has mounted into the image. The image's own files at these paths are empty.
+/// Returns the configuration file that the user has mounted into the image. The image's own files
+/// at these paths are empty.
 pub(crate) fn mounted_file(environment: &[(String, String)]) -> Option<PathBuf> {
     mounted_files(root(environment)?).next()
 }
@@ -83,7 +86,8 @@ impl<'a> Translation<'a> {
         self.restore_listener_keys();
         refusals::check_ignored_by_bitnami(self);
         apache::keystores(self);
-        // A script that names its own file also formats the directories, and so chooses the cluster id.
+        // A script that names its own file also formats the directories, and so chooses the cluster
+        // id.
         if !has_file {
             apache::cluster_id(self);
             refusals::check_mounted_files(self);
@@ -157,7 +161,8 @@ impl<'a> Translation<'a> {
         self.problems.push(problem.with_severity(Severity::Warning));
     }
 
-    /// Returns the listeners of this node and the listener of its controllers, with their protocols. Invalid values are reported later.
+    /// Returns the listeners of this node and the listener of its controllers, with their
+    /// protocols. Invalid values are reported later.
     fn listeners(&self) -> BTreeMap<ListenerName, SecurityProtocol> {
         let map = self.get("listener.security.protocol.map").unwrap_or_default();
         let map = ProtocolMap::parse(map).unwrap_or(ProtocolMap(BTreeMap::new()));
@@ -174,7 +179,8 @@ impl<'a> Translation<'a> {
             .map(ListenerName::new)
     }
 
-    /// The images copy their variables into a properties file, in which a backslash at the end of a line continues it.
+    /// The images copy their variables into a properties file, in which a backslash at the end of a
+    /// line continues it.
     fn join_continued_lines(&mut self) {
         for setting in self.settings.values_mut().filter(|one| one.text.contains("\\\n")) {
             let Origin::Environment(variable) = &setting.origin else { continue };
@@ -184,7 +190,8 @@ impl<'a> Translation<'a> {
         }
     }
 
-    /// Restores the underscores of listener names and the dashes of mechanisms, which a variable with single underscores turns into dots.
+    /// Restores the underscores of listener names and the dashes of mechanisms, which a variable
+    /// with single underscores turns into dots.
     fn restore_listener_keys(&mut self) {
         let names: Vec<String> =
             self.listeners().keys().map(|name| name.as_str().to_lowercase()).collect();

@@ -1,4 +1,5 @@
-//! The parts of a JVM that monitoring connects to: Java agents and JMX. Each is served, or named in a warning.
+//! The parts of a JVM that monitoring connects to: Java agents and JMX. Each is served, or named in
+//! a warning.
 
 use super::{Translation, java_options};
 use crate::layers::Origin;
@@ -78,8 +79,9 @@ fn is_served(image: &Translation<'_>, port: u16) -> bool {
     [KEY, "http.listener"].into_iter().filter_map(address).any(|address| address.port == port)
 }
 
-/// Returns whether the exporter's file may restrict who gets the metrics. The file is often missing, because it was part of the user's
-/// image. In that case, the port of a cluster with access control lists stays closed.
+/// Returns whether the exporter's file may restrict who gets the metrics. The file is often
+/// missing, because it was part of the user's image. In that case, the port of a cluster with
+/// access control lists stays closed.
 fn may_be_protected(image: &Translation<'_>, file: &str) -> bool {
     let path = if file.starts_with('/') { image.path(file) } else { file.into() };
     let Ok(text) = std::fs::read_to_string(path) else {

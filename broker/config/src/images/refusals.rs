@@ -1,4 +1,5 @@
-//! Inputs that the broker refuses, because it could not give them the effect that they have in Kafka.
+//! Inputs that the broker refuses, because it could not give them the effect that they have in
+//! Kafka.
 
 use super::{Translation, java_options, mounted_files};
 use crate::classify::{KeyKind, classify};
@@ -67,8 +68,8 @@ pub(crate) fn conflict(
     })
 }
 
-/// Refuses a variable such as `KAFKA_SSL_CLIENT_AUTH` beside `KAFKA_CFG_LISTENERS`. Only Bitnami's image understands the latter, and
-/// it ignores the former.
+/// Refuses a variable such as `KAFKA_SSL_CLIENT_AUTH` beside `KAFKA_CFG_LISTENERS`. Only Bitnami's
+/// image understands the latter, and it ignores the former.
 pub(super) fn check_ignored_by_bitnami(image: &mut Translation<'_>) {
     // The image accepts this key with either prefix.
     const ALIAS: &str = "ssl.endpoint.identification.algorithm";

@@ -12,7 +12,8 @@ use crate::sources::Sources;
 
 const PREFIX: &str = "SCHEMA_REGISTRY_";
 
-/// The variables that name the brokers, in Confluent's image and in Bitnami's. These and all other names lack the prefix.
+/// The variables that name the brokers, in Confluent's image and in Bitnami's. These and all other
+/// names lack the prefix.
 const BROKERS: [&str; 2] = ["KAFKASTORE_BOOTSTRAP_SERVERS", "KAFKA_BROKERS"];
 
 /// The variables for the compatibility level. The last one is Bitnami's, in its own spelling.
@@ -45,7 +46,8 @@ pub struct RegistryContainer {
 }
 
 impl RegistryContainer {
-    /// Returns the settings if the process runs in an image with the variables of a registry, and is not configured as a broker.
+    /// Returns the settings if the process runs in an image with the variables of a registry, and
+    /// is not configured as a broker.
     pub fn of(sources: &Sources) -> Option<Result<Self, ConfigError>> {
         let variables = Variables::new(&sources.environment);
         let mut names = sources.environment.iter().map(|(name, _)| name);
@@ -96,7 +98,8 @@ impl<'a> Variables<'a> {
         names.iter().find_map(|name| Some((*name, self.get(name)?)))
     }
 
-    /// Refuses the variables without which the container would admit more clients, or serve other schemas.
+    /// Refuses the variables without which the container would admit more clients, or serve other
+    /// schemas.
     fn refusals(&self) -> Vec<Problem> {
         let has_login = self.get("AUTHENTICATION_METHOD").is_none_or(|method| method != "NONE");
         let refusal = |(name, value): (&&str, &&str)| {

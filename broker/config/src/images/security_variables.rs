@@ -1,6 +1,7 @@
 //! The variables of the images that decide who gets in, other than those that are simply keys.
 //!
-//! A variable in this table takes effect wherever a listener could use it, or keeps the broker from starting.
+//! A variable in this table takes effect wherever a listener could use it, or keeps the broker from
+//! starting.
 
 use Image::{ApacheAndConfluent, Bitnami};
 

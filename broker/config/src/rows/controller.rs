@@ -10,21 +10,23 @@ section! {
     /// The controllers, which manage the cluster's metadata, and the Raft log that stores it.
     Controller, "Controllers and metadata";
 
-    /// The controllers, as a comma-separated list of `id@host:port`. This is the older form, for a static quorum.
+    /// The controllers, as a comma-separated list of `id@host:port`. This is the older form, for a
+    /// static quorum.
     controller_quorum_voters: Voters = "controller.quorum.voters", "", Check::Any, READ_ONLY;
-    /// The addresses for finding the controllers, as a comma-separated list of `host:port`. A new node joins the cluster that it finds
-    /// there. If no cluster exists yet, the nodes form one. A node that is both broker and controller and sets neither this key nor
+    /// The addresses for finding the controllers, as a comma-separated list of `host:port`. A new
+    /// node joins the cluster that it finds there. If no cluster exists yet, the nodes form one. A
+    /// node that is both broker and controller and sets neither this key nor
     /// `controller.quorum.voters` is a cluster of one.
     controller_quorum_bootstrap_servers: BootstrapServers = "controller.quorum.bootstrap.servers", "", Check::Any, READ_ONLY;
-    /// If true, a new controller that uses `controller.quorum.bootstrap.servers` becomes a voter automatically, as soon as that makes the
-    /// number of voters odd. If false, it only replicates the metadata log until it is added with `kafka-metadata-quorum.sh
-    /// add-controller`.
+    /// If true, a new controller that uses `controller.quorum.bootstrap.servers` becomes a voter
+    /// automatically, as soon as that makes the number of voters odd. If false, it only replicates
+    /// the metadata log until it is added with `kafka-metadata-quorum.sh add-controller`.
     controller_quorum_auto_join_enable: bool = "controller.quorum.auto.join.enable", "true", Check::Any, READ_ONLY;
-    /// The listeners for controllers, as a comma-separated list of names. They are used for Raft and for requests that brokers forward, and
-    /// are never advertised to clients.
+    /// The listeners for controllers, as a comma-separated list of names. They are used for Raft
+    /// and for requests that brokers forward, and are never advertised to clients.
     controller_listener_names: Vec<String> = "controller.listener.names", "", Check::Any, READ_ONLY;
-    /// The directory for the metadata log. If it is not set, this is the directory in `log.dirs` that already has the metadata log, or the
-    /// first one.
+    /// The directory for the metadata log. If it is not set, this is the directory in `log.dirs`
+    /// that already has the metadata log, or the first one.
     metadata_log_dir: Option<String> = "metadata.log.dir", null, Check::NotEmpty, READ_ONLY;
     /// The amount of new data in the metadata log that triggers a snapshot, in bytes.
     /// It applies once for each 20 MiB of the last snapshot, rounded up.
@@ -33,9 +35,11 @@ section! {
     no_effect {
         /// The time without a leader after which a voter starts an election, in milliseconds.
         "controller.quorum.election.timeout.ms": Int = "1000", at_least(0), READ_ONLY, QUORUM_TIMES;
-        /// The maximum time that a voter waits after a lost election before it starts another one, in milliseconds.
+        /// The maximum time that a voter waits after a lost election before it starts another one,
+        /// in milliseconds.
         "controller.quorum.election.backoff.max.ms": Int = "1000", at_least(0), READ_ONLY, QUORUM_TIMES;
-        /// The time without a response from the leader after which a voter starts an election, in milliseconds.
+        /// The time without a response from the leader after which a voter starts an election, in
+        /// milliseconds.
         "controller.quorum.fetch.timeout.ms": Int = "2000", at_least(0), READ_ONLY, QUORUM_TIMES;
         /// The maximum time that a voter waits for the response to a request, in milliseconds.
         "controller.quorum.request.timeout.ms": Int = "2000", at_least(0), READ_ONLY, QUORUM_TIMES;
@@ -53,7 +57,8 @@ section! {
         "metadata.log.segment.bytes": Int = "1073741824", at_least(8_388_608), READ_ONLY, SNAPSHOTS;
         /// The time after which a new segment of the metadata log is started, in milliseconds.
         "metadata.log.segment.ms": Long = "604800000", Check::Any, READ_ONLY, SNAPSHOTS;
-        /// The maximum size of the metadata log and its snapshots before old ones are deleted, in bytes.
+        /// The maximum size of the metadata log and its snapshots before old ones are deleted, in
+        /// bytes.
         "metadata.max.retention.bytes": Long = "104857600", Check::Any, READ_ONLY, SNAPSHOTS;
         /// The time that old metadata records and snapshots are kept, in milliseconds.
         "metadata.max.retention.ms": Long = "604800000", Check::Any, READ_ONLY, SNAPSHOTS;
@@ -63,7 +68,8 @@ section! {
         "internal.metadata.log.segment.bytes": Int = null, Check::Any, READ_ONLY, SNAPSHOTS;
         /// The batch size of the metadata log in Kafka's own tests, in bytes.
         "internal.metadata.max.batch.size.in.bytes": Int = "8388608", Check::Any, READ_ONLY, SNAPSHOTS;
-        /// The time that deleted segments of the metadata log are kept in Kafka's own tests, in milliseconds.
+        /// The time that deleted segments of the metadata log are kept in Kafka's own tests, in
+        /// milliseconds.
         "internal.metadata.delete.delay.millis": Long = "60000", Check::Any, READ_ONLY, SNAPSHOTS;
         /// The period for which the slowest controller events are collected, in milliseconds.
         "controller.performance.sample.period.ms": Long = "60000", at_least(100), READ_ONLY, SAMPLES;

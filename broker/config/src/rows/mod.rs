@@ -1,7 +1,7 @@
 //! The rows of all broker keys, by chapter.
 //!
-//! Each chapter is a flat table, with its keys in reading order. Any key that is not in one of the tables is unknown: a file
-//! that sets it is refused, with suggestions of similar names.
+//! Each chapter is a flat table, with its keys in reading order. Any key that is not in one of the
+//! tables is unknown: a file that sets it is refused, with suggestions of similar names.
 
 mod audit;
 mod authorization;

@@ -6,7 +6,8 @@ use crate::value::{Ms, Secret};
 
 use super::reasons::{BUILT_IN_LOGIN, BUILT_IN_VALIDATOR};
 
-/// The current and former names of Kafka's own classes that check credentials. Sapwood has the same checks built in.
+/// The current and former names of Kafka's own classes that check credentials. Sapwood has the same
+/// checks built in.
 const VALIDATORS: &[&str] = &[
     "org.apache.kafka.common.security.oauthbearer.OAuthBearerValidatorCallbackHandler",
     "org.apache.kafka.common.security.oauthbearer.secured.OAuthBearerValidatorCallbackHandler",
@@ -31,14 +32,17 @@ const RETRIEVERS: &[&str] = &[
 ];
 
 section! {
-    /// With the mechanism `OAUTHBEARER`, clients authenticate with tokens that a provider has signed with a known key (RFC 7628). The
-    /// expected audience and issuer must be set, as in Kafka 4.4; otherwise, tokens that were issued for other services would be accepted.
+    /// With the mechanism `OAUTHBEARER`, clients authenticate with tokens that a provider has
+    /// signed with a known key (RFC 7628). The expected audience and issuer must be set, as in
+    /// Kafka 4.4; otherwise, tokens that were issued for other services would be accepted.
     /// [Security](../operating/security.md#tokens-of-a-provider) has an example.
     Oauth, "OAuth";
 
-    /// The URL of the provider's keys, a JWK set (RFC 7517): `https://…`, or `file://…` for a file that another program keeps up to date.
+    /// The URL of the provider's keys, a JWK set (RFC 7517): `https://…`, or `file://…` for a file
+    /// that another program keeps up to date.
     sasl_oauthbearer_jwks_endpoint_url: Option<String> = "sasl.oauthbearer.jwks.endpoint.url", null, Check::NotEmpty, READ_ONLY;
-    /// The interval at which the provider's keys are refreshed, in milliseconds. A token signed with an unknown key also causes a refresh.
+    /// The interval at which the provider's keys are refreshed, in milliseconds. A token signed
+    /// with an unknown key also causes a refresh.
     sasl_oauthbearer_jwks_endpoint_refresh: Ms<i64> = "sasl.oauthbearer.jwks.endpoint.refresh.ms", "3600000", Check::Any, READ_ONLY;
     /// The accepted audiences. A token must name one of them.
     sasl_oauthbearer_expected_audience: Vec<String> = "sasl.oauthbearer.expected.audience", "", Check::Any, READ_ONLY;
@@ -46,14 +50,15 @@ section! {
     sasl_oauthbearer_expected_issuer: Option<String> = "sasl.oauthbearer.expected.issuer", null, Check::Any, READ_ONLY;
     /// If true, tokens for any audience are accepted when no expected audience is set.
     sasl_oauthbearer_allow_unverified_audience: bool = "sasl.oauthbearer.allow.unverified.audience", "false", Check::Any, READ_ONLY;
-    /// If true, tokens from any issuer are accepted when no expected issuer is set. They must still be signed with a known key.
+    /// If true, tokens from any issuer are accepted when no expected issuer is set. They must still
+    /// be signed with a known key.
     sasl_oauthbearer_allow_unverified_issuer: bool = "sasl.oauthbearer.allow.unverified.issuer", "false", Check::Any, READ_ONLY;
     /// The maximum difference between the clocks of the provider and the broker, in seconds.
     sasl_oauthbearer_clock_skew_seconds: i32 = "sasl.oauthbearer.clock.skew.seconds", "30", Check::Any, READ_ONLY;
     /// The claim that contains the user name.
     sasl_oauthbearer_sub_claim_name: String = "sasl.oauthbearer.sub.claim.name", "sub", Check::NotEmpty, READ_ONLY;
-    /// The URL from which this broker gets the tokens that it presents to other brokers: `https://…`, or `file://…` for a file that another
-    /// program keeps up to date.
+    /// The URL from which this broker gets the tokens that it presents to other brokers:
+    /// `https://…`, or `file://…` for a file that another program keeps up to date.
     sasl_oauthbearer_token_endpoint_url: Option<String> = "sasl.oauthbearer.token.endpoint.url", null, Check::NotEmpty, READ_ONLY;
     /// The client ID of this broker at the provider.
     sasl_oauthbearer_client_credentials_client_id: Option<String> = "sasl.oauthbearer.client.credentials.client.id", null, Check::Any, READ_ONLY;
@@ -63,7 +68,8 @@ section! {
     sasl_oauthbearer_scope: Option<String> = "sasl.oauthbearer.scope", null, Check::Any, READ_ONLY;
 
     no_effect {
-        /// The class that validates credentials. Kafka configurations set it to the class that validates tokens with a provider's keys.
+        /// The class that validates credentials. Kafka configurations set it to the class that
+        /// validates tokens with a provider's keys.
         "sasl.server.callback.handler.class": Class = null, Check::OneOf(VALIDATORS), READ_ONLY, BUILT_IN_VALIDATOR;
         /// A plug-in for SASL logins.
         "sasl.login.callback.handler.class": Class = null, Check::AnyCase(LOGINS), READ_ONLY, BUILT_IN_LOGIN;

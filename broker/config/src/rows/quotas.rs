@@ -5,7 +5,8 @@ use crate::check::{Check, at_least};
 use crate::row::{READ_ONLY, chapter};
 
 chapter! {
-    /// Client quotas are set with `sapwood quota` or `kafka-configs.sh`. [Security](../operating/security.md#quotas) has examples.
+    /// Client quotas are set with `sapwood quota` or `kafka-configs.sh`.
+    /// [Security](../operating/security.md#quotas) has examples.
     "Quotas";
 
     no_effect {

@@ -1,4 +1,5 @@
-//! Reasons why a key has no effect or is refused. Messages and the documentation show them next to the key.
+//! Reasons why a key has no effect or is refused. Messages and the documentation show them next to
+//! the key.
 
 pub(super) const BUILT_IN_LOGIN: &str =
     "the broker always gets its own tokens from sasl.oauthbearer.token.endpoint.url";

@@ -9,7 +9,8 @@ chapter! {
     "Other security keys";
 
     no_effect {
-        /// The Kerberos service name of the brokers. Sapwood's brokers use other mechanisms to authenticate to each other.
+        /// The Kerberos service name of the brokers. Sapwood's brokers use other mechanisms to
+        /// authenticate to each other.
         "sasl.kerberos.service.name": String = null, Check::Any, PER_BROKER, NO_SASL;
         /// The path of the Kerberos command `kinit`.
         "sasl.kerberos.kinit.cmd": String = "/usr/bin/kinit", Check::Any, PER_BROKER, NO_SASL;
@@ -35,9 +36,11 @@ chapter! {
         "sasl.login.retry.backoff.ms": Long = "100", Check::Any, READ_ONLY, NO_SASL;
         /// The maximum time between two login attempts, in milliseconds.
         "sasl.login.retry.backoff.max.ms": Long = "10000", Check::Any, READ_ONLY, NO_SASL;
-        /// The initial time between two attempts to fetch the keys of an OAuth provider, in milliseconds.
+        /// The initial time between two attempts to fetch the keys of an OAuth provider, in
+        /// milliseconds.
         "sasl.oauthbearer.jwks.endpoint.retry.backoff.ms": Long = "100", Check::Any, READ_ONLY, NO_SASL;
-        /// The maximum time between two attempts to fetch the keys of an OAuth provider, in milliseconds.
+        /// The maximum time between two attempts to fetch the keys of an OAuth provider, in
+        /// milliseconds.
         "sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms": Long = "10000", Check::Any, READ_ONLY, NO_SASL;
         /// The claim of an OAuth token that contains its scope.
         "sasl.oauthbearer.scope.claim.name": String = "scope", Check::Any, READ_ONLY, NO_SASL;
@@ -53,7 +56,8 @@ chapter! {
         "sasl.oauthbearer.assertion.claim.iss": String = null, Check::Any, READ_ONLY, NO_SASL;
         /// If true, assertions for an OAuth provider have a unique ID.
         "sasl.oauthbearer.assertion.claim.jti.include": Boolean = "false", Check::Any, READ_ONLY, NO_SASL;
-        /// The time by which the start of an assertion's validity (its `nbf` claim) is backdated, in seconds.
+        /// The time by which the start of an assertion's validity (its `nbf` claim) is backdated,
+        /// in seconds.
         "sasl.oauthbearer.assertion.claim.nbf.seconds": Int = "60", between(0, 3600), READ_ONLY, NO_SASL;
         /// The subject in assertions for an OAuth provider.
         "sasl.oauthbearer.assertion.claim.sub": String = null, Check::Any, READ_ONLY, NO_SASL;

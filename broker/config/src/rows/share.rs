@@ -6,10 +6,12 @@ use crate::row::{CLUSTER_WIDE, READ_ONLY, section};
 use crate::value::{Count, Ms};
 
 section! {
-    /// The defaults and limits of [share groups](../guides/queues.md) (KIP-932) and streams groups (KIP-1071), and the topic `__share_group_state`.
+    /// The defaults and limits of [share groups](../guides/queues.md) (KIP-932) and streams groups
+    /// (KIP-1071), and the topic `__share_group_state`.
     Queues, "Share groups and streams groups";
 
-    /// The time without a heartbeat after which a member is removed from a share group, in milliseconds.
+    /// The time without a heartbeat after which a member is removed from a share group, in
+    /// milliseconds.
     share_session_timeout: Ms<i32> = "group.share.session.timeout.ms", "45000", at_least(1), READ_ONLY;
     /// The minimum session timeout that can be set for a share group, in milliseconds.
     share_min_session_timeout: Ms<i32> = "group.share.min.session.timeout.ms", "45000", at_least(1), READ_ONLY;
@@ -38,7 +40,8 @@ section! {
     share_record_lock_duration: Ms<i32> = "group.share.record.lock.duration.ms", "30000", between(1000, 43_200_000), CLUSTER_WIDE;
     /// The minimum lock duration that can be set for a share group, in milliseconds.
     share_min_record_lock_duration: Ms<i32> = "group.share.min.record.lock.duration.ms", "15000", between(1000, 30_000), CLUSTER_WIDE;
-    /// The maximum lock duration that can be set for a share group, in milliseconds. Kafka's default is 60000.
+    /// The maximum lock duration that can be set for a share group, in milliseconds. Kafka's
+    /// default is 60000.
     share_max_record_lock_duration: Ms<i32> = "group.share.max.record.lock.duration.ms", "43200000", between(30_000, 43_200_000), CLUSTER_WIDE;
     /// The maximum number of records of a partition that a share group can lock at the same time.
     share_partition_max_record_locks: i32 = "group.share.partition.max.record.locks", "2000", between(100, 10_000), READ_ONLY;
@@ -46,20 +49,23 @@ section! {
     share_min_partition_max_record_locks: i32 = "group.share.min.partition.max.record.locks", "100", between(100, 2000), READ_ONLY;
     /// The highest limit on record locks that can be set for a share group.
     share_max_partition_max_record_locks: i32 = "group.share.max.partition.max.record.locks", "4000", between(2000, 10_000), READ_ONLY;
-    /// The maximum time that a planned change of leader, or a broker that stops, waits for members of share groups to finish the
-    /// records that they hold, in milliseconds. The partition delivers no records meanwhile. 0 turns waiting off. Sapwood-specific.
+    /// The maximum time that a planned change of leader, or a broker that stops, waits for members
+    /// of share groups to finish the records that they hold, in milliseconds. The partition
+    /// delivers no records meanwhile. 0 turns waiting off. Sapwood-specific.
     share_handover_timeout: Ms<i32> = "group.share.handover.timeout.ms", "300000", at_least(0), CLUSTER_WIDE;
     /// The number of changes to a share partition after which a snapshot of its state is written.
     snapshot_update_records_per_snapshot: Count<i32> = "share.coordinator.snapshot.update.records.per.snapshot", "500", between(0, 500), READ_ONLY;
     /// The number of partitions of `__share_group_state`.
     state_topic_num_partitions: i32 = "share.coordinator.state.topic.num.partitions", "50", at_least(1), READ_ONLY;
-    /// The replication factor of `__share_group_state`. If there are fewer brokers when the topic is created, it gets one replica on each.
+    /// The replication factor of `__share_group_state`. If there are fewer brokers when the topic
+    /// is created, it gets one replica on each.
     state_topic_replication_factor: i16 = "share.coordinator.state.topic.replication.factor", "3", at_least(1), READ_ONLY;
     /// The minimum number of in-sync replicas for writes to `__share_group_state`.
     state_topic_min_isr: i16 = "share.coordinator.state.topic.min.isr", "2", at_least(1), READ_ONLY;
     /// The maximum size of a segment of `__share_group_state`, in bytes.
     state_topic_segment_bytes: Count<i32> = "share.coordinator.state.topic.segment.bytes", "104857600", at_least(1), READ_ONLY;
-    /// The interval at which obsolete records of `__share_group_state` are deleted, in milliseconds.
+    /// The interval at which obsolete records of `__share_group_state` are deleted, in
+    /// milliseconds.
     state_topic_prune_interval: Ms<i32> = "share.coordinator.state.topic.prune.interval.ms", "300000", at_least(1), READ_ONLY;
     /// The maximum time for a share coordinator's write, in milliseconds.
     write_timeout: Ms<i32> = "share.coordinator.write.timeout.ms", "5000", at_least(1), READ_ONLY;
@@ -67,10 +73,11 @@ section! {
     dead_letter_auto_create_topics_enable: bool = "errors.deadletterqueue.auto.create.topics.enable", "false", Check::Any, CLUSTER_WIDE;
     /// The prefix of the names of topics for undeliverable records.
     dead_letter_topic_name_prefix: String = "errors.deadletterqueue.topic.name.prefix", "dlq.", Check::Any, CLUSTER_WIDE;
-    /// The action if a share group cannot write to its dead letter topic: `wait` keeps the records and retries, and `drop` gives up
-    /// after five attempts, as Kafka does. Sapwood-specific.
+    /// The action if a share group cannot write to its dead letter topic: `wait` keeps the records
+    /// and retries, and `drop` gives up after five attempts, as Kafka does. Sapwood-specific.
     dead_letter_on_failure: String = "errors.deadletterqueue.on.failure", "wait", Check::OneOf(&["wait", "drop"]), CLUSTER_WIDE;
-    /// The time without a heartbeat after which a member is removed from a streams group, in milliseconds.
+    /// The time without a heartbeat after which a member is removed from a streams group, in
+    /// milliseconds.
     streams_session_timeout: Ms<i32> = "group.streams.session.timeout.ms", "45000", at_least(1), READ_ONLY;
     /// The minimum session timeout that can be set for a streams group, in milliseconds.
     streams_min_session_timeout: Ms<i32> = "group.streams.min.session.timeout.ms", "45000", at_least(1), READ_ONLY;
@@ -85,7 +92,8 @@ section! {
     streams_min_heartbeat_interval: Ms<i32> = "group.streams.min.heartbeat.interval.ms", "5000", at_least(1), READ_ONLY;
     /// The maximum heartbeat interval that can be set for a streams group, in milliseconds.
     streams_max_heartbeat_interval: Ms<i32> = "group.streams.max.heartbeat.interval.ms", "15000", at_least(1), READ_ONLY;
-    /// The time that an empty streams group waits for further members after the first one, in milliseconds.
+    /// The time that an empty streams group waits for further members after the first one, in
+    /// milliseconds.
     streams_initial_rebalance_delay: Ms<i32> = "group.streams.initial.rebalance.delay.ms", "3000", at_least(0), READ_ONLY;
     /// The maximum number of members in a streams group.
     streams_max_size: Count<i32> = "group.streams.max.size", "2147483647", at_least(1), READ_ONLY;
@@ -93,14 +101,15 @@ section! {
     streams_num_standby_replicas: Count<i32> = "group.streams.num.standby.replicas", "0", at_least(0), READ_ONLY;
     /// The maximum number of standby replicas that can be set for a streams group.
     streams_max_standby_replicas: Count<i32> = "group.streams.max.standby.replicas", "2", at_least(0), READ_ONLY;
-    /// The maximum number of warm-up replicas in a streams group: replicas to which the state of a task is copied before the task
-    /// moves.
+    /// The maximum number of warm-up replicas in a streams group: replicas to which the state of a
+    /// task is copied before the task moves.
     streams_num_warmup_replicas: Count<i32> = "group.streams.num.warmup.replicas", "2", at_least(0), READ_ONLY;
     /// The maximum number of warm-up replicas that can be set for a streams group.
     streams_max_warmup_replicas: Count<i32> = "group.streams.max.warmup.replicas", "20", at_least(0), READ_ONLY;
     /// The maximum lag at which a replica of a task's state can take over the task.
     streams_acceptable_recovery_lag: i64 = "group.streams.acceptable.recovery.lag", "10000", at_least(0), READ_ONLY;
-    /// The interval at which members of a streams group report the offsets of their tasks, in milliseconds.
+    /// The interval at which members of a streams group report the offsets of their tasks, in
+    /// milliseconds.
     streams_task_offset_interval: Ms<i32> = "group.streams.task.offset.interval.ms", "60000", at_least(1), READ_ONLY;
     /// The minimum task offset interval that can be set for a streams group, in milliseconds.
     streams_min_task_offset_interval: Ms<i32> = "group.streams.min.task.offset.interval.ms", "15000", at_least(1), READ_ONLY;
@@ -124,13 +133,16 @@ section! {
         "share.fetch.purgatory.purge.interval.requests": Int = "1000", Check::Any, READ_ONLY, NO_PURGATORY;
         /// The number of threads for share coordinators.
         "share.coordinator.threads": Int = "1", at_least(1), READ_ONLY, INLINE_COORDINATOR;
-        /// The time that a share coordinator collects records before it writes them, in milliseconds; −1 to adapt it to the load.
+        /// The time that a share coordinator collects records before it writes them, in
+        /// milliseconds; −1 to adapt it to the load.
         "share.coordinator.append.linger.ms": Int = "-1", at_least(-1), READ_ONLY, INLINE_COORDINATOR;
         /// The maximum size of the buffer that a share coordinator keeps between writes, in bytes.
         "share.coordinator.cached.buffer.max.bytes": Int = "1048588", at_least(524_288), CLUSTER_WIDE, INLINE_COORDINATOR;
-        /// The size of the buffer for reading `__share_group_state` when a coordinator loads, in bytes.
+        /// The size of the buffer for reading `__share_group_state` when a coordinator loads, in
+        /// bytes.
         "share.coordinator.load.buffer.size": Int = "5242880", at_least(1), READ_ONLY, INLINE_COORDINATOR;
-        /// The interval at which snapshots of inactive share partitions are written, in milliseconds.
+        /// The interval at which snapshots of inactive share partitions are written, in
+        /// milliseconds.
         "share.coordinator.cold.partition.snapshot.interval.ms": Int = "300000", at_least(1), READ_ONLY, SNAPSHOTS_TO_PRUNE;
         /// The compression codec of `__share_group_state`, as a number; 0 for none.
         "share.coordinator.state.topic.compression.codec": Int = "0", Check::Any, READ_ONLY, UNCOMPRESSED;

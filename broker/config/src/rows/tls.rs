@@ -26,10 +26,12 @@ choice! {
 }
 
 section! {
-    /// On listeners with the protocol `SSL` or `SASL_SSL`, the node presents the certificate in its keystore, and trusts the certificates
-    /// in its truststore. Both are files in PEM, PKCS12 or JKS format, or PEM text in the configuration. Changed files are reloaded for
-    /// new connections. Each key applies to all listeners; `listener.name.<name>.<key>`, with the name in lower case, applies to one.
-    /// Brokers and controllers use the same keys to connect to each other over such a listener. [Security](../operating/security.md) has an example.
+    /// On listeners with the protocol `SSL` or `SASL_SSL`, the node presents the certificate in its
+    /// keystore, and trusts the certificates in its truststore. Both are files in PEM, PKCS12 or
+    /// JKS format, or PEM text in the configuration. Changed files are reloaded for new
+    /// connections. Each key applies to all listeners; `listener.name.<name>.<key>`, with the name
+    /// in lower case, applies to one. Brokers and controllers use the same keys to connect to each
+    /// other over such a listener. [Security](../operating/security.md) has an example.
     Tls, "TLS";
 
     /// The file with this node's private key and certificate chain: PEM, PKCS12 or JKS.
@@ -40,30 +42,34 @@ section! {
     ssl_keystore_certificate_chain: Option<Secret> = "ssl.keystore.certificate.chain", null, Check::Any, READ_ONLY;
     /// This node's private key as PEM text, instead of a file.
     ssl_keystore_key: Option<Secret> = "ssl.keystore.key", null, Check::Any, READ_ONLY;
-    /// The PEM file with this node's private key, if `ssl.keystore.location` has only the certificate chain, as in a TLS Secret of
-    /// Kubernetes. Sapwood-specific.
+    /// The PEM file with this node's private key, if `ssl.keystore.location` has only the
+    /// certificate chain, as in a TLS Secret of Kubernetes. Sapwood-specific.
     ssl_key_location: Option<String> = "ssl.key.location", null, Check::Any, READ_ONLY;
     /// The password of the private key, if the key has its own password.
     ssl_key_password: Option<Secret> = "ssl.key.password", null, Check::Any, READ_ONLY;
-    /// The file with the trusted CA certificates: PEM, PKCS12 or JKS. If it is not set, the CA certificates of the system are trusted.
+    /// The file with the trusted CA certificates: PEM, PKCS12 or JKS. If it is not set, the CA
+    /// certificates of the system are trusted.
     ssl_truststore_location: Option<String> = "ssl.truststore.location", null, Check::Any, READ_ONLY;
     /// The password of the truststore, if it is a JKS or PKCS12 file.
     ssl_truststore_password: Option<Secret> = "ssl.truststore.password", null, Check::Any, READ_ONLY;
     /// The trusted CA certificates as PEM text, instead of a file.
     ssl_truststore_certificates: Option<Secret> = "ssl.truststore.certificates", null, Check::Any, READ_ONLY;
-    /// The client authentication mode. `required`: clients must present a certificate signed by a trusted CA. `requested`: they can
-    /// present one. `none`: they are not asked for one.
-    /// On a `SASL_SSL` listener, only `listener.name.<name>.ssl.client.auth` applies, as in Kafka.
+    /// The client authentication mode. `required`: clients must present a certificate signed by a
+    /// trusted CA. `requested`: they can present one. `none`: they are not asked for one. On a
+    /// `SASL_SSL` listener, only `listener.name.<name>.ssl.client.auth` applies, as in Kafka.
     ssl_client_auth: ClientAuth = "ssl.client.auth", "none", Check::OneOf(&["required", "requested", "none"]), READ_ONLY;
-    /// The rules that map the distinguished name of a client certificate to a user name, such as `RULE:^CN=(.*?),.*$/$1/L,DEFAULT`, as in
-    /// Kafka (KIP-371).
+    /// The rules that map the distinguished name of a client certificate to a user name, such as
+    /// `RULE:^CN=(.*?),.*$/$1/L,DEFAULT`, as in Kafka (KIP-371).
     ssl_principal_mapping_rules: String = "ssl.principal.mapping.rules", "DEFAULT", Check::Any, READ_ONLY;
-    /// The enabled TLS versions; empty for both. Versions before TLS 1.2 are insecure, and stay disabled even if they are listed, as in Java.
+    /// The enabled TLS versions; empty for both. Versions before TLS 1.2 are insecure, and stay
+    /// disabled even if they are listed, as in Java.
     ssl_enabled_protocols: Vec<String> = "ssl.enabled.protocols", "TLSv1.2,TLSv1.3", Check::Including(&["TLSv1.2", "TLSv1.3"]), READ_ONLY;
-    /// The enabled cipher suites, by their IANA names. If the list is empty, all supported ones are enabled; each of them is secure.
+    /// The enabled cipher suites, by their IANA names. If the list is empty, all supported ones are
+    /// enabled; each of them is secure.
     ssl_cipher_suites: Vec<String> = "ssl.cipher.suites", "", Check::Any, READ_ONLY;
-    /// The method for verifying another broker's host name. With `https`, the certificate must match the host name that is used to connect.
-    /// If the value is empty, any trusted certificate is accepted.
+    /// The method for verifying another broker's host name. With `https`, the certificate must
+    /// match the host name that is used to connect. If the value is empty, any trusted certificate
+    /// is accepted.
     ssl_endpoint_identification_algorithm: String = "ssl.endpoint.identification.algorithm", "https", Check::AnyCase(&["https"]), READ_ONLY;
 
     no_effect {

@@ -1,4 +1,5 @@
-//! `/access` and `/topics/{topic}/acls`: the users, ACLs and quotas of the cluster, and the ACLs of a topic.
+//! `/access` and `/topics/{topic}/acls`: the users, ACLs and quotas of the cluster, and the ACLs of
+//! a topic.
 
 use axum::extract::Path;
 use client::Error;

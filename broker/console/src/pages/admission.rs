@@ -1,4 +1,5 @@
-//! Admission: every request but a health check is charged to its tenant, from its login until its response has been sent.
+//! Admission: every request but a health check is charged to its tenant, from its login until its
+//! response has been sent.
 
 use axum::body::{Body, Bytes, HttpBody, to_bytes};
 use axum::extract::{Request, State};
@@ -14,7 +15,8 @@ use super::context::PageError;
 use crate::allowance::Allowance;
 use crate::state::Console;
 
-/// The reservation for a request or a stream, besides its records: its head, its queries, and its connections to the brokers.
+/// The reservation for a request or a stream, besides its records: its head, its queries, and its
+/// connections to the brokers.
 const REQUEST_BYTES: usize = 256 << 10;
 
 /// Refuses the request of a tenant that holds too much, and charges any other.
@@ -45,7 +47,8 @@ pub(super) fn refusal() -> PageError {
     PageError(StatusCode::TOO_MANY_REQUESTS, why.into())
 }
 
-/// Makes a response hold a reservation until it is sent. Returns `None` if the tenant has no room for it.
+/// Makes a response hold a reservation until it is sent. Returns `None` if the tenant has no room
+/// for it.
 async fn charge_response(
     response: Response,
     allowance: Allowance,

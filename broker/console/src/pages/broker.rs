@@ -141,7 +141,8 @@ fn clock(ahead_ms: i64) -> String {
     }
 }
 
-/// Links to the console of a broker that is advertised at `host`, unless it is only reachable on that machine.
+/// Links to the console of a broker that is advertised at `host`, unless it is only reachable on
+/// that machine.
 fn console_link(bound: SocketAddr, is_https: bool, host: &str) -> Markup {
     let ip =
         if bound.ip().is_unspecified() { host.parse::<IpAddr>().ok() } else { Some(bound.ip()) };

@@ -90,7 +90,8 @@ pub(super) fn status(snapshot: &ClusterSnapshot, member: &Member) -> Markup {
     html! { (status) @if snapshot.controller == Some(member.id) { " " (badge("planned", "controller")) } }
 }
 
-/// Lists the troubled partitions, or only those that a broker affects. Those that reject writes come first.
+/// Lists the troubled partitions, or only those that a broker affects. Those that reject writes
+/// come first.
 pub(super) fn troubled(
     snapshot: &ClusterSnapshot,
     viewer: &Viewer,

@@ -14,10 +14,12 @@ pub(super) struct Line {
     pub(super) points: Vec<f32>,
 }
 
-/// The height of a chart in SVG units. Horizontally, one unit is one data point, and the chart is stretched to the width of the page.
+/// The height of a chart in SVG units. Horizontally, one unit is one data point, and the chart is
+/// stretched to the width of the page.
 const HEIGHT: f32 = 100.0;
 
-/// The minimum number of points. The chart of a new broker starts with a few minutes and grows to an hour.
+/// The minimum number of points. The chart of a new broker starts with a few minutes and grows to
+/// an hour.
 const SHORTEST: usize = 30;
 
 /// Draws the charts of bytes, records and requests, for a broker or for the cluster.

@@ -55,7 +55,8 @@ pub(super) async fn page(context: PageContext) -> Result<Markup, PageError> {
     Ok(with_notes(&inquiry, "Clients", "/clients", &content))
 }
 
-/// Returns the clients of a topic, or all clients, the busiest first. The console comes last, since a visit to a topic makes it busy.
+/// Returns the clients of a topic, or all clients, the busiest first. The console comes last, since
+/// a visit to a topic makes it busy.
 pub(super) async fn of_topic(inquiry: &ClusterQuery, topic: Option<&str>) -> Vec<ClientActivity> {
     let reports = inquiry.ask_all(&ListClients {}, "list the clients").await;
     let mut clients = merge_clients(reports.into_iter().map(|(_, client)| client), topic);

@@ -77,7 +77,8 @@ impl PageContext {
         Ok(if self.is_reader { inquiry.into_discreet() } else { inquiry })
     }
 
-    /// Returns whether the ACLs allow an operation. This only saves requests that would be denied: the brokers make the decisions.
+    /// Returns whether the ACLs allow an operation. This only saves requests that would be denied:
+    /// the brokers make the decisions.
     pub(super) fn may(&self, operation: Operation, resource: ResourceType, name: &str) -> bool {
         let requester = Requester { principal: &self.user.principal, host: self.user.address };
         self.broker.authorizer().is_none_or(|authorizer| {
@@ -86,7 +87,8 @@ impl PageContext {
     }
 }
 
-/// Renders a page below the reasons why it is incomplete. `here` is the path of the active menu entry.
+/// Renders a page below the reasons why it is incomplete. `here` is the path of the active menu
+/// entry.
 pub(super) fn with_notes(
     inquiry: &ClusterQuery,
     title: &str,

@@ -1,4 +1,5 @@
-//! The controls of forms. Each takes its value from the fields of the visit, so that a form keeps its input after a search or a failure.
+//! The controls of forms. Each takes its value from the fields of the visit, so that a form keeps
+//! its input after a search or a failure.
 
 use maud::{Markup, html};
 use protocol::acl::{CLUSTER_NAME, Operation, ResourceType};
@@ -50,7 +51,8 @@ impl PageContext {
         self.disclosure(&title, "confirm", &self.form(action, Some(needs), &controls))
     }
 
-    /// Renders a section that opens on request, or if its form has failed. `field` is a field that only this form has.
+    /// Renders a section that opens on request, or if its form has failed. `field` is a field that
+    /// only this form has.
     pub(super) fn disclosure(&self, title: &str, field: &str, content: &Markup) -> Markup {
         let is_open = self.has_failed && self.fields.get(field).is_some();
         html! { details.panel open[is_open] { summary { (title) } (content) } }
@@ -103,7 +105,8 @@ impl PageContext {
     }
 }
 
-/// Renders links to the parts of a page, each with its address and label. `here` is the label of the current one.
+/// Renders links to the parts of a page, each with its address and label. `here` is the label of
+/// the current one.
 pub(super) fn tabs(tabs: &[(String, String)], here: &str) -> Markup {
     html! {
         div.tabs role="navigation" aria-label="Sections" {
@@ -114,7 +117,8 @@ pub(super) fn tabs(tabs: &[(String, String)], here: &str) -> Markup {
     }
 }
 
-/// Renders the state of a group. A group that is in trouble shows that instead, because "Stable" only describes its membership.
+/// Renders the state of a group. A group that is in trouble shows that instead, because "Stable"
+/// only describes its membership.
 pub(super) fn group_badge(state: &str, pace: &str) -> Markup {
     badge(if matches!(pace, "stuck" | "stopped" | "abandoned") { pace } else { state })
 }

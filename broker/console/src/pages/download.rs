@@ -1,8 +1,10 @@
-//! `/topics/{topic}/download`: all records that match a search, as JSON Lines in the format of `sapwood topic consume -J`.
-//! Filters see the decoded records, but the file has them as they were written.
+//! `/topics/{topic}/download`: all records that match a search, as JSON Lines in the format of
+//! `sapwood topic consume -J`. Filters see the decoded records, but the file has them as they were
+//! written.
 //!
-//! The file is sent page by page, so its size does not matter. If a record cannot be read, the connection breaks off, and the browser
-//! reports a failed download instead of keeping a file with a gap.
+//! The file is sent page by page, so its size does not matter. If a record cannot be read, the
+//! connection breaks off, and the browser reports a failed download instead of keeping a file with
+//! a gap.
 
 use std::io;
 use std::sync::Arc;
@@ -28,7 +30,8 @@ use crate::sessions;
 
 /// The number of records in a page.
 const RECORDS: usize = 2_000;
-/// The size after which a chunk of the file ends. A page is printed only as fast as its client reads.
+/// The size after which a chunk of the file ends. A page is printed only as fast as its client
+/// reads.
 const CHUNK_BYTES: usize = 128 << 10;
 /// The pause before a page is read again, if the tenant had no room for it.
 const HEADROOM_PAUSE: Duration = Duration::from_secs(2);
@@ -71,7 +74,8 @@ pub(super) async fn stream(
     // The format has no place for a remark, so the name of the file carries it.
     let remark = if extents.held_back(&inquiry).await > 0 { "-until-open-transaction" } else { "" };
     let mut stretches = extents.narrow(&inquiry, &context.fields, &search).await?;
-    // A log is read fastest from its start, and the file can then be written to another topic in the right order.
+    // A log is read fastest from its start, and the file can then be written to another topic in
+    // the right order.
     let search = Arc::new(Search { newest_first: false, limit: RECORDS, ..search });
     stretches.retain(|stretch| stretch.count() > 0);
     stretches.reverse();
@@ -130,7 +134,8 @@ impl Download {
         Ok(Some(chunk))
     }
 
-    /// Reads the first page of a stretch. Waits a while if the tenant has no room for its first record.
+    /// Reads the first page of a stretch. Waits a while if the tenant has no room for its first
+    /// record.
     async fn read_page(&mut self, stretch: Stretch) -> io::Result<Found> {
         for _ in 0..ATTEMPTS_MAX {
             let mut scan = Scan::new(

@@ -248,7 +248,8 @@ fn of_partitions(change: PartitionChange, number: usize) -> (&'static str, bool,
     }
 }
 
-/// Names the owner of a configuration, and says whether the viewer may see its values. Returns `None` if it may not be named.
+/// Names the owner of a configuration, and says whether the viewer may see its values. Returns
+/// `None` if it may not be named.
 fn owner(resource: &ConfigResource, viewer: &Viewer) -> Option<(String, bool)> {
     let name = &*resource.name;
     let cluster = (ResourceType::Cluster, CLUSTER_NAME);
@@ -272,7 +273,8 @@ fn index(requests: &[(u64, Requested)]) -> Requests<'_> {
     index
 }
 
-/// Returns the principal that asked for a change, if exactly one was authorized for it at about that time.
+/// Returns the principal that asked for a change, if exactly one was authorized for it at about
+/// that time.
 fn requester<'a>(change: &'a Change, age: Duration, requests: &Requests<'a>) -> Option<&'a str> {
     let (action, name) = match change {
         Change::TopicCreated { name, .. } => (Action::CreateTopic, Some(name.as_str())),

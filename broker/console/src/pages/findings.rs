@@ -85,7 +85,8 @@ const fn class(severity: Severity) -> &'static str {
     }
 }
 
-/// Returns the page of a broker that cannot start without other controllers. It names no addresses, because nobody can log in yet.
+/// Returns the page of a broker that cannot start without other controllers. It names no addresses,
+/// because nobody can log in yet.
 fn waiting(MissingQuorum(voters): &MissingQuorum) -> Response {
     let down: Vec<_> = voters.iter().filter(|(_, is_up)| !is_up).map(|(id, _)| *id).collect();
     let majority = voters.len() / 2 + 1;

@@ -85,7 +85,8 @@ impl FromRequest<Console> for Form {
 }
 
 impl Form {
-    /// Makes a change within its time limit, and redirects to a page that shows the result. After a failure, that page is `back`.
+    /// Makes a change within its time limit, and redirects to a page that shows the result. After a
+    /// failure, that page is `back`.
     pub(super) async fn finish(
         &self,
         back: &str,
@@ -117,7 +118,8 @@ impl Form {
     }
 }
 
-/// Shows the result of a form on whichever page it has redirected to. The fields of a form that has failed are attached to the request.
+/// Shows the result of a form on whichever page it has redirected to. The fields of a form that has
+/// failed are attached to the request.
 pub(super) async fn with_result(
     State(console): State<Console>,
     mut request: Request,

@@ -145,7 +145,8 @@ pub(super) async fn delete(Path(name): Path<String>, form: Form) -> Redirect {
     form.finish(&format!("/groups/{}", in_path(&name)), change).await
 }
 
-/// Draws the samples that the brokers have of the group's lag, and ends the line at the current lag.
+/// Draws the samples that the brokers have of the group's lag, and ends the line at the current
+/// lag.
 fn lag_chart(context: &PageContext, group: &GroupLag, samples: Vec<Samples>) -> Markup {
     let mut points =
         lag_history::points(&samples.into_iter().flatten().collect(), context.broker.date());

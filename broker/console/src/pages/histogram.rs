@@ -1,4 +1,5 @@
-//! The chart of a search's matches over time, drawn as SVG. Each bar carries its time range, to which the page's script zooms.
+//! The chart of a search's matches over time, drawn as SVG. Each bar carries its time range, to
+//! which the page's script zooms.
 
 use maud::{Markup, html};
 use protocol::ids::TimestampMs;

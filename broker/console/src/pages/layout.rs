@@ -88,7 +88,8 @@ fn icon(path: &str) -> Markup {
     html! { svg viewBox="0 0 24 24" aria-hidden="true" { path d=(outline) {} } }
 }
 
-/// Renders a table that scrolls sideways on narrow screens. `head` holds the header cells, and `body` the rows.
+/// Renders a table that scrolls sideways on narrow screens. `head` holds the header cells, and
+/// `body` the rows.
 pub(super) fn scrolling_table(label: &str, head: &Markup, body: &Markup) -> Markup {
     html! {
         div.scroll tabindex="0" role="region" aria-label=(label) {

@@ -1,7 +1,8 @@
 //! The web pages of the broker.
 //!
-//! Each request renders the whole page on the server. Pages work without JavaScript and load nothing from other hosts. There is
-//! one optional script, which streams searches and new records. Pages with forms start from a [`context::PageContext`].
+//! Each request renders the whole page on the server. Pages work without JavaScript and load
+//! nothing from other hosts. There is one optional script, which streams searches and new records.
+//! Pages with forms start from a [`context::PageContext`].
 
 mod access;
 mod admission;
@@ -68,7 +69,8 @@ pub(crate) use reader::confine;
 use super::guard::why_closed;
 use super::state::Console;
 
-/// The content security policy: it forbids external resources, inline scripts and styles, framing, and submitting forms to other hosts.
+/// The content security policy: it forbids external resources, inline scripts and styles, framing,
+/// and submitting forms to other hosts.
 const POLICY: &str = "default-src 'none'; style-src 'self'; script-src 'self'; img-src 'self'; connect-src 'self'; \
                       base-uri 'none'; form-action 'self'; frame-ancestors 'none'";
 
@@ -133,7 +135,8 @@ async fn require_open(State(console): State<Console>, request: Request, next: Ne
     }
 }
 
-/// Serves an embedded file. Browsers revalidate it on each visit, so that a new version of the broker takes effect at once.
+/// Serves an embedded file. Browsers revalidate it on each visit, so that a new version of the
+/// broker takes effect at once.
 fn file(content_type: &'static str, content: &'static str) -> MethodRouter<Console> {
     get(move || async move {
         ([(header::CONTENT_TYPE, content_type), (header::CACHE_CONTROL, "no-cache")], content)

@@ -60,7 +60,8 @@ pub(super) fn milliseconds(ms: i64) -> String {
     duration(Duration::from_millis(ms.max(0).unsigned_abs()))
 }
 
-/// Formats the value of a setting in a larger unit. `unit` is the unit from the catalogue. Returns `None` if that would not help.
+/// Formats the value of a setting in a larger unit. `unit` is the unit from the catalogue. Returns
+/// `None` if that would not help.
 pub(super) fn setting(key: &str, value: i64, unit: Option<&str>) -> Option<String> {
     if value == i64::MAX || (value == -1 && key.contains("retention.")) {
         return Some("unlimited".to_owned());

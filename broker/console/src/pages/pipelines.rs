@@ -1,4 +1,5 @@
-//! The health report about pipelines, from the rules of [`client::health`], as findings of the console.
+//! The health report about pipelines, from the rules of [`client::health`], as findings of the
+//! console.
 
 use client::health::{self, PipelineFacts, Problem, ProblemKind};
 use server::Broker;
@@ -30,7 +31,8 @@ impl Pipelines {
         })
     }
 
-    /// Returns all findings, the worst first. Those of the cluster precede their equals, because they may be the cause.
+    /// Returns all findings, the worst first. Those of the cluster precede their equals, because
+    /// they may be the cause.
     pub(super) fn after(self, mut of_cluster: Vec<Finding>) -> Vec<Finding> {
         of_cluster.extend(self.findings);
         of_cluster.sort_by_key(|finding| finding.severity);

@@ -1,4 +1,5 @@
-//! The part of a group's page that shows the unfinished records of a share group, and explains them.
+//! The part of a group's page that shows the unfinished records of a share group, and explains
+//! them.
 
 use client::admin::{QueueState, Queues, Resource};
 use client::replay::TOPIC_KEY;
@@ -17,7 +18,8 @@ use crate::query::ClusterQuery;
 /// The maximum number of reasons on a page.
 const REASONS_MAX: usize = 20;
 
-/// Renders the reasons, and the partitions. `page` and `address` are those of the list of partitions.
+/// Renders the reasons, and the partitions. `page` and `address` are those of the list of
+/// partitions.
 pub(super) async fn section(
     context: &PageContext,
     inquiry: &ClusterQuery,

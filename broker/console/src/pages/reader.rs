@@ -1,7 +1,7 @@
 //! The console of a reader: a user who may read topics, but may not describe the cluster.
 //!
-//! A reader gets the records of those topics, the subjects that the schema registry shows it, and nothing else. Pages are refused unless
-//! they are listed here, so a new page is safe.
+//! A reader gets the records of those topics, the subjects that the schema registry shows it, and
+//! nothing else. Pages are refused unless they are listed here, so a new page is safe.
 
 use axum::extract::Request;
 use axum::http::StatusCode;

@@ -58,8 +58,8 @@ pub(super) fn repeat(fields: &Fields, names: &[&str]) -> String {
 
 /// Applies the fields that change a search, and returns its new query; `None` if there are none.
 ///
-/// `since` replaces the time range. `field` adds a condition for the value in `is`, or against the value in `not`. A form also
-/// sends its empty fields, which the new query leaves out.
+/// `since` replaces the time range. `field` adds a condition for the value in `is`, or against the
+/// value in `not`. A form also sends its empty fields, which the new query leaves out.
 pub(super) fn changed(fields: &Fields) -> Result<Option<String>, Error> {
     let mut changed = fields.clone();
     if let Some(since) = fields.given("since") {
@@ -122,7 +122,8 @@ pub(super) async fn decoder(
     })
 }
 
-/// Parses the writer's Avro schema. Its data exists already, so faults that do not affect the data are ignored.
+/// Parses the writer's Avro schema. Its data exists already, so faults that do not affect the data
+/// are ignored.
 async fn pasted_schema(text: &str, user: &Allowance) -> Result<Schema, Error> {
     let format = schemas::Format::Avro;
     let source = Source { format, text: text.into(), imports: Vec::new(), is_stored: true };
@@ -153,7 +154,8 @@ pub(super) async fn usual_columns(
     PAGE_WORKERS.run(user, choose).await.unwrap_or_default()
 }
 
-/// Returns the usual columns that a sample has. Each line lists the names that common formats have for one field.
+/// Returns the usual columns that a sample has. Each line lists the names that common formats have
+/// for one field.
 fn columns_in(sample: &[Record]) -> Vec<String> {
     const USUAL: [&[&str]; 4] = [
         &["host.name", "host.hostname", "host", "hostname"],

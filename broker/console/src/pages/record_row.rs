@@ -1,4 +1,5 @@
-//! A record as a row of a table. The row shows one line of the value, and expands without JavaScript.
+//! A record as a row of a table. The row shows one line of the value, and expands without
+//! JavaScript.
 
 use client::filter::Filter;
 use maud::{Markup, PreEscaped, html};
@@ -18,9 +19,11 @@ const HIGHLIGHTED_BYTES_MAX: usize = 64 << 10;
 /// The number of copies of the rows that exist while their response is built.
 const COPIES: usize = 3;
 
-/// Renders the rows of these records. `fields` is the query that has selected them, and `filter` is its filter.
+/// Renders the rows of these records. `fields` is the query that has selected them, and `filter` is
+/// its filter.
 ///
-/// Rows can be many times as large as their records, so this fails as soon as the tenant has no room for the next one.
+/// Rows can be many times as large as their records, so this fails as soon as the tenant has no
+/// room for the next one.
 pub(super) fn rows(
     records: &[DisplayRecord],
     topic: &str,

@@ -26,7 +26,8 @@ use crate::submissions::Fields;
 /// The maximum number of characters of a key or value on the page of a single record.
 const SINGLE_CHARS: usize = 1 << 20;
 
-/// The first results of a search: those that a page finds within its budget. The page's script continues the search.
+/// The first results of a search: those that a page finds within its budget. The page's script
+/// continues the search.
 struct Results<'a> {
     topic: &'a str,
     fields: &'a Fields,
@@ -285,7 +286,8 @@ pub(super) async fn one(
     Ok(with_notes(&inquiry, &name, "/topics", &content))
 }
 
-/// Returns false only if the partition does not exist, or if its leader says that the offset is outside its committed records.
+/// Returns false only if the partition does not exist, or if its leader says that the offset is
+/// outside its committed records.
 async fn may_exist(inquiry: &ClusterQuery, of: &TopicPartition, offset: i64) -> bool {
     if inquiry.cluster().view().partition(of).is_none() {
         return false;

@@ -1,4 +1,5 @@
-//! The dead letters of a share group: their number on the group's page, and the form that replays them.
+//! The dead letters of a share group: their number on the group's page, and the form that replays
+//! them.
 
 use std::time::Duration;
 
@@ -20,13 +21,14 @@ use super::layout::in_path;
 use super::numbers;
 use crate::query::{ClusterQuery, sentence};
 
-/// The time for which a replay waits for its turn, and the time after which it reads no more letters. Both leave a part of the form's
-/// time for the last transaction.
+/// The time for which a replay waits for its turn, and the time after which it reads no more
+/// letters. Both leave a part of the form's time for the last transaction.
 const TURN_WAIT: Duration = Duration::from_secs(2);
 const READING_TIME: Duration = Duration::from_secs(5);
 /// The size of the largest batch that the console replays from.
 const BATCH_BYTES_MAX: usize = 4 << 20;
-/// The reservation for a replay: a batch of letters and one of originals, each packed and unpacked, and the jobs, as records and in batches.
+/// The reservation for a replay: a batch of letters and one of originals, each packed and unpacked,
+/// and the jobs, as records and in batches.
 const REPLAY_BYTES: usize = 7 * BATCH_BYTES_MAX;
 /// The number of failures that a message names.
 const FAILURES_MAX: usize = 10;

@@ -1,4 +1,5 @@
-//! `/groups/{group}/reset`: resets the offsets of a group. The form commits exactly the offsets that its preview shows.
+//! `/groups/{group}/reset`: resets the offsets of a group. The form commits exactly the offsets
+//! that its preview shows.
 
 use std::collections::BTreeMap;
 
@@ -78,7 +79,8 @@ pub(super) async fn page(
     Ok(with_notes(&inquiry, &name, "/groups", &content))
 }
 
-/// Computes the new offset of every selected partition of the group's topics. It is always within the partition's log.
+/// Computes the new offset of every selected partition of the group's topics. It is always within
+/// the partition's log.
 async fn plan(
     inquiry: &ClusterQuery,
     group: &GroupLag,

@@ -1,4 +1,5 @@
-//! The runbooks, to which the alerts link. The page is `docs/operating/runbooks.md`, so operators need no other web site.
+//! The runbooks, to which the alerts link. The page is `docs/operating/runbooks.md`, so operators
+//! need no other web site.
 
 use std::sync::LazyLock;
 

@@ -1,6 +1,7 @@
 //! The readable text of a schema, and its difference from another version.
 //!
-//! A changed line has a sign and a label for screen readers, so that its meaning does not depend on its color.
+//! A changed line has a sign and a label for screen readers, so that its meaning does not depend on
+//! its color.
 
 use maud::{Markup, html};
 use schemas::{Change, Format, Line, Version, difference};
@@ -21,7 +22,8 @@ struct Text {
     is_whole: bool,
 }
 
-/// Renders the changes since an old version, and the text of the shown one. This takes too long for a thread that serves clients.
+/// Renders the changes since an old version, and the text of the shown one. This takes too long for
+/// a thread that serves clients.
 pub(super) fn sections(shown: &Version, old: Option<&Version>) -> Markup {
     let text = Text::of(shown.format, &shown.schema);
     html! {
@@ -39,7 +41,8 @@ pub(super) fn sections(shown: &Version, old: Option<&Version>) -> Markup {
 }
 
 impl Text {
-    /// Unlike [`schemas::readable`], this stops at a limit: indentation can make a schema a hundred times as large.
+    /// Unlike [`schemas::readable`], this stops at a limit: indentation can make a schema a hundred
+    /// times as large.
     fn of(format: Format, schema: &str) -> Self {
         let json = (format != Format::Protobuf).then(|| indented(schema.as_bytes(), CHARS_MAX));
         let all = json.and_then(Result::ok).unwrap_or_else(|| schema.to_owned());

@@ -1,7 +1,9 @@
-//! `/topics/{topic}/search`: a search without a budget, which reports its progress as lines of JSON.
+//! `/topics/{topic}/search`: a search without a budget, which reports its progress as lines of
+//! JSON.
 //!
-//! The search advances by one turn for each line that the connection takes. A slow browser therefore slows its own search down and
-//! holds no turn meanwhile, and a closed connection cancels the search.
+//! The search advances by one turn for each line that the connection takes. A slow browser
+//! therefore slows its own search down and holds no turn meanwhile, and a closed connection cancels
+//! the search.
 
 use std::convert::Infallible;
 use std::sync::Arc;
@@ -55,14 +57,16 @@ struct Update {
     /// The number of records that were compared.
     scanned: u64,
     matches: u64,
-    /// The number of offsets that were behind open transactions when the search began. They are not searched.
+    /// The number of offsets that were behind open transactions when the search began. They are not
+    /// searched.
     held_back: i64,
     summary: String,
     /// The chart as HTML, unless the query continues an earlier page.
     histogram: Option<String>,
     /// All rows of the page as HTML, if they have changed.
     rows: Option<String>,
-    /// The parameter `at` for the next page, which is empty if there is none. It is missing until the rows are final.
+    /// The parameter `at` for the next page, which is empty if there is none. It is missing until
+    /// the rows are final.
     next: Option<String>,
     /// The reasons why records may be missing.
     notes: Vec<String>,

@@ -1,4 +1,5 @@
-//! `/topics/{topic}/settings` and `/settings`: the configuration of a topic or broker, and a form that changes a key.
+//! `/topics/{topic}/settings` and `/settings`: the configuration of a topic or broker, and a form
+//! that changes a key.
 
 use std::collections::BTreeMap;
 
@@ -68,7 +69,8 @@ pub(super) async fn of_topic(
     Ok(layout(&name, "/topics", &content))
 }
 
-/// Names the cluster, the size and the groups that deleting `topic` affects, and says whether it can be undone.
+/// Names the cluster, the size and the groups that deleting `topic` affects, and says whether it
+/// can be undone.
 async fn deletion_warning(context: &PageContext, inquiry: &ClusterQuery, topic: &Topic) -> String {
     let all: Vec<_> = topic.topic_partitions().collect();
     let may_see = |group: &str| context.may(Operation::Describe, ResourceType::Group, group);
@@ -147,7 +149,8 @@ async fn describe(inquiry: &ClusterQuery, id: Option<NodeId>) -> Result<Vec<Conf
     inquiry.call(inquiry.admin.describe_configs_with_synonyms(&Resource::Broker(id))).await
 }
 
-/// Adds the keys that can be set for all brokers but are not, as one broker has them. DescribeConfigs returns only those that are set.
+/// Adds the keys that can be set for all brokers but are not, as one broker has them.
+/// DescribeConfigs returns only those that are set.
 fn with_unset(mut entries: Vec<ConfigEntry>, example: &[ConfigEntry]) -> Vec<ConfigEntry> {
     let rows = catalogue::pages().filter(|page| page.owner == Owner::Broker).map(|page| page.row);
     for row in rows.filter(|row| row.update == Update::ClusterWide && row.class == Class::Supported)

@@ -59,7 +59,8 @@ impl Extents {
             .collect()
     }
 
-    /// Returns the number of offsets that wait behind open transactions, and that no search can see.
+    /// Returns the number of offsets that wait behind open transactions, and that no search can
+    /// see.
     pub(super) async fn held_back(&self, inquiry: &ClusterQuery) -> i64 {
         let all = Vec::from_iter(self.stretches.iter().map(|stretch| stretch.partition.clone()));
         let written = inquiry.offsets(&all, OffsetAt::End, Isolation::ReadUncommitted).await;
@@ -68,13 +69,15 @@ impl Extents {
         };
         let longer =
             Vec::from_iter(self.stretches.iter().filter(is_longer).map(|it| it.partition.clone()));
-        // Those records may simply have arrived since. They are held back only if they are still not stable.
+        // Those records may simply have arrived since. They are held back only if they are still
+        // not stable.
         let stable = inquiry.offsets(&longer, OffsetAt::End, Isolation::ReadCommitted).await;
         let counts = stable.iter().filter_map(|(of, end)| Some(written.get(of)?.get() - end.get()));
         counts.filter(|count| *count > 0).sum()
     }
 
-    /// Returns the offsets to search: those that the previous page has left, or else those of the starting offset and the time range.
+    /// Returns the offsets to search: those that the previous page has left, or else those of the
+    /// starting offset and the time range.
     pub(super) async fn narrow(
         self,
         inquiry: &ClusterQuery,
@@ -103,14 +106,16 @@ impl Extents {
             stretches =
                 split(inquiry, stretches, from).await.into_iter().map(|[_, rest]| rest).collect();
         }
-        // The records after the end of the time range are searched too, because some of them may be late. They are read last.
+        // The records after the end of the time range are searched too, because some of them may be
+        // late. They are read last.
         if let Some(to) = search.filter.times.to.filter(|_| search.newest_first) {
             stretches = split(inquiry, stretches, to).await.into_flattened();
         }
         Ok(stretches)
     }
 
-    /// Parses the result of [`remaining_text`], and keeps the offsets that exist. Ignores invalid parts.
+    /// Parses the result of [`remaining_text`], and keeps the offsets that exist. Ignores invalid
+    /// parts.
     fn intersect(&self, text: &str) -> Vec<Stretch> {
         let extents: BTreeMap<_, _> =
             self.stretches.iter().map(|stretch| (stretch.partition.partition, stretch)).collect();

@@ -1,4 +1,5 @@
-//! `/schemas/{subject}`: the versions of a subject, the text of one, and its difference from another.
+//! `/schemas/{subject}`: the versions of a subject, the text of one, and its difference from
+//! another.
 
 use std::collections::BTreeMap;
 
@@ -96,7 +97,8 @@ fn references(shown: &Version) -> Markup {
     html! { @if !references.is_empty() { h2 { "References" } (scrolling_table("References", &head, &body)) } }
 }
 
-/// Returns the whole name of a referenced subject. Unless it names a context, it is in that of the subject that refers to it.
+/// Returns the whole name of a referenced subject. Unless it names a context, it is in that of the
+/// subject that refers to it.
 fn qualified(subject: &str, referrer: &str) -> String {
     match referrer.strip_prefix(":.").and_then(|rest| rest.split_once(':')) {
         Some((context, _)) if !subject.starts_with(":.") => format!(":.{context}:{subject}"),
@@ -141,7 +143,8 @@ async fn versions(
     html! { (scrolling_table("Versions", &head, &body)) (links) }
 }
 
-/// Returns the ids of as many versions as one step has time for. Each reply contains a schema, so they are requested one by one.
+/// Returns the ids of as many versions as one step has time for. Each reply contains a schema, so
+/// they are requested one by one.
 async fn ids(inquiry: &ClusterQuery, subject: &str, numbers: &[i32]) -> BTreeMap<i32, i32> {
     let registry = inquiry.registry();
     let mut ids = BTreeMap::new();

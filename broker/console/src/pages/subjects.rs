@@ -1,4 +1,5 @@
-//! `/schemas`: the subjects of the schema registry. The registry decides which of them the user may see.
+//! `/schemas`: the subjects of the schema registry. The registry decides which of them the user may
+//! see.
 
 use axum::http::StatusCode;
 use maud::{Markup, html};
@@ -84,7 +85,8 @@ pub(super) fn address(subject: &str) -> String {
     format!("/schemas/{}", in_path(subject))
 }
 
-/// Renders a link to the topic after which a subject is named, if the topic exists and the user may describe it.
+/// Renders a link to the topic after which a subject is named, if the topic exists and the user may
+/// describe it.
 pub(super) fn topic_link(context: &PageContext, subject: &str) -> Option<Markup> {
     let (topic, part) =
         PARTS.iter().find_map(|(end, part)| Some((subject.strip_suffix(end)?, part)))?;
@@ -93,7 +95,8 @@ pub(super) fn topic_link(context: &PageContext, subject: &str) -> Option<Markup>
     is_visible.then(|| html! { (part) " of " a href={ "/topics/" (topic) } { (topic) } })
 }
 
-/// Renders the links to the subjects of a topic. A topic's page does not depend on the registry, so a failure renders nothing.
+/// Renders the links to the subjects of a topic. A topic's page does not depend on the registry, so
+/// a failure renders nothing.
 pub(super) async fn of_topic(inquiry: &ClusterQuery, topic: &str) -> Markup {
     let registry = inquiry.registry();
     let mut links = Vec::new();

@@ -1,8 +1,10 @@
 //! `/topics/{topic}/tail`: new records, as server-sent events.
 //!
-//! Each event contains the matching records that were appended since the previous event. If there are more than a person can read, the
-//! older ones are skipped, and the event says how many. Nothing is buffered for slow clients: the next read starts only after the previous
-//! event has been sent. The id of an event holds the next offset of each partition, so that a browser that reconnects resumes there.
+//! Each event contains the matching records that were appended since the previous event. If there
+//! are more than a person can read, the older ones are skipped, and the event says how many.
+//! Nothing is buffered for slow clients: the next read starts only after the previous event has
+//! been sent. The id of an event holds the next offset of each partition, so that a browser that
+//! reconnects resumes there.
 
 use std::convert::Infallible;
 use std::sync::Arc;
@@ -29,7 +31,8 @@ use crate::search::{Search, Stretch};
 const PAUSE: Duration = Duration::from_millis(500);
 /// The maximum number of records in an event.
 const RECORDS: usize = 50;
-/// The time after which a stream ends. The browser then reconnects, and its password is checked again.
+/// The time after which a stream ends. The browser then reconnects, and its password is checked
+/// again.
 const LIFETIME: Duration = Duration::from_secs(300);
 
 struct Tail {

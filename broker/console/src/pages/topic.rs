@@ -117,7 +117,8 @@ fn tiles(topic: &Topic, extents: &Extents, sizes: &Sizes) -> Markup {
     }
 }
 
-/// Renders the tiles that say how long records are kept, if the user may see the topic's configuration.
+/// Renders the tiles that say how long records are kept, if the user may see the topic's
+/// configuration.
 fn retention(context: &PageContext, topic: &Topic) -> Markup {
     if !context.may(Operation::DescribeConfigs, ResourceType::Topic, &topic.name) {
         return Markup::default();

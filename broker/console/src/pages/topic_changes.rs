@@ -77,7 +77,8 @@ pub(super) async fn move_leader(Path(name): Path<String>, form: Form) -> Redirec
     form.finish(&page, change).await
 }
 
-/// Makes a broker the preferred leader of a partition, and elects it. Returns false if the election is pending.
+/// Makes a broker the preferred leader of a partition, and elects it. Returns false if the election
+/// is pending.
 async fn elect(
     admin: &Admin,
     topic: &Topic,
@@ -85,7 +86,8 @@ async fn elect(
     leader: NodeId,
 ) -> Result<bool, Error> {
     let of = TopicPartition { topic: topic.name.clone(), partition: index };
-    // During a reassignment the replicas include the old and the new ones, and reordering them would keep them all.
+    // During a reassignment the replicas include the old and the new ones, and reordering them
+    // would keep them all.
     if admin.reassignments().await?.contains_key(&of) {
         return Err(Error::Invalid(format!("wait until the reassignment of {of} has finished")));
     }

@@ -138,7 +138,8 @@ pub(super) async fn page(
     layout("Topics", "/topics", &content).into_response()
 }
 
-/// Sorts the topics: in ascending order by name, the least healthy first, or in descending order by a numeric column.
+/// Sorts the topics: in ascending order by name, the least healthy first, or in descending order by
+/// a numeric column.
 fn order(topics: &mut [&TopicRow], by: Sort) {
     match by {
         Sort::Name | Sort::Unknown => topics.sort_by(|a, b| a.name.cmp(&b.name)),

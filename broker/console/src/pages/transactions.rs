@@ -1,4 +1,5 @@
-//! `/transactions`: the open transactions of the cluster, and the partitions in which they block consumers.
+//! `/transactions`: the open transactions of the cluster, and the partitions in which they block
+//! consumers.
 
 use std::time::Duration;
 
@@ -21,7 +22,8 @@ use crate::transactions::BlockingTransaction;
 const DESCRIBED_MAX: usize = 500;
 
 type Open = Vec<(String, TransactionDescription)>;
-/// A partition with its last stable offset, and the transaction that begins there if the user may see it.
+/// A partition with its last stable offset, and the transaction that begins there if the user may
+/// see it.
 type Blocked = (TopicPartition, Offset, Option<BlockingTransaction>);
 
 pub(super) async fn page(context: PageContext) -> Result<Markup, PageError> {
@@ -64,12 +66,14 @@ async fn open(inquiry: &ClusterQuery) -> Open {
     open
 }
 
-/// Returns the partitions whose last stable offset is behind their high watermark, the longest idle first.
+/// Returns the partitions whose last stable offset is behind their high watermark, the longest idle
+/// first.
 async fn blocked(context: &PageContext, inquiry: &ClusterQuery) -> Vec<Blocked> {
     let view =
         inquiry.get(inquiry.cluster().refresh(TopicSelection::All)).await.unwrap_or_default();
     let all: Vec<_> = view.topics.values().flat_map(|topic| topic.topic_partitions()).collect();
-    // The ends are listed first, so that records which arrive in between do not look like an open transaction.
+    // The ends are listed first, so that records which arrive in between do not look like an open
+    // transaction.
     let ends = inquiry.offsets(&all, OffsetAt::End, Isolation::ReadUncommitted).await;
     let mut stable =
         Vec::from_iter(inquiry.offsets(&all, OffsetAt::End, Isolation::ReadCommitted).await);
@@ -145,7 +149,8 @@ fn blocked_table(context: &PageContext, blocked: &[Blocked], open: &Open) -> Mar
                 td.name { a href={ "/topics/" (partition.topic) } { (partition) } }
                 td.number.wide { (numbers::whole(offset.get())) }
                 @if let Some(one) = blocking {
-                    // The timestamp of a record can be older than its transaction, so the coordinator has the last word.
+                    // The timestamp of a record can be older than its transaction, so the
+                    // coordinator has the last word.
                     @let known = open.iter().find(|(_, known)| known.producer == one.producer && known.partitions.contains(partition));
                     td.wide { @match known { Some((id, _)) => (id), None => (one.producer) } }
                     td.number { (numbers::duration(one.idle)) " ago" }

@@ -15,7 +15,8 @@ use super::words::count;
 use crate::report::Report;
 use crate::snapshot::{ClusterSnapshot, Member};
 
-/// Renders the warnings. They are folded unless one is critical, because some may be accepted risks.
+/// Renders the warnings. They are folded unless one is critical, because some may be accepted
+/// risks.
 pub(super) fn section(broker: &Broker, snapshot: &ClusterSnapshot, viewer: &Viewer) -> Markup {
     let warnings = facts(broker, snapshot, viewer).warnings();
     let Some(first) = warnings.first() else { return html! {} };

@@ -18,7 +18,8 @@ pub(super) fn count(number: usize, noun: &str) -> String {
     format!("{} {noun}{}", numbers::whole(number as u64), agree(number, "", "s"))
 }
 
-/// Names the first of `total` partitions: "orders-0, -1, logs-3 and 7 more". Returns `None` if there is none to name.
+/// Names the first of `total` partitions: "orders-0, -1, logs-3 and 7 more". Returns `None` if
+/// there is none to name.
 pub(super) fn partitions<'a>(
     known: impl IntoIterator<Item = &'a TopicPartition>,
     total: usize,

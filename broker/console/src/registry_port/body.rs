@@ -12,7 +12,8 @@ use super::refusal::Refusal;
 /// The maximum size of a body.
 pub(super) const BYTES_MAX: usize = 1 << 20;
 
-/// A body that is too large is still read up to this size, because a client that is sending would miss the response.
+/// A body that is too large is still read up to this size, because a client that is sending would
+/// miss the response.
 const SKIPPED_BYTES_MAX: usize = 32 << 20;
 
 /// The time within which a client must send a body.

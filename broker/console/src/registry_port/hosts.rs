@@ -1,7 +1,8 @@
-//! The host names under which the port serves. They prevent DNS rebinding, as those of the console do ([`crate::exposure`]).
+//! The host names under which the port serves. They prevent DNS rebinding, as those of the console
+//! do ([`crate::exposure`]).
 //!
-//! Only a browser can be tricked in that way. A program may use any name, such as `SERVICE.NAMESPACE`
-//! in Kubernetes, which looks like a public one.
+//! Only a browser can be tricked in that way. A program may use any name, such as
+//! `SERVICE.NAMESPACE` in Kubernetes, which looks like a public one.
 
 use std::net::SocketAddr;
 
@@ -12,10 +13,12 @@ use server::lifecycle::registration::host_name;
 
 use crate::exposure::{configured_names, is_among};
 
-/// Nobody can register a public name with one of these endings. Kubernetes and container engines use them.
+/// Nobody can register a public name with one of these endings. Kubernetes and container engines
+/// use them.
 const PRIVATE_ENDINGS: [&str; 4] = [".svc", ".local", ".internal", ".localhost"];
 
-/// The names that a request may have in its `Host` header. IP addresses and `localhost` are always among them.
+/// The names that a request may have in its `Host` header. IP addresses and `localhost` are always
+/// among them.
 #[derive(Debug)]
 pub(super) enum Hosts {
     All,

@@ -52,7 +52,8 @@ impl Logins {
         let is_secured = listeners.any(|it| !it.for_controllers && it.authenticates());
         let has_authorizer = !config.authorization.authorizer_class_name.is_empty();
         let is_open = has_open_listener(config, Some(&wanted.host), is_local);
-        // An open listener beside a secured one is usually behind a firewall, and its anonymous user often has every permission.
+        // An open listener beside a secured one is usually behind a firewall, and its anonymous
+        // user often has every permission.
         if is_secured && (!is_open || !is_local || has_authorizer) {
             Self::Required(SECURED)
         } else if !is_open {
@@ -110,7 +111,8 @@ impl Local {
         Ok(RegistryReply { status, body: reservation.attach(body) })
     }
 
-    /// Returns the principal of a request. A login takes precedence over a certificate, as on a listener with SASL_SSL.
+    /// Returns the principal of a request. A login takes precedence over a certificate, as on a
+    /// listener with SASL_SSL.
     async fn authenticate(
         &self,
         login: Login<'_>,

@@ -20,7 +20,8 @@ pub(super) fn accepted(headers: &HeaderMap) -> Option<&'static str> {
     best.filter(|(_, quality)| *quality > 0.0).map(|(name, _)| name)
 }
 
-/// Returns whether the body of a request claims to be JSON, or claims nothing. No form of a web page has such a type.
+/// Returns whether the body of a request claims to be JSON, or claims nothing. No form of a web
+/// page has such a type.
 pub(super) fn is_readable(headers: &HeaderMap) -> bool {
     headers.get(header::CONTENT_TYPE).is_none_or(|value| {
         let name = essence(value.to_str().unwrap_or_default());

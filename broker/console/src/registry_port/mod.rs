@@ -1,5 +1,6 @@
-//! The HTTP port of the schema registry. It turns each request into a [`CallRegistry`], and passes it to this process's broker, or to a
-//! cluster if the process is only a proxy. The crate `registry` routes, authorizes and answers it.
+//! The HTTP port of the schema registry. It turns each request into a [`CallRegistry`], and passes
+//! it to this process's broker, or to a cluster if the process is only a proxy. The crate
+//! `registry` routes, authorizes and answers it.
 
 mod body;
 mod hosts;
@@ -33,14 +34,16 @@ use self::refusal::Refusal;
 use super::guard::{Visitor, is_cross_site};
 use super::site::{Limits, Site};
 
-/// Each producer and consumer keeps a connection. The pools of common clients give up an idle one before this port does.
+/// Each producer and consumer keeps a connection. The pools of common clients give up an idle one
+/// before this port does.
 const LIMITS: Limits =
     Limits { connections: 1_024, buffer_bytes: 64 << 10, head_wait: Duration::from_secs(120) };
 
 /// The length of the longest host name with its port.
 const HOST_BYTES_MAX: usize = 260;
 
-/// A port that serves the registry's API. The port of a broker responds with 503 until it is opened.
+/// A port that serves the registry's API. The port of a broker responds with 503 until it is
+/// opened.
 #[derive(Debug)]
 pub struct RegistryPort {
     address: SocketAddr,
@@ -63,7 +66,8 @@ enum Backend {
 }
 
 impl RegistryPort {
-    /// Serves the registry of a broker that is starting. `issuers` are those whose tokens its listeners accept.
+    /// Serves the registry of a broker that is starting. `issuers` are those whose tokens its
+    /// listeners accept.
     pub async fn of_broker(
         address: &HostPort,
         config: &BrokerConfig,
@@ -85,7 +89,8 @@ impl RegistryPort {
         Ok(Self::serve(port, tls, state, broker, stopping))
     }
 
-    /// Serves the registry of another process's cluster, without logins. `names` are further host names of the port.
+    /// Serves the registry of another process's cluster, without logins. `names` are further host
+    /// names of the port.
     pub async fn of_cluster(
         address: &HostPort,
         names: Vec<String>,

@@ -15,7 +15,8 @@ use crate::guard::Visitor;
 /// The maximum number of requests that are forwarded at once.
 const FORWARDED_MAX: usize = 32;
 
-/// The clients of a cluster. Each request has one to itself, because a broker answers the requests of a connection in order.
+/// The clients of a cluster. Each request has one to itself, because a broker answers the requests
+/// of a connection in order.
 #[derive(Debug)]
 pub(super) struct Proxy {
     options: ClusterOptions,

@@ -1,4 +1,5 @@
-//! A quick test for Confluent's framing, so that a search pays nothing for schemas unless its records name one.
+//! A quick test for Confluent's framing, so that a search pays nothing for schemas unless its
+//! records name one.
 
 use client::consumer::Record;
 use schemas::Part;

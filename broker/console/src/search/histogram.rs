@@ -1,6 +1,7 @@
 //! A histogram: the matches of a search over time, by level.
 //!
-//! The range of the timestamps is unknown until the search ends. So the bars begin a millisecond wide, and merge when there are too many.
+//! The range of the timestamps is unknown until the search ends. So the bars begin a millisecond
+//! wide, and merge when there are too many.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -13,7 +14,8 @@ use super::Level;
 const BARS_MAX: i64 = 120;
 /// The number of bars up to which empty ones are added at the end.
 const BARS_MIN: i64 = 20;
-/// The widths of bars in milliseconds, up to a day; beyond that they double. Each divides the next, so that bars merge exactly.
+/// The widths of bars in milliseconds, up to a day; beyond that they double. Each divides the next,
+/// so that bars merge exactly.
 const WIDTHS_MS: [i64; 18] = [
     5, 10, 50, 100, 500, 1_000, 5_000, 10_000, 30_000, 60_000, 300_000, 600_000, 1_800_000,
     3_600_000, 10_800_000, 21_600_000, 43_200_000, 86_400_000,

@@ -18,7 +18,8 @@ const WORDS: [(Level, &[&str]); 4] = [
     ),
 ];
 
-/// The ends of the names of JSON fields that hold a level, such as `log.level`, `logLevel` and `severity`.
+/// The ends of the names of JSON fields that hold a level, such as `log.level`, `logLevel` and
+/// `severity`.
 static NAME_ENDS: LazyLock<[Finder<'static>; 3]> =
     LazyLock::new(|| ["evel\"", "everity\"", "levelname\""].map(Finder::new));
 
@@ -37,7 +38,8 @@ impl Level {
     pub(crate) const ALL: [Self; 5] =
         [Self::Error, Self::Warning, Self::Info, Self::Debug, Self::Other];
 
-    /// Recognizes the level in the value of a record. This runs for every match of a search, so it does not parse JSON.
+    /// Recognizes the level in the value of a record. This runs for every match of a search, so it
+    /// does not parse JSON.
     pub(crate) fn of(value: Option<&[u8]>) -> Self {
         let value = value.unwrap_or_default();
         let level = if value.starts_with(b"{") { in_json(value) } else { in_text(value) };
@@ -61,7 +63,8 @@ impl Level {
     }
 }
 
-/// Finds `"level": "error"` at any depth. Text in a string cannot be mistaken for it, because its quotes are escaped.
+/// Finds `"level": "error"` at any depth. Text in a string cannot be mistaken for it, because its
+/// quotes are escaped.
 fn in_json(json: &[u8]) -> Option<Level> {
     let after_name = |rest: &[u8]| {
         let value = rest.trim_ascii_start().strip_prefix(b":")?.trim_ascii_start();

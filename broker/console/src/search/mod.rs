@@ -6,8 +6,9 @@
 //!            └────► Tally    the number of records and matches, and their `Histogram`
 //! ```
 //!
-//! A scan advances only while its owner waits for it, and holds no fetched data in between. Dropping it cancels it. The next page
-//! starts from the offsets that this one does not cover, so paging neither skips nor repeats a record.
+//! A scan advances only while its owner waits for it, and holds no fetched data in between.
+//! Dropping it cancels it. The next page starts from the offsets that this one does not cover, so
+//! paging neither skips nor repeats a record.
 
 mod framing;
 mod histogram;
@@ -56,7 +57,8 @@ pub(crate) struct Search {
     pub(crate) limit: usize,
 }
 
-/// Offsets that are to be searched. If a partition has two stretches, the second one is unlikely to have matches, and is read last.
+/// Offsets that are to be searched. If a partition has two stretches, the second one is unlikely to
+/// have matches, and is read last.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Stretch {
     pub(crate) partition: TopicPartition,
@@ -75,7 +77,8 @@ pub(crate) struct Found {
     pub(crate) is_cut_short: bool,
     /// True if records could not be read, or not completely. The notes of the inquiry say why.
     pub(crate) has_gaps: bool,
-    /// True if records are missing because the tenant has no room for them. They are in `remaining`.
+    /// True if records are missing because the tenant has no room for them. They are in
+    /// `remaining`.
     pub(crate) lacks_headroom: bool,
     /// The reservation for the records, once their scan has ended.
     _reservation: Option<Reservation>,
@@ -98,7 +101,8 @@ impl Search {
             let _permit = RUNNING.acquire(user.tenant()).await;
             scan.advance(inquiry, deadline).await;
         };
-        // A window changes the scan only when it completes, so the deadline may cancel it at any point.
+        // A window changes the scan only when it completes, so the deadline may cancel it at any
+        // point.
         let _ = timeout_at(deadline, advance).await;
         scan.finish()
     }

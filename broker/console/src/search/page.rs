@@ -1,7 +1,8 @@
 //! A page: the first matches of a search.
 //!
-//! The matches of all stretches are merged by timestamp, but those of one stretch keep their order. The page therefore holds the
-//! beginning of each stretch's matches, and the next page can resume each stretch at a single offset.
+//! The matches of all stretches are merged by timestamp, but those of one stretch keep their order.
+//! The page therefore holds the beginning of each stretch's matches, and the next page can resume
+//! each stretch at a single offset.
 
 use std::collections::BTreeMap;
 
@@ -43,7 +44,8 @@ struct Place {
 
 #[derive(Clone, Copy, Debug)]
 struct Share {
-    /// The highest rank so far. A record with a timestamp that is out of order gets the rank of the record before it.
+    /// The highest rank so far. A record with a timestamp that is out of order gets the rank of the
+    /// record before it.
     rank: i64,
     /// The number of matches that were added.
     count: usize,
@@ -82,7 +84,8 @@ impl Page {
         self.shares[stretch].left_out
     }
 
-    /// Adds the next matches of a stretch, in the order of the search. `left_out` is the offset of a match that follows them.
+    /// Adds the next matches of a stretch, in the order of the search. `left_out` is the offset of
+    /// a match that follows them.
     pub(super) fn add(&mut self, stretch: usize, matches: Vec<Record>, left_out: Option<i64>) {
         let share = &mut self.shares[stretch];
         if share.left_out.is_some() {
@@ -123,7 +126,8 @@ impl Page {
     }
 }
 
-/// Returns whether this many records of this total size are too many for a page. A single record always fits.
+/// Returns whether this many records of this total size are too many for a page. A single record
+/// always fits.
 pub(super) fn is_overfull(count: usize, limit: usize, bytes: usize, bytes_max: usize) -> bool {
     count > limit || (count > 1 && bytes > bytes_max)
 }

@@ -1,4 +1,5 @@
-//! A scan: the progress of a search. It reads the windows of all stretches in rounds, a few at a time.
+//! A scan: the progress of a search. It reads the windows of all stretches in rounds, a few at a
+//! time.
 
 use std::collections::VecDeque;
 use std::ops::Range;
@@ -21,11 +22,14 @@ use crate::allowance::Allowance;
 use crate::query::{ClusterQuery, sentence};
 use crate::schema_cache::{SchemaCache, TOO_SLOW};
 
-/// The size of a fetch. For a quick page it shrinks with the number of partitions, so that one round fits into the budget.
+/// The size of a fetch. For a quick page it shrinks with the number of partitions, so that one
+/// round fits into the budget.
 const FETCH_BYTES: Range<usize> = 16 << 10..1 << 20;
-/// The size of a window in a search without a budget. The last fetch of a window reads beyond its end, so large ones waste less.
+/// The size of a window in a search without a budget. The last fetch of a window reads beyond its
+/// end, so large ones waste less.
 const WINDOW_BYTES: usize = 32 << 20;
-/// The time that a window should take. Windows of a slow disk or network are smaller, so that a search keeps reporting its progress.
+/// The time that a window should take. Windows of a slow disk or network are smaller, so that a
+/// search keeps reporting its progress.
 const WINDOW_TIME: Duration = Duration::from_millis(250);
 /// The factor by which a window may have more offsets than the one before it.
 const GROWTH_MAX: f64 = 16.0;
@@ -36,7 +40,8 @@ const CONCURRENT_HEADROOM_BYTES: usize = 24 << 20;
 /// The time after which a scan without a budget ends its turn.
 const TURN_TIME: Duration = Duration::from_millis(400);
 
-/// Limits the scans without a budget that read at once, and with them the memory for fetches. Those of one user take turns.
+/// Limits the scans without a budget that read at once, and with them the memory for fetches. Those
+/// of one user take turns.
 static READING: TenantLimiter = TenantLimiter::new(4, 1);
 
 /// The point at which a scan ends.
@@ -57,7 +62,8 @@ pub(crate) struct Scan {
     goal: Goal,
     reader: Arc<Reader>,
     cursors: Vec<Cursor>,
-    /// The indexes of the cursors that wait for their next window: first stretches, and second ones.
+    /// The indexes of the cursors that wait for their next window: first stretches, and second
+    /// ones.
     queues: [VecDeque<usize>; 2],
     page: Page,
     pub(crate) tally: Tally,
@@ -141,7 +147,8 @@ impl Scan {
         }
     }
 
-    /// Extends the axis of the histogram to the time range of the search. A range without an end reaches until `now`.
+    /// Extends the axis of the histogram to the time range of the search. A range without an end
+    /// reaches until `now`.
     pub(crate) fn chart_range(&mut self, now: TimestampMs) {
         let times = self.search.filter.times;
         let last = times.to.map(|to| TimestampMs(to.get() - 1)).or(times.from.map(|_| now));
@@ -150,15 +157,18 @@ impl Scan {
         }
     }
 
-    /// Waits for the user's turn, and advances until that ends. The caller must wait for [`Self::throttle`] before the next turn.
+    /// Waits for the user's turn, and advances until that ends. The caller must wait for
+    /// [`Self::throttle`] before the next turn.
     pub(crate) async fn take_turn(&mut self, inquiry: &ClusterQuery) {
         let _permit = READING.acquire(self.reader.user.tenant()).await;
         self.advance(inquiry, Instant::now() + TURN_TIME).await;
     }
 
-    /// Reads windows until the goal is reached, but begins none after the deadline. Problems become notes of the inquiry.
+    /// Reads windows until the goal is reached, but begins none after the deadline. Problems become
+    /// notes of the inquiry.
     ///
-    /// A scan without a budget also stops when a quota throttles it, so that its owner can wait without holding a turn.
+    /// A scan without a budget also stops when a quota throttles it, so that its owner can wait
+    /// without holding a turn.
     pub(super) async fn advance(&mut self, inquiry: &ClusterQuery, deadline: Instant) {
         let mut running = FuturesUnordered::new();
         let mut has_time = true;
@@ -262,7 +272,8 @@ impl Scan {
                 cursor.rest.offsets.start = start.min(cursor.rest.offsets.end);
                 Some(format!("The oldest records of {} were deleted during the search.", of.topic))
             }
-            // Either a quota has withheld the records, or the log has been truncated since the search began.
+            // Either a quota has withheld the records, or the log has been truncated since the
+            // search began.
             Outcome::Read(window, _) if window.reached == window.offsets.start => {
                 self.throttle = window.throttle;
                 cursor.has_failed = window.throttle.is_zero();
@@ -280,7 +291,8 @@ impl Scan {
         let cursor = &mut self.cursors[index];
         let Range { start, end } = window.offsets;
         if self.search.newest_first && window.reached < end {
-            // The newest records of the window were not reached, so a smaller window must take its place.
+            // The newest records of the window were not reached, so a smaller window must take its
+            // place.
             cursor.span = (window.reached - start).min(end - window.reached);
             return None;
         }
@@ -339,9 +351,11 @@ async fn log_start(cluster: &Cluster, of: &TopicPartition) -> Option<i64> {
     Some(listed.ok()?.remove(of)?.ok()?.offset?.get())
 }
 
-/// Returns the number of offsets with which the next window has the right size, if its records are like those of this one.
+/// Returns the number of offsets with which the next window has the right size, if its records are
+/// like those of this one.
 fn next_span(reader: &Reader, window: &Window, took: Duration) -> i64 {
-    // Aborted records are fetched but not scanned, whereas the last fetch may be mostly outside the window.
+    // Aborted records are fetched but not scanned, whereas the last fetch may be mostly outside the
+    // window.
     let fetched = window.fetched_bytes.saturating_sub(reader.fetch_bytes);
     let used = window.tally.bytes.max(fetched).max(1) as f64;
     let in_time =

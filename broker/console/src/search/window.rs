@@ -1,10 +1,12 @@
 //! A window: some offsets of one partition, which a scan reads in one step.
 //!
-//! A log can only be read forwards. A search for the newest records therefore moves backwards from window to window, and reads each one
-//! from its start. While a worker matches the records of one fetch, the next fetch is already under way.
+//! A log can only be read forwards. A search for the newest records therefore moves backwards from
+//! window to window, and reads each one from its start. While a worker matches the records of one
+//! fetch, the next fetch is already under way.
 //!
-//! A worker cannot wait for the schema registry. From the first framed record on, it therefore only collects the records. Their schemas
-//! are then looked up, and a second job decodes and compares them. A match is kept as it was written.
+//! A worker cannot wait for the schema registry. From the first framed record on, it therefore only
+//! collects the records. Their schemas are then looked up, and a second job decodes and compares
+//! them. A match is kept as it was written.
 
 use std::collections::VecDeque;
 use std::ops::Range;
@@ -34,7 +36,8 @@ const JOB_BYTES: usize = 4 << 20;
 const WAITING_MAX: usize = 8192;
 /// The time for which they wait.
 const LOOKUP_TIME: Duration = Duration::from_secs(2);
-/// The time after which a window ends early, if it is spent on decoding. The size of a record says little about that cost.
+/// The time after which a window ends early, if it is spent on decoding. The size of a record says
+/// little about that cost.
 const DECODE_TIME: Duration = Duration::from_millis(500);
 
 /// The way in which all windows of a scan are read.
@@ -45,7 +48,8 @@ pub(super) struct Reader {
     pub(super) user: Allowance,
     pub(super) workers: &'static Workers,
     pub(super) fetch_bytes: usize,
-    /// The size that a window should have. One that turns out twice as large is not read to its end.
+    /// The size that a window should have. One that turns out twice as large is not read to its
+    /// end.
     pub(super) window_bytes: usize,
 }
 
@@ -102,8 +106,8 @@ pub(crate) struct Tally {
 }
 
 impl Reader {
-    /// Reads a window to its end, unless it is too large or its partition has no more records. Returns `None` if the tenant has no room
-    /// for its first batch.
+    /// Reads a window to its end, unless it is too large or its partition has no more records.
+    /// Returns `None` if the tenant has no room for its first batch.
     pub(super) async fn read(
         &self,
         of: &TopicPartition,
@@ -134,7 +138,8 @@ impl Reader {
         }
     }
 
-    /// Returns `None` if the broker has sent a large batch, for which the tenant has no room. Its size is unknown until it arrives.
+    /// Returns `None` if the broker has sent a large batch, for which the tenant has no room. Its
+    /// size is unknown until it arrives.
     async fn fetch(&self, of: &TopicPartition, from: i64) -> Result<Option<Fetched>, Error> {
         let mut reservation = self.user.charge_step(self.fetch_bytes);
         let fetch = || Peek::fetch(&self.cluster, of, Offset(from), self.fetch_bytes as i32);
@@ -172,7 +177,8 @@ impl Reader {
         }
     }
 
-    /// Looks up the schemas of the waiting records, and matches them. `next` is the offset after them.
+    /// Looks up the schemas of the waiting records, and matches them. `next` is the offset after
+    /// them.
     async fn decode(&self, mut window: Window, next: Offset) -> Result<Window, Error> {
         let decoder = self.schemas.decoder_for(&window.waiting, &self.user, LOOKUP_TIME).await;
         window.lacks_schemas |= decoder.is_none();
@@ -262,7 +268,8 @@ impl Window {
         has_more
     }
 
-    /// Matches the waiting records. If the time runs out, the window ends after the last one that was compared.
+    /// Matches the waiting records. If the time runs out, the window ends after the last one that
+    /// was compared.
     fn sift_waiting(&mut self, decoder: Option<&Decoder>, mut next: Offset) {
         let deadline = Instant::now() + self.decode_time;
         for (index, record) in std::mem::take(&mut self.waiting).into_iter().enumerate() {

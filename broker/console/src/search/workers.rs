@@ -1,4 +1,5 @@
-//! Workers: the threads that match and decode records, so that the threads that serve clients never do.
+//! Workers: the threads that match and decode records, so that the threads that serve clients never
+//! do.
 
 use std::num::NonZero;
 use std::sync::LazyLock;
@@ -23,7 +24,8 @@ pub(super) static STREAM_WORKERS: LazyLock<Workers> = LazyLock::new(|| {
 pub(crate) struct Workers(TenantLimiter);
 
 impl Workers {
-    /// Returns `None` if the work panics. The work keeps its permit until it ends, even if its caller has given up on it.
+    /// Returns `None` if the work panics. The work keeps its permit until it ends, even if its
+    /// caller has given up on it.
     pub(crate) async fn run<T: Send + 'static>(
         &self,
         user: &Allowance,

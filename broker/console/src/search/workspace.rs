@@ -1,8 +1,10 @@
-//! A workspace: the memory in which a window decompresses and matches records. It is charged before it is used.
+//! A workspace: the memory in which a window decompresses and matches records. It is charged before
+//! it is used.
 //!
-//! The size of a batch is unknown until it has been decompressed. So a window first allows a small size, and pauses before a larger batch.
-//! It then waits for the broker's only large workspace. It keeps that only for the records of one fetch, and never while it waits for
-//! a visitor or for another fetch.
+//! The size of a batch is unknown until it has been decompressed. So a window first allows a small
+//! size, and pauses before a larger batch. It then waits for the broker's only large workspace. It
+//! keeps that only for the records of one fetch, and never while it waits for a visitor or for
+//! another fetch.
 
 use client::consumer::Peek;
 use server::scheduling::{Permit, Reservation, TenantLimiter};
@@ -40,7 +42,8 @@ impl Workspace {
         self.end_job(match_bytes);
     }
 
-    /// Charges a job that reads this many bytes and one more batch, and copies its matches. Limits the batches of its fetch accordingly.
+    /// Charges a job that reads this many bytes and one more batch, and copies its matches. Limits
+    /// the batches of its fetch accordingly.
     pub(super) fn begin_job(&mut self, peek: &mut Peek, job_bytes: usize, match_bytes: usize) {
         peek.pause_above(self.large.is_none().then_some(BATCH_BYTES));
         let batch_bytes = self.batch_bytes();

@@ -71,8 +71,8 @@ pub(super) fn create_one(
     Ok(())
 }
 
-/// Checks an entry. As in Kafka, an entry may have a host name instead of an IP address, or an operation that does not apply to the
-/// resource. Such an entry never matches.
+/// Checks an entry. As in Kafka, an entry may have a host name instead of an IP address, or an
+/// operation that does not apply to the resource. Such an entry never matches.
 fn check(pattern: &ResourcePattern, entry: &AclEntry) -> Result<(), String> {
     let ResourcePattern { resource, name, .. } = pattern;
     let AclEntry { principal, host, .. } = entry;

@@ -7,7 +7,8 @@
 //!                                └──────────────────────────┴────────────────────────────┘
 //! ```
 //!
-//! An active broker reports when its disks are not writable. It then leads only if no other replica can ([`super::leaders`]).
+//! An active broker reports when its disks are not writable. It then leads only if no other replica
+//! can ([`super::leaders`]).
 //!
 //! A standalone broker may register as active at once, since it has no leader to catch up with.
 
@@ -37,7 +38,8 @@ pub struct RegisterBroker {
     pub cluster_id: Option<Arc<str>>,
     /// A random id, different for each process.
     pub incarnation: Uuid,
-    /// The ids of its log directories (KIP-858). They distinguish a restarted broker from another one with the same `node.id`.
+    /// The ids of its log directories (KIP-858). They distinguish a restarted broker from another
+    /// one with the same `node.id`.
     pub log_dirs: Vec<Uuid>,
     /// The addresses of its listeners.
     pub endpoints: Vec<Endpoint>,
@@ -128,7 +130,8 @@ impl Controller {
             Some(before) if is_emptied(&before, &log_dirs) => {
                 settle(ClusterEvent::Emptied(id), draft)
             }
-            // A broker that was unregistered may also have lost its page cache, so treat it as restarted.
+            // A broker that was unregistered may also have lost its page cache, so treat it as
+            // restarted.
             _ => settle(ClusterEvent::Restarted(id), draft),
         }
         Ok(epoch)
@@ -154,7 +157,8 @@ impl Controller {
         let Some(before) = draft.image().brokers().get(request.id) else {
             return Ok(());
         };
-        // Only one process at a time can lock the log dirs, so a shared log dir proves that the previous process has ended.
+        // Only one process at a time can lock the log dirs, so a shared log dir proves that the
+        // previous process has ended.
         let is_another = before.incarnation != request.incarnation
             && !before.log_dirs.iter().any(|dir| request.log_dirs.contains(dir));
         if is_another && !before.fenced && self.sessions.is_alive(now.instant, request.id) {
@@ -186,9 +190,9 @@ impl Controller {
         Ok(())
     }
 
-    /// Extends the session of a broker as soon as its heartbeat arrives, even during a commit. Returns `None` if the
-    /// heartbeat needs a decision and must be handled like any other request. A reply returned here changes nothing,
-    /// and depends only on the `committed` image.
+    /// Extends the session of a broker as soon as its heartbeat arrives, even during a commit.
+    /// Returns `None` if the heartbeat needs a decision and must be handled like any other request.
+    /// A reply returned here changes nothing, and depends only on the `committed` image.
     pub fn hear(
         &mut self,
         now: Now,
@@ -254,7 +258,8 @@ impl Controller {
         Status { fenced, shutting_down, read_only }
     }
 
-    /// Fences a broker whose process has ended. The epoch check prevents fencing a newer process of that broker.
+    /// Fences a broker whose process has ended. The epoch check prevents fencing a newer process of
+    /// that broker.
     pub(super) fn fence_dead_broker(
         &mut self,
         request: BrokerGone,
@@ -266,7 +271,8 @@ impl Controller {
         Ok(())
     }
 
-    /// Fences the brokers whose session has expired. A standalone broker sends no heartbeats and is never fenced: nothing could replace it.
+    /// Fences the brokers whose session has expired. A standalone broker sends no heartbeats and is
+    /// never fenced: nothing could replace it.
     pub(super) fn fence_expired_brokers(&mut self, now: Now, draft: &mut Draft) {
         let has_others = draft.image().brokers().len() > 1;
         for id in self.sessions.expire(now.instant).into_iter().filter(|_| has_others) {

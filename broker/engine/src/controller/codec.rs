@@ -1,7 +1,7 @@
 //! Encodes the types that the controller's requests and replies share, for transport between nodes.
 //!
-//! Requests use the same codec as the metadata records. The field order of each request is declared next to its struct. The enclosing
-//! message carries the version number.
+//! Requests use the same codec as the metadata records. The field order of each request is declared
+//! next to its struct. The enclosing message carries the version number.
 
 use protocol::{ConfigOperation, ErrorCode};
 

@@ -1,4 +1,5 @@
-//! Completes [reassignments](super::reassignments): removes the old replicas once the new ones are in sync and alive.
+//! Completes [reassignments](super::reassignments): removes the old replicas once the new ones are
+//! in sync and alive.
 
 use protocol::ids::{LeaderEpoch, NodeId, PartitionIndex, TopicId};
 use protocol::replication::required_in_sync;
@@ -8,7 +9,8 @@ use super::eligible::{Next, eligible};
 use super::handovers;
 use crate::metadata::{Anomaly, LeaderChange, Partition, PartitionChangeRecord, Reassignment};
 
-/// Finishes the reassignments of all partitions that are ready, after a change of `min.insync.replicas`.
+/// Finishes the reassignments of all partitions that are ready, after a change of
+/// `min.insync.replicas`.
 pub(super) fn finish_all(draft: &mut Draft) {
     let image = draft.image().clone();
     for (topic, index, _) in image.topics().with_anomaly(Anomaly::Reassigning) {
@@ -16,7 +18,8 @@ pub(super) fn finish_all(draft: &mut Draft) {
     }
 }
 
-/// Removes the old replicas of a reassignment if all new ones are in sync and alive, and enough complete replicas remain.
+/// Removes the old replicas of a reassignment if all new ones are in sync and alive, and enough
+/// complete replicas remain.
 pub(super) fn finish(topic: TopicId, index: PartitionIndex, draft: &mut Draft) {
     let Some((name, partition)) = &draft.partition(topic, index) else { return };
     if partition.reassignment.is_none() {
@@ -25,8 +28,8 @@ pub(super) fn finish(topic: TopicId, index: PartitionIndex, draft: &mut Draft) {
     let Reassignment { adding, removing } = &partition.reassignment;
     let isr = without(&partition.isr, removing);
     let replicas = without(&partition.replicas, removing);
-    // Count only live replicas: a dead one stays in the ISR until the leader removes it, and the old replicas may hold
-    // the only other copies of the data.
+    // Count only live replicas: a dead one stays in the ISR until the leader removes it, and the
+    // old replicas may hold the only other copies of the data.
     let alive = |id: &&NodeId| draft.can_lead(**id, (topic, index));
     let confirmed: Vec<&NodeId> = isr.iter().filter(alive).collect();
     let required = draft.topic_rules(name).min_insync_replicas;
@@ -62,8 +65,9 @@ pub(super) fn finish(topic: TopicId, index: PartitionIndex, draft: &mut Draft) {
     });
 }
 
-/// Returns how many of the `target` remaining replicas must be in sync before the others are deleted, whatever `min.insync.replicas` says.
-/// The state of those others does not matter: one that has just left the ISR for a restart may still be the second-best copy.
+/// Returns how many of the `target` remaining replicas must be in sync before the others are
+/// deleted, whatever `min.insync.replicas` says. The state of those others does not matter: one
+/// that has just left the ISR for a restart may still be the second-best copy.
 fn required_copies(partition: &Partition, target: usize) -> usize {
     if partition.reassignment.removing.is_empty() {
         0
@@ -74,7 +78,8 @@ fn required_copies(partition: &Partition, target: usize) -> usize {
     }
 }
 
-/// Returns the new leadership, or `None` if it does not change. Removing a replica bumps the epoch: see [`super::reassignments`].
+/// Returns the new leadership, or `None` if it does not change. Removing a replica bumps the epoch:
+/// see [`super::reassignments`].
 pub(super) fn next_leadership(
     partition: &Partition,
     replicas: &[NodeId],

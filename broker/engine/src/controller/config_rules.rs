@@ -8,10 +8,11 @@ use protocol::ConfigOperation;
 use super::ApiError;
 use crate::metadata::{ConfigResource, ConfigValues};
 
-/// The rules of configuration keys. They must be pure: the same arguments always give the same result.
+/// The rules of configuration keys. They must be pure: the same arguments always give the same
+/// result.
 pub trait ConfigRules: fmt::Debug + Send + Sync {
-    /// Applies `change` to a key whose value is `current`. Returns the new value, or `None` if the key is unset. Errors
-    /// name the key.
+    /// Applies `change` to a key whose value is `current`. Returns the new value, or `None` if the
+    /// key is unset. Errors name the key.
     fn apply(
         &self,
         resource: &ConfigResource,
@@ -19,10 +20,12 @@ pub trait ConfigRules: fmt::Debug + Send + Sync {
         current: Option<&str>,
     ) -> Result<Option<Arc<str>>, ApiError>;
 
-    /// Checks whether `values`, each valid on its own, are consistent as the whole configuration of `resource`.
+    /// Checks whether `values`, each valid on its own, are consistent as the whole configuration of
+    /// `resource`.
     fn check(&self, resource: &ConfigResource, values: &ConfigValues) -> Result<(), ApiError>;
 
-    /// Returns the keys that keep their values in `held`, although a request sets these keys and values.
+    /// Returns the keys that keep their values in `held`, although a request sets these keys and
+    /// values.
     fn pinned_by(&self, _held: &ConfigValues, _set: &[(&str, &str)]) -> Vec<&'static str> {
         Vec::new()
     }
@@ -52,7 +55,8 @@ impl ConfigChange {
 /// The settings of a topic on which the controller's decisions depend.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct TopicRules {
-    /// `unclean.leader.election.enable`: true if a replica that lacks acknowledged records may lead as a last resort.
+    /// `unclean.leader.election.enable`: true if a replica that lacks acknowledged records may lead
+    /// as a last resort.
     pub allows_unclean: bool,
     /// `min.insync.replicas`.
     pub min_insync_replicas: i32,

@@ -1,8 +1,8 @@
 //! Dynamic configuration of topics, brokers, groups and client metrics.
 //!
-//! The meaning of the keys is defined elsewhere: [`super::ConfigRules`], implemented by `config`, computes the result of a
-//! change, and checks whether the keys of a resource are consistent. The controller has to call it, because APPEND and
-//! SUBTRACT depend on the current state.
+//! The meaning of the keys is defined elsewhere: [`super::ConfigRules`], implemented by `config`,
+//! computes the result of a change, and checks whether the keys of a resource are consistent. The
+//! controller has to call it, because APPEND and SUBTRACT depend on the current state.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

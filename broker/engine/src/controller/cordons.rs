@@ -1,7 +1,8 @@
 //! Cordons: brokers whose log dirs are all cordoned get no new replicas (KIP-1066).
 //!
-//! The controller sees a dynamic `cordoned.log.dirs=*` in its own image. It knows neither the paths of a broker's dirs nor its
-//! configuration file, so in the other cases the broker reports the cordon. Reports are soft state, and are repeated.
+//! The controller sees a dynamic `cordoned.log.dirs=*` in its own image. It knows neither the paths
+//! of a broker's dirs nor its configuration file, so in the other cases the broker reports the
+//! cordon. Reports are soft state, and are repeated.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -13,14 +14,16 @@ use super::{ApiError, Controller, assignment};
 use crate::metadata::codec::structs;
 use crate::metadata::{Broker, ConfigRecord, ConfigResource};
 
-/// A broker's report that all its log dirs are cordoned. It is valid until the broker restarts or its setting changes.
+/// A broker's report that all its log dirs are cordoned. It is valid until the broker restarts or
+/// its setting changes.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct BrokerCordoned {
     /// The broker.
     pub id: NodeId,
     /// Its broker epoch.
     pub epoch: i64,
-    /// The dynamic value of `cordoned.log.dirs` that it has applied; `None` if the cordon is in its configuration file.
+    /// The dynamic value of `cordoned.log.dirs` that it has applied; `None` if the cordon is in its
+    /// configuration file.
     pub setting: Option<String>,
 }
 
@@ -71,7 +74,8 @@ pub(super) fn check<'a>(
     }
 }
 
-/// Lifts the cordon of a broker that is removed, so that a later broker with the same id gets replicas.
+/// Lifts the cordon of a broker that is removed, so that a later broker with the same id gets
+/// replicas.
 pub(super) fn forget(id: NodeId, draft: &mut Draft) {
     let resource = ConfigResource::broker(id);
     if draft.image().configs().value(&resource, cordon::KEY).is_some() {

@@ -1,7 +1,8 @@
 //! The deletion of topics, at once or by way of the [trash](crate::metadata::Trash).
 //!
-//! A topic returns from the trash with its ISR, like a topic whose brokers were all down. A broker that has lost its copy meanwhile
-//! reports that before it creates a log, and therefore never leads without the records.
+//! A topic returns from the trash with its ISR, like a topic whose brokers were all down. A broker
+//! that has lost its copy meanwhile reports that before it creates a log, and therefore never leads
+//! without the records.
 
 use std::sync::Arc;
 
@@ -24,7 +25,8 @@ pub struct DeleteTopics {
     pub topics: Vec<TopicRef>,
 }
 
-/// A request to delete topics so that they can be undeleted. Internal topics and the copies of a link are deleted for good.
+/// A request to delete topics so that they can be undeleted. Internal topics and the copies of a
+/// link are deleted for good.
 #[derive(Clone, Debug, PartialEq)]
 pub struct TrashTopics {
     /// The topics. Each succeeds or fails on its own.
@@ -58,11 +60,13 @@ pub struct RestoreTopic {
 /// A request to erase topics in the trash. The reply lists those that were there.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PurgeTopics {
-    /// The topics, each with the time of its deletion, so that a late request cannot erase a topic that was deleted again.
+    /// The topics, each with the time of its deletion, so that a late request cannot erase a topic
+    /// that was deleted again.
     pub topics: Vec<(TopicId, TimestampMs)>,
 }
 
-/// A broker needs the room of its copies of deleted topics. A topic is purged if that would leave a partition without a complete copy.
+/// A broker needs the room of its copies of deleted topics. A topic is purged if that would leave a
+/// partition without a complete copy.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DropCopies {
     /// The broker.
@@ -71,7 +75,8 @@ pub struct DropCopies {
     pub topics: Vec<(TopicId, TimestampMs)>,
 }
 
-/// A coordinator has ended a transaction whose markers [some topics lack](crate::metadata::Image::lacking_marker).
+/// A coordinator has ended a transaction whose markers [some topics
+/// lack](crate::metadata::Image::lacking_marker).
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct KeepMarkers {
     /// Each name in the transaction that such a topic had, with its marker.
@@ -136,7 +141,8 @@ impl Controller {
         let id = topic.id;
         links::check_deletable(topic, image)?;
         super::check_not_registry_topic(&name, "delete the topic", image)?;
-        // A copy gets its settings from the link's source, so an operator could not remove its protection here.
+        // A copy gets its settings from the link's source, so an operator could not remove its
+        // protection here.
         if draft.topic_rules(&name).is_protected && !image.links().is_copy(id) {
             let message = format!(
                 "topic {name} has deletion.protection=true; remove that setting before you delete it"
@@ -144,7 +150,8 @@ impl Controller {
             return Err(ApiError::new(ErrorCode::PolicyViolation, message));
         }
         let can_return = !name.is_internal() && image.links().topic(id).is_none();
-        // The time identifies a deletion, so it must differ from the last one, whatever the clocks say.
+        // The time identifies a deletion, so it must differ from the last one, whatever the clocks
+        // say.
         let earliest = TimestampMs(image.trash().deleted_at(id).map_or(0, TimestampMs::get) + 1);
         let epoch = topic
             .partitions

@@ -35,7 +35,8 @@ impl Draft {
         }
     }
 
-    /// Returns the condition of a replica, or `None` if its broker is gone, fenced or shutting down.
+    /// Returns the condition of a replica, or `None` if its broker is gone, fenced or shutting
+    /// down.
     pub(super) fn condition(&self, id: NodeId, key: Key) -> Option<Condition> {
         let broker = self.image.brokers().get(id).filter(|broker| broker.may_lead())?;
         Some(self.conditions.of(broker, key))
@@ -51,7 +52,8 @@ impl Draft {
         self.live.insert(id);
     }
 
-    /// Returns whether the broker is known to be alive now. A valid session is not enough, since it outlasts a crash by seconds.
+    /// Returns whether the broker is known to be alive now. A valid session is not enough, since it
+    /// outlasts a crash by seconds.
     pub(super) fn is_live(&self, id: NodeId) -> bool {
         self.live.contains(&id)
     }
@@ -82,8 +84,8 @@ impl Draft {
         &self.image
     }
 
-    /// Returns a partition with the name of its topic. Holding the topic or the image instead would make [`Self::add`] copy the
-    /// topic's list of partitions for each change.
+    /// Returns a partition with the name of its topic. Holding the topic or the image instead would
+    /// make [`Self::add`] copy the topic's list of partitions for each change.
     pub(super) fn partition(
         &self,
         topic: TopicId,
@@ -129,8 +131,8 @@ impl Draft {
     }
 }
 
-/// Panics if the record reuses producer ids or a broker epoch, undoes the switch of a link, or names
-/// a successor that is not a follower.
+/// Panics if the record reuses producer ids or a broker epoch, undoes the switch of a link, or
+/// names a successor that is not a follower.
 fn check_record(record: &Record, image: &Image) {
     match record {
         Record::ProducerIds(ids) => {

@@ -1,4 +1,5 @@
-//! Duplicates: items that a request contains more than once. Every occurrence is rejected, since it is unclear which was meant.
+//! Duplicates: items that a request contains more than once. Every occurrence is rejected, since it
+//! is unclear which was meant.
 
 use std::collections::BTreeSet;
 

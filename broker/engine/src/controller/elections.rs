@@ -14,7 +14,8 @@ use crate::machine::Instant;
 use crate::metadata::codec::structs;
 use crate::metadata::{Anomaly, LeaderChange, Partition, Topic};
 
-/// The number of balancing intervals for which a broker is passed over after it could not replicate.
+/// The number of balancing intervals for which a broker is passed over after it could not
+/// replicate.
 const SUSPENDED_INTERVALS: u32 = 12;
 
 /// A request to elect the preferred leaders.
@@ -29,7 +30,8 @@ pub struct ElectLeaders {
 pub struct UncleanElections {
     /// The partitions.
     pub partitions: Vec<UncleanElection>,
-    /// True for automatic elections, in which only topics with `unclean.leader.election.enable` are affected.
+    /// True for automatic elections, in which only topics with `unclean.leader.election.enable` are
+    /// affected.
     pub only_if_enabled: bool,
 }
 
@@ -91,7 +93,8 @@ impl Controller {
         partitions.into_iter().map(elect).collect()
     }
 
-    /// Periodically returns leadership to the preferred replicas, which placement spreads evenly over the brokers.
+    /// Periodically returns leadership to the preferred replicas, which placement spreads evenly
+    /// over the brokers.
     pub(super) fn balance_leaders(&mut self, now: Instant, draft: &mut Draft) {
         if self.balance_at.take_if(|at| *at <= now).is_none() {
             return;
@@ -105,8 +108,9 @@ impl Controller {
         }
     }
 
-    /// Keeps balancing from returning leaderships to a broker that its followers could not fetch from.
-    /// Nothing shows that the fault has ended until it leads again, and each try may cost records.
+    /// Keeps balancing from returning leaderships to a broker that its followers could not fetch
+    /// from. Nothing shows that the fault has ended until it leads again, and each try may cost
+    /// records.
     pub(super) fn suspend_balancing_to(&mut self, id: NodeId, now: Instant) {
         if let Some(interval) = self.options.balance_interval {
             let pause = interval.saturating_mul(SUSPENDED_INTERVALS);
@@ -122,7 +126,8 @@ impl Controller {
 }
 
 impl Election {
-    /// Returns whether the election waits for the leader to hand over. The controller completes it later.
+    /// Returns whether the election waits for the leader to hand over. The controller completes it
+    /// later.
     pub fn is_pending(&self) -> bool {
         self.outcome.as_ref().is_err_and(|why| why.code == ErrorCode::RequestTimedOut)
     }
@@ -233,7 +238,8 @@ fn elect_unclean(
         let message = "no live replica has reported its log end offset";
         return Err(ApiError::new(ErrorCode::EligibleLeadersNotAvailable, message));
     };
-    // The records that the new leader lacks are abandoned, so replicas that have them are no longer eligible.
+    // The records that the new leader lacks are abandoned, so replicas that have them are no longer
+    // eligible.
     Ok(Settled {
         isr: [leader].into(),
         leader: Some(leader),

@@ -1,8 +1,9 @@
 //! Eligible replicas: those that may lead if no in-sync replica is alive (KIP-966).
 //!
-//! While the ISR is smaller than `min.insync.replicas`, no `acks=all` write is acknowledged and the high watermark does not
-//! advance. A replica that leaves the ISR at that point keeps every committed record. The leader learns the eligible replicas
-//! from the same record that removes them from the ISR, so brokers cannot disagree about them, even if configured differently.
+//! While the ISR is smaller than `min.insync.replicas`, no `acks=all` write is acknowledged and the
+//! high watermark does not advance. A replica that leaves the ISR at that point keeps every
+//! committed record. The leader learns the eligible replicas from the same record that removes them
+//! from the ISR, so brokers cannot disagree about them, even if configured differently.
 
 use std::sync::Arc;
 
@@ -46,8 +47,8 @@ pub(super) fn eligible(
     replicas.iter().copied().filter(|id| has_all(id) && !isr.contains(id)).collect()
 }
 
-/// Clears the eligible replicas if a change of `min.insync.replicas` makes the ISR large enough. Records can then be
-/// committed without those replicas.
+/// Clears the eligible replicas if a change of `min.insync.replicas` makes the ISR large enough.
+/// Records can then be committed without those replicas.
 pub(super) fn review(draft: &mut Draft) {
     let image = draft.image().clone();
     for (topic, index, partition) in image.topics().with_anomaly(Anomaly::HasEligible) {

@@ -1,7 +1,8 @@
 //! Failures: replicas that cannot do their job although their broker is alive.
 //!
-//! Whatever the cause, a broker reports the [`Condition`] of such replicas, and repeats the report while it holds. Reports are soft
-//! state. A new controller may therefore elect such a replica, which then refuses to lead until its next report has arrived.
+//! Whatever the cause, a broker reports the [`Condition`] of such replicas, and repeats the report
+//! while it holds. Reports are soft state. A new controller may therefore elect such a replica,
+//! which then refuses to lead until its next report has arrived.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -25,8 +26,8 @@ pub enum Condition {
     Healthy,
     /// Its broker is about to stop. It may still wait for share groups.
     Stopping,
-    /// Its broker stops as soon as it has handed over. Only one broker at a time has this condition,
-    /// so that two which stop together do not hand over to each other.
+    /// Its broker stops as soon as it has handed over. Only one broker at a time has this
+    /// condition, so that two which stop together do not hand over to each other.
     ShuttingDown,
     /// Its disk has room only for the internal topics. It serves readers, and deletes records.
     Full,
@@ -34,11 +35,13 @@ pub enum Condition {
     Unreachable,
     /// It is [unverified](crate::partition::UnverifiedReason), and must not lead.
     Unverified,
-    /// It can do nothing: its disk hangs or has failed (KIP-112), its log cannot be opened, or a thread has panicked under its lock.
+    /// It can do nothing: its disk hangs or has failed (KIP-112), its log cannot be opened, or a
+    /// thread has panicked under its lock.
     Failed,
 }
 
-/// A broker's list of its unhealthy replicas. It replaces the previous list, and expires unless it is repeated.
+/// A broker's list of its unhealthy replicas. It replaces the previous list, and expires unless it
+/// is repeated.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ReplicaConditions {
     /// The broker.
@@ -51,8 +54,9 @@ pub struct ReplicaConditions {
     pub stalled_leaders: Vec<(NodeId, i64)>,
 }
 
-/// A report that some of a broker's replicas lack records: a disk was replaced or restored from a backup, or files are missing or
-/// damaged. The controller then no longer assumes that these replicas have every acknowledged record.
+/// A report that some of a broker's replicas lack records: a disk was replaced or restored from a
+/// backup, or files are missing or damaged. The controller then no longer assumes that these
+/// replicas have every acknowledged record.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ReplicasLost {
     /// The broker.
@@ -109,7 +113,8 @@ impl Conditions {
         self.reported(broker, key).map_or(of_broker, |reported| of_broker.max(reported))
     }
 
-    /// Returns [`Condition::Stopping`] or [`Condition::ShuttingDown`] for a broker that is about to stop.
+    /// Returns [`Condition::Stopping`] or [`Condition::ShuttingDown`] for a broker that is about to
+    /// stop.
     pub(super) fn stage_of_stop(&self, broker: &Broker) -> Option<Condition> {
         let (epoch, stage) = self.stopping.get(&broker.id)?;
         (*epoch == broker.epoch).then_some(*stage)
@@ -172,7 +177,8 @@ impl Controller {
     }
 }
 
-/// Drops the reports that were not repeated. A delayed report may have overtaken the one that ended it.
+/// Drops the reports that were not repeated. A delayed report may have overtaken the one that ended
+/// it.
 pub(super) fn expire_reports(now: Now, draft: &mut Draft) {
     for (id, report) in draft.conditions.reports.clone() {
         if report.expiry <= now.instant {

@@ -18,8 +18,9 @@ use crate::metadata::{
 pub struct Bootstrap {
     /// The expected cluster id; `None` accepts any.
     pub cluster_id: Option<Arc<str>>,
-    /// A random id that a new cluster gets if `cluster_id` is `None`. The caller generates it because the controller is deterministic. This
-    /// is the only place where a cluster id is created.
+    /// A random id that a new cluster gets if `cluster_id` is `None`. The caller generates it
+    /// because the controller is deterministic. This is the only place where a cluster id is
+    /// created.
     pub fresh_cluster_id: Arc<str>,
     /// The first users of a new cluster, with their passwords. An existing cluster ignores them,
     /// since they may have been deleted.
@@ -33,7 +34,8 @@ pub struct UpdateFeatures {
     pub updates: Vec<FeatureUpdate>,
     /// True to validate the request without applying it.
     pub validate_only: bool,
-    /// The features that each node supports. Clients leave it empty; the host of the active controller fills it in.
+    /// The features that each node supports. Clients leave it empty; the host of the active
+    /// controller fills it in.
     pub known: Vec<(NodeId, Vec<KnownFeature>)>,
 }
 
@@ -160,7 +162,8 @@ impl Controller {
     }
 }
 
-/// Returns whether `__share_group_state` exists with settings under which it would lose states. A client may have created it.
+/// Returns whether `__share_group_state` exists with settings under which it would lose states. A
+/// client may have created it.
 pub fn has_foreign_state_topic(image: &Image) -> bool {
     image.topic(TopicName::SHARE_GROUP_STATE).is_some_and(|topic| {
         let value = |key| Some(image.configs().of_topic(&topic.name)?.get(key)?.trim());
@@ -170,7 +173,8 @@ pub fn has_foreign_state_topic(image: &Image) -> bool {
     })
 }
 
-/// Refuses a change of `share.version` that would lose the progress of share groups, or their dead letters.
+/// Refuses a change of `share.version` that would lose the progress of share groups, or their dead
+/// letters.
 fn check_share_version(image: &Image, held: i16, level: i16) -> Result<(), ApiError> {
     const DEAD_LETTERS: &str = "errors.deadletterqueue.topic.name";
     let sender = image.configs().iter().find(|(resource, values)| {

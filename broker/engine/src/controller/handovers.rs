@@ -62,8 +62,8 @@ pub(super) fn is_needed(topic: &TopicName, key: Key, partition: &Partition, draf
     condition.is_some_and(|condition| condition <= Condition::Full)
 }
 
-/// Asks the leader to hand over to `successor`. Returns false if no handover [is needed](is_needed),
-/// so that the caller moves the leadership itself.
+/// Asks the leader to hand over to `successor`. Returns false if no handover [is
+/// needed](is_needed), so that the caller moves the leadership itself.
 pub(super) fn begin(key: Key, successor: NodeId, draft: &mut Draft) -> bool {
     let Some((topic, partition)) = draft.partition(key.0, key.1) else { return false };
     if !is_needed(&topic, key, &partition, draft) {

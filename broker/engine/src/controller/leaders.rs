@@ -1,18 +1,21 @@
 //! Leaders: which replica leads a partition when the status of brokers changes.
 //!
-//! The controller chooses leaders, but it does not take a broker out of the ISR just for being silent. A replica can miss acknowledged
-//! records only while the leader is alive, so it is up to the leader to propose removing it ([`super::partitions`]). If all replicas fail
-//! at once, the ISR still names every one of them, and the first to return may lead.
+//! The controller chooses leaders, but it does not take a broker out of the ISR just for being
+//! silent. A replica can miss acknowledged records only while the leader is alive, so it is up to
+//! the leader to propose removing it ([`super::partitions`]). If all replicas fail at once, the ISR
+//! still names every one of them, and the first to return may lead.
 //!
 //! After any change to the brokers, a partition
 //!
-//! 1. is led by the ISR member in the best [`Condition`], preferably by its current leader. An [eligible](super::eligible) replica leads
-//!    if no member can, or if followers cannot reach any. It does not replace a full leader, whose `acks=1` records it would discard.
-//!    A leader that still works is not replaced at once, but asked to [hand over](super::handovers);
-//! 2. drops a replica from its ISR if that replica has lost records ([`ClusterEvent`]), or would hold up the leader;
-//! 3. bumps its leader epoch if the leader has changed, or is the same broker in a new process. A killed process may have
-//!    lost records that had already been fetched but were not on disk yet. The new epoch lets consumers and followers detect
-//!    the loss (KIP-101, KIP-320).
+//! 1. is led by the ISR member in the best [`Condition`], preferably by its current leader. An
+//!    [eligible](super::eligible) replica leads if no member can, or if followers cannot reach any.
+//!    It does not replace a full leader, whose `acks=1` records it would discard. A leader that
+//!    still works is not replaced at once, but asked to [hand over](super::handovers);
+//! 2. drops a replica from its ISR if that replica has lost records ([`ClusterEvent`]), or would
+//!    hold up the leader;
+//! 3. bumps its leader epoch if the leader has changed, or is the same broker in a new process. A
+//!    killed process may have lost records that had already been fetched but were not on disk yet.
+//!    The new epoch lets consumers and followers detect the loss (KIP-101, KIP-320).
 
 use std::sync::Arc;
 
@@ -46,7 +49,8 @@ pub(super) enum ClusterEvent {
     Emptied(NodeId),
     /// The broker has reported the condition of its replica.
     Reported(NodeId),
-    /// A new controller has taken over. Its predecessor may have written only some of the records that follow from a change.
+    /// A new controller has taken over. Its predecessor may have written only some of the records
+    /// that follow from a change.
     TakenOver,
 }
 

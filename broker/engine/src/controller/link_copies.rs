@@ -1,4 +1,5 @@
-//! The metadata that a link copies from its source: topics with their configurations, ACLs and quotas.
+//! The metadata that a link copies from its source: topics with their configurations, ACLs and
+//! quotas.
 //!
 //! A broker reads the source and submits what it has found. Each item succeeds or fails on its own.
 
@@ -56,7 +57,8 @@ pub struct CopiedTopics {
     pub problems: Vec<String>,
 }
 
-/// A request to add, change or remove ACL entries and quotas on behalf of a link. The reply lists the problems.
+/// A request to add, change or remove ACL entries and quotas on behalf of a link. The reply lists
+/// the problems.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CopyItems {
     /// The name of the link.
@@ -163,8 +165,8 @@ impl Controller {
         Ok(())
     }
 
-    /// Adds the partitions that an existing topic lacks, and resumes a topic whose stop was temporary.
-    /// Returns whether the topic is still being copied.
+    /// Adds the partitions that an existing topic lacks, and resumes a topic whose stop was
+    /// temporary. Returns whether the topic is still being copied.
     fn follow_topic(
         &self,
         link: &str,
@@ -210,7 +212,8 @@ impl Controller {
         Ok(true)
     }
 
-    /// Replaces the configuration of a topic with the source's. A key that our rules reject is reported, and keeps its value.
+    /// Replaces the configuration of a topic with the source's. A key that our rules reject is
+    /// reported, and keeps its value.
     fn copy_configs(
         &self,
         source: &SourceTopic,
@@ -282,7 +285,8 @@ pub(super) fn check_copied_configs(
     }
 }
 
-/// Returns whether a key refers to the brokers, the racks or the store of one cluster. A link neither follows nor reverts it.
+/// Returns whether a key refers to the brokers, the racks or the store of one cluster. A link
+/// neither follows nor reverts it.
 pub fn is_local_key(key: &str) -> bool {
     key.ends_with(".replication.throttled.replicas")
         || key.ends_with(".placement.constraints")

@@ -1,4 +1,5 @@
-//! Links: their definitions and their states. [`crate::link`] has the preconditions that brokers check.
+//! Links: their definitions and their states. [`crate::link`] has the preconditions that brokers
+//! check.
 
 use std::sync::Arc;
 
@@ -19,7 +20,8 @@ use crate::metadata::{
 /// The maximum number of links. Each has its own tasks and connections on every broker.
 const LINKS_MAX: usize = 16;
 
-/// The highest epoch that a source may impose. The rest of the range is left for later changes of the leader.
+/// The highest epoch that a source may impose. The rest of the range is left for later changes of
+/// the leader.
 const EPOCH_MAX: LeaderEpoch = LeaderEpoch(1 << 30);
 
 /// A reason for a stop that ends when the link selects the topic again.
@@ -55,7 +57,8 @@ pub struct FinishLink {
     pub link: LinkVersion,
 }
 
-/// The version of a link on which a change is based. The change fails if the link has another one by then.
+/// The version of a link on which a change is based. The change fails if the link has another one
+/// by then.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LinkVersion {
     /// The definition.
@@ -82,7 +85,8 @@ impl LinkVersion {
     }
 }
 
-/// A request to stop copying a topic. The stop is permanent, unless its reason is [`NOT_SELECTED`] or [`NOT_ENFORCED`].
+/// A request to stop copying a topic. The stop is permanent, unless its reason is [`NOT_SELECTED`]
+/// or [`NOT_ENFORCED`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct StopLinkedTopic {
     /// The topic.
@@ -91,10 +95,12 @@ pub struct StopLinkedTopic {
     pub reason: Arc<str>,
 }
 
-/// A request to keep the leader epochs of copied partitions above those of the source, or to make that of the registry's topic jump.
+/// A request to keep the leader epochs of copied partitions above those of the source, or to make
+/// that of the registry's topic jump.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RaiseLeaderEpochs {
-    /// The partitions, each with an epoch that its leader epoch must exceed. Ordinary partitions are skipped.
+    /// The partitions, each with an epoch that its leader epoch must exceed. Ordinary partitions
+    /// are skipped.
     pub partitions: Vec<((TopicId, PartitionIndex), LeaderEpoch)>,
 }
 
@@ -191,7 +197,8 @@ pub(super) fn finish(request: &FinishLink, draft: &mut Draft) -> Result<(), ApiE
     for (topic, _) in copies {
         renew_leaders(topic, draft);
         if *topic.name == *TopicName::SCHEMAS {
-            // The source may have assigned schema ids that the copy lacks. The jump makes the registry skip them.
+            // The source may have assigned schema ids that the copy lacks. The jump makes the
+            // registry skip them.
             for (index, partition) in topic.numbered() {
                 raise_epoch(topic.id, index, partition.unused_epoch(), draft);
             }
@@ -220,7 +227,8 @@ pub(super) fn stop_topic(request: StopLinkedTopic, draft: &mut Draft) -> bool {
     true
 }
 
-/// Rejects the deletion of a linked topic, unless it is a stopped copy. If the source still has the topic, the link then copies it again.
+/// Rejects the deletion of a linked topic, unless it is a stopped copy. If the source still has the
+/// topic, the link then copies it again.
 pub(super) fn check_deletable(topic: &Topic, image: &Image) -> Result<(), ApiError> {
     let Some(linked) = image.links().topic(topic.id) else { return Ok(()) };
     let advice = match linked.state {
@@ -250,7 +258,8 @@ fn is_registrys(id: TopicId, image: &Image) -> bool {
     image.topics().by_id(id).is_some_and(|topic| image.is_registry_topic(&topic.name))
 }
 
-/// Starts a new leader epoch in every partition, so that its leader takes the role that the topic's new state requires.
+/// Starts a new leader epoch in every partition, so that its leader takes the role that the topic's
+/// new state requires.
 fn renew_leaders(topic: &Topic, draft: &mut Draft) {
     for (index, partition) in topic.numbered() {
         raise_epoch(topic.id, index, partition.leader_epoch, draft);
@@ -280,8 +289,8 @@ pub fn find_link<'a>(name: &str, image: &'a Image) -> Result<&'a Arc<Link>, ApiE
     })
 }
 
-/// Rejects a local change to a topic that a link manages. `what` names the change, as in "add partitions", and `remedy` names
-/// the command that allows it.
+/// Rejects a local change to a topic that a link manages. `what` names the change, as in "add
+/// partitions", and `remedy` names the command that allows it.
 pub fn check_unlinked(
     topic: &Topic,
     what: &str,

@@ -1,26 +1,29 @@
 //! The controller: the state machine that manages the cluster's metadata.
 //!
-//! Every change to topics, partitions, configuration, brokers and producer ids is a [`Request`] to the active
-//! controller. The controller returns [`Record`]s, which the Raft log persists and every broker applies to its
-//! [`Image`], and a [`Reply`] that is released once they are committed. The controller's persistent state is an image, to which it applies
-//! records before they are committed.
+//! Every change to topics, partitions, configuration, brokers and producer ids is a [`Request`] to
+//! the active controller. The controller returns [`Record`]s, which the Raft log persists and every
+//! broker applies to its [`Image`], and a [`Reply`] that is released once they are committed. The
+//! controller's persistent state is an image, to which it applies records before they are
+//! committed.
 //!
 //! # How a decision is made
 //!
-//! A request is decided on a `Draft`: a cheap copy of the image, to which each record is applied as soon as it is
-//! decided. So the second topic of a request sees the first one, `validate_only` just discards the draft, and each rule
-//! is implemented only once.
+//! A request is decided on a `Draft`: a cheap copy of the image, to which each record is applied as
+//! soon as it is decided. So the second topic of a request sees the first one, `validate_only` just
+//! discards the draft, and each rule is implemented only once.
 //!
 //! # Soft state
 //!
-//! The time of each broker's last heartbeat ([`sessions`]) is kept only in memory. A new active controller therefore gives every
-//! broker a full session. *Fencing*, on the other hand, is stored in a record. The reassignments that wait for a
-//! heartbeat are soft state too: a new controller rechecks all of them.
+//! The time of each broker's last heartbeat ([`sessions`]) is kept only in memory. A new active
+//! controller therefore gives every broker a full session. *Fencing*, on the other hand, is stored
+//! in a record. The reassignments that wait for a heartbeat are soft state too: a new controller
+//! rechecks all of them.
 //!
 //! # Not in this module
 //!
-//! Authorization and the order of fields on the wire (the handlers in `api`), the valid values of configuration keys
-//! ([`ConfigRules`], implemented by `config`), and the election of the active controller (`raft`).
+//! Authorization and the order of fields on the wire (the handlers in `api`), the valid values of
+//! configuration keys ([`ConfigRules`], implemented by `config`), and the election of the active
+//! controller (`raft`).
 
 mod acls;
 mod active;
@@ -112,14 +115,15 @@ use sessions::Sessions;
 /// The controller's configuration.
 #[derive(Clone, Debug)]
 pub struct Options {
-    /// The broker in the controller's own process, if any. Its session starts only with its first heartbeat, because a standalone
-    /// broker sends no heartbeats.
+    /// The broker in the controller's own process, if any. Its session starts only with its first
+    /// heartbeat, because a standalone broker sends no heartbeats.
     pub local: Option<NodeId>,
     /// `num.partitions`: the default number of partitions of a new topic. At least 1.
     pub partitions_default: i32,
     /// `default.replication.factor`: the default replication factor of a new topic. At least 1.
     pub replication_factor_default: i16,
-    /// `offsets.topic.replication.factor`: the replication factor of `__consumer_offsets` once there are enough brokers.
+    /// `offsets.topic.replication.factor`: the replication factor of `__consumer_offsets` once
+    /// there are enough brokers.
     pub offsets_replication_factor: i16,
     /// The same for `__transaction_state`: `transaction.state.log.replication.factor`.
     pub transactions_replication_factor: i16,
@@ -137,7 +141,8 @@ pub struct Options {
     pub balance_interval: Option<Duration>,
     /// The features that every node of the cluster supports, with their levels.
     pub features: Vec<KnownFeature>,
-    /// The initial feature levels if this controller creates the cluster. Other features start at their highest level.
+    /// The initial feature levels if this controller creates the cluster. Other features start at
+    /// their highest level.
     pub first_levels: Vec<(String, i16)>,
 }
 
@@ -184,8 +189,8 @@ pub struct Controller {
 pub enum Input {
     /// A request, with a ticket: an id that its reply also carries.
     Request(Ticket, Request),
-    /// A timer: sessions of brokers may have expired. Also the first input of a new controller, which starts every
-    /// broker's session.
+    /// A timer: sessions of brokers may have expired. Also the first input of a new controller,
+    /// which starts every broker's session.
     Tick,
 }
 
@@ -216,7 +221,8 @@ impl Controller {
         }
     }
 
-    /// Notes that the previous active controller was on `node`, which was last heard from at `heard`.
+    /// Notes that the previous active controller was on `node`, which was last heard from at
+    /// `heard`.
     #[must_use]
     pub fn after(mut self, node: NodeId, heard: Instant) -> Self {
         self.sessions.take_over(node, heard);
@@ -266,7 +272,8 @@ impl Machine for Controller {
         for record in records {
             out.record(record);
         }
-        // Errors wait for the log too: "already exists" may refer to a creation that is not committed yet.
+        // Errors wait for the log too: "already exists" may refer to a creation that is not
+        // committed yet.
         if let Some(answer) = answer {
             out.commit_then(answer);
         }

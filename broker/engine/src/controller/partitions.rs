@@ -45,7 +45,8 @@ pub struct AlterPartition {
     pub partitions: Vec<IsrChange>,
 }
 
-/// The proposal for one partition. It is only valid if its leader epoch and partition epoch are still current.
+/// The proposal for one partition. It is only valid if its leader epoch and partition epoch are
+/// still current.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct IsrChange {
     /// The topic.
@@ -58,7 +59,8 @@ pub struct IsrChange {
     pub partition_epoch: i32,
     /// The proposed ISR, including the leader.
     pub isr: Vec<NodeId>,
-    /// The replicas that join the ISR, each with the broker epoch of the process that has caught up (KIP-903).
+    /// The replicas that join the ISR, each with the broker epoch of the process that has caught up
+    /// (KIP-903).
     pub joining: Vec<(NodeId, i64)>,
 }
 
@@ -167,8 +169,9 @@ fn additional_partitions(request: &MorePartitions, topic: &Topic) -> Result<usiz
     })
 }
 
-/// Checks that a topic may get more partitions. Internal topics may not: the partition count determines where each group or transactional
-/// id is stored, so after a change almost all ids would be looked up in the wrong partition.
+/// Checks that a topic may get more partitions. Internal topics may not: the partition count
+/// determines where each group or transactional id is stored, so after a change almost all ids
+/// would be looked up in the wrong partition.
 fn check_may_grow(topic: &TopicName) -> Result<(), ApiError> {
     if !topic.is_internal() {
         return Ok(());
@@ -195,7 +198,8 @@ fn check_added(
     assignment::check(assignments, topic.replication_factor(), draft.image().brokers())
 }
 
-/// Compare and swap: accepts a proposal only if it is based on the partition's current state (KIP-497).
+/// Compare and swap: accepts a proposal only if it is based on the partition's current state
+/// (KIP-497).
 fn alter_one(
     broker: NodeId,
     change: &IsrChange,
@@ -263,10 +267,12 @@ fn check_proposal(
     Ok(())
 }
 
-/// Returns the proposal without the joining followers whose fetches have stalled. Fails if nothing else would change.
+/// Returns the proposal without the joining followers whose fetches have stalled. Fails if nothing
+/// else would change.
 ///
-/// The leader may still get their requests, and does not know of the stall. It would repeat a rejected proposal without end, and so keep
-/// the healthy followers out too. A smaller ISR is safe, because the leader waits for all proposed replicas until it sees the decision.
+/// The leader may still get their requests, and does not know of the stall. It would repeat a
+/// rejected proposal without end, and so keep the healthy followers out too. A smaller ISR is safe,
+/// because the leader waits for all proposed replicas until it sees the decision.
 fn without_stalled_followers(
     leader: NodeId,
     change: &IsrChange,
@@ -303,7 +309,8 @@ fn check_proposed(
         );
         return Err(ApiError::new(ErrorCode::InvalidRequest, message));
     }
-    // Only joining replicas are checked. One that stays in the ISR has every acknowledged record, whatever its broker's status.
+    // Only joining replicas are checked. One that stays in the ISR has every acknowledged record,
+    // whatever its broker's status.
     let staying = partition.isr.iter().filter(|id| change.isr.contains(id)).count();
     let is_needed =
         draft.image().is_own_topic(topic) || staying < draft.required_in_sync(topic, partition);

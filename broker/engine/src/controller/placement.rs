@@ -1,4 +1,5 @@
-//! Placement: chooses the brokers of new partitions if the request does not. The rules are in [`protocol::placement`].
+//! Placement: chooses the brokers of new partitions if the request does not. The rules are in
+//! [`protocol::placement`].
 
 use std::collections::BTreeSet;
 
@@ -12,7 +13,8 @@ use crate::metadata::{Broker, Brokers};
 /// The partitions to place.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Request {
-    /// The topic id, which determines the first leader, so that small topics do not all start on one broker.
+    /// The topic id, which determines the first leader, so that small topics do not all start on
+    /// one broker.
     pub(super) topic: TopicId,
     /// The first partition to place. Earlier ones exist already.
     pub(super) first: PartitionIndex,
@@ -20,7 +22,8 @@ pub(super) struct Request {
     pub(super) partitions: usize,
     /// The replication factor, at least 1.
     pub(super) copies: usize,
-    /// True for the coordinators' topics. They use cordoned brokers as a last resort, because groups and transactions need them.
+    /// True for the coordinators' topics. They use cordoned brokers as a last resort, because
+    /// groups and transactions need them.
     pub(super) is_internal: bool,
 }
 

@@ -1,10 +1,13 @@
-//! Reachability: the brokers that other brokers cannot connect to. Soft state, lost when the active controller changes.
+//! Reachability: the brokers that other brokers cannot connect to. Soft state, lost when the active
+//! controller changes.
 //!
-//! A broker with a wrong advertised address still sends heartbeats, but no follower can fetch from it. If a majority of the other
-//! brokers report it, it leads a partition only if no other in-sync or eligible replica can.
+//! A broker with a wrong advertised address still sends heartbeats, but no follower can fetch from
+//! it. If a majority of the other brokers report it, it leads a partition only if no other in-sync
+//! or eligible replica can.
 //!
-//! A broker that cannot reach most of the others is probably at fault itself, or all brokers have the same problem, such as an expired
-//! certificate. Its report is ignored, because removing all brokers from the ISRs would stop the writes that still succeed.
+//! A broker that cannot reach most of the others is probably at fault itself, or all brokers have
+//! the same problem, such as an expired certificate. Its report is ignored, because removing all
+//! brokers from the ISRs would stop the writes that still succeed.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -15,15 +18,18 @@ use super::Controller;
 use crate::machine::{Instant, Now};
 use crate::metadata::codec::structs;
 
-/// A report is valid for the session timeout plus this time, because the next report may be delayed by probes that time out.
+/// A report is valid for the session timeout plus this time, because the next report may be delayed
+/// by probes that time out.
 const GRACE: Duration = Duration::from_secs(5);
 
-/// A broker's list of the brokers that it cannot connect to. It replaces the previous list, and expires unless it is repeated.
+/// A broker's list of the brokers that it cannot connect to. It replaces the previous list, and
+/// expires unless it is repeated.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct BrokersUnreachable {
     /// The broker that reports.
     pub id: NodeId,
-    /// The unreachable brokers, with their broker epochs. The epoch matters because a restarted broker may have a new address.
+    /// The unreachable brokers, with their broker epochs. The epoch matters because a restarted
+    /// broker may have a new address.
     pub brokers: Vec<(NodeId, i64)>,
 }
 
@@ -61,8 +67,8 @@ impl Controller {
     pub(super) fn is_unreachable(&self, now: Now, id: NodeId, epoch: i64) -> bool {
         let others = || self.image.brokers().active().filter(|other| other.id != id);
         let half = others().count() / 2;
-        // Of only two brokers, either may be at fault. But an earlier finding stands, or the broker would take `acks=1` records again
-        // that the return of a third one discards.
+        // Of only two brokers, either may be at fault. But an earlier finding stands, or the broker
+        // would take `acks=1` records again that the return of a third one discards.
         let is_marked = self.image.brokers().get(id).is_some_and(|broker| broker.read_only);
         let named_max = if is_marked { half.max(1) } else { half };
         let reports = others().filter_map(|other| self.unreachable.get(&other.id));

@@ -1,22 +1,26 @@
 //! Reassignments: move partitions to other replicas while they stay available (KIP-455).
 //!
-//! New replicas copy the log first, while all old ones stay. Once all new replicas are in sync and alive, the old ones are removed
-//! in one change, and another replica leads if the leader was among them. At least `min.insync.replicas` of the remaining
-//! replicas must be in sync then, or acknowledged records would be on fewer disks than their producers were promised.
+//! New replicas copy the log first, while all old ones stay. Once all new replicas are in sync and
+//! alive, the old ones are removed in one change, and another replica leads if the leader was among
+//! them. At least `min.insync.replicas` of the remaining replicas must be in sync then, or
+//! acknowledged records would be on fewer disks than their producers were promised.
 //!
-//! A replica that stays may be behind. The reassignment waits for it if it lowers the replication factor (KAFKA-19975), or if only one
-//! remaining replica is in sync. The loss of a single disk would then lose the records of a replicated partition.
+//! A replica that stays may be behind. The reassignment waits for it if it lowers the replication
+//! factor (KAFKA-19975), or if only one remaining replica is in sync. The loss of a single disk
+//! would then lose the records of a replicated partition.
 //!
-//! A broker that has just lost its disk still has a session and is still in the ISR. So before up-to-date replicas are deleted,
-//! one of the remaining replicas must prove that it is alive, with a heartbeat or by taking part in an ISR proposal.
+//! A broker that has just lost its disk still has a session and is still in the ISR. So before
+//! up-to-date replicas are deleted, one of the remaining replicas must prove that it is alive, with
+//! a heartbeat or by taking part in an ISR proposal.
 //!
 //! # A removed replica loses its identity
 //!
-//! A broker deletes its log when it stops being a replica, and creates an empty one if it becomes a replica again.
-//! Offsets that the old log reported must not count for the new one. Otherwise the leader would treat an empty replica
-//! as in sync, and the last good replica would be deleted. Therefore the leader epoch is bumped whenever a replica is
-//! removed, even if the leader stays. Fetches and ISR proposals carry that epoch, and a leader resets the progress of
-//! its followers when the epoch changes, so everything reported about the old log is fenced.
+//! A broker deletes its log when it stops being a replica, and creates an empty one if it becomes a
+//! replica again. Offsets that the old log reported must not count for the new one. Otherwise the
+//! leader would treat an empty replica as in sync, and the last good replica would be deleted.
+//! Therefore the leader epoch is bumped whenever a replica is removed, even if the leader stays.
+//! Fetches and ISR proposals carry that epoch, and a leader resets the progress of its followers
+//! when the epoch changes, so everything reported about the old log is fenced.
 
 use std::collections::BTreeSet;
 
@@ -87,8 +91,9 @@ impl Controller {
         request.partitions.into_iter().zip(&names).map(reassign).collect()
     }
 
-    /// Starts the moves of automatic balancing, unless their plan is out of date. It never overrides an operator's reassignment, and
-    /// two brokers that both consider themselves in charge cannot have moves in progress at once.
+    /// Starts the moves of automatic balancing, unless their plan is out of date. It never
+    /// overrides an operator's reassignment, and two brokers that both consider themselves in
+    /// charge cannot have moves in progress at once.
     pub(super) fn balance(
         &self,
         request: BalanceReplicas,
@@ -132,7 +137,8 @@ impl Controller {
     }
 }
 
-/// Raises the replication factor of a topic's partitions to `factor`, or to the number of live brokers. Cordoned brokers come last.
+/// Raises the replication factor of a topic's partitions to `factor`, or to the number of live
+/// brokers. Cordoned brokers come last.
 fn grow(topic: &str, factor: i16, cordoned: &BTreeSet<NodeId>, draft: &mut Draft) {
     let image = draft.image().clone();
     let alive: Vec<NodeId> =
@@ -172,7 +178,8 @@ fn check_cordons(
     cordons::check(added, cordoned)
 }
 
-/// Rejects a reassignment that changes the replication factor. Replicas that are already being removed are not counted.
+/// Rejects a reassignment that changes the replication factor. Replicas that are already being
+/// removed are not counted.
 fn check_factor(request: &Reassign, draft: &Draft) -> Result<(), ApiError> {
     let topic = topics::find(&TopicRef::Name(request.topic.clone()), draft)?;
     let (Some(partition), Some(target)) = (topic.partition(request.partition), &request.replicas)
@@ -240,7 +247,8 @@ fn reassign(request: Reassign, draft: &mut Draft) -> Result<(), ApiError> {
     // The reassignment that a handover was for may be gone.
     review_successor((topic, index), draft);
     if has_new_epoch {
-        // A leader keeps the locks of share groups through one new epoch, but not through two at once.
+        // A leader keeps the locks of share groups through one new epoch, but not through two at
+        // once.
         draft.postpone(topic, index);
     } else {
         finish(topic, index, draft);

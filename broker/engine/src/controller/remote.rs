@@ -13,7 +13,8 @@ use crate::metadata::{
     RemoteLogRecord,
 };
 
-/// The proposals of one broker. Those of a deposed leader are ignored. A leader reads the outcome from its image.
+/// The proposals of one broker. Those of a deposed leader are ignored. A leader reads the outcome
+/// from its image.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct UpdateRemoteLogs {
     /// The proposals.
@@ -27,7 +28,8 @@ pub struct RemoteProposal {
     pub partition: (TopicId, PartitionIndex),
     /// The leader's epoch.
     pub leader_epoch: LeaderEpoch,
-    /// `None` gives up the remote log, because the topic's settings no longer fit it and all its records are local.
+    /// `None` gives up the remote log, because the topic's settings no longer fit it and all its
+    /// records are local.
     pub update: Option<RemoteUpdate>,
 }
 
@@ -40,7 +42,8 @@ pub struct BeginBackup {
     pub time: TimestampMs,
 }
 
-/// An operator's request to treat foreign backups as this cluster's, because the other cluster is gone.
+/// An operator's request to treat foreign backups as this cluster's, because the other cluster is
+/// gone.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ClaimBackups {
     /// The incremental series and the backup generation of each backup.
@@ -58,7 +61,8 @@ pub struct ReportDamage {
     pub cleared: Vec<DamagedItem>,
 }
 
-/// The number of damaged items from which further ones are ignored. Each takes about 100 bytes on every node.
+/// The number of damaged items from which further ones are ignored. Each takes about 100 bytes on
+/// every node.
 const DAMAGED_ITEMS_MAX: usize = 100_000;
 
 structs! {
@@ -70,7 +74,8 @@ structs! {
 }
 
 pub(super) fn update_logs(request: &UpdateRemoteLogs, draft: &mut Draft) -> Result<(), ApiError> {
-    // Giving up needs no feature. A compacted log keeps its tombstones until then, even if the store has never answered.
+    // Giving up needs no feature. A compacted log keeps its tombstones until then, even if the
+    // store has never answered.
     if request.proposals.iter().any(|proposal| proposal.update.is_some()) {
         check_feature(draft.image())?;
     }
@@ -98,7 +103,8 @@ pub(super) fn update_logs(request: &UpdateRemoteLogs, draft: &mut Draft) -> Resu
     Ok(())
 }
 
-/// Removes a remote log. A new leader epoch fences the proposals that would bring it back, and lets the leader start afresh.
+/// Removes a remote log. A new leader epoch fences the proposals that would bring it back, and lets
+/// the leader start afresh.
 fn remove_log(key: (TopicId, PartitionIndex), epoch: LeaderEpoch, draft: &mut Draft) {
     let (topic_id, partition) = key;
     if draft.image().remote().log(key).is_some() {
@@ -107,7 +113,8 @@ fn remove_log(key: (TopicId, PartitionIndex), epoch: LeaderEpoch, draft: &mut Dr
     raise_epoch(topic_id, partition, epoch, draft);
 }
 
-/// Gives up the records that only the store has, if a topic's tiering has just been disabled. Its owner must have agreed (KIP-950).
+/// Gives up the records that only the store has, if a topic's tiering has just been disabled. Its
+/// owner must have agreed (KIP-950).
 pub(super) fn follow_config(
     resource: &ConfigResource,
     before: &ConfigValues,

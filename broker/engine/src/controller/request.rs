@@ -1,4 +1,5 @@
-//! The requests to the controller: their numbers on the wire, their reply types, and the methods that handle them.
+//! The requests to the controller: their numbers on the wire, their reply types, and the methods
+//! that handle them.
 
 use std::sync::Arc;
 
@@ -86,7 +87,8 @@ numbered! {
     34: ReplicaConditions => Result<(), ApiError>;
     /// A broker reports that some of its replicas lack records.
     22: ReplicasLost => Result<(), ApiError>;
-    /// Elects leaders that may lack records, for partitions without a leader. Each item is a partition with its outcome.
+    /// Elects leaders that may lack records, for partitions without a leader. Each item is a
+    /// partition with its outcome.
     23: UncleanElections => Vec<Election>;
     /// A broker requests a block of producer ids (KIP-730).
     11: AllocateProducerIds => Result<ProducerIdBlock, ApiError>;
@@ -108,7 +110,8 @@ numbered! {
     28: SwitchLink => Result<(), ApiError>;
     /// Ends a link.
     29: FinishLink => Result<(), ApiError>;
-    /// A broker has found that a topic cannot be copied any further. The reply is false if it was not being copied.
+    /// A broker has found that a topic cannot be copied any further. The reply is false if it was
+    /// not being copied.
     30: StopLinkedTopic => bool;
     /// The leader of copied partitions has seen later epochs at the source.
     31: RaiseLeaderEpochs => Result<(), ApiError>;
@@ -129,7 +132,8 @@ numbered! {
 }
 
 impl Request {
-    /// Returns whether the request may use the reserved space: it keeps the cluster running, or frees space.
+    /// Returns whether the request may use the reserved space: it keeps the cluster running, or
+    /// frees space.
     pub(super) fn may_use_headroom(&self) -> bool {
         match self {
             Self::DeleteTopics(_)

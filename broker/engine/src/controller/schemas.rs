@@ -1,4 +1,5 @@
-//! The rules for `_schemas`. A schema id must never be assigned twice, so nothing may delete the records of the registry's topic.
+//! The rules for `_schemas`. A schema id must never be assigned twice, so nothing may delete the
+//! records of the registry's topic.
 
 use protocol::ErrorCode;
 use protocol::ids::TopicName;

@@ -1,4 +1,5 @@
-//! Sessions: the deadline for each broker's next heartbeat. Soft state, lost when the active controller changes.
+//! Sessions: the deadline for each broker's next heartbeat. Soft state, lost when the active
+//! controller changes.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -12,7 +13,8 @@ use crate::metadata::Brokers;
 #[derive(Clone, Debug)]
 pub struct Sessions {
     timeout: Duration,
-    /// The broker in the controller's own process. Its session starts only with its first heartbeat, as a standalone broker sends none.
+    /// The broker in the controller's own process. Its session starts only with its first
+    /// heartbeat, as a standalone broker sends none.
     local: Option<NodeId>,
     expiry: BTreeMap<NodeId, Instant>,
     /// The brokers whose session was extended by [`Self::excuse`] since their last heartbeat.
@@ -35,16 +37,19 @@ impl Sessions {
         }
     }
 
-    /// Notes that the previous active controller was on node `id`, which was last heard from at `heard`.
+    /// Notes that the previous active controller was on node `id`, which was last heard from at
+    /// `heard`.
     pub fn take_over(&mut self, id: NodeId, heard: Instant) {
         self.before = Some((id, heard));
     }
 
-    /// Starts the sessions under a new controller. Does nothing after the first call. Returns whether this was the first call.
+    /// Starts the sessions under a new controller. Does nothing after the first call. Returns
+    /// whether this was the first call.
     ///
-    /// The last heartbeats went to the previous controller, so the sessions of the brokers that are not fenced are measured from
-    /// its last message, or else from now. Each broker still gets three quarters of a session timeout to find this controller; the one
-    /// on the node of the previous controller, which has probably failed, gets half.
+    /// The last heartbeats went to the previous controller, so the sessions of the brokers that are
+    /// not fenced are measured from its last message, or else from now. Each broker still gets
+    /// three quarters of a session timeout to find this controller; the one on the node of the
+    /// previous controller, which has probably failed, gets half.
     pub fn begin(&mut self, now: Instant, brokers: &Brokers) -> bool {
         if std::mem::replace(&mut self.begun, true) {
             return false;
@@ -75,8 +80,9 @@ impl Sessions {
         self.excused.remove(&id);
     }
 
-    /// Notes that the controller was busy, and could not hear heartbeats, from `since` until `now`. After a long time, each broker gets
-    /// half a session to send one. It gets that only once, so that a stream of costly requests cannot keep a dead broker alive.
+    /// Notes that the controller was busy, and could not hear heartbeats, from `since` until `now`.
+    /// After a long time, each broker gets half a session to send one. It gets that only once, so
+    /// that a stream of costly requests cannot keep a dead broker alive.
     pub fn excuse(&mut self, since: Instant, now: Instant) {
         if now.since(since) < self.timeout / 4 {
             return;

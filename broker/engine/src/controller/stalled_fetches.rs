@@ -7,8 +7,8 @@
 //! 1. If enough in-sync replicas remain, the stalled ones leave the ISR.
 //! 2. Otherwise, an in-sync replica that enough others can reach takes over.
 //!
-//! The controller acts only when a heartbeat of the leader arrives. Fetches from a dead leader stall
-//! too, and its followers must stay in the ISR to be elected.
+//! The controller acts only when a heartbeat of the leader arrives. Fetches from a dead leader
+//! stall too, and its followers must stay in the ISR to be elected.
 
 use protocol::ids::NodeId;
 
@@ -68,8 +68,8 @@ impl Controller {
         }
     }
 
-    /// Returns an in-sync follower from which `wanted` replicas could replicate, and those replicas.
-    /// They include the follower itself.
+    /// Returns an in-sync follower from which `wanted` replicas could replicate, and those
+    /// replicas. They include the follower itself.
     fn best_connected(
         &self,
         now: Now,

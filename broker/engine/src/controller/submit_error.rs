@@ -3,13 +3,16 @@
 use protocol::ErrorCode;
 use protocol::ids::NodeId;
 
-/// The reason why a request to the controller has no reply. Unless stated otherwise, the request may have taken effect.
+/// The reason why a request to the controller has no reply. Unless stated otherwise, the request
+/// may have taken effect.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum SubmitError {
-    /// This node is not the active controller. Contains the active controller's id, if known. The request had no effect.
+    /// This node is not the active controller. Contains the active controller's id, if known. The
+    /// request had no effect.
     #[error("this node is not the active controller{}", .0.map(|id| format!("; node {id} is")).unwrap_or_default())]
     NotController(Option<NodeId>),
-    /// The active controller has changed, or the connection to it was lost, while the request was in flight.
+    /// The active controller has changed, or the connection to it was lost, while the request was
+    /// in flight.
     #[error("the controller has changed or cannot be reached; the request may have taken effect")]
     Interrupted,
     /// The disk of the metadata log is full. The request had no effect. Deletions still work.
@@ -31,7 +34,8 @@ impl From<SubmitError> for crate::machine::ApiError {
 }
 
 impl SubmitError {
-    /// Returns the error code for clients. All of these errors are temporary, so all codes are retriable.
+    /// Returns the error code for clients. All of these errors are temporary, so all codes are
+    /// retriable.
     pub const fn code(&self) -> ErrorCode {
         match self {
             Self::NotController(_) | Self::Interrupted | Self::Stopped => ErrorCode::NotController,

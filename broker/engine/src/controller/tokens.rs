@@ -11,7 +11,8 @@ use crate::machine::Now;
 use crate::metadata::codec::{enums, structs};
 use crate::metadata::{DelegationToken, DelegationTokenRecord};
 
-/// The maximum total length of the principals in a token, in bytes. Every node keeps all tokens in memory.
+/// The maximum total length of the principals in a token, in bytes. Every node keeps all tokens in
+/// memory.
 const PRINCIPALS_BYTES_MAX: usize = 8 << 10;
 
 /// A request to create, renew or expire a delegation token.

@@ -31,7 +31,8 @@ pub struct CreateTopics {
 pub struct NewTopic {
     /// The name. It is validated here.
     pub name: String,
-    /// A random id, unused if the request fails. The caller generates it because the controller is deterministic.
+    /// A random id, unused if the request fails. The caller generates it because the controller is
+    /// deterministic.
     pub id: TopicId,
     /// The number of partitions; −1 for the default, or if the replicas are assigned manually.
     pub partitions: i32,
@@ -44,7 +45,8 @@ pub struct NewTopic {
 }
 
 impl NewTopic {
-    /// Returns the requested number of partitions, or `default` if the request does not specify one.
+    /// Returns the requested number of partitions, or `default` if the request does not specify
+    /// one.
     pub fn partitions_wanted(&self, default: i32) -> usize {
         match (self.assignments.len(), self.partitions) {
             (0, -1) => usize::try_from(default).unwrap_or(1),
@@ -120,7 +122,8 @@ impl Controller {
         Ok(CreatedTopic { name, id: topic.id, partitions, replication_factor })
     }
 
-    /// Returns the replicas of each partition of a new topic, chosen by the request or by the controller.
+    /// Returns the replicas of each partition of a new topic, chosen by the request or by the
+    /// controller.
     fn assign(&self, topic: &NewTopic, draft: &Draft) -> Result<Vec<Vec<NodeId>>, ApiError> {
         let cordoned = self.cordoned(draft);
         if !topic.assignments.is_empty() {
@@ -199,7 +202,8 @@ impl Controller {
     }
 }
 
-/// Returns the initial state of a partition. The live replicas are in sync, and the first of them leads.
+/// Returns the initial state of a partition. The live replicas are in sync, and the first of them
+/// leads.
 pub(super) fn new_partition(
     topic_id: TopicId,
     partition: PartitionIndex,
@@ -214,7 +218,8 @@ pub(super) fn new_partition(
         return Err(ApiError::new(ErrorCode::InvalidReplicaAssignment, message));
     }
     let record = PartitionRecord::new(topic_id, partition, replicas, &isr);
-    // In an undeleted topic, a lower leader epoch would mean that a transaction predates the deletion.
+    // In an undeleted topic, a lower leader epoch would mean that a transaction predates the
+    // deletion.
     let history = draft.image().trash().history(topic_id);
     Ok(PartitionRecord {
         leader_epoch: history.map_or(record.leader_epoch, |it| it.state.epoch),
@@ -260,7 +265,8 @@ pub(super) fn check_new_name(name: &str, draft: &Draft) -> Result<TopicName, Api
     }
 }
 
-/// Returns the replicas of each partition of a new topic, in partition order, as the request assigns them.
+/// Returns the replicas of each partition of a new topic, in partition order, as the request
+/// assigns them.
 fn manual_assignment(topic: &NewTopic, brokers: &Brokers) -> Result<Vec<Vec<NodeId>>, ApiError> {
     if topic.partitions != -1 {
         return Err(assignment_conflict("number of partitions"));

@@ -1,8 +1,10 @@
-//! A host runs a coordinator's state machine, and writes its records to the coordinator's partition.
+//! A host runs a coordinator's state machine, and writes its records to the coordinator's
+//! partition.
 //!
-//! Each call of [`Host::handle`] is one decision: the machine handles the input, its records are appended atomically
-//! and applied, and its outputs are either released at once or parked until the log is acknowledged. The output of a read
-//! is parked, too, until the log is acknowledged up to its current end: it may depend on records that are not acknowledged yet.
+//! Each call of [`Host::handle`] is one decision: the machine handles the input, its records are
+//! appended atomically and applied, and its outputs are either released at once or parked until the
+//! log is acknowledged. The output of a read is parked, too, until the log is acknowledged up to
+//! its current end: it may depend on records that are not acknowledged yet.
 
 use std::fmt::Debug;
 use std::sync::Arc;
@@ -59,8 +61,9 @@ impl<M: PartitionMachine> Host<M> {
         self.machine.take_resized()
     }
 
-    /// Passes an input to the machine, and adds the outputs that can be released now to `released`. After an error, nothing was
-    /// written, but the machine has made a decision that is not in the log: it must be dropped and rebuilt.
+    /// Passes an input to the machine, and adds the outputs that can be released now to `released`.
+    /// After an error, nothing was written, but the machine has made a decision that is not in the
+    /// log: it must be dropped and rebuilt.
     pub(super) fn handle<W: Waiter>(
         &mut self,
         now: Now,
@@ -105,8 +108,9 @@ impl<M: PartitionMachine> Host<M> {
         Ok(())
     }
 
-    /// Adds to `released` the outputs whose records have been acknowledged. Replies that have waited for too long
-    /// are replaced with an error, because their records have not been acknowledged. The client then retries.
+    /// Adds to `released` the outputs whose records have been acknowledged. Replies that have
+    /// waited for too long are replaced with an error, because their records have not been
+    /// acknowledged. The client then retries.
     pub(super) fn release(
         &mut self,
         now: Instant,
@@ -158,7 +162,8 @@ fn encode<M: PartitionMachine>(
             let batch = marker.batch(id, epoch, now, LeaderEpoch(0), Offset::ZERO);
             (vec![batch], Origin::Markers { transaction_version: 0 })
         }
-        // Transactional offsets are written only after the transaction coordinator has verified the transaction.
+        // Transactional offsets are written only after the transaction coordinator has verified the
+        // transaction.
         BatchKind::Transaction(_) | BatchKind::Plain => {
             let encoded = records.iter().map(M::encode);
             let verified = batch_kind != BatchKind::Plain;
@@ -178,7 +183,8 @@ fn options(batch_kind: BatchKind) -> BatchOptions {
         BatchKind::Transaction(Producer { id, epoch }) => BatchOptions {
             producer_id: id,
             producer_epoch: epoch,
-            // The coordinator uses no sequence numbers: if its response is lost, the client asks again.
+            // The coordinator uses no sequence numbers: if its response is lost, the client asks
+            // again.
             base_sequence: Sequence::NONE,
             transactional: true,
             ..BatchOptions::default()
@@ -187,8 +193,8 @@ fn options(batch_kind: BatchKind) -> BatchOptions {
     }
 }
 
-/// Builds the batches of one decision, which are appended atomically. One batch is enough, unless the log would
-/// refuse it as too large: deleting a group deletes all its offsets at once.
+/// Builds the batches of one decision, which are appended atomically. One batch is enough, unless
+/// the log would refuse it as too large: deleting a group deletes all its offsets at once.
 fn batches(
     records: impl Iterator<Item = Encoded>,
     options: BatchOptions,
@@ -219,7 +225,8 @@ mod tests {
     use super::*;
     use crate::group::{GroupId, Record};
 
-    /// Regression: a group with many offsets could not be deleted: its log refused a batch with all the tombstones.
+    /// Regression: a group with many offsets could not be deleted: its log refused a batch with all
+    /// the tombstones.
     #[test]
     fn a_decision_that_is_too_large_for_one_batch_is_split() {
         let forgotten = |partition| Record::Offset {

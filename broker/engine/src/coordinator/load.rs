@@ -19,8 +19,8 @@ const LOAD_BYTES: usize = 1 << 20;
 
 /// Reads a partition into a new machine, chunk by chunk.
 ///
-/// The caller locks the partition for [`Loader::plan`], unlocks it, reads, and passes the result to [`Loader::replay`].
-/// It repeats these steps until there is nothing more to read.
+/// The caller locks the partition for [`Loader::plan`], unlocks it, reads, and passes the result to
+/// [`Loader::replay`]. It repeats these steps until there is nothing more to read.
 #[derive(Debug)]
 pub struct Loader<M> {
     machine: M,
@@ -139,7 +139,8 @@ impl<M: PartitionMachine> Loader<M> {
         Ok(())
     }
 
-    /// Applies records. Those of an unknown kind are skipped and counted, so that the log of a newer release can still be loaded.
+    /// Applies records. Those of an unknown kind are skipped and counted, so that the log of a
+    /// newer release can still be loaded.
     fn replay_records(
         &mut self,
         records: Records,
@@ -171,7 +172,8 @@ impl<M: PartitionMachine> Loader<M> {
         self.counts
     }
 
-    /// Returns the topics that the records name. Some of them may have been deleted while there was no coordinator.
+    /// Returns the topics that the records name. Some of them may have been deleted while there was
+    /// no coordinator.
     pub fn topics(&self) -> impl Iterator<Item = &TopicName> {
         self.machine.topics().into_iter()
     }
@@ -181,7 +183,8 @@ impl<M: PartitionMachine> Loader<M> {
         self.machine.footprints()
     }
 
-    /// Returns the machine, and the offset that must be acknowledged before the machine may use the loaded records to answer requests.
+    /// Returns the machine, and the offset that must be acknowledged before the machine may use the
+    /// loaded records to answer requests.
     pub(super) fn into_parts(self) -> (M, Offset) {
         assert!(self.from >= self.end, "the partition has been read to its end");
         (self.machine, self.end)

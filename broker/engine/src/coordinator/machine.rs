@@ -41,17 +41,20 @@ pub trait PartitionMachine:
     /// Decodes a record. Returns `None` if this release does not know its kind.
     fn decode(key: Bytes, value: Option<Bytes>) -> Result<Option<Self::Record>, FieldError>;
 
-    /// Returns the kind of batch that a record is written in. All records of one decision have the same kind.
+    /// Returns the kind of batch that a record is written in. All records of one decision have the
+    /// same kind.
     fn batch_kind(_: &Self::Record) -> BatchKind {
         BatchKind::Plain
     }
 
-    /// Converts a record that was found within a transaction. Returns `None` if it is not valid in a transaction.
+    /// Converts a record that was found within a transaction. Returns `None` if it is not valid in
+    /// a transaction.
     fn staged(_: Self::Record, _: Producer) -> Option<Self::Record> {
         None
     }
 
-    /// Returns the record for the end of a transaction, or `None` if the machine ignores transaction markers.
+    /// Returns the record for the end of a transaction, or `None` if the machine ignores
+    /// transaction markers.
     fn ended(_: Producer, _: EndTransactionMarker) -> Option<Self::Record> {
         None
     }
@@ -59,17 +62,20 @@ pub trait PartitionMachine:
     /// Returns the input for a tick. Old data expires only if the wall clock can be trusted.
     fn tick(is_clock_trusted: bool) -> Self::Input;
 
-    /// Returns the input that reports deleted topics, or `None` if the machine ignores topic deletions.
+    /// Returns the input that reports deleted topics, or `None` if the machine ignores topic
+    /// deletions.
     fn topics_deleted(_: Vec<TopicName>) -> Option<Self::Input> {
         None
     }
 
-    /// Returns the input that reports topics that have entered or left the trash, or `None` if the machine ignores them.
+    /// Returns the input that reports topics that have entered or left the trash, or `None` if the
+    /// machine ignores them.
     fn topics_moved(_: Vec<group::TopicMove>) -> Option<Self::Input> {
         None
     }
 
-    /// Returns the topics that the machine's state refers to. Some of them may have been deleted while there was no coordinator.
+    /// Returns the topics that the machine's state refers to. Some of them may have been deleted
+    /// while there was no coordinator.
     fn topics(&self) -> BTreeSet<&TopicName> {
         BTreeSet::new()
     }
@@ -84,18 +90,22 @@ pub trait PartitionMachine:
         Vec::new()
     }
 
-    /// Returns an input's transaction, and when it was verified as open. The input is refused if the transaction may have ended since.
+    /// Returns an input's transaction, and when it was verified as open. The input is refused if
+    /// the transaction may have ended since.
     fn verified(_: &Self::Input) -> Option<(Producer, MarkerCursor)> {
         None
     }
 
-    /// Returns the input's ticket: the id that matches a request with its reply. Returns `None` if the input is not a request.
+    /// Returns the input's ticket: the id that matches a request with its reply. Returns `None` if
+    /// the input is not a request.
     fn request_ticket(input: &Self::Input) -> Option<Ticket>;
 
-    /// Returns the ticket of the request that this output answers. Returns `None` if the output is not a reply.
+    /// Returns the ticket of the request that this output answers. Returns `None` if the output is
+    /// not a reply.
     fn reply_ticket(output: &Self::Output) -> Option<Ticket>;
 
-    /// Returns the error reply to an input that never reached a machine, if a client is waiting for one.
+    /// Returns the error reply to an input that never reached a machine, if a client is waiting for
+    /// one.
     fn refusal(input: Self::Input, error: ErrorCode) -> Option<Self::Output>;
 
     /// Replaces a successful output with `error`. Returns `None` if the output is dropped instead.
@@ -270,7 +280,8 @@ impl PartitionMachine for txn::Coordinator {
         }
     }
 
-    /// Transaction markers are dropped if the decision to commit or abort was not stored. The machine requests them again.
+    /// Transaction markers are dropped if the decision to commit or abort was not stored. The
+    /// machine requests them again.
     fn refused(output: txn::Output, error: ErrorCode) -> Option<txn::Output> {
         match output {
             txn::Output::Reply(ticket, reply) => {

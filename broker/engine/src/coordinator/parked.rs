@@ -6,7 +6,8 @@ use protocol::ids::Offset;
 
 use crate::machine::Instant;
 
-/// Outputs in their original order. Each one is released when the log is acknowledged up to its end offset.
+/// Outputs in their original order. Each one is released when the log is acknowledged up to its end
+/// offset.
 #[derive(Debug)]
 pub(super) struct Parked<O> {
     queue: VecDeque<Waiting<O>>,
@@ -25,8 +26,9 @@ impl<O> Parked<O> {
         Self { queue: VecDeque::new() }
     }
 
-    /// Parks `output` until everything before `end` is acknowledged, or until `deadline`. Neither value decreases between calls,
-    /// because the log only grows, and all outputs have the same timeout.
+    /// Parks `output` until everything before `end` is acknowledged, or until `deadline`. Neither
+    /// value decreases between calls, because the log only grows, and all outputs have the same
+    /// timeout.
     pub(super) fn park(&mut self, end: Offset, deadline: Instant, output: O) {
         let last = self.queue.back();
         let in_order = last.is_none_or(|last| last.end <= end && last.deadline <= deadline);

@@ -1,4 +1,5 @@
-//! A term: the coordinator of one partition during one leader epoch. It loads and runs the coordinator's state machine.
+//! A term: the coordinator of one partition during one leader epoch. It loads and runs the
+//! coordinator's state machine.
 //!
 //! ```text
 //!            ┌──────────────── after a pause ◄───────────────┐
@@ -20,7 +21,8 @@
 //! | Pending, without a [lease](crate::partition::Lease) | NOT_COORDINATOR | dropped: the next machine gets them again |
 //! | Gone | NOT_COORDINATOR | dropped |
 //!
-//! Every request is answered once, whatever happens: when a machine is dropped, its waiting requests get an error.
+//! Every request is answered once, whatever happens: when a machine is dropped, its waiting
+//! requests get an error.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -46,7 +48,8 @@ pub struct CoordinatorTerm<M: PartitionMachine> {
     epoch: LeaderEpoch,
     config: M::Config,
     stage: Stage<M>,
-    /// The number of group generations that were started in this term by machines that have since been dropped.
+    /// The number of group generations that were started in this term by machines that have since
+    /// been dropped.
     generations: u64,
     /// The number of machines that were loaded in this term.
     loads: u64,
@@ -68,7 +71,8 @@ enum Stage<M: PartitionMachine> {
 #[derive(Debug)]
 struct Active<M: PartitionMachine> {
     host: Host<M>,
-    /// The end offset of the loaded records, or `None` once they are acknowledged. Until then, requests are refused.
+    /// The end offset of the loaded records, or `None` once they are acknowledged. Until then,
+    /// requests are refused.
     loaded_end: Option<Offset>,
 }
 
@@ -77,7 +81,8 @@ struct Active<M: PartitionMachine> {
 pub enum Next<M> {
     /// Run this loader, and pass it to [`CoordinatorTerm::loaded`].
     Load(Box<Loader<M>>),
-    /// Call again when the partition has acknowledged [`CoordinatorTerm::waits_for`], or at this time.
+    /// Call again when the partition has acknowledged [`CoordinatorTerm::waits_for`], or at this
+    /// time.
     Wait(Option<Instant>),
     /// Drop the `CoordinatorTerm`.
     End,
@@ -105,8 +110,8 @@ impl<M: PartitionMachine> CoordinatorTerm<M> {
         Self { watch: Some(watch), ..self }
     }
 
-    /// Handles a request or a notification, and adds all outputs that can be released now to `released`. `partition` is `None` if
-    /// this broker no longer has or serves the partition.
+    /// Handles a request or a notification, and adds all outputs that can be released now to
+    /// `released`. `partition` is `None` if this broker no longer has or serves the partition.
     pub fn handle<W: Waiter>(
         &mut self,
         now: Now,
@@ -123,8 +128,8 @@ impl<M: PartitionMachine> CoordinatorTerm<M> {
         }
     }
 
-    /// Runs the work that is due, and returns the next step. Adds all outputs that can be released now to `released`.
-    /// `is_clock_trusted` is true if `now.wall` can be trusted.
+    /// Runs the work that is due, and returns the next step. Adds all outputs that can be released
+    /// now to `released`. `is_clock_trusted` is true if `now.wall` can be trusted.
     pub fn next<W: Waiter>(
         &mut self,
         now: Now,
@@ -193,8 +198,8 @@ impl<M: PartitionMachine> CoordinatorTerm<M> {
     /// Suspends the coordinator while another broker may have taken over. Waiting clients are told
     /// to look it up again.
     ///
-    /// The machine is dropped, because its timers would expire the members that are being sent away.
-    /// If the lease returns, it is loaded again, as after a change of leader.
+    /// The machine is dropped, because its timers would expire the members that are being sent
+    /// away. If the lease returns, it is loaded again, as after a change of leader.
     pub fn set_lease(&mut self, has_lease: bool, released: &mut Vec<M::Output>) {
         self.has_lease = has_lease;
         if !has_lease && matches!(self.stage, Stage::Loading(_) | Stage::Active(_)) {
@@ -226,12 +231,14 @@ impl<M: PartitionMachine> CoordinatorTerm<M> {
         }
     }
 
-    /// Returns the number of machines that were loaded in this term. A failed write replaces the machine.
+    /// Returns the number of machines that were loaded in this term. A failed write replaces the
+    /// machine.
     pub fn loads(&self) -> u64 {
         self.loads
     }
 
-    /// Returns the ids whose footprints may have changed since the last call, or since the machine was loaded.
+    /// Returns the ids whose footprints may have changed since the last call, or since the machine
+    /// was loaded.
     pub fn take_resized(&mut self) -> Vec<Arc<str>> {
         match &mut self.stage {
             Stage::Active(active) => active.host.take_resized(),
@@ -255,8 +262,8 @@ impl<M: PartitionMachine> CoordinatorTerm<M> {
         }
     }
 
-    /// Returns the partition if this broker still leads it in our epoch, and resigns otherwise. Once all
-    /// loaded records are acknowledged, the coordinator starts to answer requests.
+    /// Returns the partition if this broker still leads it in our epoch, and resigns otherwise.
+    /// Once all loaded records are acknowledged, the coordinator starts to answer requests.
     fn check_leadership<'a, W: Waiter>(
         &mut self,
         partition: Option<&'a mut Partition<W>>,
@@ -313,7 +320,8 @@ impl<M: PartitionMachine> CoordinatorTerm<M> {
             return;
         };
         if let AppendError::Log(storage::log::AppendError::Producer(rejected)) = &error {
-            // The transaction has ended, or is not the open one. Only this request is refused: it has not changed the machine.
+            // The transaction has ended, or is not the open one. Only this request is refused: it
+            // has not changed the machine.
             let code = rejected.code();
             let refused = outputs.into_iter().filter_map(|output| M::refused(output, code));
             return released.extend(refused);

@@ -1,9 +1,11 @@
-//! The part of the groups that a backup keeps: committed offsets, and share groups without their members.
+//! The part of the groups that a backup keeps: committed offsets, and share groups without their
+//! members.
 //!
-//! A group of any other type returns as a simple group, which each protocol takes over. Members that have survived are unknown there, and
-//! rejoin with their subscriptions and topologies.
+//! A group of any other type returns as a simple group, which each protocol takes over. Members
+//! that have survived are unknown there, and rejoin with their subscriptions and topologies.
 //!
-//! A backup stores each offset with the id of its topic. The name may belong to another topic by the time at which the metadata is noted.
+//! A backup stores each offset with the id of its topic. The name may belong to another topic by
+//! the time at which the metadata is noted.
 
 use std::collections::BTreeMap;
 
@@ -15,7 +17,8 @@ use super::records::{CommittedOffset, Record};
 use crate::metadata::{Image, Trash};
 
 impl Coordinator {
-    /// Returns the records for a backup, which [`Owners::identify`] completes. Offsets that a transaction has only staged are left out.
+    /// Returns the records for a backup, which [`Owners::identify`] completes. Offsets that a
+    /// transaction has only staged are left out.
     pub fn lasting_records(&self) -> Vec<Record> {
         let mut records = Vec::new();
         for (id, group) in self.stored.groups() {
@@ -34,11 +37,13 @@ impl Coordinator {
     }
 }
 
-/// The topics to which stored offsets belong, even if they have yet to follow them into the trash or out of it.
+/// The topics to which stored offsets belong, even if they have yet to follow them into the trash
+/// or out of it.
 #[derive(Debug)]
 pub struct Owners<'a> {
     image: &'a Image,
-    /// For each name, the topics that have had it in ascending order, each with the time of its last commit under that name.
+    /// For each name, the topics that have had it in ascending order, each with the time of its
+    /// last commit under that name.
     former: BTreeMap<TopicName, Vec<(TimestampMs, TopicId)>>,
 }
 
@@ -77,7 +82,8 @@ impl<'a> Owners<'a> {
     }
 }
 
-/// Returns the records of a backup as a restored cluster needs them, in the order in which it must apply them.
+/// Returns the records of a backup as a restored cluster needs them, in the order in which it must
+/// apply them.
 pub(crate) fn restored(
     mut records: Vec<Record>,
     image: &Image,

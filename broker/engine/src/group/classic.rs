@@ -1,8 +1,9 @@
 //! A classic group that has members or pending member ids.
 //!
-//! This is soft (in-memory) state. It starts from the stored metadata and runs ahead of it while the group rebalances. The two
-//! match again when the leader's assignment is recorded, and when the last member is gone. The transitions are in the
-//! files named after them: `join`, `rebalance`, `sync`, `leave`, `session`.
+//! This is soft (in-memory) state. It starts from the stored metadata and runs ahead of it while
+//! the group rebalances. The two match again when the leader's assignment is recorded, and when the
+//! last member is gone. The transitions are in the files named after them: `join`, `rebalance`,
+//! `sync`, `leave`, `session`.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -22,7 +23,8 @@ use super::state::GroupState;
 use super::subscription::{self, Subscribed};
 use crate::machine::{Instant, Ticket};
 
-/// A group with members, or with pending member ids. Between calls, [`ClassicGroup::check`] succeeds.
+/// A group with members, or with pending member ids. Between calls, [`ClassicGroup::check`]
+/// succeeds.
 #[derive(Clone, Debug)]
 pub(super) struct ClassicGroup {
     pub(super) id: GroupId,
@@ -30,14 +32,16 @@ pub(super) struct ClassicGroup {
     pub(super) state: GroupState,
     /// When the group entered its state.
     pub(super) since: TimestampMs,
-    /// The generation. It is ahead of the stored one from the end of the join phase until the assignment is recorded.
+    /// The generation. It is ahead of the stored one from the end of the join phase until the
+    /// assignment is recorded.
     pub(super) generation: Generation,
     /// The protocol type of the members. An empty group keeps that of its last members.
     pub(super) protocol_type: Option<Arc<str>>,
     /// The selected protocol: chosen when all members have joined, `None` while the group is empty.
     pub(super) protocol: Option<Arc<str>>,
     pub(super) members: Members,
-    /// The pending member ids: assigned, but not used to join yet (KIP-394). Each one has a deadline.
+    /// The pending member ids: assigned, but not used to join yet (KIP-394). Each one has a
+    /// deadline.
     pub(super) pending: BTreeMap<MemberId, Instant>,
     /// The members that have not sent a SyncGroup in this generation.
     pub(super) unsynced: BTreeSet<MemberId>,
@@ -82,7 +86,8 @@ impl ClassicGroup {
         group
     }
 
-    /// Moves to `next`. Panics if the state does not allow it: such a bug would fence or lose members.
+    /// Moves to `next`. Panics if the state does not allow it: such a bug would fence or lose
+    /// members.
     pub(super) fn transition_to(&mut self, next: GroupState, wall: TimestampMs) {
         assert!(
             self.state.may_become(next),
@@ -94,12 +99,14 @@ impl ClassicGroup {
         self.since = wall;
     }
 
-    /// Returns whether the stored state describes the group completely, so that this soft state can be dropped.
+    /// Returns whether the stored state describes the group completely, so that this soft state can
+    /// be dropped.
     pub(super) fn is_idle(&self) -> bool {
         self.state == GroupState::Empty && self.pending.is_empty()
     }
 
-    /// Returns whether all expected members have joined: none is missing, and no member id is pending.
+    /// Returns whether all expected members have joined: none is missing, and no member id is
+    /// pending.
     pub(super) fn all_members_joined(&self) -> bool {
         self.members.all_joined() && self.pending.is_empty()
     }
@@ -109,7 +116,8 @@ impl ClassicGroup {
         self.protocol_type.as_deref() == Some(subscription::CONSUMER)
     }
 
-    /// Returns whether the members are consumers of `topic`. Subscriptions that we cannot read count as all topics.
+    /// Returns whether the members are consumers of `topic`. Subscriptions that we cannot read
+    /// count as all topics.
     pub(super) fn wants(&self, topic: &str) -> bool {
         self.is_consumer() && self.subscribed.as_ref().is_none_or(|topics| topics.contains(topic))
     }
@@ -124,7 +132,8 @@ impl ClassicGroup {
         subscription::union(sent.iter())
     }
 
-    /// Checks that a request comes from a current member. A static member that was replaced is fenced.
+    /// Checks that a request comes from a current member. A static member that was replaced is
+    /// fenced.
     pub(super) fn validate(
         &self,
         member: &MemberId,
@@ -156,7 +165,8 @@ impl ClassicGroup {
         }
     }
 
-    /// Removes a member. Its parked requests are answered with UNKNOWN_MEMBER_ID, so a client that is still running rejoins.
+    /// Removes a member. Its parked requests are answered with UNKNOWN_MEMBER_ID, so a client that
+    /// is still running rejoins.
     pub(super) fn remove_member(&mut self, context: &mut Context<'_>, id: &MemberId) {
         context.cancel_session_timer(&self.id, id);
         self.pending.remove(id);
@@ -170,7 +180,8 @@ impl ClassicGroup {
         }
     }
 
-    /// Returns the tickets (request ids) of all JoinGroup and SyncGroup requests that are waiting for a response.
+    /// Returns the tickets (request ids) of all JoinGroup and SyncGroup requests that are waiting
+    /// for a response.
     pub(super) fn parked(&self) -> impl Iterator<Item = Ticket> {
         self.members.iter().flat_map(|member| [member.join, member.sync]).flatten()
     }
@@ -221,8 +232,9 @@ pub(super) fn refuse_sync(context: &mut Context<'_>, ticket: Ticket, error: Erro
     context.reply_now(ticket, Reply::SyncGroup(SyncGroupReply::refused(error)));
 }
 
-/// The delay in which an empty group waits for more members after the first join (KIP-134). Each round in which a member joins
-/// is followed by another round, until the longest rebalance timeout is used up.
+/// The delay in which an empty group waits for more members after the first join (KIP-134). Each
+/// round in which a member joins is followed by another round, until the longest rebalance timeout
+/// is used up.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct InitialDelay {
     /// The length of the current round.

@@ -12,7 +12,8 @@ use crate::machine::fields::TEXT_BYTES_MAX;
 use crate::machine::{Now, Out, Producer};
 
 impl Coordinator {
-    /// Stores the offsets, if the committer may commit for the group. The valid offsets are written atomically, in one batch.
+    /// Stores the offsets, if the committer may commit for the group. The valid offsets are written
+    /// atomically, in one batch.
     pub(super) fn commit(
         &mut self,
         now: Now,
@@ -46,7 +47,8 @@ impl Coordinator {
         }))
     }
 
-    /// Checks whether the committer may commit. A client that is not a member may commit to an unknown group, which creates a simple group.
+    /// Checks whether the committer may commit. A client that is not a member may commit to an
+    /// unknown group, which creates a simple group.
     fn validate_commit(&self, request: &OffsetCommit, is_staged: bool) -> Result<(), ErrorCode> {
         if self.is_refused_id(&request.group) {
             return Err(ErrorCode::InvalidGroupId);
@@ -67,7 +69,8 @@ impl Coordinator {
         }
     }
 
-    /// Restarts the committer's session, except while the group is waiting for the leader's assignment.
+    /// Restarts the committer's session, except while the group is waiting for the leader's
+    /// assignment.
     fn extend_committer_session(&mut self, now: Now, request: &OffsetCommit, out: &mut Out<Self>) {
         self.with_group(now, &request.group, out, |group, context| {
             if matches!(group.state, GroupState::Stable | GroupState::PreparingRebalance) {
@@ -109,10 +112,11 @@ impl Coordinator {
 }
 
 impl ClassicGroup {
-    /// Checks whether the committer may commit for the group. A member that was removed, or that missed a rebalance,
-    /// may not: its partitions may belong to another member now.
+    /// Checks whether the committer may commit for the group. A member that was removed, or that
+    /// missed a rebalance, may not: its partitions may belong to another member now.
     ///
-    /// Within a transaction, the committer may omit its identity. It is then fenced only by its producer epoch, as before KIP-447.
+    /// Within a transaction, the committer may omit its identity. It is then fenced only by its
+    /// producer epoch, as before KIP-447.
     fn validate_commit(&self, request: &OffsetCommit, is_staged: bool) -> Result<(), ErrorCode> {
         let is_anonymous = !request.generation.is_some();
         if is_anonymous && self.state == GroupState::Empty {
@@ -130,7 +134,8 @@ impl ClassicGroup {
     }
 }
 
-/// Returns whether the text is too long. Kafka counts UTF-16 code units. Regardless of the limit, the text must fit into a record.
+/// Returns whether the text is too long. Kafka counts UTF-16 code units. Regardless of the limit,
+/// the text must fit into a record.
 fn is_too_long(metadata: &str, limit: usize) -> bool {
     let is_over = metadata.len() > limit && metadata.encode_utf16().count() > limit;
     is_over || metadata.len() > TEXT_BYTES_MAX

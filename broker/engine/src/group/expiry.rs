@@ -10,10 +10,12 @@
 //! | is a streams group | as with the consumer protocol | |
 //! | any other | none | |
 //!
-//! An OffsetCommit request older than version 5 may set its own expiry time. That time replaces the retention period, wherever the table
-//! allows the offset to expire at all. An empty group is deleted with its last offset.
+//! An OffsetCommit request older than version 5 may set its own expiry time. That time replaces the
+//! retention period, wherever the table allows the offset to expire at all. An empty group is
+//! deleted with its last offset.
 //!
-//! An offset from a backup counts as committed at the first sweep, which runs as soon as its coordinator has loaded it.
+//! An offset from a backup counts as committed at the first sweep, which runs as soon as its
+//! coordinator has loaded it.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -44,8 +46,8 @@ impl Coordinator {
         }
     }
 
-    /// Deletes the offsets that have expired as of `date`. If `date` is `None`, no offset expires. Tombstones that do not fit into one
-    /// batch are left to another sweep, which follows at once.
+    /// Deletes the offsets that have expired as of `date`. If `date` is `None`, no offset expires.
+    /// Tombstones that do not fit into one batch are left to another sweep, which follows at once.
     pub(super) fn sweep(&mut self, now: Now, date: Option<TimestampMs>, out: &mut Out<Self>) {
         if let Some(date) = date {
             self.track_empty_groups(date);
@@ -57,7 +59,8 @@ impl Coordinator {
         self.timers.set(Timer::Sweep, now.instant.after(wait));
     }
 
-    /// Deletes or moves the offsets in deleted and restored topics. It visits only the groups that have such offsets.
+    /// Deletes or moves the offsets in deleted and restored topics. It visits only the groups that
+    /// have such offsets.
     pub(super) fn move_offsets(&mut self, now: Now, out: &mut Out<Self>) {
         let ids = BTreeSet::from_iter(self.moves.topics().flat_map(|it| self.stored.readers(it)));
         let groups = ids.into_iter().filter_map(|id| Some((id, self.stored.group(id)?)));
@@ -68,7 +71,8 @@ impl Coordinator {
         }
     }
 
-    /// Writes as many records as fit into one batch, and at least one. Returns whether none is left.
+    /// Writes as many records as fit into one batch, and at least one. Returns whether none is
+    /// left.
     fn record_batch(&self, due: impl Iterator<Item = Record>, out: &mut Out<Self>) -> bool {
         let mut budget = self.config.record_bytes_max / 2;
         let mut due = due.peekable();
@@ -82,7 +86,8 @@ impl Coordinator {
         true
     }
 
-    /// Tracks when groups of the consumer protocol became empty. A failover resets this time, which only delays the expiry of offsets.
+    /// Tracks when groups of the consumer protocol became empty. A failover resets this time, which
+    /// only delays the expiry of offsets.
     fn track_empty_groups(&mut self, wall: TimestampMs) {
         let is_empty = |group: &StoredGroup| {
             (group.consumer.is_some() || group.streams().is_some())
@@ -138,7 +143,8 @@ impl Coordinator {
                 if let Some(place) =
                     place.filter(|place| !is_returning || group.offset(place, *partition).is_none())
                 {
-                    // The new time tells the offset apart from those of earlier topics with this name.
+                    // The new time tells the offset apart from those of earlier topics with this
+                    // name.
                     let committed = if is_returning { now.wall } else { commit.committed };
                     due.push(dated(place, committed));
                 }
@@ -161,7 +167,8 @@ impl Coordinator {
         due
     }
 
-    /// Finds offsets that a transaction would commit in a deleted topic: they would apply to a new topic with that name.
+    /// Finds offsets that a transaction would commit in a deleted topic: they would apply to a new
+    /// topic with that name.
     fn staged_in_deleted_topics(&self) -> Vec<Record> {
         let mut due = Vec::new();
         for (group, topic, partition) in self.stored.staged() {
@@ -184,7 +191,8 @@ impl Coordinator {
     }
 }
 
-/// Returns when the offset stopped being needed, or `None` if it may still be needed. The caller checks the stored subscriptions.
+/// Returns when the offset stopped being needed, or `None` if it may still be needed. The caller
+/// checks the stored subscriptions.
 fn unneeded_since(
     group: &StoredGroup,
     live: Option<&ClassicGroup>,

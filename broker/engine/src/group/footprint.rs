@@ -1,7 +1,8 @@
-//! The footprint of a group: an upper bound on its memory, which the host charges to a tenant. It decides nothing in the machine.
+//! The footprint of a group: an upper bound on its memory, which the host charges to a tenant. It
+//! decides nothing in the machine.
 //!
-//! Measuring a group visits all of it. So the host does that rarely, and only after a change. Meanwhile it adds the growth that each
-//! request may cause.
+//! Measuring a group visits all of it. So the host does that rarely, and only after a change.
+//! Meanwhile it adds the growth that each request may cause.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -35,13 +36,17 @@ const OFFSET_BYTES: usize = 100;
 const METADATA_BYTES: usize = 32;
 /// The memory of a pending member id, and of a classic member's copy in the stored generation.
 const ENTRY_BYTES: usize = 512;
-/// The memory of the maps that hold the members. A B-tree allocates room for eleven entries at once.
+/// The memory of the maps that hold the members. A B-tree allocates room for eleven entries at
+/// once.
 const TABLES_BYTES: usize = 4 << 10;
-/// The memory of the map that holds the offsets in one topic, or the staged offsets of one partition.
+/// The memory of the map that holds the offsets in one topic, or the staged offsets of one
+/// partition.
 const MAP_BYTES: usize = 768;
-/// The memory of a name in a set or of a decoded list item, without its text, and with its copy in a draft.
+/// The memory of a name in a set or of a decoded list item, without its text, and with its copy in
+/// a draft.
 const NAME_BYTES: usize = 128;
-/// The memory of a share-partition's state without its group id. It is at a share coordinator, but the group pays for it.
+/// The memory of a share-partition's state without its group id. It is at a share coordinator, but
+/// the group pays for it.
 const SHARE_STATE_BYTES: usize = 256;
 /// The memory of an item in a list, without its text.
 const ITEM_BYTES: usize = 64;
@@ -73,7 +78,8 @@ impl Coordinator {
         parts.map_or(0, |bytes| GROUP_BYTES + id.len() + bytes)
     }
 
-    /// Returns the groups whose footprints may have changed since the last call, or since the replay.
+    /// Returns the groups whose footprints may have changed since the last call, or since the
+    /// replay.
     pub fn take_resized(&mut self) -> BTreeSet<GroupId> {
         std::mem::take(&mut self.resized)
     }
@@ -93,7 +99,8 @@ impl Coordinator {
         }
     }
 
-    /// Returns the bytes that a request may add to its group. That is 0 if it only replaces state with state of the same size.
+    /// Returns the bytes that a request may add to its group. That is 0 if it only replaces state
+    /// with state of the same size.
     pub fn growth(&self, request: &Request) -> usize {
         let Some(id) = request.group() else { return 0 };
         let stored = self.stored.group(id);
@@ -129,7 +136,8 @@ impl Coordinator {
         if is_new { GROUP_BYTES + id.len() + bytes } else { bytes }
     }
 
-    /// Each transaction stages its own copy of an offset. The first copy replaces the committed offset, and the others add to it.
+    /// Each transaction stages its own copy of an offset. The first copy replaces the committed
+    /// offset, and the others add to it.
     fn growth_by_commit(&self, commit: &OffsetCommit, producer: Option<ProducerId>) -> usize {
         let stored = self.stored.group(&commit.group);
         let mut bytes = 0;
@@ -190,8 +198,8 @@ impl Coordinator {
     }
 }
 
-/// Returns whether a heartbeat can add to its group. That of a removed member cannot, and must reach the group: only its error makes
-/// the member give up its partitions.
+/// Returns whether a heartbeat can add to its group. That of a removed member cannot, and must
+/// reach the group: only its error makes the member give up its partitions.
 fn joins_or_stays<M>(epoch: i32, id: &MemberId, members: Option<&BTreeMap<MemberId, M>>) -> bool {
     epoch == 0 || (epoch > 0 && members.is_some_and(|members| members.contains_key(id)))
 }
@@ -225,7 +233,8 @@ fn growth_by_consumer(stored: Option<&StoredGroup>, heartbeat: &ConsumerHeartbea
     }
     if let Some(topics) = &heartbeat.topics {
         bytes += name_bytes(topics).saturating_sub(known.map_or(0, |it| name_bytes(&it.topics)));
-        // The members of a group usually have the same topics, whose partitions are assigned only once.
+        // The members of a group usually have the same topics, whose partitions are assigned only
+        // once.
         let peer = known.or_else(|| group?.members.values().next());
         bytes += partition_bytes(&heartbeat.image, topics, peer.map(|it| &*it.topics));
     }
@@ -302,7 +311,8 @@ fn partition_bytes(
     new.map(|topic| (2 * ITEM_BYTES + INDEX_BYTES) * topic.partitions.len()).sum()
 }
 
-/// Includes the members of the stored generation, because the live ones may have replaced their subscriptions since.
+/// Includes the members of the stored generation, because the live ones may have replaced their
+/// subscriptions since.
 fn stored_bytes(group: &StoredGroup) -> usize {
     let offsets = group.offsets.values().flat_map(|partitions| partitions.values());
     let classic = group.metadata.iter().flat_map(|metadata| &metadata.members);

@@ -6,11 +6,13 @@ use crate::machine::string_id;
 use crate::metadata::ConfigResource;
 
 string_id! {
-    /// The id of a consumer group: `group.id` of its members. It may be any string, but not empty if the group has members.
+    /// The id of a consumer group: `group.id` of its members. It may be any string, but not empty
+    /// if the group has members.
     GroupId
 }
 string_id! {
-    /// The id of a member, valid until its client restarts. In a classic group, the coordinator assigns it; it is empty in the first join.
+    /// The id of a member, valid until its client restarts. In a classic group, the coordinator
+    /// assigns it; it is empty in the first join.
     MemberId
 }
 string_id! {
@@ -19,19 +21,23 @@ string_id! {
 }
 
 impl GroupId {
-    /// The maximum length of the id of a new group, in bytes. The id is repeated in every metric of the group.
+    /// The maximum length of the id of a new group, in bytes. The id is repeated in every metric of
+    /// the group.
     pub const LENGTH_MAX: usize = ConfigResource::NAME_LENGTH_MAX;
 }
 
-/// The generation of a classic group: the number of its rebalances. A member with an older generation is fenced.
+/// The generation of a classic group: the number of its rebalances. A member with an older
+/// generation is fenced.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
 pub struct Generation(pub i32);
 
 impl Generation {
-    /// The "no generation" value, used in a commit from a non-member and in the response to a rejected join.
+    /// The "no generation" value, used in a commit from a non-member and in the response to a
+    /// rejected join.
     pub const NONE: Self = Self(-1);
 
-    /// Returns the next generation. After `i32::MAX` it starts over at 1, so that it never becomes "none".
+    /// Returns the next generation. After `i32::MAX` it starts over at 1, so that it never becomes
+    /// "none".
     pub const fn next(self) -> Self {
         if self.0 == i32::MAX { Self(1) } else { Self(self.0 + 1) }
     }

@@ -1,8 +1,9 @@
 //! The inputs of the coordinator, and the outputs that answer them.
 //!
-//! This file lists the requests, with the group id and the error response of each. A request is refused if it reached no coordinator
-//! ([`Request::refused`]), if the records that its reply depends on were not stored ([`Reply::refused`]), or if the coordinator is
-//! dropped while the request is parked ([`Coordinator::abandon`](super::Coordinator::abandon)).
+//! This file lists the requests, with the group id and the error response of each. A request is
+//! refused if it reached no coordinator ([`Request::refused`]), if the records that its reply
+//! depends on were not stored ([`Reply::refused`]), or if the coordinator is dropped while the
+//! request is parked ([`Coordinator::abandon`](super::Coordinator::abandon)).
 
 use protocol::ErrorCode;
 use protocol::ids::TopicName;
@@ -40,7 +41,8 @@ impl Input {
     }
 }
 
-/// A reply, and the ticket of its request. Every request is answered once, unless the coordinator is dropped first.
+/// A reply, and the ticket of its request. Every request is answered once, unless the coordinator
+/// is dropped first.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Output {
     /// The ticket of the request.
@@ -53,7 +55,8 @@ requests! {
     (Clone, Debug, PartialEq, Eq)
     /// Joins or rejoins a group. May be parked until all members have joined.
     JoinGroup => JoinGroupReply;
-    /// Gets a member's assignment; the leader's request contains all assignments. May be parked until the leader has sent them.
+    /// Gets a member's assignment; the leader's request contains all assignments. May be parked
+    /// until the leader has sent them.
     SyncGroup => SyncGroupReply;
     /// Keeps a member alive. REBALANCE_IN_PROGRESS asks it to rejoin.
     Heartbeat => ErrorCode;
@@ -90,7 +93,8 @@ requests! {
 }
 
 impl Request {
-    /// Returns the group, which determines the coordinator. `None` if the request is for a whole partition.
+    /// Returns the group, which determines the coordinator. `None` if the request is for a whole
+    /// partition.
     pub fn group(&self) -> Option<&GroupId> {
         match self {
             Self::JoinGroup(request) => Some(&request.group),
@@ -167,18 +171,21 @@ impl Request {
 }
 
 impl Reply {
-    /// Replaces a successful response with `error`. Clients of all versions then retry, or look up the coordinator again.
+    /// Replaces a successful response with `error`. Clients of all versions then retry, or look up
+    /// the coordinator again.
     pub fn refused(self, error: ErrorCode) -> Self {
         match self {
             Self::JoinGroup(reply) => {
                 Self::JoinGroup(JoinGroupReply::refused(error, reply.member_id))
             }
-            // As in Kafka, a member that waits for its assignment rejoins if the coordinator is loading.
+            // As in Kafka, a member that waits for its assignment rejoins if the coordinator is
+            // loading.
             Self::SyncGroup(_) if error == ErrorCode::CoordinatorLoadInProgress => {
                 Self::SyncGroup(SyncGroupReply::refused(ErrorCode::RebalanceInProgress))
             }
             Self::SyncGroup(_) => Self::SyncGroup(SyncGroupReply::refused(error)),
-            // No session expires while the coordinator is loading, so the member need not do anything.
+            // No session expires while the coordinator is loading, so the member need not do
+            // anything.
             Self::Heartbeat(_) if error == ErrorCode::CoordinatorLoadInProgress => {
                 Self::Heartbeat(ErrorCode::None)
             }
@@ -220,7 +227,8 @@ fn without_message(error: ErrorCode) -> ApiError {
     ApiError::new(error, String::new())
 }
 
-/// Replaces COORDINATOR_NOT_AVAILABLE, which consumers before 3.9 cannot handle in the response to an OffsetFetch.
+/// Replaces COORDINATOR_NOT_AVAILABLE, which consumers before 3.9 cannot handle in the response to
+/// an OffsetFetch.
 fn offset_fetch_error(error: ErrorCode) -> ErrorCode {
     if error == ErrorCode::CoordinatorNotAvailable { ErrorCode::NotCoordinator } else { error }
 }
@@ -240,7 +248,8 @@ mod tests {
         TopicName::new("logs").expect("a valid topic name")
     }
 
-    /// A consumer takes a response without partitions to mean that nothing is committed, and starts at the beginning.
+    /// A consumer takes a response without partitions to mean that nothing is committed, and starts
+    /// at the beginning.
     #[test]
     fn a_rejected_fetch_or_commit_lists_every_partition() {
         let partitions: Vec<_> = (0..2).map(PartitionIndex).collect();
@@ -293,7 +302,8 @@ mod tests {
         assert_eq!(reply.topics[0].partitions[0].offset, Offset(-1));
     }
 
-    /// No session expires while the coordinator is loading, so the members are not disturbed, as in Kafka.
+    /// No session expires while the coordinator is loading, so the members are not disturbed, as in
+    /// Kafka.
     #[test]
     fn while_the_coordinator_loads_heartbeats_succeed_and_syncs_cause_a_rejoin() {
         let heartbeat = || Heartbeat {

@@ -31,8 +31,8 @@ impl ClassicGroup {
         }
     }
 
-    /// Returns whether the group has room. During a rebalance, only members that have already joined are counted, so an oversized group
-    /// drops the members that rejoin last.
+    /// Returns whether the group has room. During a rebalance, only members that have already
+    /// joined are counted, so an oversized group drops the members that rejoin last.
     fn has_headroom_for(&self, id: &MemberId, size_max: usize) -> bool {
         let member = self.members.get(id);
         match self.state {
@@ -53,7 +53,8 @@ impl ClassicGroup {
         self.try_complete_joins(context);
     }
 
-    /// Returns whether the client has the group's protocol type, and a protocol that all members support.
+    /// Returns whether the client has the group's protocol type, and a protocol that all members
+    /// support.
     fn can_follow(&self, request: &JoinGroup) -> bool {
         if self.members.is_empty() {
             return !request.protocol_type.is_empty() && !request.protocols.is_empty();
@@ -78,8 +79,9 @@ impl ClassicGroup {
         }
     }
 
-    /// Gives the client a member id, and waits for the client to rejoin with that id (KIP-394). A client that times out and starts over
-    /// then leaves behind only an id, not a member that all others wait for.
+    /// Gives the client a member id, and waits for the client to rejoin with that id (KIP-394). A
+    /// client that times out and starts over then leaves behind only an id, not a member that all
+    /// others wait for.
     fn assign_member_id(
         &mut self,
         context: &mut Context<'_>,
@@ -123,7 +125,8 @@ impl ClassicGroup {
         self.rebalance(context, &why);
     }
 
-    /// Handles a member that rejoins: a rebalance is in progress, the member wants to start one, or it has missed a response.
+    /// Handles a member that rejoins: a rebalance is in progress, the member wants to start one, or
+    /// it has missed a response.
     fn join_again(&mut self, context: &mut Context<'_>, ticket: Ticket, request: JoinGroup) {
         let id = &request.member_id;
         let is_unchanged =
@@ -131,7 +134,8 @@ impl ClassicGroup {
         let is_answered = match self.state {
             // The member has probably missed its JoinGroup response.
             GroupState::CompletingRebalance => is_unchanged,
-            // A follower's join may simply be late. A leader rejoins a stable group to compute a new assignment after topics change.
+            // A follower's join may simply be late. A leader rejoins a stable group to compute a
+            // new assignment after topics change.
             GroupState::Stable => is_unchanged && !self.members.is_leader(id),
             GroupState::PreparingRebalance | GroupState::Empty | GroupState::Dead => false,
         };
@@ -150,7 +154,8 @@ impl ClassicGroup {
         }
     }
 
-    /// Replaces a static member that has returned without its member id (KIP-345). The old member is fenced.
+    /// Replaces a static member that has returned without its member id (KIP-345). The old member
+    /// is fenced.
     fn replace_static_member(
         &mut self,
         context: &mut Context<'_>,
@@ -169,8 +174,8 @@ impl ClassicGroup {
             GroupState::Stable if self.members.elect_protocol() == self.protocol => {
                 self.keep_assignment(context, ticket, new, leader_before, skips);
             }
-            // In CompletingRebalance the leader may already know the old id, and would assign partitions to a
-            // member that is gone (KAFKA-9801).
+            // In CompletingRebalance the leader may already know the old id, and would assign
+            // partitions to a member that is gone (KAFKA-9801).
             GroupState::Stable | GroupState::CompletingRebalance => {
                 // Park the join first, so that the rebalance counts this member.
                 self.members.park_join(new, ticket);
@@ -183,8 +188,8 @@ impl ClassicGroup {
         }
     }
 
-    /// Records the member's new id at once, without a rebalance. A coordinator that knew only the old id would fence
-    /// the member after a failover (KAFKA-10284).
+    /// Records the member's new id at once, without a rebalance. A coordinator that knew only the
+    /// old id would fence the member after a failover (KAFKA-10284).
     fn keep_assignment(
         &mut self,
         context: &mut Context<'_>,
@@ -205,8 +210,8 @@ impl ClassicGroup {
         let reply = if skips {
             JoinGroupReply { skip_assignment: is_leader, ..joined }
         } else {
-            // An older client would compute a new assignment if it learned that it is the leader. It is told the previous leader's
-            // id, and so acts as a follower (KIP-814).
+            // An older client would compute a new assignment if it learned that it is the leader.
+            // It is told the previous leader's id, and so acts as a follower (KIP-814).
             JoinGroupReply { leader, members: Vec::new(), ..joined }
         };
         context.reply_when_committed(ticket, Reply::JoinGroup(reply));

@@ -1,4 +1,5 @@
-//! A group id has one type. This module has the rules between the types, and those that share groups and streams groups have in common.
+//! A group id has one type. This module has the rules between the types, and those that share
+//! groups and streams groups have in common.
 
 use std::collections::BTreeSet;
 use std::hash::{DefaultHasher, Hash, Hasher};
@@ -58,7 +59,8 @@ impl Caller {
         Err(ApiError::new(ErrorCode::InvalidRequest, why))
     }
 
-    /// Checks a member's epoch. `known` is its current and its previous one; the response with the current one may have been lost.
+    /// Checks a member's epoch. `known` is its current and its previous one; the response with the
+    /// current one may have been lost.
     pub(super) fn admit(
         &self,
         epoch: i32,
@@ -90,7 +92,8 @@ impl Caller {
     }
 }
 
-/// Returns a number that changes with the value. A new release may compute another one, which only causes one more assignment.
+/// Returns a number that changes with the value. A new release may compute another one, which only
+/// causes one more assignment.
 pub(super) fn fingerprint(value: &impl Hash) -> i64 {
     let mut hasher = DefaultHasher::new();
     value.hash(&mut hasher);
@@ -114,8 +117,8 @@ pub(super) fn not_of_type(id: &GroupId, kind: &str) -> ApiError {
 }
 
 impl Coordinator {
-    /// Refuses a request of the classic or the consumer protocol to a group of another type. An empty streams group gives way to a member
-    /// that joins, and keeps its offsets.
+    /// Refuses a request of the classic or the consumer protocol to a group of another type. An
+    /// empty streams group gives way to a member that joins, and keeps its offsets.
     pub(super) fn check_type(
         &self,
         request: &Request,
@@ -211,7 +214,8 @@ impl StoredGroup {
         self.streams.as_deref().filter(|_| self.metadata.is_none() && self.consumer.is_none())
     }
 
-    /// Returns the topics that its members read, if it uses the consumer protocol or is a streams group.
+    /// Returns the topics that its members read, if it uses the consumer protocol or is a streams
+    /// group.
     pub(super) fn subscribed_topics(&self) -> BTreeSet<&str> {
         let consumed = self.consumer.iter().flat_map(|group| group.subscriptions.topics());
         let streams = self.streams().filter(|group| !group.members.is_empty());

@@ -29,16 +29,20 @@ use crate::machine::{Instant, Machine, Now, Out, Ticket};
 #[derive(Debug)]
 pub struct Coordinator {
     pub(super) config: GroupConfig,
-    /// Hard state: it is rebuilt from the log, and only `apply` changes it. Soft state exists only in memory.
+    /// Hard state: it is rebuilt from the log, and only `apply` changes it. Soft state exists only
+    /// in memory.
     pub(super) stored: Stored,
-    /// Soft: the classic groups with members or pending member ids. A stored classic group that is missing here is empty.
+    /// Soft: the classic groups with members or pending member ids. A stored classic group that is
+    /// missing here is empty.
     pub(super) live: BTreeMap<GroupId, ClassicGroup>,
     pub(super) timers: Timers,
     /// Soft: the deleted and undeleted topics whose offsets are not in their place yet.
     pub(super) moves: PendingMoves,
-    /// Soft: the metadata that each group of the consumer protocol last saw, and its unconfirmed assignments.
+    /// Soft: the metadata that each group of the consumer protocol last saw, and its unconfirmed
+    /// assignments.
     pub(super) soft_state: BTreeMap<GroupId, SoftState>,
-    /// Soft: when a sweep first found a group of the consumer protocol empty. The records do not say when its last member left.
+    /// Soft: when a sweep first found a group of the consumer protocol empty. The records do not
+    /// say when its last member left.
     pub(super) empty_since: BTreeMap<GroupId, TimestampMs>,
     /// Soft: the state of the streams groups that have members.
     pub(super) streams: BTreeMap<GroupId, StreamsSoftState>,
@@ -46,7 +50,8 @@ pub struct Coordinator {
     pub(super) shares: BTreeMap<GroupId, ShareSoftState>,
     /// Soft: the groups whose footprints may have changed since the host last asked.
     pub(super) resized: BTreeSet<GroupId>,
-    /// Soft: true after the first input, which loads the stored groups that have members into `live`.
+    /// Soft: true after the first input, which loads the stored groups that have members into
+    /// `live`.
     awake: bool,
     /// Soft: the number of generations that were started since this machine was created.
     pub(super) generations: u64,
@@ -94,7 +99,8 @@ impl Machine for Coordinator {
 }
 
 impl Coordinator {
-    /// Handles a request. The replies that are sent here reveal stored state, so they wait for the log.
+    /// Handles a request. The replies that are sent here reveal stored state, so they wait for the
+    /// log.
     fn handle_request(&mut self, now: Now, ticket: Ticket, request: Request, out: &mut Out<Self>) {
         if let Err(error) = self.check_type(&request, out) {
             return out.commit_then(Output { ticket, reply: request.refused(error) });
@@ -182,13 +188,14 @@ impl Coordinator {
         &self.stored
     }
 
-    /// Returns the tickets (request ids) of the joins and syncs that are waiting for a response; see [`Self::abandon`].
+    /// Returns the tickets (request ids) of the joins and syncs that are waiting for a response;
+    /// see [`Self::abandon`].
     pub fn parked(&self) -> impl Iterator<Item = Ticket> {
         self.live.values().flat_map(ClassicGroup::parked)
     }
 
-    /// Drops the coordinator, and answers every parked join and sync with `error`. The caller must fail the responses that it
-    /// is still holding back.
+    /// Drops the coordinator, and answers every parked join and sync with `error`. The caller must
+    /// fail the responses that it is still holding back.
     pub fn abandon(self, error: ErrorCode) -> Vec<Output> {
         let members = self.live.values().flat_map(|group| group.members.iter());
         let refused = members.flat_map(|member| {
@@ -201,8 +208,9 @@ impl Coordinator {
         refused.flatten().collect()
     }
 
-    /// Returns the topics in which any group has an offset, or may get one from a transaction. After a replay, the caller
-    /// compares them with the metadata image, and sends [`Input::TopicsDeleted`] for those that are gone.
+    /// Returns the topics in which any group has an offset, or may get one from a transaction.
+    /// After a replay, the caller compares them with the metadata image, and sends
+    /// [`Input::TopicsDeleted`] for those that are gone.
     pub fn topics(&self) -> BTreeSet<&TopicName> {
         let kept = self.stored.groups().flat_map(|(_, group)| group.offsets.keys());
         kept.chain(self.stored.staged().map(|(_, topic, _)| topic)).collect()
@@ -213,7 +221,8 @@ impl Coordinator {
         self.config = config;
     }
 
-    /// Checks the invariants that hold between inputs, for tests and debugging. The error names the one that is violated.
+    /// Checks the invariants that hold between inputs, for tests and debugging. The error names the
+    /// one that is violated.
     pub fn check(&self) -> Result<(), String> {
         for (id, group) in &self.live {
             group.check()?;
@@ -232,7 +241,8 @@ impl Coordinator {
         }
     }
 
-    /// Loads the stored groups into `live` after a replay: each one is stable, and every member gets a full session timeout.
+    /// Loads the stored groups into `live` after a replay: each one is stable, and every member
+    /// gets a full session timeout.
     fn wake(&mut self, now: Now, out: &mut Out<Self>) {
         if std::mem::replace(&mut self.awake, true) {
             return;
@@ -299,8 +309,8 @@ impl Coordinator {
         self.with_group(now, &id, out, |group, context| group.join(context, ticket, request));
     }
 
-    /// Returns whether an id is too long for a new group. The limit does not apply to existing groups, which Kafka
-    /// may have created.
+    /// Returns whether an id is too long for a new group. The limit does not apply to existing
+    /// groups, which Kafka may have created.
     pub(super) fn is_refused_id(&self, id: &GroupId) -> bool {
         id.len() > GroupId::LENGTH_MAX && self.stored.group(id).is_none()
     }
@@ -369,8 +379,9 @@ impl Coordinator {
         out.commit_then(Output { ticket, reply: Reply::LeaveGroup(reply) });
     }
 
-    /// Runs the timers that are due, but stops after one that writes records, so that they are applied before the next timer runs. The
-    /// caller ticks again at once if more timers are due. `date` is the time for offset expiry, or `None` if the wall clock is untrusted.
+    /// Runs the timers that are due, but stops after one that writes records, so that they are
+    /// applied before the next timer runs. The caller ticks again at once if more timers are due.
+    /// `date` is the time for offset expiry, or `None` if the wall clock is untrusted.
     fn tick(&mut self, now: Now, date: Option<TimestampMs>, out: &mut Out<Self>) {
         while out.records().is_empty()
             && let Some(timer) = self.timers.pop_due(now.instant)

@@ -19,11 +19,13 @@ pub(super) struct Member {
     pub(super) client_host: Arc<str>,
     pub(super) session_timeout: Duration,
     pub(super) rebalance_timeout: Duration,
-    /// Never empty: a join without protocols is refused. A member loaded from a record has only the selected protocol.
+    /// Never empty: a join without protocols is refused. A member loaded from a record has only the
+    /// selected protocol.
     pub(super) protocols: Vec<Protocol>,
     /// Its assignment from the last generation that had one.
     pub(super) assignment: Bytes,
-    /// True until its first join is answered. Unlike other members, a new member can time out while its join is parked.
+    /// True until its first join is answered. Unlike other members, a new member can time out while
+    /// its join is parked.
     pub(super) is_new: bool,
     /// The id of its JoinGroup request, while that is parked (waiting for a response).
     pub(super) join: Option<Ticket>,
@@ -66,7 +68,8 @@ impl Member {
         }
     }
 
-    /// Returns whether the member has an instance id, so that its membership survives client restarts.
+    /// Returns whether the member has an instance id, so that its membership survives client
+    /// restarts.
     pub(super) fn is_static(&self) -> bool {
         self.instance_id.is_some()
     }
@@ -76,7 +79,8 @@ impl Member {
         !self.is_new && (self.join.is_some() || self.sync.is_some())
     }
 
-    /// Returns the member's metadata for `protocol`, or empty bytes if the member does not support that protocol.
+    /// Returns the member's metadata for `protocol`, or empty bytes if the member does not support
+    /// that protocol.
     pub(super) fn metadata(&self, protocol: Option<&str>) -> Bytes {
         let known = self.protocols.iter().find(|known| Some(&*known.name) == protocol);
         known.map(|known| known.metadata.clone()).unwrap_or_default()
@@ -105,7 +109,8 @@ impl Member {
         }
     }
 
-    /// Returns the member as administrators see it. The metadata is empty unless a protocol is selected.
+    /// Returns the member as administrators see it. The metadata is empty unless a protocol is
+    /// selected.
     pub(super) fn as_described(&self, protocol: Option<&str>) -> DescribedMember {
         DescribedMember {
             member_id: self.id.clone(),

@@ -88,8 +88,8 @@ impl Members {
         self.support.elect(self.iter().map(|member| &member.protocols[..]), self.len())
     }
 
-    /// Adds a member; the first one becomes the leader. If another member has the same instance id, that one is
-    /// removed: this only happens with records that no valid coordinator would write.
+    /// Adds a member; the first one becomes the leader. If another member has the same instance id,
+    /// that one is removed: this only happens with records that no valid coordinator would write.
     pub(super) fn add(&mut self, member: Member) {
         if let Some(holder) = member.instance_id.as_ref().and_then(|id| self.by_instance.get(id)) {
             self.remove(&holder.clone());
@@ -118,7 +118,8 @@ impl Members {
         Some(member)
     }
 
-    /// Gives a static member a new id; a leader stays the leader. Returns the join and sync that were parked under the old id.
+    /// Gives a static member a new id; a leader stays the leader. Returns the join and sync that
+    /// were parked under the old id.
     pub(super) fn rename(
         &mut self,
         old: &MemberId,
@@ -194,7 +195,8 @@ impl Members {
         self.members.get_mut(id)?.sync.take()
     }
 
-    /// Sets the assignment of every member. A member that is missing from `assignments` gets an empty assignment.
+    /// Sets the assignment of every member. A member that is missing from `assignments` gets an
+    /// empty assignment.
     pub(super) fn assign(&mut self, mut assignments: BTreeMap<MemberId, bytes::Bytes>) {
         for (id, member) in &mut self.members {
             member.assignment = assignments.remove(id).unwrap_or_default();

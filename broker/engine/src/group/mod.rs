@@ -1,9 +1,11 @@
-//! Consumer groups, which divide the partitions of topics among their members and commit their offsets.
+//! Consumer groups, which divide the partitions of topics among their members and commit their
+//! offsets.
 //!
-//! A [`Coordinator`] manages one partition of `__consumer_offsets`: all groups whose id hashes to it (see
-//! [`partition_for`](crate::machine::partition_for)), and all their offsets. This module has the classic protocol, in which the leader of
-//! the group computes the assignment, and the coordinator only distributes it. The consumer protocol is in [`consumer`]. Members may
-//! rebalance eagerly or cooperatively (KIP-429): the coordinator does not interpret their assignments.
+//! A [`Coordinator`] manages one partition of `__consumer_offsets`: all groups whose id hashes to
+//! it (see [`partition_for`](crate::machine::partition_for)), and all their offsets. This module
+//! has the classic protocol, in which the leader of the group computes the assignment, and the
+//! coordinator only distributes it. The consumer protocol is in [`consumer`]. Members may rebalance
+//! eagerly or cooperatively (KIP-429): the coordinator does not interpret their assignments.
 //!
 //! # The states of a group
 //!
@@ -34,34 +36,42 @@
 //!
 //! # Hard and soft state
 //!
-//! Hard state is [`Stored`], the content of the records: the last durable generation of each group, and its offsets.
-//! Only [`apply`](crate::machine::Machine::apply) changes it. Everything else is soft: the live (in-memory) groups, the parked requests and
-//! the timers. A live group starts from its record and can be ahead of it:
+//! Hard state is [`Stored`], the content of the records: the last durable generation of each group,
+//! and its offsets. Only [`apply`](crate::machine::Machine::apply) changes it. Everything else is
+//! soft: the live (in-memory) groups, the parked requests and the timers. A live group starts from
+//! its record and can be ahead of it:
 //!
-//! - **A generation starts before it is recorded.** The JoinGroup responses contain generation n + 1 while the stored record still has
-//!   n. Generation n + 1 is recorded with the leader's assignment. If the coordinator fails in between, the next one finds the group
-//!   Stable in n: it fences the syncs and heartbeats for n + 1 with ILLEGAL_GENERATION, the members rejoin, and n + 1 starts a second
-//!   time. That is safe because no member owns partitions in n + 1 until it is recorded: commits are refused (REBALANCE_IN_PROGRESS),
-//!   and assignments are sent only once the record is committed. Kafka does the same; recording the joins as well would cost a flush
-//!   per rebalance and gain nothing.
-//! - **The group becomes Stable at once**, when the generation's record is created; the assignments are sent when it is committed.
-//! - **The departure of the last member is recorded at once**, as an empty generation: it starts the offset retention.
+//! - **A generation starts before it is recorded.** The JoinGroup responses contain generation n +
+//!   1 while the stored record still has n. Generation n + 1 is recorded with the leader's
+//!   assignment. If the coordinator fails in between, the next one finds the group Stable in n: it
+//!   fences the syncs and heartbeats for n + 1 with ILLEGAL_GENERATION, the members rejoin, and n +
+//!   1 starts a second time. That is safe because no member owns partitions in n + 1 until it is
+//!   recorded: commits are refused (REBALANCE_IN_PROGRESS), and assignments are sent only once the
+//!   record is committed. Kafka does the same; recording the joins as well would cost a flush per
+//!   rebalance and gain nothing.
+//! - **The group becomes Stable at once**, when the generation's record is created; the assignments
+//!   are sent when it is committed.
+//! - **The departure of the last member is recorded at once**, as an empty generation: it starts
+//!   the offset retention.
 //! - **A static member's new id is recorded at once** (KAFKA-10284).
-//! - **After a replay**, a group with members is Stable, and every member gets a full session timeout. Parked requests
-//!   do not outlive the old coordinator: [`Coordinator::abandon`] answers them, and clients retry.
+//! - **After a replay**, a group with members is Stable, and every member gets a full session
+//!   timeout. Parked requests do not outlive the old coordinator: [`Coordinator::abandon`] answers
+//!   them, and clients retry.
 //!
-//! Responses that clients may rely on (joins, assignments, committed offsets, descriptions) wait for the log; errors and heartbeats do not.
+//! Responses that clients may rely on (joins, assignments, committed offsets, descriptions) wait
+//! for the log; errors and heartbeats do not.
 //!
 //! # The host
 //!
-//! The host replays the partition's records with [`Record::decode`] and `apply`. For every input, it calls `handle`, encodes the records
-//! and appends them, applies them, and releases the outputs when they are due. At `wake_at`, it sends [`Input::Tick`]. Member
-//! ids need a unique part, which the host generates and passes with each join.
+//! The host replays the partition's records with [`Record::decode`] and `apply`. For every input,
+//! it calls `handle`, encodes the records and appends them, applies them, and releases the outputs
+//! when they are due. At `wake_at`, it sends [`Input::Tick`]. Member ids need a unique part, which
+//! the host generates and passes with each join.
 //!
 //! # Omissions
 //!
-//! [Share groups](share) and [streams groups](streams) have their own modules. Authorization is left to the host, which
-//! filters requests and responses.
+//! [Share groups](share) and [streams groups](streams) have their own modules. Authorization is
+//! left to the host, which filters requests and responses.
 
 pub mod backup;
 mod classic;

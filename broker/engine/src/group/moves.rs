@@ -1,7 +1,8 @@
 //! Offsets follow their topic into the [trash](Trash), and out of it.
 //!
-//! Offsets are stored by the name of their topic, and a new topic with that name must not inherit them. While a topic is in the trash,
-//! they are therefore stored under a hidden name. A sweep of the groups that have such offsets carries out the moves.
+//! Offsets are stored by the name of their topic, and a new topic with that name must not inherit
+//! them. While a topic is in the trash, they are therefore stored under a hidden name. A sweep of
+//! the groups that have such offsets carries out the moves.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -27,7 +28,8 @@ pub struct TopicMove {
 const ALWAYS: TimestampMs = TimestampMs(i64::MAX);
 
 impl TopicMove {
-    /// Returns the moves for a coordinator that has loaded offsets in these topics, and the topics that no longer exist.
+    /// Returns the moves for a coordinator that has loaded offsets in these topics, and the topics
+    /// that no longer exist.
     pub fn after_loading(
         image: &Image,
         topics: &BTreeSet<&TopicName>,
@@ -52,7 +54,8 @@ impl TopicMove {
             .collect()
     }
 
-    /// Returns the moves for a coordinator that may have missed any of them. If topics had the same name, the first one comes first.
+    /// Returns the moves for a coordinator that may have missed any of them. If topics had the same
+    /// name, the first one comes first.
     pub fn all(image: &Image) -> Vec<Self> {
         let trash = image.trash();
         let deleted = trash
@@ -67,7 +70,8 @@ impl TopicMove {
             .map(|(id, from, until)| Self { id, from, until, to: place(image, id) })
             .collect();
         moves.sort_by_key(|it| it.until);
-        // A commit may follow the deletion by a moment. If no later topic has taken the name, it can only belong to the last one.
+        // A commit may follow the deletion by a moment. If no later topic has taken the name, it
+        // can only belong to the last one.
         let mut later = BTreeSet::new();
         for last in moves
             .iter_mut()
@@ -86,13 +90,14 @@ pub(super) fn place(image: &Image, id: TopicId) -> Option<TopicName> {
     image.topics().by_id(id).map(|topic| topic.name.clone()).or_else(hidden)
 }
 
-/// The moves that sweeps have yet to carry out. All offsets first leave their old names, and only then take new ones, because one topic
-/// may take the name of another.
+/// The moves that sweeps have yet to carry out. All offsets first leave their old names, and only
+/// then take new ones, because one topic may take the name of another.
 #[derive(Debug, Default)]
 pub(super) struct PendingMoves {
     /// The deleted topics whose offsets are dropped, unless they move.
     deleted: BTreeSet<TopicName>,
-    /// For each visible name, the last commit time of each move, and its hidden name. A move to the same name keeps the offsets there.
+    /// For each visible name, the last commit time of each move, and its hidden name. A move to the
+    /// same name keeps the offsets there.
     leaving: BTreeMap<TopicName, Vec<(TimestampMs, TopicName)>>,
     /// For each hidden name, the new name; `None` after a purge.
     returning: BTreeMap<TopicName, Option<TopicName>>,
@@ -125,7 +130,8 @@ impl PendingMoves {
         self.deleted.contains(topic)
     }
 
-    /// Returns the name under which the current sweep must store an offset, or `None` if its topic is gone.
+    /// Returns the name under which the current sweep must store an offset, or `None` if its topic
+    /// is gone.
     pub(super) fn place_of<'a>(
         &'a self,
         topic: &'a TopicName,
@@ -144,7 +150,8 @@ impl PendingMoves {
         }
     }
 
-    /// Notes that a sweep has written all of its records. Returns whether no further sweep is needed.
+    /// Notes that a sweep has written all of its records. Returns whether no further sweep is
+    /// needed.
     pub(super) fn finish_sweep(&mut self) -> bool {
         let returning = std::mem::take(&mut self.returning);
         *self = Self {

@@ -1,4 +1,5 @@
-//! A multimap: an index that finds the members or the groups with some property, without a visit to the others.
+//! A multimap: an index that finds the members or the groups with some property, without a visit to
+//! the others.
 
 use std::collections::BTreeSet;
 

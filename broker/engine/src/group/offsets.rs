@@ -39,7 +39,8 @@ impl Coordinator {
         reply
     }
 
-    /// Returns an error for offsets that an open transaction may change (KIP-447). Otherwise a consumer could process records twice.
+    /// Returns an error for offsets that an open transaction may change (KIP-447). Otherwise a
+    /// consumer could process records twice.
     fn hide_staged(&self, reply: &mut OffsetFetchReply) {
         for topic in &mut reply.topics {
             for commit in &mut topic.partitions {
@@ -83,7 +84,8 @@ impl Coordinator {
         OffsetDeleteReply { error: ErrorCode::None, topics }
     }
 
-    /// Checks whether offsets may be deleted. A group keeps all of them while it has members whose subscriptions we cannot read.
+    /// Checks whether offsets may be deleted. A group keeps all of them while it has members whose
+    /// subscriptions we cannot read.
     fn validate_offset_delete(&self, id: &GroupId) -> Result<(), ErrorCode> {
         if id.is_empty() {
             return Err(ErrorCode::InvalidGroupId);

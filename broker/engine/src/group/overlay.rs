@@ -1,4 +1,5 @@
-//! An overlay: the changes that a decision makes to a map of members. It does not copy the map, so it costs only its own size.
+//! An overlay: the changes that a decision makes to a map of members. It does not copy the map, so
+//! it costs only its own size.
 
 use std::collections::BTreeMap;
 use std::ops::Index;

@@ -1,11 +1,13 @@
-//! The protocols of a group: finds those that all members support, and the one that most of them prefer.
+//! The protocols of a group: finds those that all members support, and the one that most of them
+//! prefer.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::messages::Protocol;
 
-/// The number of members that support each protocol. It is updated as members come and go, so that a join need not check them all.
+/// The number of members that support each protocol. It is updated as members come and go, so that
+/// a join need not check them all.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Support(BTreeMap<Arc<str>, usize>);
 
@@ -33,8 +35,9 @@ impl Support {
         self.0.get(protocol).copied().unwrap_or(0) == members
     }
 
-    /// Returns the protocol that most voters prefer, among those that all `members` support. Each voter picks the first such
-    /// protocol in its list; a tie goes to the first in alphabetical order. Returns `None` if they have none in common.
+    /// Returns the protocol that most voters prefer, among those that all `members` support. Each
+    /// voter picks the first such protocol in its list; a tie goes to the first in alphabetical
+    /// order. Returns `None` if they have none in common.
     pub(super) fn elect<'a>(
         &self,
         voters: impl Iterator<Item = &'a [Protocol]>,

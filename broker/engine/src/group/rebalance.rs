@@ -1,4 +1,5 @@
-//! The join phase of a rebalance: from the first membership change until all JoinGroup requests are answered.
+//! The join phase of a rebalance: from the first membership change until all JoinGroup requests are
+//! answered.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -14,7 +15,8 @@ use super::state::GroupState;
 use super::timers::Timer;
 
 impl ClassicGroup {
-    /// Handles a membership change: starts a rebalance, or completes the current one if all have joined.
+    /// Handles a membership change: starts a rebalance, or completes the current one if all have
+    /// joined.
     pub(super) fn rebalance(&mut self, context: &mut Context<'_>, why: &str) {
         if self.state == GroupState::PreparingRebalance {
             self.try_complete_joins(context);
@@ -66,14 +68,16 @@ impl ClassicGroup {
         context.timers.set(Timer::Join(self.id.clone()), deadline);
     }
 
-    /// Waits again, because only static members are left and none has joined. A member that returns waits at most one more rebalance
-    /// timeout for the others; if none returns, their sessions expire. A timeout of zero is legal, but must not cause a busy loop.
+    /// Waits again, because only static members are left and none has joined. A member that returns
+    /// waits at most one more rebalance timeout for the others; if none returns, their sessions
+    /// expire. A timeout of zero is legal, but must not cause a busy loop.
     fn wait_for_joins_again(&mut self, context: &mut Context<'_>) {
         let deadline = context.after(self.members.rebalance_timeout().max(Duration::from_secs(1)));
         context.timers.set(Timer::Join(self.id.clone()), deadline);
     }
 
-    /// Completes the join phase if all members have joined, except during the initial delay, when more members may still arrive.
+    /// Completes the join phase if all members have joined, except during the initial delay, when
+    /// more members may still arrive.
     pub(super) fn try_complete_joins(&mut self, context: &mut Context<'_>) {
         let preparing = self.state == GroupState::PreparingRebalance;
         if preparing && self.initial_delay.is_none() && self.all_members_joined() {
@@ -102,7 +106,8 @@ impl ClassicGroup {
         context.timers.set(Timer::Join(self.id.clone()), deadline);
     }
 
-    /// Continues with the members that have joined. Static members are kept even if they have not joined: they are expected to return.
+    /// Continues with the members that have joined. Static members are kept even if they have not
+    /// joined: they are expected to return.
     fn complete_joins(&mut self, context: &mut Context<'_>) {
         context.timers.cancel(&Timer::Join(self.id.clone()));
         self.initial_delay = None;
@@ -132,7 +137,8 @@ impl ClassicGroup {
         context.record(self.as_record());
     }
 
-    /// Starts a generation, and answers all joins. The leader gets all subscriptions, and has to send an assignment.
+    /// Starts a generation, and answers all joins. The leader gets all subscriptions, and has to
+    /// send an assignment.
     fn begin_generation(&mut self, context: &mut Context<'_>) {
         *context.generations += 1;
         self.generation = self.generation.next();

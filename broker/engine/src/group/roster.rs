@@ -1,4 +1,5 @@
-//! A roster: the stored state of a share group or a streams group. Both kinds have the same six kinds of records, in Kafka's layouts.
+//! A roster: the stored state of a share group or a streams group. Both kinds have the same six
+//! kinds of records, in Kafka's layouts.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -15,7 +16,8 @@ use super::multi_map::MultiMap;
 use super::overlay::{Overlay, put};
 use crate::machine::fields::{Encoded, decode};
 
-/// The group epoch and the assignment epoch of a group without records. As in Kafka, the first member raises them to 2.
+/// The group epoch and the assignment epoch of a group without records. As in Kafka, the first
+/// member raises them to 2.
 const FIRST_EPOCH: i32 = 1;
 
 /// A subtopology, a partition, and whether the task is active.
@@ -249,7 +251,8 @@ impl<'a, K: Kind> Draft<'a, K> {
         self.entries.is_empty()
     }
 
-    /// Returns the roster with the changes so far. This copies all members if there are any changes.
+    /// Returns the roster with the changes so far. This copies all members if there are any
+    /// changes.
     pub(super) fn whole(&self) -> Cow<'a, Roster<K>> {
         let mut roster = self.before.map_or_else(Cow::default, Cow::Borrowed);
         for entry in &self.entries {
@@ -299,8 +302,8 @@ impl<'a, K: Kind> Draft<'a, K> {
         }
     }
 
-    /// Returns the records, or `None` if one is too large. The group epoch comes first: if only some records survive a crash, the next
-    /// heartbeat does the rest.
+    /// Returns the records, or `None` if one is too large. The group epoch comes first: if only
+    /// some records survive a crash, the next heartbeat does the rest.
     pub(super) fn finish(mut self, record_bytes_max: usize) -> Option<Vec<Entry<K>>> {
         self.entries.sort_by_key(|entry| !matches!(entry, Entry::Group(Some(_))));
         self.entries

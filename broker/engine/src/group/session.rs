@@ -24,7 +24,8 @@ impl ClassicGroup {
         self.restart_session(context, &request.member_id);
         match self.state {
             GroupState::PreparingRebalance => ErrorCode::RebalanceInProgress,
-            // Clients send heartbeats as soon as their join is answered, while they still wait for the assignment.
+            // Clients send heartbeats as soon as their join is answered, while they still wait for
+            // the assignment.
             GroupState::CompletingRebalance | GroupState::Stable => ErrorCode::None,
             GroupState::Empty | GroupState::Dead => ErrorCode::UnknownMemberId,
         }
@@ -35,8 +36,9 @@ impl ClassicGroup {
         if self.pending.remove(id).is_some() {
             return self.try_complete_joins(context);
         }
-        // A member that waits for a join or sync response cannot send heartbeats; the response restarts its session. A new member is not
-        // exempt: its client may have given up and joined again under another id, abandoning this member (KAFKA-9752).
+        // A member that waits for a join or sync response cannot send heartbeats; the response
+        // restarts its session. A new member is not exempt: its client may have given up and joined
+        // again under another id, abandoning this member (KAFKA-9752).
         if self.members.get(id).is_none_or(|member| member.awaits_response()) {
             return;
         }

@@ -1,7 +1,7 @@
 //! The size of a group: the topic names, tags and task offsets that its members have sent.
 //!
-//! A change of a group may visit all of them, while the other groups of its coordinator wait. So their number is limited, and a
-//! request is checked before anything is built from it.
+//! A change of a group may visit all of them, while the other groups of its coordinator wait. So
+//! their number is limited, and a request is checked before anything is built from it.
 
 use protocol::ErrorCode;
 use protocol::messages::streams::{Subtopology, Topology};
@@ -13,8 +13,9 @@ const ITEMS_MAX: usize = 400_000;
 /// The maximum number of items in a topology, all of which each heartbeat visits.
 pub(super) const TOPOLOGY_ITEMS_MAX: usize = 50_000;
 
-/// Checks that a member may replace its `known` items with `sent` ones. `all` counts the items of all members, including this one.
-/// A refused client retries, and succeeds once others have left. A group may always shrink.
+/// Checks that a member may replace its `known` items with `sent` ones. `all` counts the items of
+/// all members, including this one. A refused client retries, and succeeds once others have left. A
+/// group may always shrink.
 pub(super) fn check_items(known: usize, sent: usize, all: usize) -> Result<(), ApiError> {
     if sent <= known {
         return Ok(());

@@ -11,7 +11,8 @@ use crate::machine::Producer;
 /// The key of an offset: the group, the topic and the partition.
 pub(super) type Position = (GroupId, TopicName, PartitionIndex);
 
-/// All staged offsets. Every commit looks up the ones that it overrides, so they are indexed by group to avoid a scan.
+/// All staged offsets. Every commit looks up the ones that it overrides, so they are indexed by
+/// group to avoid a scan.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Staged {
     /// By group, then by partition. No inner map is empty.
@@ -34,7 +35,8 @@ struct Open {
 /// A staged offset.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Value {
-    /// The sequence number. If several staged offsets of one partition are committed, the one that was staged last wins.
+    /// The sequence number. If several staged offsets of one partition are committed, the one that
+    /// was staged last wins.
     pub(super) number: u64,
     pub(super) offset: CommittedOffset,
 }

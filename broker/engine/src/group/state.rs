@@ -9,7 +9,8 @@ pub enum GroupState {
     Empty,
     /// JoinGroup requests wait until every member has joined, or the rebalance times out.
     PreparingRebalance,
-    /// The JoinGroup requests have been answered. SyncGroup requests wait until the leader sends the assignment.
+    /// The JoinGroup requests have been answered. SyncGroup requests wait until the leader sends
+    /// the assignment.
     CompletingRebalance,
     /// Every member has its assignment, or can ask for it.
     Stable,

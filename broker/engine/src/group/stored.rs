@@ -1,4 +1,5 @@
-//! The stored state, which is built from the records. It is the only state that survives a restart or a change of coordinator.
+//! The stored state, which is built from the records. It is the only state that survives a restart
+//! or a change of coordinator.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -32,7 +33,8 @@ pub struct Stored {
 /// One group, as its records describe it. It exists as long as there is metadata or an offset.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct StoredGroup {
-    /// The last durable generation. `None` for a "simple" group, which has offsets and never had members.
+    /// The last durable generation. `None` for a "simple" group, which has offsets and never had
+    /// members.
     pub metadata: Option<GroupMetadata>,
     /// Set if the members use the consumer protocol (KIP-848); then there is no metadata.
     pub consumer: Option<Box<ConsumerGroup>>,
@@ -63,7 +65,8 @@ impl Stored {
         self.readers.get(topic.clone())
     }
 
-    /// Applies one record. Any record is accepted in any order, because compaction may have removed others.
+    /// Applies one record. Any record is accepted in any order, because compaction may have removed
+    /// others.
     pub(super) fn apply(&mut self, record: &Record) {
         match record {
             Record::Group { group, value } => {
@@ -146,7 +149,8 @@ impl Stored {
         self.staged.waiting(group, topic, partition).is_some()
     }
 
-    /// Returns whether a transaction of another producer has staged the group's offset in this partition, and this one has not.
+    /// Returns whether a transaction of another producer has staged the group's offset in this
+    /// partition, and this one has not.
     pub(super) fn is_staged_by_others(
         &self,
         (group, topic, partition): (&GroupId, &TopicName, PartitionIndex),

@@ -1,30 +1,36 @@
-//! Subscriptions of the protocol type `consumer`: the lists of topics that members send to the group leader.
+//! Subscriptions of the protocol type `consumer`: the lists of topics that members send to the
+//! group leader.
 //!
-//! Subscriptions are opaque to the broker, with one exception: the broker must know the subscribed topics. A stable group's offsets expire
-//! for topics that it no longer subscribes to (KIP-211), and must not be deleted for topics that it does (KIP-496). So we read the list of
-//! topics, which comes first in every version of the format, and nothing else.
+//! Subscriptions are opaque to the broker, with one exception: the broker must know the subscribed
+//! topics. A stable group's offsets expire for topics that it no longer subscribes to (KIP-211),
+//! and must not be deleted for topics that it does (KIP-496). So we read the list of topics, which
+//! comes first in every version of the format, and nothing else.
 
 use std::collections::BTreeSet;
 
 use bytes::Bytes;
 use protocol::{StrBytes, consumer};
 
-/// The topics that a group subscribes to. `None` if we cannot read them: then every topic counts as subscribed.
+/// The topics that a group subscribes to. `None` if we cannot read them: then every topic counts as
+/// subscribed.
 pub(super) type Subscribed = Option<BTreeSet<Box<str>>>;
 
 /// The protocol type whose subscriptions we can read.
 pub(super) const CONSUMER: &str = "consumer";
 
-/// The maximum number of names that are read for one generation. The other groups of the coordinator wait meanwhile.
+/// The maximum number of names that are read for one generation. The other groups of the
+/// coordinator wait meanwhile.
 const NAMES_MAX: usize = 100_000;
 
-/// Returns the number of topics that a subscription declares after its version, or `None` if they are too many to read.
+/// Returns the number of topics that a subscription declares after its version, or `None` if they
+/// are too many to read.
 pub(super) fn topic_count(subscription: &[u8]) -> Option<usize> {
     let count = u32::from_be_bytes(*subscription.get(2..)?.first_chunk()?);
     usize::try_from(count).ok().filter(|count| *count <= NAMES_MAX.min(subscription.len()))
 }
 
-/// Returns all topics of these subscriptions, or `None` if one of them cannot be read, or if they are too many.
+/// Returns all topics of these subscriptions, or `None` if one of them cannot be read, or if they
+/// are too many.
 pub(super) fn union<'a>(subscriptions: impl Iterator<Item = &'a Bytes>) -> Subscribed {
     let subscriptions = Vec::from_iter(subscriptions);
     let names: Option<usize> =

@@ -63,7 +63,8 @@ impl ClassicGroup {
         }
     }
 
-    /// Records the generation with the leader's assignment. The parked syncs are answered once that is durable.
+    /// Records the generation with the leader's assignment. The parked syncs are answered once that
+    /// is durable.
     fn assign(&mut self, context: &mut Context<'_>, assignments: Vec<(MemberId, bytes::Bytes)>) {
         let before = self.since;
         self.members.assign(assignments.into_iter().collect::<BTreeMap<_, _>>());
@@ -84,7 +85,8 @@ impl ClassicGroup {
         }
     }
 
-    /// Refuses an assignment that is too large to store in a record. All members get an error, and a rebalance starts.
+    /// Refuses an assignment that is too large to store in a record. All members get an error, and
+    /// a rebalance starts.
     fn refuse_assignment(&mut self, context: &mut Context<'_>) {
         tracing::warn!(group = %self.id, generation = %self.generation, "the assignment is too large for a record");
         for id in self.members.ids() {
@@ -116,8 +118,8 @@ impl ClassicGroup {
         }
     }
 
-    /// Removes the members that have not sent a SyncGroup in time, even the leader. Otherwise a member that dies
-    /// between its join and its sync would block the group forever (KAFKA-12890).
+    /// Removes the members that have not sent a SyncGroup in time, even the leader. Otherwise a
+    /// member that dies between its join and its sync would block the group forever (KAFKA-12890).
     pub(super) fn handle_sync_timeout(&mut self, context: &mut Context<'_>) {
         let is_awaited = matches!(self.state, GroupState::CompletingRebalance | GroupState::Stable);
         if !is_awaited || self.unsynced.is_empty() {

@@ -1,4 +1,5 @@
-//! Tests of the whole coordinator with large groups and records, which are hard to script. The scripts are in the tests crate.
+//! Tests of the whole coordinator with large groups and records, which are hard to script. The
+//! scripts are in the tests crate.
 
 use std::time::Duration;
 
@@ -149,7 +150,8 @@ fn a_group_record_of_a_megabyte_is_written_and_loaded() {
     assert_eq!(group.members.first().map(|member| member.assignment.len()), Some(assignment.len()));
 }
 
-/// Newer request versions use compact strings, which can be longer than a string in a record may be.
+/// Newer request versions use compact strings, which can be longer than a string in a record may
+/// be.
 #[test]
 fn strings_that_are_too_long_for_a_record_are_rejected() {
     let long = "x".repeat(32_767);
@@ -200,7 +202,8 @@ fn strings_that_are_too_long_for_a_record_are_rejected() {
     assert_eq!(host.log, [], "nothing was stored");
 }
 
-/// The new subscription of a rejoining static member is recorded at once, without a new assignment, so it must fit in a record.
+/// The new subscription of a rejoining static member is recorded at once, without a new assignment,
+/// so it must fit in a record.
 #[test]
 fn a_static_member_that_rejoins_with_an_oversized_subscription_is_removed() {
     let mut host = Host::new();

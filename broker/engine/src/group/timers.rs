@@ -7,7 +7,8 @@ use super::ids::{GroupId, MemberId};
 pub(super) enum Timer {
     /// A member, or a pending member id, has been silent for too long.
     Session(GroupId, MemberId),
-    /// A member of a consumer group (KIP-848) took too long to revoke partitions or, if it uses the classic protocol, to rejoin.
+    /// A member of a consumer group (KIP-848) took too long to revoke partitions or, if it uses the
+    /// classic protocol, to rejoin.
     Revoke(GroupId, MemberId),
     /// The rebalance timeout has expired, or a round of the initial delay has ended.
     Join(GroupId),

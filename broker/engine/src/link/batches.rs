@@ -3,8 +3,9 @@
 use protocol::batch::BatchHeader;
 use protocol::ids::Offset;
 
-/// Returns whether two logs have different records at an offset, given the first batch that each returns for it. Returns `None` if a log
-/// cannot tell, because retention or compaction has removed its batch.
+/// Returns whether two logs have different records at an offset, given the first batch that each
+/// returns for it. Returns `None` if a log cannot tell, because retention or compaction has removed
+/// its batch.
 pub fn have_diverged(
     at: Offset,
     one: Option<BatchHeader>,

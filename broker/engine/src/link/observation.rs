@@ -33,7 +33,8 @@ pub struct SourceEnd {
 }
 
 impl Observation {
-    /// Returns the failed preconditions to a switch. `earlier` is a previous observation of the same partitions.
+    /// Returns the failed preconditions to a switch. `earlier` is a previous observation of the
+    /// same partitions.
     pub fn failed_preconditions(&self, earlier: &Self) -> Vec<FailedPrecondition> {
         assert_eq!(self.partitions.len(), earlier.partitions.len(), "the partitions are the same");
         let found = [

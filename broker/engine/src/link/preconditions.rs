@@ -134,7 +134,8 @@ impl Command {
 }
 
 impl FailedPrecondition {
-    /// Returns a failed precondition without items. `problem` is a clause in lower case, and `remedy` a sentence.
+    /// Returns a failed precondition without items. `problem` is a clause in lower case, and
+    /// `remedy` a sentence.
     pub fn new(check: Check, problem: impl Into<String>, remedy: &'static str) -> Self {
         Self { check, problem: problem.into(), items: Vec::new(), remedy }
     }
@@ -150,7 +151,8 @@ impl FailedPrecondition {
         (!items.is_empty()).then(|| Self { items, ..Self::new(check, problem, remedy) })
     }
 
-    /// Returns the failed precondition as a problem of a link in this state, with the actions that it prevents. Returns `None` if it prevents none.
+    /// Returns the failed precondition as a problem of a link in this state, with the actions that
+    /// it prevents. Returns `None` if it prevents none.
     pub fn as_problem(&self, state: LinkState) -> Option<String> {
         let actions = state.actions().iter().copied();
         let prevented = actions.filter(|action| Command::Change(*action).needs(self.check));

@@ -2,7 +2,8 @@
 
 use protocol::ErrorCode;
 
-/// The bytes that a long message keeps at each end. Its middle is usually a name from the request, and its end the reason.
+/// The bytes that a long message keeps at each end. Its middle is usually a name from the request,
+/// and its end the reason.
 const END_BYTES: usize = 1 << 10;
 
 /// An error code for the client and a message for its user.

@@ -1,4 +1,5 @@
-//! Helpers for the codecs of the coordinators' records. The layouts are in [`protocol::coordinator`].
+//! Helpers for the codecs of the coordinators' records. The layouts are in
+//! [`protocol::coordinator`].
 
 use std::time::Duration;
 
@@ -22,7 +23,8 @@ impl Encoded {
     }
 }
 
-/// The maximum length of a string in a record. Requests can contain longer ones, which the coordinator rejects.
+/// The maximum length of a string in a record. Requests can contain longer ones, which the
+/// coordinator rejects.
 pub const TEXT_BYTES_MAX: usize = i16::MAX as usize;
 
 /// Decodes and converts a value, unless it is a tombstone.

@@ -2,8 +2,8 @@
 
 use protocol::ids::LeaderEpoch;
 
-/// A snapshot of a partition's marker count, taken while a transaction is known to be open. The partition later uses it to check if
-/// the transaction may have ended.
+/// A snapshot of a partition's marker count, taken while a transaction is known to be open. The
+/// partition later uses it to check if the transaction may have ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct MarkerCursor {
     /// The leader epoch. Each leader counts its own markers.

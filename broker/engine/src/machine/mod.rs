@@ -1,16 +1,17 @@
 //! The state machine interface of every part of Sapwood that makes durable decisions.
 //!
-//! A machine is deterministic. It gets an input and the time, and returns *records*, which are durable facts, and
-//! *outputs*, which are replies and messages. It never waits, does no I/O, and reads no clock. Its host writes the
-//! records to a log (the Raft log, or a partition), applies them with [`Machine::apply`], and releases the outputs once
-//! the records are committed.
+//! A machine is deterministic. It gets an input and the time, and returns *records*, which are
+//! durable facts, and *outputs*, which are replies and messages. It never waits, does no I/O, and
+//! reads no clock. Its host writes the records to a log (the Raft log, or a partition), applies
+//! them with [`Machine::apply`], and releases the outputs once the records are committed.
 //!
 //! # Decide, then apply
 //!
-//! [`Machine::handle`] may read all state, but may only change *soft* state (timers, waiting requests, connections).
-//! *Hard* state, which must survive a restart, changes only in [`Machine::apply`]. A host applies records to the
-//! working state as soon as `handle` returns them, so that the next decision sees them. It releases the reply when they
-//! are committed. If it loses leadership, it drops the machine and replays the log.
+//! [`Machine::handle`] may read all state, but may only change *soft* state (timers, waiting
+//! requests, connections). *Hard* state, which must survive a restart, changes only in
+//! [`Machine::apply`]. A host applies records to the working state as soon as `handle` returns
+//! them, so that the next decision sees them. It releases the reply when they are committed. If it
+//! loses leadership, it drops the machine and replays the log.
 //!
 //! # The four laws
 //!
@@ -46,8 +47,8 @@ pub(crate) use string_id::string_id;
 pub(crate) use timers::Timers;
 pub use transaction_outcome::TransactionOutcome;
 
-/// A time on the host's monotonic clock, measured from its start. Used for deadlines, so that a jump of the wall clock
-/// does not expire anything.
+/// A time on the host's monotonic clock, measured from its start. Used for deadlines, so that a
+/// jump of the wall clock does not expire anything.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
 pub struct Instant(pub Duration);
 
@@ -72,15 +73,16 @@ pub struct Now {
     pub wall: TimestampMs,
 }
 
-/// Identifies a request that waits for its reply. The host issues tickets, and maps them back to the clients.
+/// Identifies a request that waits for its reply. The host issues tickets, and maps them back to
+/// the clients.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Ticket(pub u64);
 
 /// The time at which an output may be sent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Release {
-    /// After everything that was in the log when the output was produced is committed. This is the default, since the
-    /// receiver may rely on the output.
+    /// After everything that was in the log when the output was produced is committed. This is the
+    /// default, since the receiver may rely on the output.
     Committed,
     /// At once. For outputs that do not depend on the log: errors, retries, heartbeats.
     Now,
@@ -102,12 +104,14 @@ impl<R, O> Effects<R, O> {
         Self { records: Vec::new(), outputs: Vec::new() }
     }
 
-    /// Adds a record. The records of one `handle` call are written as one atomic batch, in this order.
+    /// Adds a record. The records of one `handle` call are written as one atomic batch, in this
+    /// order.
     pub fn record(&mut self, record: R) {
         self.records.push(record);
     }
 
-    /// Adds an output that depends on the log. It is released once everything up to this point is committed.
+    /// Adds an output that depends on the log. It is released once everything up to this point is
+    /// committed.
     pub fn commit_then(&mut self, output: O) {
         self.outputs.push((Release::Committed, output));
     }
@@ -143,10 +147,12 @@ pub trait Machine {
     /// A reply to a ticket, or a message to a peer.
     type Output;
 
-    /// Decides how to respond to `input`. Must not change hard state, which only [`Machine::apply`] does.
+    /// Decides how to respond to `input`. Must not change hard state, which only [`Machine::apply`]
+    /// does.
     fn handle(&mut self, now: Now, input: Self::Input, out: &mut Out<Self>);
 
-    /// Applies a record to hard state. Accepts every record that `handle` can emit, never fails, and has no outputs.
+    /// Applies a record to hard state. Accepts every record that `handle` can emit, never fails,
+    /// and has no outputs.
     fn apply(&mut self, record: &Self::Record);
 
     /// Returns when this machine needs its next tick.

@@ -2,8 +2,9 @@
 
 use protocol::ids::PartitionIndex;
 
-/// Returns the partition that stores this name: the absolute value of the name's Java `hashCode`, modulo `partitions`. This matches Kafka,
-/// so data written by a Kafka cluster is found in the same partition. `partitions` must be at least 1.
+/// Returns the partition that stores this name: the absolute value of the name's Java `hashCode`,
+/// modulo `partitions`. This matches Kafka, so data written by a Kafka cluster is found in the same
+/// partition. `partitions` must be at least 1.
 pub fn partition_for(name: &str, partitions: i32) -> PartitionIndex {
     assert!(partitions > 0, "a topic has at least one partition");
     let hash = name

@@ -18,12 +18,14 @@ impl Producer {
         Self { id, epoch: ProducerEpoch(0) }
     }
 
-    /// Returns the next epoch of the same id, or `None` if there is none. The very last epoch is reserved for fencing.
+    /// Returns the next epoch of the same id, or `None` if there is none. The very last epoch is
+    /// reserved for fencing.
     pub fn next(self) -> Option<Self> {
         (self.epoch.get() < i16::MAX - 1).then(|| self.fencing())
     }
 
-    /// Returns the producer as it was before the end of a transaction bumped its epoch. `id` is its previous id, which may have changed.
+    /// Returns the producer as it was before the end of a transaction bumped its epoch. `id` is its
+    /// previous id, which may have changed.
     pub(crate) fn before(self, id: ProducerId) -> Self {
         match self.epoch.get() {
             0 => Self { id, epoch: ProducerEpoch(i16::MAX - 1) },

@@ -1,7 +1,8 @@
 //! Defines the requests to a state machine together with the types of their replies.
 
-/// Generates the enums `Request` and `Reply` from the rows, and the trait `TypedRequest`, which maps each request type to the reply type in its row.
-/// The first line lists the derives of both enums.
+/// Generates the enums `Request` and `Reply` from the rows, and the trait `TypedRequest`, which
+/// maps each request type to the reply type in its row. The first line lists the derives of both
+/// enums.
 macro_rules! requests {
     (($($derived:ident),*) $($(#[$doc:meta])* $request:ident => $reply:ty;)*) => {
         /// A request.

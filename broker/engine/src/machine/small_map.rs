@@ -1,4 +1,5 @@
-//! An ordered map for the few entries that each partition or topic has. A `BTreeMap` allocates room for eleven with its first.
+//! An ordered map for the few entries that each partition or topic has. A `BTreeMap` allocates room
+//! for eleven with its first.
 
 use std::collections::VecDeque;
 

@@ -1,4 +1,5 @@
-//! The outcome of an old transaction, which the metadata knows and an undeleted partition carries out.
+//! The outcome of an old transaction, which the metadata knows and an undeleted partition carries
+//! out.
 
 use protocol::control::Outcome;
 use protocol::ids::ProducerEpoch;
@@ -10,6 +11,7 @@ pub enum TransactionOutcome {
     Ended(Outcome, ProducerEpoch),
     /// It is still open, and its coordinator will send the marker as usual.
     Continues,
-    /// It is still open, but knows the topic by another name. Its marker will appear in the history.
+    /// It is still open, but knows the topic by another name. Its marker will appear in the
+    /// history.
     Awaited,
 }

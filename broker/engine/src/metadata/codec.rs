@@ -9,12 +9,14 @@
 //! body                       the fields in the order of their declaration
 //! ```
 //!
-//! Numbers are big-endian and have a fixed width. Strings and lists start with an unsigned varint count, and an optional value
-//! starts with a byte that is 0 if it is absent and 1 if it is present. Records of an unknown kind, or of a version that is newer
-//! than ours, are rejected: skipping a record would lead to a wrong image. A broker writes a newer version only once the
+//! Numbers are big-endian and have a fixed width. Strings and lists start with an unsigned varint
+//! count, and an optional value starts with a byte that is 0 if it is absent and 1 if it is
+//! present. Records of an unknown kind, or of a version that is newer than ours, are rejected:
+//! skipping a record would lead to a wrong image. A broker writes a newer version only once the
 //! cluster's feature level allows it.
 //!
-//! The input is not trusted: every count is checked against the bytes that are left before memory is reserved for it.
+//! The input is not trusted: every count is checked against the bytes that are left before memory
+//! is reserved for it.
 
 use std::sync::Arc;
 
@@ -108,7 +110,8 @@ impl<'a> Reader<'a> {
         Ok(bytes.try_into().expect("bytes() returns exactly N bytes"))
     }
 
-    /// Reads an item count. Each item takes at least one byte, so the count must not exceed the remaining bytes.
+    /// Reads an item count. Each item takes at least one byte, so the count must not exceed the
+    /// remaining bytes.
     pub(super) fn count(&mut self) -> Result<usize, CodecError> {
         let count = self.varint()?;
         match usize::try_from(count) {
@@ -141,7 +144,8 @@ pub(super) fn put_varint(mut value: u64, out: &mut Vec<u8>) {
 /// A value within a record.
 ///
 /// The orphan rule forbids another crate to implement `Field` for the types of a library. Such a
-/// crate implements `Field<Marker>` with a marker type of its own, which callers never have to name.
+/// crate implements `Field<Marker>` with a marker type of its own, which callers never have to
+/// name.
 pub trait Field<Marker = ()>: Sized {
     /// Appends the value to `out`.
     fn put(&self, out: &mut Vec<u8>);
@@ -167,7 +171,8 @@ macro_rules! structs {
 }
 pub use structs;
 
-/// Implements `Field` for enums: writes the variant's number, which is never reused, and then its content.
+/// Implements `Field` for enums: writes the variant's number, which is never reused, and then its
+/// content.
 #[macro_export]
 macro_rules! enums {
     ($($name:ident$(<$of:ident>)? $(via $marker:ident)?: $what:literal {

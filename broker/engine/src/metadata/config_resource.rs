@@ -58,7 +58,8 @@ codes! {
     ResourceKind: "unknown configuration resource type"
 }
 
-/// The kinds of resources whose configuration the cluster stores. Loggers are not among them: a log level belongs to a process.
+/// The kinds of resources whose configuration the cluster stores. Loggers are not among them: a log
+/// level belongs to a process.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Deserialize, Serialize)]
 pub enum ResourceKind {
     /// A topic.
@@ -83,7 +84,8 @@ impl ResourceKind {
         }
     }
 
-    /// Returns the code of this kind, which is the same in Kafka's protocol and in the metadata log.
+    /// Returns the code of this kind, which is the same in Kafka's protocol and in the metadata
+    /// log.
     pub const fn code(self) -> i8 {
         let kind = match self {
             Self::Topic => ConfigResourceKind::Topic,

@@ -1,4 +1,5 @@
-//! The objects that the store should have, but has lost or changed (docs/decisions/damaged-objects.md).
+//! The objects that the store should have, but has lost or changed
+//! (docs/decisions/damaged-objects.md).
 
 use std::cmp::Ordering;
 
@@ -66,7 +67,8 @@ impl RemoteOffsetRange {
     }
 }
 
-/// A set of offsets in epoch ranges. Its size grows with its ranges, not with the remote segments in them. Clones share their memory.
+/// A set of offsets in epoch ranges. Its size grows with its ranges, not with the remote segments
+/// in them. Clones share their memory.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct RemoteOffsetRanges(
     /// No range is empty, and none overlaps or touches another.

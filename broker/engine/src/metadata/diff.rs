@@ -1,7 +1,8 @@
 //! A diff: the changes between two images.
 //!
-//! The comparison skips everything that both images share, so its cost depends only on the changes. A diff is computed from the two images
-//! alone, regardless of the number of records between them. No separate change tracking is needed.
+//! The comparison skips everything that both images share, so its cost depends only on the changes.
+//! A diff is computed from the two images alone, regardless of the number of records between them.
+//! No separate change tracking is needed.
 
 use std::sync::Arc;
 
@@ -14,7 +15,8 @@ use super::map::Change;
 /// The changes between two images.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Diff {
-    /// The topics that were added, removed or changed, sorted by name. A topic that was recreated is first removed, then added.
+    /// The topics that were added, removed or changed, sorted by name. A topic that was recreated
+    /// is first removed, then added.
     pub topics: Vec<TopicDiff>,
     /// The resources whose configuration has changed.
     pub configs: Vec<ConfigResource>,
@@ -71,7 +73,8 @@ impl Diff {
         })
     }
 
-    /// Returns whether nothing has changed that brokers act on. (Producer ids matter to the controller only.)
+    /// Returns whether nothing has changed that brokers act on. (Producer ids matter to the
+    /// controller only.)
     pub fn is_empty(&self) -> bool {
         *self == Self::default()
     }

@@ -1,7 +1,7 @@
 //! Eviction: chooses the deleted topics that leave the trash early.
 //!
-//! The trash is a favour, so it yields to live topics. The tenant that holds the most of it yields first: no tenant can push out the
-//! deleted topics of a more modest one.
+//! The trash is a favour, so it yields to live topics. The tenant that holds the most of it yields
+//! first: no tenant can push out the deleted topics of a more modest one.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BinaryHeap, VecDeque};
@@ -15,7 +15,8 @@ pub const TRASH_ENTRIES_MAX: u64 = 100_000;
 /// A deleted topic, and the amount that it holds of a resource.
 pub type TrashUsage<'a> = (&'a Arc<TrashedTopic>, u64);
 
-/// Chooses deleted topics that together hold at least `excess`, or else all of them. Each tenant's topics go in the order given.
+/// Chooses deleted topics that together hold at least `excess`, or else all of them. Each tenant's
+/// topics go in the order given.
 pub fn choose<'a>(
     image: &Image,
     trash_usages: &[TrashUsage<'a>],
@@ -46,9 +47,11 @@ pub fn choose<'a>(
     chosen
 }
 
-/// Returns the deleted topics that do not fit into a quota beside the live ones, oldest first. `used` returns the amount of those.
+/// Returns the deleted topics that do not fit into a quota beside the live ones, oldest first.
+/// `used` returns the amount of those.
 ///
-/// The newest one stays while live topics use less than a tenth of the quota: it may have exceeded the quota before its deletion.
+/// The newest one stays while live topics use less than a tenth of the quota: it may have exceeded
+/// the quota before its deletion.
 pub fn beyond_quotas<'a>(
     image: &Image,
     key: QuotaKey,
@@ -95,7 +98,8 @@ pub fn beyond_capacity(image: &Image) -> Vec<TrashUsage<'_>> {
     choose(image, &trash_usages, excess)
 }
 
-/// Returns the account of a deleted topic: its longest prefix with a quota, or else the principal that has deleted it.
+/// Returns the account of a deleted topic: its longest prefix with a quota, or else the principal
+/// that has deleted it.
 fn tenant(image: &Image, deleted: &TrashedTopic) -> String {
     let prefix = image.quotas().prefixes_of(&deleted.topic.name).next().map(ToString::to_string);
     let principal = || Some(image.trash().history(deleted.topic.id)?.state.deleted_by.to_string());
@@ -125,7 +129,8 @@ mod tests {
     };
     use super::*;
 
-    /// Returns an image in which these users have deleted topics with these numbers of partitions, in this order.
+    /// Returns an image in which these users have deleted topics with these numbers of partitions,
+    /// in this order.
     fn trash_of(deletions: impl IntoIterator<Item = (&'static str, i32)>) -> Image {
         let mut image = Image::default();
         for (number, (user, partitions)) in (1..).zip(deletions) {

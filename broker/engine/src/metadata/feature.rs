@@ -1,8 +1,10 @@
-//! Features: capabilities that all nodes of a cluster share, so that old and new releases can run side by side (KIP-584).
+//! Features: capabilities that all nodes of a cluster share, so that old and new releases can run
+//! side by side (KIP-584).
 //!
-//! Each release supports a set of features, each in a range of levels. The cluster has *finalized* one level of each feature in
-//! its metadata, and no node writes anything that this level does not allow. So an upgrade can be rolled back until an
-//! operator raises the levels. A node that does not support a finalized level does not start.
+//! Each release supports a set of features, each in a range of levels. The cluster has *finalized*
+//! one level of each feature in its metadata, and no node writes anything that this level does not
+//! allow. So an upgrade can be rolled back until an operator raises the levels. A node that does
+//! not support a finalized level does not start.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -11,27 +13,30 @@ use std::sync::Arc;
 
 use super::codec::{CodecError, Field, Reader};
 
-/// Determines which records may be written, and in which layouts. The levels are Kafka's, and clients and tools map them to
-/// names: 30 is `4.3-IV0`, 33 is `4.4-IV2`.
+/// Determines which records may be written, and in which layouts. The levels are Kafka's, and
+/// clients and tools map them to names: 30 is `4.3-IV0`, 33 is `4.4-IV2`.
 pub const METADATA_VERSION: &str = "metadata.version";
 
-/// Determines how clients handle transactions: from level 2, ending a transaction bumps the epoch, and
-/// partitions are added when they are written to (KIP-890).
+/// Determines how clients handle transactions: from level 2, ending a transaction bumps the epoch,
+/// and partitions are added when they are written to (KIP-890).
 const TRANSACTION_VERSION: &str = "transaction.version";
 
 /// Determines whether groups may use the consumer protocol (KIP-848).
 const GROUP_VERSION: &str = "group.version";
 
-/// Determines whether there may be share groups (KIP-932) and, from level 2, dead letter topics (KIP-1191).
+/// Determines whether there may be share groups (KIP-932) and, from level 2, dead letter topics
+/// (KIP-1191).
 pub const SHARE_VERSION: &str = "share.version";
 
 /// Determines whether there may be streams groups (KIP-1071).
 const STREAMS_VERSION: &str = "streams.version";
 
-/// Determines whether the metadata may contain remote logs and backups. The first backup enables it. Clients do not see it.
+/// Determines whether the metadata may contain remote logs and backups. The first backup enables
+/// it. Clients do not see it.
 pub const REMOTE_VERSION: &str = "sapwood.remote.version";
 
-/// Determines whether `_schemas` belongs to the brokers. The schema registry's first change enables it. Clients do not see it.
+/// Determines whether `_schemas` belongs to the brokers. The schema registry's first change enables
+/// it. Clients do not see it.
 pub const REGISTRY_VERSION: &str = "sapwood.registry.version";
 
 /// A feature that a release supports.
@@ -55,7 +60,8 @@ pub const KNOWN_FEATURES: &[KnownFeature] = &[
 ];
 
 impl KnownFeature {
-    /// Returns whether the feature stays off until its first use, so that a cluster which never uses it can be rolled back.
+    /// Returns whether the feature stays off until its first use, so that a cluster which never
+    /// uses it can be rolled back.
     pub fn is_on_demand(&self) -> bool {
         [REMOTE_VERSION, REGISTRY_VERSION].contains(&&*self.name)
     }
@@ -92,7 +98,8 @@ impl MetadataVersion {
         self.0
     }
 
-    /// Returns the newest layout that may be written at this level. `since` contains the first level for each layout.
+    /// Returns the newest layout that may be written at this level. `since` contains the first
+    /// level for each layout.
     ///
     /// # Panics
     ///

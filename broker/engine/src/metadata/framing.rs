@@ -1,4 +1,5 @@
-//! Encodes and decodes lists of records, for the log and for snapshots. [`codec`](super::codec) describes the format.
+//! Encodes and decodes lists of records, for the log and for snapshots. [`codec`](super::codec)
+//! describes the format.
 
 use super::codec::{CodecError, Field, Reader, put_varint};
 use super::feature::MetadataVersion;

@@ -24,7 +24,8 @@ pub struct Link {
 pub struct LinkedTopic {
     /// The name of the link.
     pub link: Arc<str>,
-    /// The topic id at the source. It is also the id here, unless it is [`TopicId::ZERO`] because the source has no ids.
+    /// The topic id at the source. It is also the id here, unless it is [`TopicId::ZERO`] because
+    /// the source has no ids.
     pub source_id: TopicId,
     /// The state of the link, which all of its topics share.
     pub state: LinkState,
@@ -39,13 +40,15 @@ pub struct LinkedTopic {
 }
 
 impl LinkedTopic {
-    /// Returns whether the source's topic of this name, which now has the id `found`, is not the one that was copied.
+    /// Returns whether the source's topic of this name, which now has the id `found`, is not the
+    /// one that was copied.
     pub fn is_recreated_as(&self, found: TopicId) -> bool {
         found != self.source_id && ![found, self.source_id].contains(&TopicId::ZERO)
     }
 }
 
-/// An ACL entry or a quota that a link has copied. The link removes it when the source does, and leaves all others alone.
+/// An ACL entry or a quota that a link has copied. The link removes it when the source does, and
+/// leaves all others alone.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum LinkedItem {
     /// An ACL entry.

@@ -1,13 +1,15 @@
 //! A chunked map: sorted, immutable when shared, and cheap to modify.
 //!
-//! The entries are in sorted chunks of at most `CHUNK_ENTRIES_MAX`. Each chunk is behind an `Arc`, and so is the list
-//! of chunks. A clone is one reference; a change copies one chunk and the list of chunks. With 100,000 topics that
-//! takes a few microseconds, while a shared `BTreeMap` would copy all entries. [`changes`](ChunkedMap::changes) between
-//! two versions skips chunks that they share.
+//! The entries are in sorted chunks of at most `CHUNK_ENTRIES_MAX`. Each chunk is behind an `Arc`,
+//! and so is the list of chunks. A clone is one reference; a change copies one chunk and the list
+//! of chunks. With 100,000 topics that takes a few microseconds, while a shared `BTreeMap` would
+//! copy all entries. [`changes`](ChunkedMap::changes) between two versions skips chunks that they
+//! share.
 //!
 //! # Invariants
 //!
-//! Keys are in strictly ascending order, within a chunk and across chunks. No chunk is empty, and none is too large.
+//! Keys are in strictly ascending order, within a chunk and across chunks. No chunk is empty, and
+//! none is too large.
 
 use std::borrow::Borrow;
 use std::cmp::Ordering;
@@ -18,7 +20,8 @@ use std::sync::Arc;
 /// The maximum number of entries in a chunk. A larger one is split in two.
 pub(super) const CHUNK_ENTRIES_MAX: usize = 128;
 
-/// The number of entries by which a chunk's allocation grows. Doubling would leave most of a map empty.
+/// The number of entries by which a chunk's allocation grows. Doubling would leave most of a map
+/// empty.
 const CHUNK_GROWTH: usize = 16;
 
 type Chunk<K, V> = Arc<Vec<(K, V)>>;
@@ -96,7 +99,8 @@ impl<K: Ord + Clone, V: Clone> ChunkedMap<K, V> {
         self.iter_at(first, at)
     }
 
-    /// Returns the entries for which `compare` returns `Equal`. It must return `Less` for all keys before them, and `Greater` for the rest.
+    /// Returns the entries for which `compare` returns `Equal`. It must return `Less` for all keys
+    /// before them, and `Greater` for the rest.
     pub fn range(&self, compare: impl Fn(&K) -> Ordering) -> impl Iterator<Item = (&K, &V)> {
         let is_before = |entry: &(K, V)| compare(&entry.0).is_lt();
         let first = self.chunks.partition_point(|chunk| chunk.last().is_some_and(is_before));
@@ -134,8 +138,8 @@ impl<K: Ord + Clone, V: Clone> ChunkedMap<K, V> {
         self.iter().map(|(_, value)| value)
     }
 
-    /// Returns the changes that turn `old` into this map, sorted by key. `same` compares two values of one key; it is
-    /// not called for entries in shared chunks.
+    /// Returns the changes that turn `old` into this map, sorted by key. `same` compares two values
+    /// of one key; it is not called for entries in shared chunks.
     pub fn changes<'a>(
         &'a self,
         old: &'a Self,
@@ -225,7 +229,8 @@ impl<K: Ord + Clone, V: Clone> ChunkedMap<K, V> {
 }
 
 impl<K: Ord + Clone, V: Clone + Default + PartialEq> ChunkedMap<K, Arc<V>> {
-    /// Changes the collection stored under `key`. A missing collection starts empty, and one that ends up empty is removed.
+    /// Changes the collection stored under `key`. A missing collection starts empty, and one that
+    /// ends up empty is removed.
     pub(super) fn update<R>(&mut self, key: &K, change: impl FnOnce(&mut V) -> R) {
         if self.get(key).is_none() {
             self.insert(key.clone(), Arc::default());
@@ -261,7 +266,8 @@ pub enum Change<'a, K, V> {
     Removed(&'a K, &'a V),
 }
 
-/// Compares the next two keys; `None` if both maps are at their end. The end of a map comes after every key.
+/// Compares the next two keys; `None` if both maps are at their end. The end of a map comes after
+/// every key.
 fn order<K: Ord, V>(before: Option<&(K, V)>, after: Option<&(K, V)>) -> Option<Ordering> {
     match (before, after) {
         (None, None) => None,
@@ -316,7 +322,8 @@ impl<K, V> Default for ChunkedMap<K, V> {
     }
 }
 
-/// Maps are equal if they have the same entries, regardless of how the entries are divided into chunks.
+/// Maps are equal if they have the same entries, regardless of how the entries are divided into
+/// chunks.
 impl<K: Ord + Clone, V: Clone + PartialEq> PartialEq for ChunkedMap<K, V> {
     fn eq(&self, other: &Self) -> bool {
         Arc::ptr_eq(&self.chunks, &other.chunks)

@@ -1,9 +1,11 @@
-//! Metadata: the state that all brokers of a cluster agree on, as records and as the image that results from them.
+//! Metadata: the state that all brokers of a cluster agree on, as records and as the image that
+//! results from them.
 //!
-//! The active controller writes its decisions as [`Record`]s: facts such as "topic `logs` exists" or "broker 3 leads
-//! partition 7 from epoch 5 on". The Raft log delivers them to every broker, in the same order. Each broker applies them
-//! to an [`Image`], an immutable state of the cluster, and shares it as an `Arc`: a request uses one image from start to
-//! finish, and never sees half of a change.
+//! The active controller writes its decisions as [`Record`]s: facts such as "topic `logs` exists"
+//! or "broker 3 leads partition 7 from epoch 5 on". The Raft log delivers them to every broker, in
+//! the same order. Each broker applies them to an [`Image`], an immutable state of the cluster, and
+//! shares it as an `Arc`: a request uses one image from start to finish, and never sees half of a
+//! change.
 //!
 //! ```text
 //! Controller::handle ─► [Record] ─► Raft log ─► Image::apply ─► Arc<Image> ─► Diff::between ─► plan ─► actions
@@ -11,13 +13,15 @@
 //!
 //! # Invariants
 //!
-//! - An image is a pure function of the records before it: equal records give equal images ([`Image`]'s tests).
-//! - [`Image::to_records`] is the shortest list that rebuilds an image. A snapshot is that list in the codec of the
-//!   log, so there is only one format to keep compatible.
-//! - Images share everything that did not change: applying a record copies one chunk of topics and the list of chunks, not the
-//!   whole image, so [`Diff::between`] can skip equal pointers.
+//! - An image is a pure function of the records before it: equal records give equal images
+//!   ([`Image`]'s tests).
+//! - [`Image::to_records`] is the shortest list that rebuilds an image. A snapshot is that list in
+//!   the codec of the log, so there is only one format to keep compatible.
+//! - Images share everything that did not change: applying a record copies one chunk of topics and
+//!   the list of chunks, not the whole image, so [`Diff::between`] can skip equal pointers.
 //!
-//! Not included: decisions ([`crate::controller`]), and the transport of records (the crate `raft`).
+//! Not included: decisions ([`crate::controller`]), and the transport of records (the crate
+//! `raft`).
 
 mod acl_filter;
 pub mod backup;

@@ -18,7 +18,8 @@ pub enum QuotaEntity {
     Client(QuotaClient),
     /// All clients with an IP address (KIP-612).
     Address(EntityName),
-    /// All clients of a topic. A name that ends with `*` stands for all topics with that prefix together.
+    /// All clients of a topic. A name that ends with `*` stands for all topics with that prefix
+    /// together.
     Topic(EntityName),
 }
 

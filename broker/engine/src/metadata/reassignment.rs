@@ -6,7 +6,8 @@ use protocol::ids::NodeId;
 
 use super::codec::{CodecError, Field, Reader};
 
-/// The replicas that are added and removed by a reassignment (KIP-455). It ends when all added ones are in sync.
+/// The replicas that are added and removed by a reassignment (KIP-455). It ends when all added ones
+/// are in sync.
 ///
 /// In a record it is the last field, and takes no bytes if there is no reassignment.
 #[derive(Clone, Debug, PartialEq, Eq)]

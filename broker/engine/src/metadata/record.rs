@@ -1,11 +1,13 @@
 //! Metadata records: durable facts about the cluster.
 //!
-//! Each row below defines a record: its name, its number and version on disk, and its fields in the order in which they
-//! are written ([`super::codec`] uses the rows). A record contains the complete new value, never a delta. So it can
-//! be applied without further rules, and an old release can apply the decisions of a newer one.
+//! Each row below defines a record: its name, its number and version on disk, and its fields in the
+//! order in which they are written ([`super::codec`] uses the rows). A record contains the complete
+//! new value, never a delta. So it can be applied without further rules, and an old release can
+//! apply the decisions of a newer one.
 //!
-//! To add a field, append the first `metadata.version` with the new layout to the `since` list of the row, and read the old layout as
-//! well. A record's number is never reused, even if that kind of record is no longer written.
+//! To add a field, append the first `metadata.version` with the new layout to the `since` list of
+//! the row, and read the old layout as well. A record's number is never reused, even if that kind
+//! of record is no longer written.
 
 use std::sync::Arc;
 
@@ -97,11 +99,13 @@ macro_rules! records {
     };
 }
 
-// `since` contains the first level of `metadata.version` for each version of the layout, starting with version 0.
+// `since` contains the first level of `metadata.version` for each version of the layout, starting
+// with version 0.
 records! {
     /// The cluster id. The first record of every log.
     Cluster(ClusterRecord) = 1, since [30] {
-        /// Kafka's format is 22 characters of URL-safe base64, but any text that an operator has given is kept as it is.
+        /// Kafka's format is 22 characters of URL-safe base64, but any text that an operator has
+        /// given is kept as it is.
         cluster_id: Arc<str>,
     }
 
@@ -121,7 +125,8 @@ records! {
         name: TopicName,
     }
 
-    /// The final deletion of a topic, with its partitions and its configuration. The topic may be in the trash.
+    /// The final deletion of a topic, with its partitions and its configuration. The topic may be
+    /// in the trash.
     RemoveTopic(RemoveTopicRecord) = 4, since [30] {
         /// The topic.
         id: TopicId,
@@ -133,7 +138,8 @@ records! {
         topic_id: TopicId,
         /// The partition number: one higher than the topic's last partition, or 0 for the first.
         partition: PartitionIndex,
-        /// The brokers with a replica, the preferred leader first. Never empty, and without duplicates.
+        /// The brokers with a replica, the preferred leader first. Never empty, and without
+        /// duplicates.
         replicas: Arc<[NodeId]>,
         /// The in-sync replicas. Empty only if the last in-sync replica has lost records.
         isr: Arc<[NodeId]>,
@@ -141,10 +147,12 @@ records! {
         leader: Option<NodeId>,
         /// Increases with each change of the leadership.
         leader_epoch: LeaderEpoch,
-        /// Increases by one with each change of the partition. An AlterPartition request must carry the current value (KIP-497).
+        /// Increases by one with each change of the partition. An AlterPartition request must carry
+        /// the current value (KIP-497).
         partition_epoch: i32,
-        /// The replicas that are not in sync, but still have everything that was acknowledged or visible (KIP-966).
-        /// They may lead if no in-sync replica is alive. While there are any, the high watermark does not advance.
+        /// The replicas that are not in sync, but still have everything that was acknowledged or
+        /// visible (KIP-966). They may lead if no in-sync replica is alive. While there are any,
+        /// the high watermark does not advance.
         eligible: Arc<[NodeId]>,
         /// The replicas that are being added or removed.
         reassignment: Reassignment,
@@ -180,13 +188,16 @@ records! {
         value: Option<Arc<str>>,
     }
 
-    /// The registration of a broker's process. It replaces an earlier registration with the same id.
+    /// The registration of a broker's process. It replaces an earlier registration with the same
+    /// id.
     Broker(BrokerRecord) = 8, since [30] {
         /// `node.id`.
         id: NodeId,
-        /// The broker epoch. It is higher than all earlier ones, so requests from an earlier process can be fenced.
+        /// The broker epoch. It is higher than all earlier ones, so requests from an earlier
+        /// process can be fenced.
         epoch: i64,
-        /// A random id of the process, which distinguishes a repeated registration from a second process.
+        /// A random id of the process, which distinguishes a repeated registration from a second
+        /// process.
         incarnation: Uuid,
         /// The ids of its log dirs (KIP-858).
         log_dirs: Vec<Uuid>,
@@ -194,7 +205,8 @@ records! {
         endpoints: Vec<Endpoint>,
         /// `broker.rack`.
         rack: Option<Arc<str>>,
-        /// True if it is fenced: it is registered, but leads nothing and is hidden from clients until it has caught up.
+        /// True if it is fenced: it is registered, but leads nothing and is hidden from clients
+        /// until it has caught up.
         fenced: bool,
     }
 
@@ -208,7 +220,8 @@ records! {
         fenced: bool,
         /// True if it has asked to move its leaderships, because it is about to stop.
         shutting_down: bool,
-        /// True if it cannot accept records at the moment: its disks are not writable, or other brokers cannot reach it.
+        /// True if it cannot accept records at the moment: its disks are not writable, or other
+        /// brokers cannot reach it.
         read_only: bool,
     }
 
@@ -218,7 +231,8 @@ records! {
         id: NodeId,
     }
 
-    /// The highest broker epoch that was ever assigned. Written only to snapshots, and only if no registered broker has it.
+    /// The highest broker epoch that was ever assigned. Written only to snapshots, and only if no
+    /// registered broker has it.
     BrokerEpochs(BrokerEpochsRecord) = 11, since [30] {
         /// The epoch.
         last: i64,
@@ -300,8 +314,10 @@ records! {
         deleted_at: TimestampMs,
     }
 
-    /// The return of a topic from the trash, in one record so that it cannot be half done. Each partition has no leader, a higher
-    /// partition epoch, and the [epoch of the deletion](TrashState::epoch) as its leader epoch. The topic counts as [restored](RestoredTopicRecord).
+    /// The return of a topic from the trash, in one record so that it cannot be half done. Each
+    /// partition has no leader, a higher partition epoch, and the [epoch of the
+    /// deletion](TrashState::epoch) as its leader epoch. The topic counts as
+    /// [restored](RestoredTopicRecord).
     RestoreTopic(RestoreTopicRecord) = 21, since [30] {
         /// The topic, which is in the trash.
         id: TopicId,
@@ -345,8 +361,8 @@ records! {
         id: TopicId,
     }
 
-    /// A change to the part of a partition that is in the object store. This record and the next require the feature
-    /// `sapwood.remote.version`.
+    /// A change to the part of a partition that is in the object store. This record and the next
+    /// require the feature `sapwood.remote.version`.
     RemoteLog(RemoteLogRecord) = 26, since [30] {
         /// The topic, which exists or is in the trash.
         topic_id: TopicId,

@@ -21,7 +21,8 @@ pub struct ScramCredential {
 }
 
 impl ScramCredential {
-    /// The accepted iteration counts, as in Kafka: fewer would be too weak, and more would keep brokers busy.
+    /// The accepted iteration counts, as in Kafka: fewer would be too weak, and more would keep
+    /// brokers busy.
     pub const ITERATIONS: RangeInclusive<i32> = 4_096..=16_384;
 }
 
@@ -33,8 +34,8 @@ impl fmt::Debug for ScramCredential {
     }
 }
 
-/// A delegation token (KIP-48), which lets a client authenticate as the token's owner for a limited time. Its secret is not stored,
-/// but derived from its id and a key.
+/// A delegation token (KIP-48), which lets a client authenticate as the token's owner for a limited
+/// time. Its secret is not stored, but derived from its id and a key.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DelegationToken {
     /// The principal that the token authenticates, such as `User:ada`.

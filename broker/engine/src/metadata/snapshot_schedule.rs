@@ -1,26 +1,29 @@
 //! The schedule for snapshots of the metadata log.
 
-/// The size of a snapshot that one interval of the log pays for. It equals the default interval, with which snapshots therefore take
-/// no more bytes than the log.
+/// The size of a snapshot that one interval of the log pays for. It equals the default interval,
+/// with which snapshots therefore take no more bytes than the log.
 const SNAPSHOT_BYTES_PER_INTERVAL: u64 = 20 << 20;
 
-/// Requests a snapshot whenever a given number of bytes has been applied. If the snapshot fails, the next request follows after
-/// the same number of bytes, so that a full disk does not cause a retry for every record.
+/// Requests a snapshot whenever a given number of bytes has been applied. If the snapshot fails,
+/// the next request follows after the same number of bytes, so that a full disk does not cause a
+/// retry for every record.
 #[derive(Clone, Copy, Debug)]
 pub struct SnapshotSchedule {
     every: u64,
-    /// The next snapshot is requested once this many bytes have been applied since the last snapshot.
+    /// The next snapshot is requested once this many bytes have been applied since the last
+    /// snapshot.
     due_at: u64,
 }
 
 impl SnapshotSchedule {
-    /// Requests a snapshot after `every` bytes of records (`metadata.log.max.record.bytes.between.snapshots`).
+    /// Requests a snapshot after `every` bytes of records
+    /// (`metadata.log.max.record.bytes.between.snapshots`).
     pub fn new(every: u64) -> Self {
         Self { every, due_at: every }
     }
 
-    /// Returns whether to take a snapshot now. `unsaved` is the number of bytes that were applied since the last one, and `saved` is
-    /// its size. A large snapshot takes several intervals.
+    /// Returns whether to take a snapshot now. `unsaved` is the number of bytes that were applied
+    /// since the last one, and `saved` is its size. A large snapshot takes several intervals.
     pub fn is_due(&mut self, unsaved: u64, saved: u64) -> bool {
         let intervals = saved.div_ceil(SNAPSHOT_BYTES_PER_INTERVAL).max(1);
         let every = self.every.saturating_mul(intervals);

@@ -35,7 +35,8 @@ fn a_reassignment_is_written_at_the_end_of_a_record() {
     assert_eq!(framing::decode(&written), Ok(vec![record.into()]));
 }
 
-/// Everything that a release has written must remain readable. From the first release on, lines may be added here, but never changed.
+/// Everything that a release has written must remain readable. From the first release on, lines may
+/// be added here, but never changed.
 #[test]
 fn the_encoding_of_every_record_is_stable() {
     let id1 = "00000000000000000000000000000001";

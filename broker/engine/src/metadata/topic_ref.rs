@@ -6,7 +6,8 @@ use std::ops::Deref;
 use protocol::ErrorCode;
 use protocol::ids::TopicId;
 
-/// A topic as a request names it: by name, or by id in newer versions (KIP-516). `N` holds the name, which may be invalid.
+/// A topic as a request names it: by name, or by id in newer versions (KIP-516). `N` holds the
+/// name, which may be invalid.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum TopicRef<N = String> {
     /// By name.

@@ -1,4 +1,5 @@
-//! Budgets: decides how much a disk must free, and chooses the oldest segments among several partitions.
+//! Budgets: decides how much a disk must free, and chooses the oldest segments among several
+//! partitions.
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
@@ -34,16 +35,17 @@ impl Capacity {
         self.free < least
     }
 
-    /// Returns the amount to free, if `expendable` may go. That is nothing unless it lifts the free amount above a mark that it has
-    /// fallen below: a deletion that leaves the disk in the same state would only lose records.
+    /// Returns the amount to free, if `expendable` may go. That is nothing unless it lifts the free
+    /// amount above a mark that it has fallen below: a deletion that leaves the disk in the same
+    /// state would only lose records.
     pub fn relief(&self, expendable: u64) -> u64 {
         let helps = |least: u64| self.free < least && least - self.free <= expendable;
         let aims = self.marks().into_iter().filter(|(least, _)| helps(*least));
         aims.map(|(_, aim)| (aim - self.free).min(expendable)).max().unwrap_or(0)
     }
 
-    /// Returns the free amounts below which the usage is above its limit, the disk is nearly full, and it is full. Each comes with the
-    /// amount that relief aims for.
+    /// Returns the free amounts below which the usage is above its limit, the disk is nearly full,
+    /// and it is full. Each comes with the amount that relief aims for.
     fn marks(&self) -> [(u64, u64); 3] {
         let percent = self.used.saturating_add(self.free) / 100;
         let limit = percent * (100 - self.percent_max);
@@ -66,8 +68,8 @@ pub enum Excess {
     AtLeast(i64),
 }
 
-/// Chooses the oldest segments of these logs, each of which lists its deletable segments from its start on. Returns the new start offset
-/// of each log, or `None` if it keeps all its records.
+/// Chooses the oldest segments of these logs, each of which lists its deletable segments from its
+/// start on. Returns the new start offset of each log, or `None` if it keeps all its records.
 pub fn oldest_segments(logs: &[&[SegmentSize]], excess: Excess) -> Vec<Option<Offset>> {
     // No segment is younger than its successors, even if a producer's clock was wrong.
     let times = |segments: &&[SegmentSize]| {
@@ -102,7 +104,8 @@ pub fn oldest_segments(logs: &[&[SegmentSize]], excess: Excess) -> Vec<Option<Of
 mod tests {
     use super::*;
 
-    /// Returns a log of segments with 10 bytes and 10 offsets each, whose youngest records have these times.
+    /// Returns a log of segments with 10 bytes and 10 offsets each, whose youngest records have
+    /// these times.
     fn log(times: &[i64]) -> Vec<SegmentSize> {
         (1..)
             .zip(times)

@@ -1,19 +1,23 @@
 //! Deferred batches: valid batches that an idempotent producer must nevertheless send again.
 //!
-//! Such a producer has several batches in flight. If one is rejected with a retriable error, those after it must be
-//! rejected with a retriable error too, until the producer has resent the rejected batch. There are three cases:
+//! Such a producer has several batches in flight. If one is rejected with a retriable error, those
+//! after it must be rejected with a retriable error too, until the producer has resent the rejected
+//! batch. There are three cases:
 //!
-//! - *The rejected batch was not appended.* The batches after it are out of order. librdkafka reacts to OUT_OF_ORDER_SEQUENCE_NUMBER
-//!   by starting a new epoch and resending its batches. That would duplicate any batches that are already stored.
-//! - *The batch is in the log, but its producer got an error*: the replicas were too slow, the broker seemed to be cut
-//!   off, or a retry of the batch was rejected. If a batch after it were acknowledged, librdkafka would conclude that
-//!   the failed batch is stored, and report it as delivered without an offset.
-//! - *The log has no records of its producer.* Then the producer may start with any sequence (KIP-360), and a later
-//!   batch would be appended before the rejected batch.
+//! - *The rejected batch was not appended.* The batches after it are out of order. librdkafka
+//!   reacts to OUT_OF_ORDER_SEQUENCE_NUMBER by starting a new epoch and resending its batches. That
+//!   would duplicate any batches that are already stored.
+//! - *The batch is in the log, but its producer got an error*: the replicas were too slow, the
+//!   broker seemed to be cut off, or a retry of the batch was rejected. If a batch after it were
+//!   acknowledged, librdkafka would conclude that the failed batch is stored, and report it as
+//!   delivered without an offset.
+//! - *The log has no records of its producer.* Then the producer may start with any sequence
+//!   (KIP-360), and a later batch would be appended before the rejected batch.
 //!
-//! After a change of leader, the previous leader's rejection of the missing batch may still be in flight: a client sends
-//! each batch to the broker that it believes to be the leader, and may learn of the first failure after the later
-//! batches have arrived here. So for a while, out-of-order batches get a retriable error.
+//! After a change of leader, the previous leader's rejection of the missing batch may still be in
+//! flight: a client sends each batch to the broker that it believes to be the leader, and may learn
+//! of the first failure after the later batches have arrived here. So for a while, out-of-order
+//! batches get a retriable error.
 
 use std::collections::BTreeMap;
 
@@ -22,19 +26,21 @@ use protocol::batch::RecordBatch;
 use protocol::ids::{ProducerEpoch, ProducerId, Sequence, TimestampMs};
 use storage::producer::{ProducerState, Producers, Rejected};
 
-/// The maximum number of producers whose missing batch (gap) is tracked. At the limit, old gaps are evicted; if none is old
-/// enough, further producers get Kafka's standard response.
+/// The maximum number of producers whose missing batch (gap) is tracked. At the limit, old gaps are
+/// evicted; if none is old enough, further producers get Kafka's standard response.
 const PRODUCERS_MAX: usize = 10_000;
 
-/// The time for which a rejected batch blocks later batches of a producer that has no records in the log. By then the client has retried or
-/// given up. The limit is needed because such a producer may also be an old one whose state has expired.
+/// The time for which a rejected batch blocks later batches of a producer that has no records in
+/// the log. By then the client has retried or given up. The limit is needed because such a producer
+/// may also be an old one whose state has expired.
 const UNKNOWN_MAX_MS: i64 = 5 * 60 * 1000;
 
-/// The time after a takeover during which out-of-order batches get a retriable error. Clients wait this long for a
-/// response from a leader that is gone.
+/// The time after a takeover during which out-of-order batches get a retriable error. Clients wait
+/// this long for a response from a leader that is gone.
 const TAKEN_OVER_MAX_MS: i64 = 60 * 1000;
 
-/// The time for which batches after a failed one are rejected. Clients retry within a second or two; after this time they have given up.
+/// The time for which batches after a failed one are rejected. Clients retry within a second or
+/// two; after this time they have given up.
 const FAILED_MAX_MS: i64 = 10 * 1000;
 
 /// Tracks the valid batches that idempotent producers must send again.
@@ -79,7 +85,8 @@ impl DeferredBatch {
 #[derive(Clone, Copy, Debug)]
 struct Failed {
     first: Sequence,
-    /// The last sequence in the log at that time. If there are later ones now, the producer has moved on with another leader.
+    /// The last sequence in the log at that time. If there are later ones now, the producer has
+    /// moved on with another leader.
     last: Sequence,
     since: TimestampMs,
     /// The error that the producer got.
@@ -115,7 +122,8 @@ impl DeferredBatches {
         }
     }
 
-    /// Adds a gap. Drops an earlier gap that starts at or before `last`, because another leader has filled it.
+    /// Adds a gap. Drops an earlier gap that starts at or before `last`, because another leader has
+    /// filled it.
     fn record_one(&mut self, producer: Producer, refused: DeferredBatch, last: Sequence) {
         if self.missing.get(&producer).is_some_and(|missing| missing.first <= last) {
             self.missing.remove(&producer);
@@ -147,14 +155,16 @@ impl DeferredBatches {
         }
     }
 
-    /// Returns whether the missing batch may have failed on the previous leader, so that the client may still resend it to this broker.
+    /// Returns whether the missing batch may have failed on the previous leader, so that the client
+    /// may still resend it to this broker.
     pub(super) fn may_still_arrive(&self, rejected: &Rejected, now: TimestampMs) -> bool {
         let Takeover::Since(since) = self.takeover else { return false };
         let is_recent = now.get().saturating_sub(since.get()) < TAKEN_OVER_MAX_MS;
         is_recent && matches!(rejected, Rejected::OutOfOrder { last, found, .. } if found > last)
     }
 
-    /// Returns whether these batches would be appended before a rejected one, because `known` has no state for their producer.
+    /// Returns whether these batches would be appended before a rejected one, because `known` has
+    /// no state for their producer.
     pub(super) fn overtakes(
         &self,
         first: Option<First>,
@@ -177,7 +187,8 @@ impl DeferredBatches {
         }
     }
 
-    /// Returns whether a new batch comes after one that was reported as failed. Forgets the failure when that batch is resent.
+    /// Returns whether a new batch comes after one that was reported as failed. Forgets the failure
+    /// when that batch is resent.
     pub(super) fn follows_failed(
         &mut self,
         first: Option<First>,
@@ -195,7 +206,8 @@ impl DeferredBatches {
         follows
     }
 
-    /// Makes the outcome of a batch in the log consistent with the earlier responses to its producer.
+    /// Makes the outcome of a batch in the log consistent with the earlier responses to its
+    /// producer.
     pub(super) fn in_order(
         &mut self,
         first: Option<First>,

@@ -1,14 +1,17 @@
-//! Deletion: the only code that advances the start of a log, as far as [the rule](super::retention) allows.
+//! Deletion: the only code that advances the start of a log, as far as [the rule](super::retention)
+//! allows.
 //!
 //! A deletion is complete once no possible leader can bring the records back.
 //!
-//! The leader advances its log start at once. Its followers learn it from their next fetch response, after `replica.fetch.wait.max.ms` at
-//! the latest, write it to their checkpoint, and report it with a later fetch. The *low watermark* is the lowest log
-//! start offset that the in-sync and eligible replicas have on disk. Once it reaches the new start, the deletion
-//! survives any crash or election: no replica with a lower start can join the ISR.
+//! The leader advances its log start at once. Its followers learn it from their next fetch
+//! response, after `replica.fetch.wait.max.ms` at the latest, write it to their checkpoint, and
+//! report it with a later fetch. The *low watermark* is the lowest log start offset that the
+//! in-sync and eligible replicas have on disk. Once it reaches the new start, the deletion survives
+//! any crash or election: no replica with a lower start can join the ISR.
 //!
-//! The start of an [uploaded](super::tier) log is in the metadata. Its leader first proposes the new one, and deletes nothing before it
-//! is committed. A compacted log is the exception: the metadata only follows its local start.
+//! The start of an [uploaded](super::tier) log is in the metadata. Its leader first proposes the
+//! new one, and deletes nothing before it is committed. A compacted log is the exception: the
+//! metadata only follows its local start.
 
 #![expect(clippy::disallowed_methods, reason = "each deletion here asks the rule first")]
 
@@ -27,7 +30,8 @@ use super::retention::{
 use super::{Partition, Role, TruncationError, Waiter, WaiterId, Watch};
 use crate::machine::Instant;
 
-/// The pause after which the reports of a replica no longer belong to one period of pressure. It reports every second.
+/// The pause after which the reports of a replica no longer belong to one period of pressure. It
+/// reports every second.
 const REPORT_PAUSE_MAX: Duration = Duration::from_secs(4);
 
 /// A period in which the disk of a replica has been under pressure.
@@ -57,12 +61,14 @@ pub struct Offloaded {
 }
 
 impl<W: Waiter> Partition<W> {
-    /// Returns the log start offset that a reason allows, or the error for a client. Blocks if it needs the ages of segments.
+    /// Returns the log start offset that a reason allows, or the error for a client. Blocks if it
+    /// needs the ages of segments.
     pub fn deletable(&self, reason: Reason, broker: &BrokerFacts) -> Result<Offset, ErrorCode> {
         deletable(reason, &self.facts(broker), || self.segment_ages())
     }
 
-    /// Returns a time before which retention has nothing to delete, unless the partition or its settings change. Blocks likewise.
+    /// Returns a time before which retention has nothing to delete, unless the partition or its
+    /// settings change. Blocks likewise.
     pub fn next_deletion(&self, broker: &BrokerFacts) -> Option<TimestampMs> {
         next_deletion(&self.facts(broker), || self.segment_ages())
     }
@@ -73,7 +79,8 @@ impl<W: Waiter> Partition<W> {
         next_offload((&self.facts(broker), self.log.size_bytes()), || self.log.segment_ages())
     }
 
-    /// Returns the highest local start that an [offload](Self::offload) could reach without another upload.
+    /// Returns the highest local start that an [offload](Self::offload) could reach without another
+    /// upload.
     pub fn offloadable(&self) -> Offset {
         let local_start = self.log.start_offset();
         self.tier().map_or(local_start, |tier| tier.covered_from(local_start))
@@ -97,7 +104,8 @@ impl<W: Waiter> Partition<W> {
         }
     }
 
-    /// Deletes the records that a reason allows, and returns their offsets. Their files stay until the log is told to delete them.
+    /// Deletes the records that a reason allows, and returns their offsets. Their files stay until
+    /// the log is told to delete them.
     pub fn delete(
         &mut self,
         reason: Reason,
@@ -123,8 +131,9 @@ impl<W: Waiter> Partition<W> {
         self.offsets().start.max(self.tier().map(|tier| tier.wanted_start).unwrap_or_default())
     }
 
-    /// Removes the local copies of the uploaded records that a reason asks for, as far as their remote segments are `confirmed`: the leader has
-    /// just read them back. The upload of the other records becomes urgent. Blocks.
+    /// Removes the local copies of the uploaded records that a reason asks for, as far as their
+    /// remote segments are `confirmed`: the leader has just read them back. The upload of the other
+    /// records becomes urgent. Blocks.
     pub fn offload(
         &mut self,
         reason: Offload,
@@ -146,7 +155,8 @@ impl<W: Waiter> Partition<W> {
         Offloaded { removed: local_start..allowed, unconfirmed: allowed..target }
     }
 
-    /// Returns `wanted`, or else the last local start up to `limit` that frees space: a part of a segment frees none.
+    /// Returns `wanted`, or else the last local start up to `limit` that frees space: a part of a
+    /// segment frees none.
     fn local_start_within(&self, wanted: Offset, limit: Offset) -> Offset {
         let bases = self.log.segments().map(|segment| segment.base_offset);
         let whole = bases.take_while(|base| *base <= limit).last().unwrap_or_default();
@@ -154,7 +164,8 @@ impl<W: Waiter> Partition<W> {
         start.max(self.log.start_offset())
     }
 
-    /// Moves the start of the local log forward. The caller has asked the rule, or follows a log start that the rule has allowed.
+    /// Moves the start of the local log forward. The caller has asked the rule, or follows a log
+    /// start that the rule has allowed.
     pub(super) fn advance_local_start(&mut self, start: Offset) {
         let start = start.min(self.log.end_offset());
         if start > self.log.start_offset() {
@@ -164,8 +175,9 @@ impl<W: Waiter> Partition<W> {
         }
     }
 
-    /// Discards the whole log of a replica that is about to lead, if it [conflicts](Self::conflicts_with) with the remote log. It then
-    /// begins where that ends. Blocks.
+    /// Discards the whole log of a replica that is about to lead, if it
+    /// [conflicts](Self::conflicts_with) with the remote log. It then begins where that ends.
+    /// Blocks.
     pub fn continue_remote(
         &mut self,
         remote: &RemoteLog,
@@ -184,7 +196,8 @@ impl<W: Waiter> Partition<W> {
         Ok(restarted?)
     }
 
-    /// Returns the handle with which a request waits until the records before `start` are deleted on all replicas.
+    /// Returns the handle with which a request waits until the records before `start` are deleted
+    /// on all replicas.
     pub fn deletion(&self, start: Offset) -> Result<Deletion, ErrorCode> {
         Ok(Deletion { epoch: self.leader()?.epoch(), start })
     }
@@ -217,10 +230,12 @@ impl<W: Waiter> Partition<W> {
         Ok(restarted.map(|()| start)?)
     }
 
-    /// Notes that the disk of a replica is under pressure. Returns whether the partition [lacks room](BrokerFacts::lacks_headroom).
+    /// Notes that the disk of a replica is under pressure. Returns whether the partition [lacks
+    /// room](BrokerFacts::lacks_headroom).
     ///
-    /// A replica on a full disk leaves the ISR, so records are deleted only if too few others would remain. A replica that is down
-    /// counts as one with room, or a restart could cost records, unless no replica with room is in sync.
+    /// A replica on a full disk leaves the ISR, so records are deleted only if too few others would
+    /// remain. A replica that is down counts as one with room, or a restart could cost records,
+    /// unless no replica with room is in sync.
     pub fn record_pressure(&mut self, replica: NodeId, min_in_sync: i32, now: Instant) -> bool {
         self.pressures.retain(|pressure| now.since(pressure.last_report) < REPORT_PAUSE_MAX);
         let own = self.pressures.extract_if(.., |it| it.replica == replica).next();
@@ -235,7 +250,8 @@ impl<W: Waiter> Partition<W> {
         })
     }
 
-    /// Returns the lowest log start that the possible leaders have on disk, or this broker's own if it is not the leader.
+    /// Returns the lowest log start that the possible leaders have on disk, or this broker's own if
+    /// it is not the leader.
     pub fn low_watermark(&self) -> Offset {
         match &self.role {
             Role::Leader(leader) => {
@@ -251,7 +267,8 @@ impl<W: Waiter> Partition<W> {
         self.start_on_disk.min(self.log.start_offset())
     }
 
-    /// Returns the low watermark once the deletion is complete, or `None` while replicas are behind.
+    /// Returns the low watermark once the deletion is complete, or `None` while replicas are
+    /// behind.
     pub fn deletion_outcome(&self, deletion: &Deletion) -> Option<Result<Offset, ErrorCode>> {
         match self.leader() {
             Ok(leader) if !leader.has_led_since(deletion.epoch) => {
@@ -267,7 +284,8 @@ impl<W: Waiter> Partition<W> {
         self.park(Watch::Deleted, deletion.start, waiter)
     }
 
-    /// Returns the offsets that the checkpoints store: the log start, the recovery point and the high watermark.
+    /// Returns the offsets that the checkpoints store: the log start, the recovery point and the
+    /// high watermark.
     pub fn checkpointed_offsets(&self) -> [Offset; 3] {
         [self.log.start_offset(), self.log.flushed_offset(), self.high_watermark]
     }

@@ -1,9 +1,10 @@
 //! Fetches: which records a reader gets from its partitions, and whether it waits for more.
 //!
-//! A fetch names many partitions, and the minimum size of a response. Each pass ([`FetchPass`]) visits them in the reader's
-//! order and divides the allowed bytes among them; [`Partition::fetch`] plans the read of one partition. If a pass finds too
-//! little, the reader waits on its partitions ([`Partition::park_reader`]), or in its fetch session, and retries when one
-//! of them advances. It is answered at once if waiting would not help:
+//! A fetch names many partitions, and the minimum size of a response. Each pass ([`FetchPass`])
+//! visits them in the reader's order and divides the allowed bytes among them; [`Partition::fetch`]
+//! plans the read of one partition. If a pass finds too little, the reader waits on its partitions
+//! ([`Partition::park_reader`]), or in its fetch session, and retries when one of them advances. It
+//! is answered at once if waiting would not help:
 //!
 //! | the pass found | the reader does not wait because |
 //! |---|---|
@@ -24,11 +25,13 @@ use super::{Isolation, Offsets, Partition, RemotePlan, Waiter, WaiterId, Watch};
 pub struct PartitionRequest {
     /// The first offset. The batch that contains it is returned whole.
     pub from: Offset,
-    /// The maximum number of bytes. A follower on a full disk asks for 0, and learns only the offsets.
+    /// The maximum number of bytes. A follower on a full disk asks for 0, and learns only the
+    /// offsets.
     pub bytes_max: usize,
     /// The reader's leader epoch (KIP-320).
     pub leader_epoch: LeaderEpoch,
-    /// The epoch of the reader's last record, if the reader asks whether its log has diverged (KIP-595).
+    /// The epoch of the reader's last record, if the reader asks whether its log has diverged
+    /// (KIP-595).
     pub last_fetched_epoch: LeaderEpoch,
     /// The offset up to which a follower has synced its log; 0 for consumers.
     pub synced: Offset,
@@ -57,7 +60,8 @@ pub enum Reader {
 pub struct FetchLimits {
     /// The minimum number of bytes for a response before the timeout (`min_bytes`).
     pub bytes_min: usize,
-    /// The maximum number of bytes. A larger first batch is returned anyway, so that the reader makes progress.
+    /// The maximum number of bytes. A larger first batch is returned anyway, so that the reader
+    /// makes progress.
     pub bytes_max: usize,
     /// The reader.
     pub reader: Reader,
@@ -66,12 +70,14 @@ pub struct FetchLimits {
 }
 
 impl FetchLimits {
-    /// Returns `false` for a follower that asks for no records and fetches only to report its progress.
+    /// Returns `false` for a follower that asks for no records and fetches only to report its
+    /// progress.
     fn takes_records(&self, wanted: &PartitionRequest) -> bool {
         self.bytes_max.min(wanted.bytes_max) > 0 || matches!(self.reader, Reader::Consumer(_))
     }
 
-    /// Returns whether a partition with these offsets has records that the reader wants, whether or not they fit into this fetch.
+    /// Returns whether a partition with these offsets has records that the reader wants, whether or
+    /// not they fit into this fetch.
     pub fn wants_records(&self, wanted: &PartitionRequest, offsets: &Offsets) -> bool {
         match self.reader {
             Reader::Consumer(isolation) => wanted.from < offsets.visible(isolation),
@@ -96,13 +102,16 @@ pub struct Fetch {
 /// The result of a fetch from one partition.
 #[derive(Debug)]
 pub struct Fetched {
-    /// The planned read. `None` if there are no records at that offset yet, or the logs have diverged.
+    /// The planned read. `None` if there are no records at that offset yet, or the logs have
+    /// diverged.
     pub plan: Option<ReadPlan>,
-    /// The planned read from the store, instead of `plan`, if a consumer asks for records before the local start.
+    /// The planned read from the store, instead of `plan`, if a consumer asks for records before
+    /// the local start.
     pub remote: Option<Box<RemotePlan>>,
     /// The partition's offsets at the time of the fetch.
     pub offsets: Offsets,
-    /// The point where the logs diverge: the largest epoch that both logs have, and its end offset in this broker's log.
+    /// The point where the logs diverge: the largest epoch that both logs have, and its end offset
+    /// in this broker's log.
     pub diverging: Option<(LeaderEpoch, Offset)>,
     /// True if requests wait for followers to sync the records.
     pub is_sync_awaited: bool,
@@ -160,7 +169,8 @@ impl FetchPass {
             Ok(Fetched { plan, diverging, preferred_replica, .. }) => {
                 self.may_wait = true;
                 self.bytes += plan.as_ref().map_or(0, ReadPlan::bytes_len);
-                // The partition has records, but its next batch does not fit behind those of others.
+                // The partition has records, but its next batch does not fit behind those of
+                // others.
                 let is_full = self.bytes > 0 && plan.as_ref().is_some_and(|it| it.bytes_len() == 0);
                 self.has_overflowed |= is_full && left < wanted.bytes_max;
                 self.is_urgent |= is_full
@@ -173,7 +183,8 @@ impl FetchPass {
         fetched
     }
 
-    /// Counts the bytes that a [remote plan](Fetched::remote) has yielded. They are 0 if its first batch does not fit.
+    /// Counts the bytes that a [remote plan](Fetched::remote) has yielded. They are 0 if its first
+    /// batch does not fit.
     pub fn record_remote(&mut self, bytes: usize) {
         self.bytes += bytes;
         // More records follow those of the history.
@@ -235,7 +246,8 @@ impl<W: Waiter> Partition<W> {
             Reader::Replica { .. } if self.following().is_some() => offsets.high_watermark,
             Reader::Replica { .. } => offsets.end,
         };
-        // A consumer that has read further at the source of a link waits for the copy. An error would reset its position.
+        // A consumer that has read further at the source of a link waits for the copy. An error
+        // would reset its position.
         let may_be_ahead = || matches!(reader, Reader::Consumer(_)) && self.is_linked();
         if wanted.from < offsets.start || (wanted.from > offsets.end && !may_be_ahead()) {
             return Err(ErrorCode::OffsetOutOfRange);
@@ -281,8 +293,8 @@ impl<W: Waiter> Partition<W> {
         !self.log.config().write_caching && self.waiters.is_watched(Watch::Acknowledged)
     }
 
-    /// If the reader's log diverges from ours before `wanted.from`, returns the largest epoch that both logs have, and
-    /// its end offset in our log (KIP-320, KIP-595).
+    /// If the reader's log diverges from ours before `wanted.from`, returns the largest epoch that
+    /// both logs have, and its end offset in our log (KIP-320, KIP-595).
     pub(super) fn divergence(&self, wanted: &PartitionRequest) -> Option<(LeaderEpoch, Offset)> {
         if wanted.last_fetched_epoch == LeaderEpoch::NONE {
             return None;
@@ -291,8 +303,9 @@ impl<W: Waiter> Partition<W> {
         (epoch < wanted.last_fetched_epoch || end < wanted.from).then_some((epoch, end))
     }
 
-    /// Like [`Self::divergence`]. An empty log has no epoch to compare, but it lacks records if it starts after the leader's. Unless the
-    /// follower is complete, and so has only heard of a deletion first, it must start again where the leader does.
+    /// Like [`Self::divergence`]. An empty log has no epoch to compare, but it lacks records if it
+    /// starts after the leader's. Unless the follower is complete, and so has only heard of a
+    /// deletion first, it must start again where the leader does.
     pub(super) fn follower_divergence(
         &self,
         id: NodeId,
@@ -305,8 +318,8 @@ impl<W: Waiter> Partition<W> {
         if skips_records { Some((LeaderEpoch(0), start)) } else { self.divergence(wanted) }
     }
 
-    /// Parks a reader until the partition advances beyond `seen`. Returns `None`, and wakes the waiter at once, if it
-    /// already has, or if the partition is offline.
+    /// Parks a reader until the partition advances beyond `seen`. Returns `None`, and wakes the
+    /// waiter at once, if it already has, or if the partition is offline.
     pub fn park_reader(&mut self, reader: Reader, seen: &Offsets, waiter: W) -> Option<WaiterId> {
         let bound = |offsets: &Offsets| match reader {
             Reader::Consumer(_) => offsets.high_watermark,

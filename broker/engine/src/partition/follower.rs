@@ -1,4 +1,5 @@
-//! The follower's part of a partition: it copies the leader's log, batch by batch, and truncates what the leader does not have.
+//! The follower's part of a partition: it copies the leader's log, batch by batch, and truncates
+//! what the leader does not have.
 //!
 //! ```text
 //!  wants() ─► fetch from the leader ─┬─► records        append_copied()
@@ -6,7 +7,8 @@
 //!                                    └─► a later start  truncate_to_leader()   the leader's log starts beyond our end
 //! ```
 //!
-//! Responses from the leader of an earlier epoch are rejected, because the current leader's log may differ.
+//! Responses from the leader of an earlier epoch are rejected, because the current leader's log may
+//! differ.
 
 use std::io;
 
@@ -30,7 +32,8 @@ pub struct Following {
 /// The part of its log that a follower truncates.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Truncation {
-    /// Truncate to the end offset of this epoch: the leader's largest epoch that does not exceed our last epoch.
+    /// Truncate to the end offset of this epoch: the leader's largest epoch that does not exceed
+    /// our last epoch.
     Diverging(LeaderEpoch, Offset),
     /// Discard the whole log: the leader's log starts at this offset, beyond our end.
     StartAt(Offset),
@@ -69,7 +72,8 @@ impl<W: Waiter> Partition<W> {
         }
     }
 
-    /// Returns the next fetch to send to the leader, or `None` if this broker is not a follower, or its log is suspect.
+    /// Returns the next fetch to send to the leader, or `None` if this broker is not a follower, or
+    /// its log is suspect.
     pub fn wants(&self, bytes_max: usize) -> Option<PartitionRequest> {
         if self.log.suspect_from().is_some() {
             return None;
@@ -90,8 +94,9 @@ impl<W: Waiter> Partition<W> {
         })
     }
 
-    /// Returns whether this log cannot continue with the leader's, which starts at `start` with these records: it ends before that start,
-    /// or has deleted batches that overlap the leader's first one.
+    /// Returns whether this log cannot continue with the leader's, which starts at `start` with
+    /// these records: it ends before that start, or has deleted batches that overlap the leader's
+    /// first one.
     pub fn must_start_over(&self, start: Offset, records: &[u8]) -> bool {
         let end = self.log.end_offset();
         let overlaps = || BatchHeader::read(records).is_ok_and(|first| first.base_offset < end);
@@ -117,16 +122,16 @@ impl<W: Waiter> Partition<W> {
         Ok(end)
     }
 
-    /// Returns the end of the records that compaction may use. A later record may still be lost in a power failure and truncated here,
-    /// so it must not replace an older one with the same key.
+    /// Returns the end of the records that compaction may use. A later record may still be lost in
+    /// a power failure and truncated here, so it must not replace an older one with the same key.
     pub fn compactable(&self) -> Offset {
         let offsets = self.offsets();
         let synced = if self.leader().is_ok() { offsets.synced } else { self.synced_by_all };
         offsets.last_stable.min(synced)
     }
 
-    /// Truncates the records that the leader of this epoch does not have. Returns the new log end offset. Blocks. For
-    /// `lower_checkpoints` see [`Partition::truncate`].
+    /// Truncates the records that the leader of this epoch does not have. Returns the new log end
+    /// offset. Blocks. For `lower_checkpoints` see [`Partition::truncate`].
     pub fn truncate_to_leader(
         &mut self,
         epoch: LeaderEpoch,
@@ -151,7 +156,8 @@ impl<W: Waiter> Partition<W> {
         self.settle();
     }
 
-    /// Returns the offset up to which this log matches another one, in which the epoch `theirs` ends at `end`.
+    /// Returns the offset up to which this log matches another one, in which the epoch `theirs`
+    /// ends at `end`.
     pub(super) fn agreed_end(&self, theirs: LeaderEpoch, end: Offset) -> Offset {
         let ours = self.log.epochs().end_offset_for(theirs, self.log.end_offset());
         ours.map_or(end, |ours| ours.end_offset.min(end))

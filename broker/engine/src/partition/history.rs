@@ -1,4 +1,5 @@
-//! The history of a partition: the records before its local start, which only its leader reads, from the remote segments in the store.
+//! The history of a partition: the records before its local start, which only its leader reads,
+//! from the remote segments in the store.
 
 use protocol::ids::{LeaderEpoch, Offset, PartitionIndex, TimestampMs, TopicId};
 use storage::log::{ReadLimits, Unread};
@@ -12,7 +13,8 @@ use super::{Partition, Seek, Tier, Waiter};
 pub struct RemotePlan {
     /// The topic id and the index of the partition.
     pub partition: (TopicId, PartitionIndex),
-    /// The remote segment with the first offset, and then those that a reader needs next. Empty if that remote segment is unknown.
+    /// The remote segment with the first offset, and then those that a reader needs next. Empty if
+    /// that remote segment is unknown.
     pub remote_segments: Vec<RemoteSegment>,
     /// True if the leader knows all remote segments, so that an unknown one is missing.
     pub is_listed: bool,
@@ -63,8 +65,8 @@ impl<W: Waiter> Partition<W> {
         })
     }
 
-    /// Plans a read at the first place of the history, from `from` on, that may have a record with at least this timestamp. An
-    /// unknown remote segment may have any.
+    /// Plans a read at the first place of the history, from `from` on, that may have a record with
+    /// at least this timestamp. An unknown remote segment may have any.
     pub fn history_reaching(&self, time: TimestampMs, from: Offset) -> Option<RemotePlan> {
         let tier = self.tier_with_history()?;
         let mut from = from.max(self.offsets().start);
@@ -88,7 +90,8 @@ impl<W: Waiter> Partition<W> {
             .max()
     }
 
-    /// Describes an unread record of the history by the names of the remote segments alone. Its time lies between those of two remote segments.
+    /// Describes an unread record of the history by the names of the remote segments alone. Its
+    /// time lies between those of two remote segments.
     pub fn unread_in_history(&self, offset: Offset) -> Option<Unread> {
         let tier = self.tier_with_history()?;
         let at = tier.position_of(offset)?;
@@ -109,8 +112,9 @@ impl<W: Waiter> Partition<W> {
         })
     }
 
-    /// Like [`Self::end_of_epoch`], but for a consumer, who may be in the history (KIP-320). The names of the remote segments tell where an epoch
-    /// ends, because no remote segment has records of two epochs. Fails if those remote segments are not listed yet.
+    /// Like [`Self::end_of_epoch`], but for a consumer, who may be in the history (KIP-320). The
+    /// names of the remote segments tell where an epoch ends, because no remote segment has records
+    /// of two epochs. Fails if those remote segments are not listed yet.
     pub fn end_of_epoch_in_history(
         &self,
         epoch: LeaderEpoch,
@@ -129,7 +133,8 @@ impl<W: Waiter> Partition<W> {
             .partition_point(|remote_segment| remote_segment.last_epoch <= epoch);
         let unknown = tier.unknown_before(later);
         let end = unknown.end.max(self.offsets().start).min(self.log.start_offset());
-        // A missing remote segment may have records of that epoch, and a consumer must not take them for truncated.
+        // A missing remote segment may have records of that epoch, and a consumer must not take
+        // them for truncated.
         let before = later.checked_sub(1).filter(|_| unknown.is_empty());
         Ok(Some((before.map_or(epoch, |at| tier.remote_segments[at].last_epoch), end)))
     }
@@ -153,7 +158,8 @@ mod tests {
     const EPOCH: LeaderEpoch = LeaderEpoch(1);
     const EPOCH_RANGE: EpochRangeId = EpochRangeId { epoch: EPOCH, number: 7 };
 
-    /// Returns a log from 5 to 50, which is uploaded up to 40 and local from 25 on. Its remote segments are not listed.
+    /// Returns a log from 5 to 50, which is uploaded up to 40 and local from 25 on. Its remote
+    /// segments are not listed.
     fn tiered() -> Partition<Woken> {
         let mut partition = led(50);
         let epoch_ranges =

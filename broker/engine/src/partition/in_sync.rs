@@ -1,8 +1,10 @@
-//! The in-sync replicas: what a leader learns from its followers, and which changes it proposes to the controller (KIP-497).
+//! The in-sync replicas: what a leader learns from its followers, and which changes it proposes to
+//! the controller (KIP-497).
 //!
-//! A proposal that gets no response is retried. A rejection of the retry says nothing about the first attempt, which
-//! may be committed or still in flight. So the replicas that the proposal adds still count as in sync, and the leader
-//! repeats the proposal without them. That bumps the partition epoch, which fences the first proposal.
+//! A proposal that gets no response is retried. A rejection of the retry says nothing about the
+//! first attempt, which may be committed or still in flight. So the replicas that the proposal adds
+//! still count as in sync, and the leader repeats the proposal without them. That bumps the
+//! partition epoch, which fences the first proposal.
 
 use std::time::Duration;
 
@@ -21,7 +23,8 @@ pub struct IsrProposal {
     pub partition_epoch: i32,
     /// The proposed ISR.
     pub in_sync: Vec<NodeId>,
-    /// The replicas that join the ISR, each with the broker epoch of the process that reported its progress (KIP-903).
+    /// The replicas that join the ISR, each with the broker epoch of the process that reported its
+    /// progress (KIP-903).
     pub joining: Vec<(NodeId, i64)>,
     /// True if an earlier attempt had no response, and may still take effect.
     pub is_unverified: bool,
@@ -32,7 +35,8 @@ pub struct IsrProposal {
 pub enum ProposalStatus {
     /// The proposal has not taken effect and never will. The leader may propose again.
     Void,
-    /// The partition has changed since, perhaps as a result of this proposal. The leader waits for the metadata.
+    /// The partition has changed since, perhaps as a result of this proposal. The leader waits for
+    /// the metadata.
     Overtaken,
     /// It must be sent again.
     Open,
@@ -49,8 +53,8 @@ impl<W: Waiter> Partition<W> {
         self.leader().is_ok_and(|leader| leader.replicas().in_sync().len() > 1)
     }
 
-    /// Updates a follower's progress from its fetch, and wakes the requests that waited for it. Returns whether the
-    /// follower has caught up but is not in the ISR yet.
+    /// Updates a follower's progress from its fetch, and wakes the requests that waited for it.
+    /// Returns whether the follower has caught up but is not in the ISR yet.
     pub fn update_follower(
         &mut self,
         follower: NodeId,
@@ -90,8 +94,9 @@ impl<W: Waiter> Partition<W> {
         Some(LeaderPosition { start, end, epoch_start, high_watermark, acknowledged })
     }
 
-    /// Returns the followers that the ISR needs to reach its minimum, although their brokers are marked as read-only. They still
-    /// ask for records, so those brokers are only unreachable. Members of the ISR come first, so that it does not change back and forth.
+    /// Returns the followers that the ISR needs to reach its minimum, although their brokers are
+    /// marked as read-only. They still ask for records, so those brokers are only unreachable.
+    /// Members of the ISR come first, so that it does not change back and forth.
     pub fn needed_followers(
         &self,
         min_insync_replicas: i32,
@@ -131,7 +136,8 @@ impl<W: Waiter> Partition<W> {
         Some(IsrProposal { epoch, partition_epoch, in_sync, joining, is_unverified: false })
     }
 
-    /// Returns whether [`Self::propose`] need not be called until the [outline](Self::outline) or a broker changes.
+    /// Returns whether [`Self::propose`] need not be called until the [outline](Self::outline) or a
+    /// broker changes.
     pub fn rest(&mut self) -> bool {
         match (self.position(), &mut self.role) {
             (Some(position), Role::Leader(leader)) => leader.replicas.rest(&position),
@@ -139,7 +145,8 @@ impl<W: Waiter> Partition<W> {
         }
     }
 
-    /// Handles the rejection of a proposal. May remove its joining replicas, as the module documentation explains.
+    /// Handles the rejection of a proposal. May remove its joining replicas, as the module
+    /// documentation explains.
     pub fn proposal_rejected(
         &mut self,
         proposal: &mut IsrProposal,

@@ -1,4 +1,5 @@
-//! The leader's part of a partition: its epoch, and the state of the replicas. It never sees a record.
+//! The leader's part of a partition: its epoch, and the state of the replicas. It never sees a
+//! record.
 
 use protocol::ErrorCode;
 use protocol::ids::{LeaderEpoch, NodeId, Offset};
@@ -19,12 +20,14 @@ pub struct Leadership {
     pub partition_epoch: i32,
     /// The assigned replicas.
     pub assigned: Vec<NodeId>,
-    /// The number of assigned replicas, excluding those that a reassignment is adding. Caps `min.insync.replicas`.
+    /// The number of assigned replicas, excluding those that a reassignment is adding. Caps
+    /// `min.insync.replicas`.
     pub settled: usize,
     /// The in-sync replicas, including this broker.
     pub in_sync: Vec<NodeId>,
-    /// The replicas outside the ISR that are eligible leaders (KIP-966). Until they have rejoined the ISR, the high
-    /// watermark is stalled and `acks=all` is not acknowledged, because they lack the new records.
+    /// The replicas outside the ISR that are eligible leaders (KIP-966). Until they have rejoined
+    /// the ISR, the high watermark is stalled and `acks=all` is not acknowledged, because they lack
+    /// the new records.
     pub eligible: Vec<NodeId>,
 }
 
@@ -48,9 +51,11 @@ impl Leadership {
 pub struct Leader {
     /// The leader epoch. Requests with a different epoch are fenced (KIP-320).
     epoch: LeaderEpoch,
-    /// The first epoch of this broker's uninterrupted leadership. Since then its log has only grown.
+    /// The first epoch of this broker's uninterrupted leadership. Since then its log has only
+    /// grown.
     first_epoch: LeaderEpoch,
-    /// The log end offset at the start of the epoch. Records before it may come from earlier leaders.
+    /// The log end offset at the start of the epoch. Records before it may come from earlier
+    /// leaders.
     epoch_start: Offset,
     settled: usize,
     eligible: Vec<NodeId>,
@@ -58,7 +63,8 @@ pub struct Leader {
     eligible_synced: Offset,
     /// The log start that the eligible replicas are known to have on disk.
     eligible_start: Offset,
-    /// The highest offset that was acknowledged. A follower's progress can go backwards, for example if it loses its disk.
+    /// The highest offset that was acknowledged. A follower's progress can go backwards, for
+    /// example if it loses its disk.
     pub(super) acknowledged: Offset,
     pub(super) replicas: Replicas,
     /// True if it refuses records until the partition epoch changes ([`super::handover`]).
@@ -91,7 +97,8 @@ impl Leader {
         }
     }
 
-    /// Returns the state for a new epoch in which this broker remains the leader. The progress of the followers is reset.
+    /// Returns the state for a new epoch in which this broker remains the leader. The progress of
+    /// the followers is reset.
     pub(super) fn renewed(&self, leadership: Leadership, end: Offset, now: Instant) -> Self {
         assert!(leadership.epoch > self.epoch, "a renewed leadership has a higher epoch");
         Self { first_epoch: self.first_epoch, ..Self::new(leadership, end, now) }
@@ -101,7 +108,8 @@ impl Leader {
     pub(super) fn change_replicas(&mut self, leadership: Leadership, now: Instant) {
         let Leadership { partition_epoch, assigned, settled, in_sync, eligible, .. } = leadership;
         if partition_epoch > self.replicas.partition_epoch() {
-            // Replicas become eligible by leaving the ISR, so the current minimums still include them.
+            // Replicas become eligible by leaving the ISR, so the current minimums still include
+            // them.
             self.eligible_synced = self.lowest_synced(Offset(i64::MAX));
             self.eligible_start = self.lowest_start(Offset(i64::MAX));
             (self.settled, self.eligible) = (settled, eligible);
@@ -115,7 +123,8 @@ impl Leader {
         self.epoch
     }
 
-    /// Returns whether this broker has led continuously since `epoch`, so that records appended in it are still in the log.
+    /// Returns whether this broker has led continuously since `epoch`, so that records appended in
+    /// it are still in the log.
     pub fn has_led_since(&self, epoch: LeaderEpoch) -> bool {
         epoch >= self.first_epoch
     }
@@ -125,7 +134,8 @@ impl Leader {
         self.epoch_start
     }
 
-    /// Returns the end of the acknowledged records. Below [`Self::epoch_start`], an earlier leader may have acknowledged more.
+    /// Returns the end of the acknowledged records. Below [`Self::epoch_start`], an earlier leader
+    /// may have acknowledged more.
     pub fn acknowledged(&self) -> Offset {
         self.acknowledged
     }
@@ -151,10 +161,12 @@ impl Leader {
         self.settled.saturating_sub(required_in_sync(min_insync_replicas, self.settled).max(1))
     }
 
-    /// Returns whether records appended now with `acks=all` can be acknowledged without the silent replicas.
+    /// Returns whether records appended now with `acks=all` can be acknowledged without the silent
+    /// replicas.
     pub fn can_acknowledge(&self, min_insync_replicas: i32, silence: &UnreachableNodes) -> bool {
         let responsive_in_sync = self.replicas.responsive_in_sync(silence);
-        // Without a controller the silent replicas stay in the ISR, and every member of the ISR must have the records.
+        // Without a controller the silent replicas stay in the ISR, and every member of the ISR
+        // must have the records.
         let can_shrink =
             !silence.controllers || responsive_in_sync == self.replicas.in_sync().len();
         self.has_enough_in_sync(min_insync_replicas)
@@ -182,11 +194,13 @@ impl Leader {
         !self.eligible.is_empty()
     }
 
-    /// Returns the high watermark, given the leader's log end offset. It never decreases during a leadership.
+    /// Returns the high watermark, given the leader's log end offset. It never decreases during a
+    /// leadership.
     pub fn high_watermark(&self, current: Offset, own_end: Offset) -> Offset {
         let mut copied = self.replicas.lowest_end(own_end);
         if self.is_high_watermark_stalled() {
-            // Earlier leaders may have acknowledged more than this one knows. Eligible replicas on full disks can still confirm that.
+            // Earlier leaders may have acknowledged more than this one knows. Eligible replicas on
+            // full disks can still confirm that.
             copied = self.eligible_progress().map(|it| it.end).fold(copied, Offset::min);
             if !self.waits_for_space() {
                 // Producers that wait for later records succeed if those replicas rejoin first.
@@ -205,13 +219,15 @@ impl Leader {
         self.eligible.iter().map(|id| self.replicas.progress(*id))
     }
 
-    /// Returns the offset up to which every replica that may be elected has synced its log. `own` is the leader's.
+    /// Returns the offset up to which every replica that may be elected has synced its log. `own`
+    /// is the leader's.
     pub fn lowest_synced(&self, own: Offset) -> Offset {
         let in_sync = self.replicas.lowest_synced(own);
         if self.eligible.is_empty() { in_sync } else { in_sync.min(self.eligible_synced) }
     }
 
-    /// Returns the lowest log start on the disk of any replica that may be elected. `own` is the leader's.
+    /// Returns the lowest log start on the disk of any replica that may be elected. `own` is the
+    /// leader's.
     pub fn lowest_start(&self, own: Offset) -> Offset {
         let in_sync = self.replicas.lowest_start(own);
         let eligible = self.eligible_progress().map(|it| it.start.max(self.eligible_start));
@@ -224,7 +240,8 @@ impl Leader {
     }
 }
 
-/// Checks the leader epoch of a request against the current one (KIP-320). −1 stands for a client that does not send it.
+/// Checks the leader epoch of a request against the current one (KIP-320). −1 stands for a client
+/// that does not send it.
 pub(super) fn check_epoch(epoch: LeaderEpoch, claimed: LeaderEpoch) -> Result<(), ErrorCode> {
     if claimed == LeaderEpoch::NONE || claimed == epoch {
         Ok(())
@@ -235,7 +252,8 @@ pub(super) fn check_epoch(epoch: LeaderEpoch, claimed: LeaderEpoch) -> Result<()
     }
 }
 
-/// The final state of a leadership that has ended. Its last records may count as acknowledged although their responses are still unsent.
+/// The final state of a leadership that has ended. Its last records may count as acknowledged
+/// although their responses are still unsent.
 #[derive(Debug)]
 pub(super) struct PastLeadership {
     pub(super) leader: Leader,
@@ -286,8 +304,8 @@ mod tests {
         assert!(!leader.has_enough_in_sync(1));
     }
 
-    /// Found in simulation: a replica had not synced a commit, but the coordinator confirmed the commit as soon as that
-    /// replica left the ISR.
+    /// Found in simulation: a replica had not synced a commit, but the coordinator confirmed the
+    /// commit as soon as that replica left the ISR.
     #[test]
     fn a_replica_that_becomes_eligible_still_limits_what_is_confirmed() {
         let mut leader = leader(0, 2, 2);

@@ -1,13 +1,15 @@
 //! The linked role: a leader whose records come from the source of a link, not from producers.
 //!
-//! Toward followers and consumers it is an ordinary leader. Toward the source it acts like a follower: it keeps the offsets and the leader
-//! epochs of the batches, follows the log start, and truncates what the source has lost.
+//! Toward followers and consumers it is an ordinary leader. Toward the source it acts like a
+//! follower: it keeps the offsets and the leader epochs of the batches, follows the log start, and
+//! truncates what the source has lost.
 //!
 //! # Invariants
 //!
-//! - The leader epoch is above every epoch in the log. A client that has read a later epoch would treat the metadata as stale.
-//! - Within one leader epoch, nothing is appended after a truncation. The next epoch resets the progress of the followers, and makes
-//!   consumers check their positions (KIP-320).
+//! - The leader epoch is above every epoch in the log. A client that has read a later epoch would
+//!   treat the metadata as stale.
+//! - Within one leader epoch, nothing is appended after a truncation. The next epoch resets the
+//!   progress of the followers, and makes consumers check their positions (KIP-320).
 //! - Uploaded records are never truncated.
 
 use std::io;
@@ -26,7 +28,8 @@ pub(super) struct Linked {
     truncated_in: Option<LeaderEpoch>,
 }
 
-/// The position of a copy. A response of the source applies only if the position is still the one for which it was requested.
+/// The position of a copy. A response of the source applies only if the position is still the one
+/// for which it was requested.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct CopyPosition {
     /// The leader epoch here.
@@ -35,7 +38,8 @@ pub struct CopyPosition {
     pub end: Offset,
     /// The epoch of the last record; [`LeaderEpoch::NONE`] if the log is empty.
     pub last_epoch: LeaderEpoch,
-    /// True if the log was truncated in this leader epoch, so that copying must wait for the next one.
+    /// True if the log was truncated in this leader epoch, so that copying must wait for the next
+    /// one.
     pub is_truncated: bool,
 }
 
@@ -68,18 +72,21 @@ impl<W: Waiter> Partition<W> {
         self.linked = is_linked.then(|| self.linked.unwrap_or_default());
     }
 
-    /// Returns whether this broker leads the partition and copies it from a source. If so, nothing else may change the log.
+    /// Returns whether this broker leads the partition and copies it from a source. If so, nothing
+    /// else may change the log.
     pub fn is_linked(&self) -> bool {
         self.linked.is_some() && self.leader().is_ok()
     }
 
-    /// Like [`Partition::leader`], for a change that a client of this cluster requests. A linked partition accepts none.
+    /// Like [`Partition::leader`], for a change that a client of this cluster requests. A linked
+    /// partition accepts none.
     pub(super) fn local_leader(&self) -> Result<&Leader, ErrorCode> {
         let leader = self.leader()?;
         if self.linked.is_some() { Err(ErrorCode::PolicyViolation) } else { Ok(leader) }
     }
 
-    /// Returns the position of the copy, or `None` unless the partition [is linked](Self::is_linked).
+    /// Returns the position of the copy, or `None` unless the partition [is
+    /// linked](Self::is_linked).
     pub fn copy_position(&self) -> Option<CopyPosition> {
         let linked = self.linked?;
         let leader_epoch = self.leader().ok()?.epoch();
@@ -91,7 +98,8 @@ impl<W: Waiter> Partition<W> {
         })
     }
 
-    /// Returns the epoch of the last record, which may be only in the store; [`LeaderEpoch::NONE`] if there is none.
+    /// Returns the epoch of the last record, which may be only in the store; [`LeaderEpoch::NONE`]
+    /// if there is none.
     fn last_record_epoch(&self) -> LeaderEpoch {
         let end = self.log.end_offset();
         match self.tier() {
@@ -101,7 +109,8 @@ impl<W: Waiter> Partition<W> {
         }
     }
 
-    /// Appends the records that the source has returned for the position `at`, and follows its log start. Returns the bytes appended.
+    /// Appends the records that the source has returned for the position `at`, and follows its log
+    /// start. Returns the bytes appended.
     pub fn append_from_source(
         &mut self,
         at: CopyPosition,
@@ -124,18 +133,21 @@ impl<W: Waiter> Partition<W> {
         Ok(bytes)
     }
 
-    /// Returns the offset from which this log differs from a source's log in which `epoch` ends at `end`; `None` if it does not.
+    /// Returns the offset from which this log differs from a source's log in which `epoch` ends at
+    /// `end`; `None` if it does not.
     pub fn diverges_at(&self, epoch: LeaderEpoch, end: Offset) -> Option<Offset> {
         let agreed = self.agreed_end(epoch, end);
         let own_end = self.log.end_offset();
-        // Without local records, the ends of earlier epochs are unknown. The source lacks at least the last record.
+        // Without local records, the ends of earlier epochs are unknown. The source lacks at least
+        // the last record.
         if self.log.start_offset() == own_end && epoch < self.last_record_epoch() {
             return Some(agreed.min(Offset(own_end.get() - 1)));
         }
         (agreed < own_end).then_some(agreed)
     }
 
-    /// Returns whether a truncation to `offset` spares all uploaded records, and leaves a local one that shows where the logs agree.
+    /// Returns whether a truncation to `offset` spares all uploaded records, and leaves a local one
+    /// that shows where the logs agree.
     pub fn can_continue_from(&self, offset: Offset) -> bool {
         offset > self.log.start_offset().max(self.decided_start()) && !self.is_uploaded(offset)
     }
@@ -144,8 +156,9 @@ impl<W: Waiter> Partition<W> {
         self.tier().is_some_and(|tier| offset < tier.reach())
     }
 
-    /// Makes the log end at `offset`. A lower offset removes records that the source has lost. A higher one discards the log, because the
-    /// source's log starts there. Returns the new log end offset. Blocks. For `lower_checkpoints` see [`Partition::truncate`].
+    /// Makes the log end at `offset`. A lower offset removes records that the source has lost. A
+    /// higher one discards the log, because the source's log starts there. Returns the new log end
+    /// offset. Blocks. For `lower_checkpoints` see [`Partition::truncate`].
     pub fn align_with_source(
         &mut self,
         at: CopyPosition,
@@ -172,8 +185,9 @@ impl<W: Waiter> Partition<W> {
 
 /// Gives each batch without a leader epoch one. The checksum does not cover that field.
 ///
-/// A batch that was converted from format 0 or 1 has no epoch, but replicas need one to find where their logs diverge. It gets the lowest
-/// epoch that it can have had: that of the record before it, or else the source's first. `latest` is the last epoch in the log.
+/// A batch that was converted from format 0 or 1 has no epoch, but replicas need one to find where
+/// their logs diverge. It gets the lowest epoch that it can have had: that of the record before it,
+/// or else the source's first. `latest` is the last epoch in the log.
 fn with_epochs(records: Bytes, mut latest: LeaderEpoch) -> Bytes {
     let has_epoch = |batch: &RecordBatch| batch.header().partition_leader_epoch.get() >= 0;
     if batches(records.clone()).flatten().all(|batch| has_epoch(&batch)) {

@@ -31,7 +31,8 @@ pub enum OffsetSpec {
 pub enum Listing {
     /// The result is known.
     Known(ListedOffset),
-    /// The segments have to be searched, after [the history](Partition::history_reaching). Results at or beyond `below` are ignored.
+    /// The segments have to be searched, after [the history](Partition::history_reaching). Results
+    /// at or beyond `below` are ignored.
     Search {
         /// The search, which may read the disk.
         search: TimestampSearch,
@@ -52,12 +53,14 @@ pub struct ListedOffset {
 }
 
 impl<W: Waiter> Partition<W> {
-    /// Looks up an offset. The start and end are known; a timestamp has to be searched for, without the partition's lock.
+    /// Looks up an offset. The start and end are known; a timestamp has to be searched for, without
+    /// the partition's lock.
     pub fn list_offset(&self, spec: OffsetSpec) -> Result<Listing, ErrorCode> {
         let leader = self.leader()?;
         let epoch = leader.epoch();
         let offsets = self.offsets();
-        // An earlier leader may have returned a higher end offset, and clients must never see the end offset decrease.
+        // An earlier leader may have returned a higher end offset, and clients must never see the
+        // end offset decrease.
         let depends_on_end = matches!(
             spec,
             OffsetSpec::Latest(_) | OffsetSpec::MaxTimestamp(_) | OffsetSpec::AtTime(..)

@@ -1,6 +1,7 @@
 //! Maintenance: the changes that housekeeping may make to a partition's log.
 //!
-//! The log's methods that delete records are missing here on purpose: [`Partition::delete`](super::Partition::delete) is the only way.
+//! The log's methods that delete records are missing here on purpose:
+//! [`Partition::delete`](super::Partition::delete) is the only way.
 
 use std::io;
 use std::ops::Deref;

@@ -1,14 +1,16 @@
 //! A partition: its log, this broker's role for it, and the requests that wait for it.
 //!
-//! The broker keeps each partition behind a lock, which a connection's task holds only to append or to plan a read. An
-//! append is a copy in memory; requests wait for a sync, a cold read or a slow replica without holding the lock.
+//! The broker keeps each partition behind a lock, which a connection's task holds only to append or
+//! to plan a read. An append is a copy in memory; requests wait for a sync, a cold read or a slow
+//! replica without holding the lock.
 //!
 //! # The offsets
 //!
-//! [`Offsets`] defines their order. With a single replica the high watermark is the log end: a record is visible as
-//! soon as it is appended, as in Kafka. With `acks=all`, it is *acknowledged* once it is synced, unless the topic sets
-//! `write.caching=true`. A power failure may lose records that consumers have read but that were never acknowledged;
-//! the leader epoch, bumped at every start, lets clients notice (KIP-320).
+//! [`Offsets`] defines their order. With a single replica the high watermark is the log end: a
+//! record is visible as soon as it is appended, as in Kafka. With `acks=all`, it is *acknowledged*
+//! once it is synced, unless the topic sets `write.caching=true`. A power failure may lose records
+//! that consumers have read but that were never acknowledged; the leader epoch, bumped at every
+//! start, lets clients notice (KIP-320).
 
 pub mod budget;
 mod deferred;
@@ -78,7 +80,8 @@ pub enum Role {
     Leader(Leader),
     /// A follower: it copies the leader's log.
     Follower(Following),
-    /// Not in service: the log or its log dir has failed, or the controller has not assigned a role yet.
+    /// Not in service: the log or its log dir has failed, or the controller has not assigned a role
+    /// yet.
     Offline(ErrorCode),
 }
 
@@ -104,7 +107,8 @@ pub struct Partition<W: Waiter> {
     past: Option<Box<PastLeadership>>,
     /// The replicas whose disks are under pressure.
     pressures: Vec<deletion::Pressure>,
-    /// The producers that must not write, because a transaction from before an undelete still lacks its marker.
+    /// The producers that must not write, because a transaction from before an undelete still lacks
+    /// its marker.
     held: Vec<ProducerId>,
     /// The leader epoch with which the partition has last returned from the trash, if it has.
     restored_in: LeaderEpoch,
@@ -191,7 +195,8 @@ impl<W: Waiter> Partition<W> {
         &self.log
     }
 
-    /// Returns the log for housekeeping: rolls, repairs, configuration. Call [`Partition::settle`] afterwards.
+    /// Returns the log for housekeeping: rolls, repairs, configuration. Call [`Partition::settle`]
+    /// afterwards.
     pub fn log_mut(&mut self) -> LogMaintenance<'_> {
         LogMaintenance(&mut self.log)
     }
@@ -233,8 +238,8 @@ impl<W: Waiter> Partition<W> {
         !matches!(self.role, Role::Offline(_))
     }
 
-    /// Makes this broker the leader. If it already leads in this epoch, only the replicas change. A lower epoch is
-    /// ignored.
+    /// Makes this broker the leader. If it already leads in this epoch, only the replicas change. A
+    /// lower epoch is ignored.
     pub fn become_leader(&mut self, leadership: Leadership, now: Instant) {
         if self.log.is_failed() {
             return;
@@ -280,7 +285,8 @@ impl<W: Waiter> Partition<W> {
         self.waiters.release_all();
     }
 
-    /// Appends validated batches of a producer. The records are visible at once if this is the only replica.
+    /// Appends validated batches of a producer. The records are visible at once if this is the only
+    /// replica.
     pub fn append(
         &mut self,
         batches: Vec<RecordBatch>,
@@ -298,12 +304,14 @@ impl<W: Waiter> Partition<W> {
         Ok(appended)
     }
 
-    /// Returns the current position in the sequence of transaction markers, for [`Partition::may_have_ended_since`].
+    /// Returns the current position in the sequence of transaction markers, for
+    /// [`Partition::may_have_ended_since`].
     pub fn marker_cursor(&self) -> Result<MarkerCursor, ErrorCode> {
         Ok(self.recent_markers.cursor(self.leader()?.epoch()))
     }
 
-    /// Returns whether this producer's transaction may have ended after the cursor `since` was taken.
+    /// Returns whether this producer's transaction may have ended after the cursor `since` was
+    /// taken.
     pub fn may_have_ended_since(&self, since: MarkerCursor, producer: ProducerId) -> bool {
         let same_leader = self.leader().is_ok_and(|leader| leader.epoch() == since.epoch);
         !same_leader || self.recent_markers.may_have_ended_since(since, producer)
@@ -320,9 +328,9 @@ impl<W: Waiter> Partition<W> {
         self.offsets().visible(isolation)
     }
 
-    /// Returns the largest known epoch that is not above `epoch`, and its end offset (KIP-101, KIP-279). A leader's own
-    /// epoch ends at the log end even if it has no records yet; in that case, the previous epoch ends there too. Later
-    /// epochs are unknown.
+    /// Returns the largest known epoch that is not above `epoch`, and its end offset (KIP-101,
+    /// KIP-279). A leader's own epoch ends at the log end even if it has no records yet; in that
+    /// case, the previous epoch ends there too. Later epochs are unknown.
     pub fn end_of_epoch(&self, epoch: LeaderEpoch) -> Option<(LeaderEpoch, Offset)> {
         let end = self.log.end_offset();
         let epochs = self.log.epochs();
@@ -333,7 +341,8 @@ impl<W: Waiter> Partition<W> {
         match &self.role {
             Role::Leader(leader) if epoch == leader.epoch() => Some((epoch, end)),
             Role::Leader(leader) if epoch > leader.epoch() => None,
-            // Nothing was written after `epoch`. If the result were "unknown", the reader would assume that the log was truncated.
+            // Nothing was written after `epoch`. If the result were "unknown", the reader would
+            // assume that the log was truncated.
             Role::Leader(_) if epoch != LeaderEpoch::NONE => {
                 known().or_else(|| Some((epochs.latest().map_or(epoch, |last| last.epoch), end)))
             }
@@ -341,7 +350,8 @@ impl<W: Waiter> Partition<W> {
         }
     }
 
-    /// Returns the offsets at which a reader may start, in order: the log start, the start of each segment, and the high watermark.
+    /// Returns the offsets at which a reader may start, in order: the log start, the start of each
+    /// segment, and the high watermark.
     pub fn segment_boundaries(&self) -> Result<Vec<Offset>, ErrorCode> {
         self.leader()?;
         let Offsets { start, local_start, high_watermark, .. } = self.offsets();
@@ -352,8 +362,8 @@ impl<W: Waiter> Partition<W> {
         Ok(boundaries)
     }
 
-    /// Truncates the log to `offset`, because the leader has other records there. Returns the new log end offset.
-    /// Blocks. For `lower_checkpoints` see [`Log::truncate_to`].
+    /// Truncates the log to `offset`, because the leader has other records there. Returns the new
+    /// log end offset. Blocks. For `lower_checkpoints` see [`Log::truncate_to`].
     ///
     /// # Panics
     /// If this broker is the leader: a leader never truncates its log.
@@ -374,7 +384,8 @@ impl<W: Waiter> Partition<W> {
         self.log.close()
     }
 
-    /// Parks `waiter`, the handle that wakes a waiting request, until the watched offset is at least `reaches`.
+    /// Parks `waiter`, the handle that wakes a waiting request, until the watched offset is at
+    /// least `reaches`.
     pub fn park(&mut self, watch: Watch, reaches: Offset, waiter: W) -> WaiterId {
         self.waiters.park(watch, reaches, waiter)
     }
@@ -389,8 +400,8 @@ impl<W: Waiter> Partition<W> {
         self.waiters.leave(id);
     }
 
-    /// Advances the high watermark, checks the order of the offsets, and wakes the waiters whose offset is reached.
-    /// Must be called after every change of the log.
+    /// Advances the high watermark, checks the order of the offsets, and wakes the waiters whose
+    /// offset is reached. Must be called after every change of the log.
     pub fn settle(&mut self) {
         self.advance().iter().for_each(Waiter::wake);
     }

@@ -8,21 +8,26 @@ use protocol::ids::Offset;
 /// - `start ≤ local_start ≤ last_stable ≤ high_watermark ≤ end`
 /// - `flushed ≤ durable ≤ end`
 ///
-/// `durable` is independent of the high watermark: a record is *visible* once every in-sync replica has it, and
-/// *acknowledged* (for `acks=all`) once it is on their disks too (see [`Offsets::acknowledged`]).
+/// `durable` is independent of the high watermark: a record is *visible* once every in-sync replica
+/// has it, and *acknowledged* (for `acks=all`) once it is on their disks too (see
+/// [`Offsets::acknowledged`]).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Default)]
 pub struct Offsets {
     /// The log start offset. Retention and DeleteRecords advance it.
     pub start: Offset,
-    /// The first offset on this broker's disk. Only a leader's can exceed `start`: it reads the records in between from the store.
+    /// The first offset on this broker's disk. Only a leader's can exceed `start`: it reads the
+    /// records in between from the store.
     pub local_start: Offset,
-    /// The last stable offset: the start of the oldest open transaction, or else the high watermark. Bounds `read_committed`.
+    /// The last stable offset: the start of the oldest open transaction, or else the high
+    /// watermark. Bounds `read_committed`.
     pub last_stable: Offset,
-    /// The exclusive upper bound of what consumers see: every in-sync replica has all records before it.
+    /// The exclusive upper bound of what consumers see: every in-sync replica has all records
+    /// before it.
     pub high_watermark: Offset,
     /// The log end offset, which the next record gets.
     pub end: Offset,
-    /// The exclusive upper bound of what is synced on this broker, in the segments or in the journal.
+    /// The exclusive upper bound of what is synced on this broker, in the segments or in the
+    /// journal.
     pub durable: Offset,
     /// The recovery point: the exclusive upper bound of what is synced in the segments.
     pub flushed: Offset,
@@ -31,7 +36,8 @@ pub struct Offsets {
 }
 
 impl Offsets {
-    /// Panics if the offsets are out of order: otherwise uncommitted records could be served, or committed ones hidden.
+    /// Panics if the offsets are out of order: otherwise uncommitted records could be served, or
+    /// committed ones hidden.
     pub fn check(&self) {
         assert!(
             self.start <= self.local_start
@@ -52,8 +58,9 @@ impl Offsets {
         }
     }
 
-    /// Returns the exclusive upper bound of the records that count as acknowledged for `acks=all`. With `write_caching` they need to
-    /// be in the page caches of the in-sync replicas, otherwise on their disks.
+    /// Returns the exclusive upper bound of the records that count as acknowledged for `acks=all`.
+    /// With `write_caching` they need to be in the page caches of the in-sync replicas, otherwise
+    /// on their disks.
     pub fn acknowledged(&self, write_caching: bool) -> Offset {
         if write_caching { self.high_watermark } else { self.high_watermark.min(self.synced) }
     }

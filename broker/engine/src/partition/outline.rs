@@ -1,6 +1,7 @@
 //! The outline of a partition: the state that decides what a fetch finds in it.
 //!
-//! A reader that has all records, and repeats its request, gets the same result until the outline changes.
+//! A reader that has all records, and repeats its request, gets the same result until the outline
+//! changes.
 
 use protocol::ErrorCode;
 use protocol::ids::{LeaderEpoch, Offset};

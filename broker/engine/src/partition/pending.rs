@@ -1,4 +1,5 @@
-//! The rule for when a remote segment is due. Each remote segment costs a request, so a quiet partition waits until its records are old.
+//! The rule for when a remote segment is due. Each remote segment costs a request, so a quiet
+//! partition waits until its records are old.
 
 use std::time::Duration;
 
@@ -14,7 +15,8 @@ pub struct PendingRecords {
     pub bytes: u64,
     /// The time for which the oldest one has waited.
     pub age: Duration,
-    /// Set if local retention or a full disk waits for them: the time after which that makes a remote segment due.
+    /// Set if local retention or a full disk waits for them: the time after which that makes a
+    /// remote segment due.
     pub awaited_in: Option<Duration>,
 }
 
@@ -22,7 +24,8 @@ impl PendingRecords {
     /// The age at which a remote segment of any size is due.
     pub const AGE_MAX: Duration = Duration::from_secs(86_400);
 
-    /// Returns the time until a remote segment is due, unless more records arrive. `object_bytes` is the size of a full remote segment.
+    /// Returns the time until a remote segment is due, unless more records arrive. `object_bytes`
+    /// is the size of a full remote segment.
     pub fn wait(&self, object_bytes: u64) -> Duration {
         let age_max = match self.bytes {
             bytes if bytes >= object_bytes => Duration::ZERO,

@@ -1,16 +1,19 @@
 //! Producing: decides when a client's records count as written.
 //!
-//! `acks=all` has two conditions. Before the append, enough replicas must be in sync and likely to remain in sync. After the append,
-//! all in-sync replicas must have the records, on disk unless the topic sets `write.caching`. [`Partition::produce`] checks the first
-//! condition and parks the request until the second holds, under one lock; [`Partition::outcome`] returns the result.
+//! `acks=all` has two conditions. Before the append, enough replicas must be in sync and likely to
+//! remain in sync. After the append, all in-sync replicas must have the records, on disk unless the
+//! topic sets `write.caching`. [`Partition::produce`] checks the first condition and parks the
+//! request until the second holds, under one lock; [`Partition::outcome`] returns the result.
 //!
-//! After an error the client sends its records again, and duplicates them if it is not idempotent. So records that
-//! cannot be acknowledged soon are rejected *before* they are appended. After the append, the response waits as long as
-//! the request allows: replicas may come back and acknowledge the records.
+//! After an error the client sends its records again, and duplicates them if it is not idempotent.
+//! So records that cannot be acknowledged soon are rejected *before* they are appended. After the
+//! append, the response waits as long as the request allows: replicas may come back and acknowledge
+//! the records.
 //!
-//! An idempotent producer relies on the order of responses. It treats an acknowledged batch as proof that all earlier
-//! batches are stored, and reports even the failed ones as delivered, without an offset. So [`Partition::conclude`] never
-//! acknowledges a batch that follows a failed one. It does acknowledge batches that were on all replicas when a leadership ended.
+//! An idempotent producer relies on the order of responses. It treats an acknowledged batch as
+//! proof that all earlier batches are stored, and reports even the failed ones as delivered,
+//! without an offset. So [`Partition::conclude`] never acknowledges a batch that follows a failed
+//! one. It does acknowledge batches that were on all replicas when a leadership ended.
 //!
 //! | response | when |
 //! |---|---|
@@ -77,7 +80,8 @@ pub enum ProduceError {
 }
 
 impl<W: Waiter> Partition<W> {
-    /// Appends validated batches of a producer. Parks `all.waiter` if the records are not acknowledged at once.
+    /// Appends validated batches of a producer. Parks `all.waiter` if the records are not
+    /// acknowledged at once.
     pub fn produce(
         &mut self,
         batches: Vec<RecordBatch>,
@@ -159,8 +163,8 @@ impl<W: Waiter> Partition<W> {
         }
     }
 
-    /// Returns the result of a produce, or `None` if it is pending. Once the request has timed out, `late` is the error
-    /// to return if replicas still lack the records.
+    /// Returns the result of a produce, or `None` if it is pending. Once the request has timed out,
+    /// `late` is the error to return if replicas still lack the records.
     pub fn conclude(
         &mut self,
         awaited: &Awaited,
@@ -196,7 +200,8 @@ impl<W: Waiter> Partition<W> {
         }
     }
 
-    /// Returns the result after the timeout. Records that only wait for this broker's own disk stay pending.
+    /// Returns the result after the timeout. Records that only wait for this broker's own disk stay
+    /// pending.
     fn late_outcome(&self, awaited: &Awaited, late: ErrorCode) -> Option<Result<(), ErrorCode>> {
         let is_on_replicas = self.leader().is_ok_and(|leader| {
             let copied = self.offsets().high_watermark;
@@ -214,7 +219,8 @@ impl Awaited {
         write_caching: bool,
     ) -> Option<Result<(), ErrorCode>> {
         if offsets.high_watermark < self.end {
-            // Keep waiting even if the high watermark is stalled: the missing replicas may soon be in sync again.
+            // Keep waiting even if the high watermark is stalled: the missing replicas may soon be
+            // in sync again.
             return None;
         }
         if !leader.has_enough_in_sync(self.min_insync_replicas) {
@@ -271,7 +277,8 @@ mod tests {
         assert_eq!(outcome, Some(Err(ErrorCode::NotEnoughReplicasAfterAppend)));
     }
 
-    /// Regression: the produce failed at once, and a client that was not idempotent duplicated the records when it retried.
+    /// Regression: the produce failed at once, and a client that was not idempotent duplicated the
+    /// records when it retried.
     #[test]
     fn appended_records_wait_for_replicas_that_may_return() {
         let alone = Leadership::alone(NodeId(1), LeaderEpoch(4));

@@ -1,7 +1,8 @@
 //! The producers whose transactions have ended here most recently.
 //!
-//! Before an append, the broker asks the coordinator whether the transaction is ongoing. If the transaction's marker were written between
-//! that check and the append, the records would open a hanging transaction (KIP-890). So the append checks again, under its lock.
+//! Before an append, the broker asks the coordinator whether the transaction is ongoing. If the
+//! transaction's marker were written between that check and the append, the records would open a
+//! hanging transaction (KIP-890). So the append checks again, under its lock.
 
 use std::collections::VecDeque;
 
@@ -9,7 +10,8 @@ use protocol::ids::{LeaderEpoch, ProducerId};
 
 use crate::machine::MarkerCursor;
 
-/// The number of producers remembered. The coordinator responds long before this many further transactions can end.
+/// The number of producers remembered. The coordinator responds long before this many further
+/// transactions can end.
 const REMEMBERED_MAX: usize = 1024;
 
 /// Tracks the producers whose transactions ended most recently in this partition.
@@ -32,7 +34,8 @@ impl RecentMarkers {
         MarkerCursor { epoch, markers: self.count }
     }
 
-    /// Returns whether a transaction of this producer may have ended after the cursor `since` was taken.
+    /// Returns whether a transaction of this producer may have ended after the cursor `since` was
+    /// taken.
     pub(super) fn may_have_ended_since(&self, since: MarkerCursor, producer: ProducerId) -> bool {
         let newer = usize::try_from(self.count - since.markers).unwrap_or(usize::MAX);
         newer > self.last.len() || self.last.iter().rev().take(newer).any(|one| *one == producer)

@@ -1,14 +1,17 @@
 //! The replicas of a partition as seen by its leader: their progress, and which are in sync.
 //!
-//! With each fetch a follower reports its log end offset and the offset up to which its log is on disk. It is *in sync* if
-//! both offsets have caught up with the leader's log end offset as of some time in the last `replica.lag.time.max.ms`. A
-//! record is visible once every in-sync replica has it, and acknowledged (for `acks=all`) once they all have it on disk.
+//! With each fetch a follower reports its log end offset and the offset up to which its log is on
+//! disk. It is *in sync* if both offsets have caught up with the leader's log end offset as of some
+//! time in the last `replica.lag.time.max.ms`. A record is visible once every in-sync replica has
+//! it, and acknowledged (for `acks=all`) once they all have it on disk.
 //!
-//! The controller decides on the ISR. While a proposed change is pending, both the current and the proposed ISR count (KIP-497): a
-//! joining replica holds back the high watermark as soon as it is proposed, and a leaving one does so until the controller responds.
+//! The controller decides on the ISR. While a proposed change is pending, both the current and the
+//! proposed ISR count (KIP-497): a joining replica holds back the high watermark as soon as it is
+//! proposed, and a leaving one does so until the controller responds.
 //!
-//! A replica that has lost its disk returns under the same id, and the progress that its previous process reported no
-//! longer holds. So progress and proposals carry the broker epoch of the process (KIP-903).
+//! A replica that has lost its disk returns under the same id, and the progress that its previous
+//! process reported no longer holds. So progress and proposals carry the broker epoch of the
+//! process (KIP-903).
 
 use std::time::Duration;
 
@@ -30,7 +33,8 @@ pub struct Progress {
 /// The leader's offsets that followers are compared with.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct LeaderPosition {
-    /// The log start offset. Records before it were deleted, and must not come back with the next leader.
+    /// The log start offset. Records before it were deleted, and must not come back with the next
+    /// leader.
     pub start: Offset,
     /// The log end offset.
     pub end: Offset,
@@ -63,14 +67,16 @@ pub struct Replicas {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Follower {
-    /// The broker epoch of the last fetch. Reset with each leadership, and when the follower leaves the ISR.
+    /// The broker epoch of the last fetch. Reset with each leadership, and when the follower leaves
+    /// the ISR.
     broker_epoch: Option<i64>,
     progress: Progress,
     /// True if it asks for no records, because its disk is full.
     is_paused: bool,
     /// The last time at which the follower had all of the leader's records.
     caught_up: Instant,
-    /// A sample of the leader's log end offset, with its time. A follower that reaches it counts as caught up as of that time.
+    /// A sample of the leader's log end offset, with its time. A follower that reaches it counts as
+    /// caught up as of that time.
     mark: Option<(Offset, Instant)>,
 }
 
@@ -101,7 +107,8 @@ impl Replicas {
         replicas
     }
 
-    /// Tracks the assigned replicas. A new follower gets the full `replica.lag.time.max.ms` to catch up.
+    /// Tracks the assigned replicas. A new follower gets the full `replica.lag.time.max.ms` to
+    /// catch up.
     fn watch_assigned(&mut self, now: Instant) {
         let Self { me, assigned, followers, .. } = self;
         followers.retain(|id, _| assigned.contains(id));
@@ -127,8 +134,8 @@ impl Replicas {
         self.in_sync.iter().copied().filter(|id| *id != self.me)
     }
 
-    /// Returns the number of replicas that are expected to stay in sync. Counts the replicas that are not silent in the current
-    /// ISR and in the proposed ISR, and returns the smaller count.
+    /// Returns the number of replicas that are expected to stay in sync. Counts the replicas that
+    /// are not silent in the current ISR and in the proposed ISR, and returns the smaller count.
     pub fn responsive_in_sync(&self, silence: &UnreachableNodes) -> usize {
         let stays = |id: &&NodeId| !self.is_silent(**id, silence);
         let count = |set: &Vec<NodeId>| set.iter().filter(stays).count();
@@ -136,7 +143,8 @@ impl Replicas {
         self.proposed.as_ref().map_or(decided, |proposed| count(proposed).min(decided))
     }
 
-    /// Returns whether a follower has stopped fetching. After a change of leader, followers get some time to start.
+    /// Returns whether a follower has stopped fetching. After a change of leader, followers get
+    /// some time to start.
     fn is_silent(&self, id: NodeId, silence: &UnreachableNodes) -> bool {
         let caught_up = self.followers.get(&id).map(|follower| follower.caught_up);
         silence.replicas.contains(&id) && caught_up.is_some_and(|at| at <= silence.began)
@@ -152,7 +160,8 @@ impl Replicas {
         self.reports
     }
 
-    /// Updates the progress of a follower, given the leader's log end offset. Returns false if it is not an assigned replica.
+    /// Updates the progress of a follower, given the leader's log end offset. Returns false if it
+    /// is not an assigned replica.
     pub fn update_progress(
         &mut self,
         id: NodeId,
@@ -173,7 +182,8 @@ impl Replicas {
             (follower.broker_epoch, follower.mark) = (Some(broker_epoch), None);
         }
         if follower.mark.is_some_and(|(mark, _)| follower.has_synced_up_to(mark)) {
-            // It had everything at its last report, and a fetch session reports again only when the partition changes.
+            // It had everything at its last report, and a fetch session reports again only when the
+            // partition changes.
             follower.caught_up = follower.caught_up.max(now);
         }
         follower.progress = progress;
@@ -208,7 +218,8 @@ impl Replicas {
         !self.counts(id) && self.followers.get(&id).is_some_and(|one| one.may_join(position))
     }
 
-    /// Returns the candidate that a consumer can read from: the most up-to-date in-sync replica, if it has reached `from`.
+    /// Returns the candidate that a consumer can read from: the most up-to-date in-sync replica, if
+    /// it has reached `from`.
     pub fn readable_at(&self, candidates: &[NodeId], from: Offset) -> Option<NodeId> {
         let in_sync = self.in_sync.iter().filter(|id| candidates.contains(id));
         let progress = |id: &NodeId| Some((self.followers.get(id)?.progress.end, *id));
@@ -216,23 +227,27 @@ impl Replicas {
         best.filter(|(end, _)| *end >= from).map(|(_, id)| id)
     }
 
-    /// Returns the last reported log end offset of each follower that has fetched since the leadership began, or since it left the ISR.
+    /// Returns the last reported log end offset of each follower that has fetched since the
+    /// leadership began, or since it left the ISR.
     pub fn ends(&self) -> impl Iterator<Item = (NodeId, Offset)> {
         let fetching = self.followers.iter().filter(|(_, one)| one.broker_epoch.is_some());
         fetching.map(|(id, follower)| (*id, follower.progress.end))
     }
 
-    /// Returns the lowest log end offset of the replicas that count as in sync. `own` is the leader's.
+    /// Returns the lowest log end offset of the replicas that count as in sync. `own` is the
+    /// leader's.
     pub fn lowest_end(&self, own: Offset) -> Offset {
         self.lowest(own, |progress| progress.end)
     }
 
-    /// Returns the offset up to which all replicas that count as in sync have synced their logs. `own` is the leader's.
+    /// Returns the offset up to which all replicas that count as in sync have synced their logs.
+    /// `own` is the leader's.
     pub fn lowest_synced(&self, own: Offset) -> Offset {
         self.lowest(own, |progress| progress.synced)
     }
 
-    /// Returns the lowest log start on the disks of the replicas that count as in sync. `own` is the leader's.
+    /// Returns the lowest log start on the disks of the replicas that count as in sync. `own` is
+    /// the leader's.
     pub fn lowest_start(&self, own: Offset) -> Offset {
         self.lowest(own, |progress| progress.start)
     }
@@ -248,11 +263,13 @@ impl Replicas {
             || self.proposed.as_ref().is_some_and(|proposed| proposed.contains(&id))
     }
 
-    /// Returns the ISR to propose, or `None` if it would not change or a proposal is pending. Must be called at least
-    /// twice per `lag_max`, because only this call notices that a follower is still caught up, unless the replicas [rest](Self::rest).
+    /// Returns the ISR to propose, or `None` if it would not change or a proposal is pending. Must
+    /// be called at least twice per `lag_max`, because only this call notices that a follower is
+    /// still caught up, unless the replicas [rest](Self::rest).
     ///
-    /// `serves` returns whether the metadata allows a broker in the ISR, given the broker epoch of its last fetch, if any. A replica
-    /// whose broker is gone leaves at once. The controller would reject the whole proposal if it added an ineligible broker.
+    /// `serves` returns whether the metadata allows a broker in the ISR, given the broker epoch of
+    /// its last fetch, if any. A replica whose broker is gone leaves at once. The controller would
+    /// reject the whole proposal if it added an ineligible broker.
     pub fn proposal(
         &mut self,
         now: Instant,
@@ -283,9 +300,11 @@ impl Replicas {
         (!same).then_some(proposal)
     }
 
-    /// Returns whether time alone cannot change the ISR: its members have everything, and no other replica is about to join.
+    /// Returns whether time alone cannot change the ISR: its members have everything, and no other
+    /// replica is about to join.
     ///
-    /// If so, [`Self::proposal`] need not be called until the partition or a broker changes. The members count as caught up until then.
+    /// If so, [`Self::proposal`] need not be called until the partition or a broker changes. The
+    /// members count as caught up until then.
     pub fn rest(&mut self, position: &LeaderPosition) -> bool {
         let is_settled = |(id, follower): (&NodeId, &Follower)| {
             if self.in_sync.contains(id) {
@@ -298,7 +317,8 @@ impl Replicas {
         self.is_resting
     }
 
-    /// Returns the replicas in `proposed` that are not in the ISR yet, each with the broker epoch of its last fetch.
+    /// Returns the replicas in `proposed` that are not in the ISR yet, each with the broker epoch
+    /// of its last fetch.
     pub fn joining(&self, proposed: &[NodeId]) -> Vec<(NodeId, i64)> {
         let new = proposed.iter().filter(|id| !self.in_sync.contains(id));
         new.filter_map(|id| Some((*id, self.followers.get(id)?.broker_epoch?))).collect()
@@ -327,7 +347,8 @@ impl Replicas {
         if partition_epoch <= self.partition_epoch {
             return;
         }
-        // A replica that has left rejoins only after another fetch: it may have left because its disk rejects writes.
+        // A replica that has left rejoins only after another fetch: it may have left because its
+        // disk rejects writes.
         for left in self.in_sync.iter().filter(|id| !in_sync.contains(id)) {
             if let Some(follower) = self.followers.get_mut(left) {
                 follower.broker_epoch = None;
@@ -345,7 +366,8 @@ impl Follower {
         self.progress.end.min(self.progress.synced) >= end
     }
 
-    /// Returns whether this replica has every visible or acknowledged record, and would not bring deleted records back.
+    /// Returns whether this replica has every visible or acknowledged record, and would not bring
+    /// deleted records back.
     fn may_join(&self, position: &LeaderPosition) -> bool {
         let Progress { end, synced, start } = self.progress;
         let has_fetched = self.broker_epoch.is_some();
@@ -357,14 +379,16 @@ impl Follower {
     }
 }
 
-/// The nodes that this broker has not heard from lately. Records that depend on them cannot be acknowledged soon.
+/// The nodes that this broker has not heard from lately. Records that depend on them cannot be
+/// acknowledged soon.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct UnreachableNodes {
     /// Brokers that have stopped fetching from this one.
     pub replicas: Vec<NodeId>,
     /// True if no controller responds. Silent replicas then stay in the ISR.
     pub controllers: bool,
-    /// The start of the silence. A replica that was heard from after this time does not count as silent.
+    /// The start of the silence. A replica that was heard from after this time does not count as
+    /// silent.
     pub began: Instant,
 }
 
@@ -454,7 +478,8 @@ mod tests {
         let proposal = |replicas: &mut Replicas, now| {
             replicas.proposal(at(now), LAG_MAX, &position(9, 9), ALL)
         };
-        // Replica 3 keeps fetching, always one second behind a log that grows by ten records a second.
+        // Replica 3 keeps fetching, always one second behind a log that grows by ten records a
+        // second.
         for second in 1..=100 {
             let end = Offset(i64::try_from(second * 10).expect("small"));
             replicas.update_progress(NodeId(3), 0, both(end.get() - 10), end, at(second));
@@ -538,7 +563,8 @@ mod tests {
         assert!(joins(Progress { start: Offset(1), ..both(9) }, deleted));
     }
 
-    /// Regression: three idle replicas on a full disk were removed from the ISR and proposed for it again every two seconds.
+    /// Regression: three idle replicas on a full disk were removed from the ISR and proposed for it
+    /// again every two seconds.
     #[test]
     fn a_follower_rejoins_the_isr_only_after_it_has_fetched_again() {
         let mut replicas = three(&[1, 2]);

@@ -1,8 +1,8 @@
 //! A partition that has returned from the trash, and the producers that wrote to it before.
 //!
-//! The markers of their open transactions could not reach the trash, so the topic's history has kept them. A leader writes
-//! them before it takes any other record of those producers. Otherwise, the marker of a producer's next transaction would
-//! decide the old one too.
+//! The markers of their open transactions could not reach the trash, so the topic's history has
+//! kept them. A leader writes them before it takes any other record of those producers. Otherwise,
+//! the marker of a producer's next transaction would decide the old one too.
 
 use protocol::batch::RecordBatch;
 use protocol::control::EndTransactionMarker;
@@ -13,10 +13,12 @@ use super::{AppendError, Partition, Waiter};
 use crate::machine::{Producer, TransactionOutcome};
 
 impl<W: Waiter> Partition<W> {
-    /// Writes the markers that this partition has missed. Call this under the same lock as [`Self::become_leader`], and again until it
-    /// returns `Ok(true)`: then no transaction from before the undelete is open.
+    /// Writes the markers that this partition has missed. Call this under the same lock as
+    /// [`Self::become_leader`], and again until it returns `Ok(true)`: then no transaction from
+    /// before the undelete is open.
     ///
-    /// `restored_in` is the leader epoch of that undelete. `transaction_outcome` gets each open transaction, and the leader epoch in which it began.
+    /// `restored_in` is the leader epoch of that undelete. `transaction_outcome` gets each open
+    /// transaction, and the leader epoch in which it began.
     pub fn end_old_transactions(
         &mut self,
         restored_in: LeaderEpoch,
@@ -49,7 +51,8 @@ impl<W: Waiter> Partition<W> {
         Ok(are_ended)
     }
 
-    /// Returns the producers whose old transactions get their markers from the history, not from a coordinator.
+    /// Returns the producers whose old transactions get their markers from the history, not from a
+    /// coordinator.
     pub fn held_producers(&self) -> &[ProducerId] {
         &self.held
     }
@@ -60,8 +63,9 @@ impl<W: Waiter> Partition<W> {
             && batches.iter().any(|batch| self.held.contains(&batch.header().producer_id))
     }
 
-    /// Forgets the old batches of a producer that takes this partition for a new one, and numbers its records anew. They would otherwise
-    /// be dropped as duplicates. Only the timestamp tells such a batch from a retry.
+    /// Forgets the old batches of a producer that takes this partition for a new one, and numbers
+    /// its records anew. They would otherwise be dropped as duplicates. Only the timestamp tells
+    /// such a batch from a retry.
     pub(super) fn forget_old_batches(&mut self, batches: &[RecordBatch]) {
         if self.restored_in == LeaderEpoch::NONE {
             return;

@@ -9,11 +9,13 @@
 //! | request | up to an offset | nothing |
 //! | leader | the records that the original has deleted | nothing |
 //!
-//! The last reason applies only to copies: followers, and leaders that copy over a link. The others apply only to the original, need
-//! `delete` in `cleanup.policy`, and end at the high watermark. Ages are those of the records' timestamps, as in Kafka.
+//! The last reason applies only to copies: followers, and leaders that copy over a link. The others
+//! apply only to the original, need `delete` in `cleanup.policy`, and end at the high watermark.
+//! Ages are those of the records' timestamps, as in Kafka.
 //!
-//! The remote segments of an uploaded log count like segments, so a deletion that needs ages or sizes waits until they are listed. An [`Offload`]
-//! removes only the local copies of records, and only of those that the store is known to have.
+//! The remote segments of an uploaded log count like segments, so a deletion that needs ages or
+//! sizes waits until they are listed. An [`Offload`] removes only the local copies of records, and
+//! only of those that the store is known to have.
 
 use protocol::ErrorCode;
 use protocol::ids::{Offset, TimestampMs};
@@ -80,11 +82,13 @@ pub struct BrokerFacts {
     pub policy: Policy,
     /// The time; `None` while the clock is not trusted.
     pub date: Option<TimestampMs>,
-    /// True if the topic has just left the trash, and its owner has had no chance to raise `retention.ms`.
+    /// True if the topic has just left the trash, and its owner has had no chance to raise
+    /// `retention.ms`.
     pub is_undeleted: bool,
     /// True if this broker's disk is nearly full, or another broker's is full.
     pub is_space_short: bool,
-    /// True if the partition will take no writes once the disks that are under pressure have filled up.
+    /// True if the partition will take no writes once the disks that are under pressure have filled
+    /// up.
     pub lacks_headroom: bool,
 }
 
@@ -120,11 +124,13 @@ impl Facts {
     }
 }
 
-/// Returns the log start offset that `reason` allows. `segments` lists the segments, oldest first, and is read only as far as needed.
+/// Returns the log start offset that `reason` allows. `segments` lists the segments, oldest first,
+/// and is read only as far as needed.
 ///
 /// # Errors
 ///
-/// The code for a client, if the reason can never apply to this log, or if a request names an offset outside of it.
+/// The code for a client, if the reason can never apply to this log, or if a request names an
+/// offset outside of it.
 pub(super) fn deletable<S: Iterator<Item = SegmentAge>>(
     reason: Reason,
     facts: &Facts,
@@ -140,7 +146,8 @@ pub(super) fn deletable<S: Iterator<Item = SegmentAge>>(
     };
     let allowed = match (reason, standing) {
         (Reason::Leader(_), LogOrigin::Original) => None,
-        // A linked leader keeps the records that its followers lack, unless the whole log must start over.
+        // A linked leader keeps the records that its followers lack, unless the whole log must
+        // start over.
         (Reason::Leader(theirs), LogOrigin::Linked) if theirs <= end => {
             Some(theirs.min(high_watermark))
         }
@@ -170,8 +177,8 @@ pub(super) fn deletable<S: Iterator<Item = SegmentAge>>(
     Ok(allowed.map_or(start, |allowed| allowed.clamp(start, high_watermark)))
 }
 
-/// Returns the local start that `reason` asks for, whether or not those records are uploaded yet. `segments` lists the local segments,
-/// whose size is `local_bytes`.
+/// Returns the local start that `reason` asks for, whether or not those records are uploaded yet.
+/// `segments` lists the local segments, whose size is `local_bytes`.
 pub(super) fn wanted_local_start<S: Iterator<Item = SegmentAge>>(
     reason: Offload,
     (facts, local_bytes): (&Facts, u64),
@@ -212,8 +219,9 @@ pub(super) fn next_offload<S: Iterator<Item = SegmentAge>>(
     Some(TimestampMs(oldest.youngest.map_or(0, |time| time.get().saturating_add(ms))))
 }
 
-/// Returns a time before which neither age nor size deletes anything, unless the log or its settings change. `None` stands for never. A
-/// time in the past means that the deletion waits for something else, such as a trusted clock.
+/// Returns a time before which neither age nor size deletes anything, unless the log or its
+/// settings change. `None` stands for never. A time in the past means that the deletion waits for
+/// something else, such as a trusted clock.
 pub(super) fn next_deletion<S: Iterator<Item = SegmentAge>>(
     facts: &Facts,
     segments: impl Fn() -> S,
@@ -236,7 +244,8 @@ pub(super) fn next_deletion<S: Iterator<Item = SegmentAge>>(
     policy.retention_ms.map(after).into_iter().chain(by_size).min()
 }
 
-/// Returns the end of the leading segments whose records all predate `time`. A segment of unknown age goes with the next one.
+/// Returns the end of the leading segments whose records all predate `time`. A segment of unknown
+/// age goes with the next one.
 fn end_of_older(
     segments: impl Iterator<Item = SegmentAge>,
     start: Offset,
@@ -270,7 +279,8 @@ mod tests {
         Reason::Leader(Offset(60)),
     ];
 
-    /// Ten segments of ten records and ten bytes. The youngest record of each has its end offset as its timestamp.
+    /// Ten segments of ten records and ten bytes. The youngest record of each has its end offset as
+    /// its timestamp.
     fn segments() -> impl Iterator<Item = SegmentAge> {
         (1..=10).map(|number| SegmentAge {
             end: Offset(10 * number),
@@ -346,7 +356,8 @@ mod tests {
 
     type OffloadFact = (&'static str, fn(&mut Facts), [i64; 2]);
 
-    /// Each fact, with the local start that local retention asks for, and that of a disk under pressure.
+    /// Each fact, with the local start that local retention asks for, and that of a disk under
+    /// pressure.
     #[rustfmt::skip]
     const OFFLOAD_TABLE: &[OffloadFact] = &[
         ("none", |_| {}, [70, 90]),

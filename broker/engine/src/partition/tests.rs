@@ -144,7 +144,8 @@ fn truncation_lowers_the_high_watermark() {
     assert_eq!(partition.offsets().end, Offset(4));
 }
 
-/// Regression: the last stable offset got stuck, so followers compacted nothing beyond it, and their readers stalled.
+/// Regression: the last stable offset got stuck, so followers compacted nothing beyond it, and
+/// their readers stalled.
 #[test]
 fn the_last_stable_offset_advances_on_followers_too() {
     let mut partition = led(0);
@@ -224,7 +225,8 @@ fn records_after_a_batch_rejected_for_lack_of_space_are_not_out_of_order() {
     assert_eq!(late, Err(ErrorCode::OutOfOrderSequenceNumber), "3 never arrived");
 }
 
-/// Regression: the second of two batches arrived just after this broker became the leader, and was stored before the first.
+/// Regression: the second of two batches arrived just after this broker became the leader, and was
+/// stored before the first.
 #[test]
 fn a_new_producer_must_resend_the_batch_that_was_rejected_without_a_leader() {
     let mut partition = led(0);
@@ -236,7 +238,8 @@ fn a_new_producer_must_resend_the_batch_that_was_rejected_without_a_leader() {
     assert_eq!(produce(&mut partition, 1, 3), Ok(Offset(1)));
 }
 
-/// Regression: while the old leader's rejection was still in flight, librdkafka started a new epoch and resent stored records.
+/// Regression: while the old leader's rejection was still in flight, librdkafka started a new epoch
+/// and resent stored records.
 #[test]
 fn a_missing_batch_may_still_arrive_after_a_change_of_leader() {
     let mut partition = led(0);
@@ -251,8 +254,9 @@ fn a_missing_batch_may_still_arrive_after_a_change_of_leader() {
     assert_eq!(late, Err(ErrorCode::OutOfOrderSequenceNumber), "3 will not arrive any more");
 }
 
-/// Regression: a batch failed, but the next one was acknowledged, so librdkafka reported the first as delivered without an offset.
-/// This happened when a leader had been frozen and its replicas seemed silent, or when it lost the leadership between the two batches.
+/// Regression: a batch failed, but the next one was acknowledged, so librdkafka reported the first
+/// as delivered without an offset. This happened when a leader had been frozen and its replicas
+/// seemed silent, or when it lost the leadership between the two batches.
 #[test]
 fn after_a_failed_batch_an_idempotent_producer_gets_no_acknowledgement() {
     let mut partition = led(0);
@@ -303,7 +307,8 @@ fn after_a_failed_batch_an_idempotent_producer_gets_no_acknowledgement() {
     assert_eq!(partition.conclude(&fourth, None, now), refused);
 }
 
-/// Regression: a stored batch was resent just before this broker became the leader, and rejected. The batch after it was acknowledged.
+/// Regression: a stored batch was resent just before this broker became the leader, and rejected.
+/// The batch after it was acknowledged.
 #[test]
 fn nothing_is_acknowledged_after_a_rejected_duplicate_until_it_is_resent() {
     let mut partition = led(0);
@@ -320,7 +325,8 @@ fn nothing_is_acknowledged_after_a_rejected_duplicate_until_it_is_resent() {
     assert_eq!(produce(&mut partition, 2, 10_004), Ok(Offset(2)), "its producer has timed out");
 }
 
-/// Regression: the response was sent before the other replicas had deleted the records, and the next leader brought them back.
+/// Regression: the response was sent before the other replicas had deleted the records, and the
+/// next leader brought them back.
 #[test]
 fn a_deletion_is_complete_once_all_in_sync_replicas_have_stored_the_new_log_start() {
     let mut partition = led(4);
@@ -364,7 +370,8 @@ fn a_deletion_is_complete_once_all_in_sync_replicas_have_stored_the_new_log_star
     assert_eq!(partition.deletion_outcome(&deletion), lost);
 }
 
-/// Regression: a follower that stopped between copying and syncing left producers waiting for as long as it was stopped.
+/// Regression: a follower that stopped between copying and syncing left producers waiting for as
+/// long as it was stopped.
 #[test]
 fn a_produce_times_out_if_a_follower_does_not_sync_but_not_due_to_the_local_disk() {
     let mut partition = led(0);

@@ -6,8 +6,9 @@
 //!      │──────────── remote segments that count ──────│─ uploaded ─│
 //! ```
 //!
-//! The leader only *proposes* a new log start or new remote segments. They count once the metadata has them, and only then are local records
-//! deleted. Nothing here outlasts a leadership. A [compacted] log differs in a few rules.
+//! The leader only *proposes* a new log start or new remote segments. They count once the metadata
+//! has them, and only then are local records deleted. Nothing here outlasts a leadership. A
+//! [compacted] log differs in a few rules.
 
 mod compacted;
 mod known_segments;
@@ -31,7 +32,8 @@ pub struct Tier {
     log: RemoteLog,
     /// The log start that the rule for deletion has allowed.
     pub(super) wanted_start: Offset,
-    /// The remote segments that count, as far as they are known, in ascending order. Those of a compacted log are never known.
+    /// The remote segments that count, as far as they are known, in ascending order. Those of a
+    /// compacted log are never known.
     pub(super) remote_segments: VecDeque<KnownSegment>,
     /// True if `remote_segments` has all that the store has.
     is_listed: bool,
@@ -39,7 +41,8 @@ pub struct Tier {
     epoch_range: Option<EpochRange>,
     /// The remote segments of that epoch range that do not count yet.
     uploaded: Vec<RemoteSegment>,
-    /// The end of the remote segment that is being written. A repeated attempt must not write a second one that overlaps it.
+    /// The end of the remote segment that is being written. A repeated attempt must not write a
+    /// second one that overlaps it.
     next_end: Option<Offset>,
     /// The offset up to which local retention, a full disk or the cleaner waits for uploads.
     pub(super) awaited: Offset,
@@ -100,7 +103,8 @@ impl Tier {
         }
     }
 
-    /// Returns whether the remote segments of earlier leaders are known, so that a gap is a missing remote segment.
+    /// Returns whether the remote segments of earlier leaders are known, so that a gap is a missing
+    /// remote segment.
     pub fn is_listed(&self) -> bool {
         self.is_listed
     }
@@ -110,8 +114,8 @@ impl Tier {
         self.awaited > self.log.end()
     }
 
-    /// Returns the offset at which the remote log may end once all uploads and proposals have arrived. A log must never be truncated
-    /// below it.
+    /// Returns the offset at which the remote log may end once all uploads and proposals have
+    /// arrived. A log must never be truncated below it.
     pub fn reach(&self) -> Offset {
         let begun = self
             .next_end
@@ -125,7 +129,8 @@ impl Tier {
         if self.log.may_have_history() { self.log.start.min(local_start) } else { local_start }
     }
 
-    /// Returns the end of the known remote segments that cover the log from `from` on without a gap.
+    /// Returns the end of the known remote segments that cover the log from `from` on without a
+    /// gap.
     pub(super) fn covered_from(&self, from: Offset) -> Offset {
         let mut end = from;
         for remote_segment in self.remote_segments.range(
@@ -139,7 +144,8 @@ impl Tier {
         end
     }
 
-    /// Describes the remote segments before the local start like segments. One that reaches beyond it has no size, so no record counts twice.
+    /// Describes the remote segments before the local start like segments. One that reaches beyond
+    /// it has no size, so no record counts twice.
     fn history(&self, local_start: Offset) -> impl Iterator<Item = SegmentAge> {
         let has_history = self.start(local_start) < local_start;
         let earlier = self
@@ -216,13 +222,15 @@ impl<W: Waiter> Partition<W> {
         self.tier.as_deref()
     }
 
-    /// Returns whether this log must give way to the remote one before it leads. A compacted log never does: it is copied again.
+    /// Returns whether this log must give way to the remote one before it leads. A compacted log
+    /// never does: it is copied again.
     pub fn conflicts_with(&self, remote: &RemoteLog) -> bool {
         !remote.is_compacted && self.diverges_from(remote)
     }
 
-    /// Returns whether this log cannot continue the remote one: it ends earlier, or has other records just before that end. No log
-    /// continues a compacted one without an epoch range, whose start may stem from other records.
+    /// Returns whether this log cannot continue the remote one: it ends earlier, or has other
+    /// records just before that end. No log continues a compacted one without an epoch range, whose
+    /// start may stem from other records.
     pub fn diverges_from(&self, remote: &RemoteLog) -> bool {
         if remote.is_compacted && remote.epoch_ranges.is_empty() {
             return true;
@@ -235,9 +243,12 @@ impl<W: Waiter> Partition<W> {
             || last.is_some_and(|epoch| is_comparable && epoch != remote.last_epoch)
     }
 
-    /// Returns the offset up to which this log is sure to have the same records as the remote one, of which `remote_segments` are known.
+    /// Returns the offset up to which this log is sure to have the same records as the remote one,
+    /// of which `remote_segments` are known.
     ///
-    /// Up to the end of an epoch, a log is a prefix of the log of that epoch's leader (KIP-101). So is the remote log, up to the end of an epoch range that this leader has uploaded, or of a remote segment whose last record it has written.
+    /// Up to the end of an epoch, a log is a prefix of the log of that epoch's leader (KIP-101). So
+    /// is the remote log, up to the end of an epoch range that this leader has uploaded, or of a
+    /// remote segment whose last record it has written.
     pub fn common_end_with_store(
         &self,
         remote: &RemoteLog,
@@ -262,8 +273,8 @@ impl<W: Waiter> Partition<W> {
         common_end
     }
 
-    /// Takes over the remote log that the metadata has at the start of this leader epoch. The log must not
-    /// [conflict](Self::conflicts_with) with it. Further calls in that epoch do nothing.
+    /// Takes over the remote log that the metadata has at the start of this leader epoch. The log
+    /// must not [conflict](Self::conflicts_with) with it. Further calls in that epoch do nothing.
     pub fn take_over_remote(&mut self, remote: Option<&RemoteLog>) {
         let Ok(epoch) = self.leader().map(super::Leader::epoch) else { return };
         if self.tier().is_some_and(|tier| tier.epoch == epoch) {
@@ -286,7 +297,8 @@ impl<W: Waiter> Partition<W> {
         self.advance_local_start(self.tier().map(|tier| tier.log.start).unwrap_or_default());
     }
 
-    /// Notes the remote log in an image that shows this leader epoch. Returns whether it has changed.
+    /// Notes the remote log in an image that shows this leader epoch. Returns whether it has
+    /// changed.
     pub fn follow_remote(&mut self, epoch: LeaderEpoch, remote: &RemoteLog) -> bool {
         let is_news = |tier: &&mut Tier| {
             let known = &tier.log;
@@ -317,9 +329,11 @@ impl<W: Waiter> Partition<W> {
         }
     }
 
-    /// Notes that the damage of these offsets has ended. Returns whether the leader must list its remote segments again.
+    /// Notes that the damage of these offsets has ended. Returns whether the leader must list its
+    /// remote segments again.
     ///
-    /// It knows the names of its own repairs, unless the response to the upload was lost. Offloaded remote segments were repaired by others.
+    /// It knows the names of its own repairs, unless the response to the upload was lost. Offloaded
+    /// remote segments were repaired by others.
     pub fn record_end_of_damage(&mut self, offsets: Range<Offset>) -> bool {
         let local_start = self.log.start_offset();
         let Some(tier) = self.tier.as_deref_mut().filter(|tier| !tier.log.is_compacted) else {
@@ -336,7 +350,8 @@ impl<W: Waiter> Partition<W> {
         true
     }
 
-    /// Notes that all pages of a listing are [noted](Self::record_remote_segments). It began when the remote log ended at `as_of`.
+    /// Notes that all pages of a listing are [noted](Self::record_remote_segments). It began when
+    /// the remote log ended at `as_of`.
     pub fn finish_listing(&mut self, epoch: LeaderEpoch, as_of: Offset) {
         if let Some(tier) = self.tier_in(epoch).filter(|tier| !tier.log.is_compacted) {
             // An abandoned epoch range may have been committed since.
@@ -365,8 +380,9 @@ impl<W: Waiter> Partition<W> {
         })
     }
 
-    /// Reserves the offsets of a remote segment that was read for `upload`, and ends at `end`. Returns its epoch range, or `None` if the upload is
-    /// outdated. `random` is used if the remote segment begins a new epoch range.
+    /// Reserves the offsets of a remote segment that was read for `upload`, and ends at `end`.
+    /// Returns its epoch range, or `None` if the upload is outdated. `random` is used if the remote
+    /// segment begins a new epoch range.
     pub fn begin_upload(
         &mut self,
         upload: &Upload,
@@ -407,7 +423,8 @@ impl<W: Waiter> Partition<W> {
         }
     }
 
-    /// Returns the change that the metadata lacks. The leader proposes it until it [sees](Self::follow_remote) it there.
+    /// Returns the change that the metadata lacks. The leader proposes it until it
+    /// [sees](Self::follow_remote) it there.
     pub fn remote_update(&self) -> Option<RemoteUpdate> {
         let tier = self.tier()?;
         let log_start = self.offsets().start;
@@ -425,12 +442,13 @@ impl<W: Waiter> Partition<W> {
         })
     }
 
-    /// Returns the remote segments before the local start, and then the segments, oldest first. It blocks like
-    /// [`Log::segment_ages`](storage::log::Log::segment_ages).
+    /// Returns the remote segments before the local start, and then the segments, oldest first. It
+    /// blocks like [`Log::segment_ages`](storage::log::Log::segment_ages).
     pub fn segment_ages(&self) -> impl Iterator<Item = SegmentAge> {
         let local_start = self.log.start_offset();
         let has_history = self.offsets().start < local_start;
-        // The remote segments have the records that the oldest segments keep from before the local start.
+        // The remote segments have the records that the oldest segments keep from before the local
+        // start.
         let local = self.log.segment_ages().filter(move |it| !has_history || it.end > local_start);
         // The size of the rest is an estimate, which must not make retention delete more.
         let local = local.map(move |it| {
@@ -439,7 +457,8 @@ impl<W: Waiter> Partition<W> {
         self.tier().into_iter().flat_map(move |tier| tier.history(local_start)).chain(local)
     }
 
-    /// Returns the size of the whole log, in which each record counts at most once. With a history, this blocks likewise.
+    /// Returns the size of the whole log, in which each record counts at most once. With a history,
+    /// this blocks likewise.
     pub fn size_bytes(&self) -> u64 {
         if self.offsets().start < self.log.start_offset() {
             self.segment_ages().map(|it| it.bytes).sum()
@@ -448,8 +467,9 @@ impl<W: Waiter> Partition<W> {
         }
     }
 
-    /// Returns the tier if the metadata has a remote log, or may get one. The log start then moves only through the metadata. Before
-    /// that, the store may never have answered, so that the controller would refuse a proposal. A compacted log needs none.
+    /// Returns the tier if the metadata has a remote log, or may get one. The log start then moves
+    /// only through the metadata. Before that, the store may never have answered, so that the
+    /// controller would refuse a proposal. A compacted log needs none.
     pub(super) fn used_tier(&mut self) -> Option<&mut Tier> {
         self.tier
             .as_deref_mut()

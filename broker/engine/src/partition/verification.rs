@@ -1,11 +1,14 @@
-//! Verification: a replica that may lack acknowledged records compares its log with the other complete replicas before it leads.
+//! Verification: a replica that may lack acknowledged records compares its log with the other
+//! complete replicas before it leads.
 //!
-//! The controller assumes that every in-sync or eligible replica has all acknowledged records. After a crash, a replica cannot check that
-//! alone: a file that was damaged or shortened looks like a write that never finished. If it led, the intact replicas would truncate
-//! their logs to match it (Alagappan et al., "Protocol-Aware Recovery for Consensus-Based Storage", FAST 2018).
+//! The controller assumes that every in-sync or eligible replica has all acknowledged records.
+//! After a crash, a replica cannot check that alone: a file that was damaged or shortened looks
+//! like a write that never finished. If it led, the intact replicas would truncate their logs to
+//! match it (Alagappan et al., "Protocol-Aware Recovery for Consensus-Based Storage", FAST 2018).
 //!
-//! The acknowledged records are a common prefix of all complete replicas. A log that is intact up to the end of an undamaged peer's log
-//! therefore has all of them, and no epochs need to be compared.
+//! The acknowledged records are a common prefix of all complete replicas. A log that is intact up
+//! to the end of an undamaged peer's log therefore has all of them, and no epochs need to be
+//! compared.
 
 use std::io;
 
@@ -17,12 +20,13 @@ use super::{Partition, TruncationError, Waiter};
 /// The reason why a replica may lack acknowledged records.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum UnverifiedReason {
-    /// The broker has crashed, but nothing indicates a loss. The replica waits for one peer, and only for a while.
+    /// The broker has crashed, but nothing indicates a loss. The replica waits for one peer, and
+    /// only for a while.
     Crash,
     /// The log was damaged. The replica waits for one peer.
     Damage,
-    /// The broker has crashed, and the topic acknowledges unsynced records. Its peers may have lost some too, so the replica waits for
-    /// a trusted one, or for all of them (KIP-966).
+    /// The broker has crashed, and the topic acknowledges unsynced records. Its peers may have lost
+    /// some too, so the replica waits for a trusted one, or for all of them (KIP-966).
     Unsynced,
 }
 
@@ -39,7 +43,8 @@ pub struct Comparison<'a> {
     pub is_complete: bool,
     /// The response of each other complete replica, or `None` if it is silent.
     pub peers: &'a [Option<IntactRange>],
-    /// The log end offset in the first response of a trusted peer. Under load, a follower never reaches the latest one.
+    /// The log end offset in the first response of a trusted peer. Under load, a follower never
+    /// reaches the latest one.
     pub target: Option<Offset>,
     /// True if the verification has lasted for a session timeout.
     pub has_waited: bool,
@@ -82,7 +87,8 @@ impl Comparison<'_> {
         let is_trusted = if is_complete {
             has_caught_up || (is_longest && are_enough)
         } else {
-            // It must prove its progress to the leader anyway (KIP-903), unless that progress predates the damage.
+            // It must prove its progress to the leader anyway (KIP-903), unless that progress
+            // predates the damage.
             has_caught_up || unverified_reason != UnverifiedReason::Damage
         };
         if is_trusted { VerificationStep::Trust } else { VerificationStep::Wait }
@@ -97,7 +103,8 @@ impl<W: Waiter> Partition<W> {
         IntactRange { start: self.log.start_offset(), end, is_trusted }
     }
 
-    /// Deletes the records that all responding peers have deleted. A replica that has lost its log start offset would serve them again.
+    /// Deletes the records that all responding peers have deleted. A replica that has lost its log
+    /// start offset would serve them again.
     pub fn restore_start(&mut self, peers: &[Option<IntactRange>]) {
         let start = peers.iter().flatten().map(|peer| peer.start.min(peer.end)).min();
         if let Some(start) = start.filter(|start| *start <= self.log.end_offset()) {
@@ -105,7 +112,8 @@ impl<W: Waiter> Partition<W> {
         }
     }
 
-    /// Removes the suspect part of a follower's log. Blocks. For `lower_checkpoints` see [`Partition::truncate`].
+    /// Removes the suspect part of a follower's log. Blocks. For `lower_checkpoints` see
+    /// [`Partition::truncate`].
     pub fn discard_suspect(
         &mut self,
         lower_checkpoints: impl FnOnce(Offset) -> io::Result<()>,

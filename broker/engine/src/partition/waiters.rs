@@ -1,7 +1,8 @@
 //! Waiters: requests that wait for a partition to advance.
 //!
-//! A produce with `acks=all` waits until its last record is acknowledged; a long-polling fetch waits for new records.
-//! The partition does not depend on sockets or tasks: it only wakes or returns the waiters that its caller has parked.
+//! A produce with `acks=all` waits until its last record is acknowledged; a long-polling fetch
+//! waits for new records. The partition does not depend on sockets or tasks: it only wakes or
+//! returns the waiters that its caller has parked.
 
 use std::collections::BTreeMap;
 use std::task::Waker;
@@ -10,11 +11,13 @@ use protocol::ids::Offset;
 
 /// A parked request. The broker parks the waker of the request's task; unit tests use a stub.
 pub trait Waiter {
-    /// Signals that the wait is over or can no longer be satisfied, so that the request checks again.
+    /// Signals that the wait is over or can no longer be satisfied, so that the request checks
+    /// again.
     fn wake(&self);
 }
 
-/// In a running broker, a request waits for a partition by registering its task's waker with the partition.
+/// In a running broker, a request waits for a partition by registering its task's waker with the
+/// partition.
 impl Waiter for Waker {
     fn wake(&self) {
         self.wake_by_ref();
@@ -73,7 +76,8 @@ impl<W: Waiter> Waiters<W> {
         self.parked.remove(&id);
     }
 
-    /// Removes and returns the waiters whose watched offset has been reached. The caller must wake them.
+    /// Removes and returns the waiters whose watched offset has been reached. The caller must wake
+    /// them.
     pub fn release(&mut self, watch: Watch, reached: Offset) -> Vec<W> {
         let mut released = Vec::new();
         while let Some(id) = self.first_of(watch)
@@ -82,13 +86,15 @@ impl<W: Waiter> Waiters<W> {
             released.extend(self.parked.remove(&id));
         }
         if !released.is_empty() && self.parked.is_empty() {
-            // An emptied map keeps a node of half a kilobyte, in every partition that has ever had a request.
+            // An emptied map keeps a node of half a kilobyte, in every partition that has ever had
+            // a request.
             self.parked = BTreeMap::new();
         }
         released
     }
 
-    /// Removes and wakes all waiters: the replica's role has changed, so each request must check its condition again.
+    /// Removes and wakes all waiters: the replica's role has changed, so each request must check
+    /// its condition again.
     pub fn release_all(&mut self) {
         for waiter in std::mem::take(&mut self.parked).into_values() {
             waiter.wake();

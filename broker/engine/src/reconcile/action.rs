@@ -24,8 +24,8 @@ pub enum Action {
         /// The topic id. A topic that was recreated under the same name has a different id.
         topic_id: TopicId,
     },
-    /// Moves the partition's data out of the way, and keeps it for the operator. Used if no image since startup has
-    /// assigned the partition to this broker.
+    /// Moves the partition's data out of the way, and keeps it for the operator. Used if no image
+    /// since startup has assigned the partition to this broker.
     SetAside {
         /// The partition.
         partition: TopicPartition,
@@ -69,7 +69,8 @@ pub enum Action {
         /// The leader epoch.
         epoch: LeaderEpoch,
     },
-    /// Leads the partition. If this broker already leads it in this epoch, only the in-sync replicas have changed.
+    /// Leads the partition. If this broker already leads it in this epoch, only the in-sync
+    /// replicas have changed.
     Lead {
         /// The partition.
         partition: TopicPartition,
@@ -139,7 +140,8 @@ impl Action {
         }
     }
 
-    /// Returns the key by which the actions of a plan are sorted; see the documentation of the parent module.
+    /// Returns the key by which the actions of a plan are sorted; see the documentation of the
+    /// parent module.
     pub(super) fn rank(&self) -> u8 {
         match self {
             Self::UnloadCoordinator { .. } => 0,

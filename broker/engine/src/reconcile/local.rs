@@ -59,7 +59,8 @@ pub enum Role {
         /// The leader epoch.
         epoch: LeaderEpoch,
     },
-    /// It waits, because there is no leader. Also the role for a partition that was found at startup, with epoch −1.
+    /// It waits, because there is no leader. Also the role for a partition that was found at
+    /// startup, with epoch −1.
     Idle {
         /// The leader epoch in which the partition has no leader.
         epoch: LeaderEpoch,
@@ -69,9 +70,11 @@ pub enum Role {
 /// The origin of a partition on this broker's disks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Origin {
-    /// It existed at startup, and no image has assigned it to this broker yet. It becomes [`Origin::Assigned`] when it is given a role.
+    /// It existed at startup, and no image has assigned it to this broker yet. It becomes
+    /// [`Origin::Assigned`] when it is given a role.
     Found,
-    /// An image has assigned it to this broker since startup. If a later image no longer does, the partition may be deleted.
+    /// An image has assigned it to this broker since startup. If a later image no longer does, the
+    /// partition may be deleted.
     Assigned,
 }
 

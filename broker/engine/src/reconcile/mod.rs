@@ -1,8 +1,9 @@
 //! Reconciliation: plans what this broker has to do to match the metadata image.
 //!
-//! [`plan`] compares the current state of the broker ([`Local`]) with the image, and lists the actions needed to make them match. It is
-//! level-triggered: it compares states, not changes. So it does not matter how many images were skipped, or whether an
-//! action failed; the next plan contains that action again. Planning makes no decisions of its own, and changes nothing.
+//! [`plan`] compares the current state of the broker ([`Local`]) with the image, and lists the
+//! actions needed to make them match. It is level-triggered: it compares states, not changes. So it
+//! does not matter how many images were skipped, or whether an action failed; the next plan
+//! contains that action again. Planning makes no decisions of its own, and changes nothing.
 //!
 //! ```text
 //! image published ─► Diff::between ─► plan_changed ─► [Action] ─► done, one by one, each recorded in Local
@@ -11,16 +12,19 @@
 //!
 //! # The order of actions
 //!
-//! 1. unload the coordinators whose partitions are led elsewhere, before this broker directs clients to the new coordinators;
-//! 2. remove data that no longer belongs here, so that the directories are free for topics that were recreated;
+//! 1. unload the coordinators whose partitions are led elsewhere, before this broker directs
+//!    clients to the new coordinators;
+//! 2. remove data that no longer belongs here, so that the directories are free for topics that
+//!    were recreated;
 //! 3. apply configurations, before a leader accepts records under the old ones;
 //! 4. create logs, follow partitions, and then lead partitions;
 //! 5. load the coordinators whose partitions are now led here.
 //!
 //! # Data that is never deleted
 //!
-//! Data that was found at startup and is not in the image is *set aside*, not deleted: if the metadata of a broker is
-//! lost or replaced, its records must not be lost with it (KIP-858 does the same).
+//! Data that was found at startup and is not in the image is *set aside*, not deleted: if the
+//! metadata of a broker is lost or replaced, its records must not be lost with it (KIP-858 does the
+//! same).
 
 mod action;
 mod local;
@@ -46,8 +50,8 @@ pub fn plan(me: NodeId, local: &Local, image: &Image) -> Vec<Action> {
     planner.run(names.into_iter())
 }
 
-/// Returns the part of [`plan`] for the changes since the previous image. If `local` matched that image, this is the
-/// whole plan. The cost depends on the changes only.
+/// Returns the part of [`plan`] for the changes since the previous image. If `local` matched that
+/// image, this is the whole plan. The cost depends on the changes only.
 pub fn plan_changed(me: NodeId, local: &Local, image: &Image, diff: &Diff) -> Vec<Action> {
     let name = |diff: &TopicDiff| match diff {
         TopicDiff::Added { name, .. }

@@ -1,7 +1,8 @@
 //! The first image of a restored cluster.
 //!
-//! As after an adoption, no partition has a leader, and all replicas are in sync. The first of them whose broker is unfenced leads.
-//! `min.insync.replicas` needs no change for fewer brokers, because the number of replicas caps it.
+//! As after an adoption, no partition has a leader, and all replicas are in sync. The first of them
+//! whose broker is unfenced leads. `min.insync.replicas` needs no change for fewer brokers, because
+//! the number of replicas caps it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -16,7 +17,8 @@ use crate::metadata::{
     ProducerIdsRecord, Record, RemoteLogRecord, ResourceKind, Topic,
 };
 
-/// Parts of the keys of Kafka's passwords and private keys. Only an adoption can have brought those into the metadata.
+/// Parts of the keys of Kafka's passwords and private keys. Only an adoption can have brought those
+/// into the metadata.
 const SENSITIVE: [&str; 6] =
     ["password", "passphrase", "secret", "jaas", "ssl.keystore.key", "certificate"];
 
@@ -56,7 +58,8 @@ pub fn image(name: &BackupName, backup: &Backup, to: &Destination) -> Restored {
             image.fold(&record);
         }
     }
-    // A cluster that has only low ids draws its next block at random. Skipped ones would all count as ambiguous for a link.
+    // A cluster that has only low ids draws its next block at random. Skipped ones would all count
+    // as ambiguous for a link.
     if !ProducerIds::is_low(old.producer_ids().next) {
         image.fold(&ProducerIdsRecord { next: old.producer_ids().unused_id() }.into());
     }
@@ -80,8 +83,8 @@ pub fn image(name: &BackupName, backup: &Backup, to: &Destination) -> Restored {
 }
 
 impl Restored {
-    /// Makes the new cluster keep at least what the old one has kept. `own` are the defaults of the node that is restored. Those that
-    /// would delete more are overridden by cluster-wide settings.
+    /// Makes the new cluster keep at least what the old one has kept. `own` are the defaults of the
+    /// node that is restored. Those that would delete more are overridden by cluster-wide settings.
     pub fn keep_retention(&mut self, old: RetentionDefaults, own: RetentionDefaults) {
         let is_lower = |own: i64, old: i64| own >= 0 && (old < 0 || own < old);
         if is_lower(own.ms, old.ms) {
@@ -158,8 +161,8 @@ fn place(old: &Image, to: &Destination) -> Partitions {
     placed
 }
 
-/// Returns how often a topic's leader epochs jump. The registry skips ids for each jump, so two clusters that are restored from one
-/// backup rarely assign the same ids.
+/// Returns how often a topic's leader epochs jump. The registry skips ids for each jump, so two
+/// clusters that are restored from one backup rarely assign the same ids.
 fn epoch_jumps(topic: &Topic, to: &Destination) -> u8 {
     if *topic.name != *TopicName::SCHEMAS {
         return 1;
@@ -174,7 +177,8 @@ fn all_topics(image: &Image) -> impl Iterator<Item = &Arc<Topic>> {
     image.topics().iter().chain(trashed.map(|it| &it.topic))
 }
 
-/// Returns a record of the old cluster's snapshot as the new cluster has it. Each kind is named, so that a new one needs a decision.
+/// Returns a record of the old cluster's snapshot as the new cluster has it. Each kind is named, so
+/// that a new one needs a decision.
 fn kept(record: Record, partitions: &mut Partitions) -> Option<Record> {
     match record {
         Record::Partition(it) => partitions.remove(&(it.topic_id, it.partition)).map(Record::from),
@@ -196,7 +200,8 @@ fn kept(record: Record, partitions: &mut Partitions) -> Option<Record> {
         | Record::RestoredTopic(_)
         | Record::MissedMarker(_)
         | Record::PurgedTopic(_) => Some(record),
-        // A link cannot continue logs whose open transactions were aborted. With stopped topics, it would still copy new topics and ACLs.
+        // A link cannot continue logs whose open transactions were aborted. With stopped topics, it
+        // would still copy new topics and ACLs.
         Record::Link(_) | Record::LinkedTopic(_) | Record::LinkedItem(_) => None,
         Record::Cluster(_)
         | Record::Broker(_)
@@ -205,7 +210,8 @@ fn kept(record: Record, partitions: &mut Partitions) -> Option<Record> {
         | Record::Handover(_)
         | Record::RemoteLog(_)
         | Record::Backup(_) => None,
-        // The restore has checked the objects itself, and the first garbage collection does so again.
+        // The restore has checked the objects itself, and the first garbage collection does so
+        // again.
         Record::Damage(_) => None,
         // A snapshot has no changes.
         Record::RemoveTopic(_)

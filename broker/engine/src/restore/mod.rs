@@ -1,7 +1,8 @@
-//! The decisions of a restore: the first image of the new cluster, and the records of its coordinators.
+//! The decisions of a restore: the first image of the new cluster, and the records of its
+//! coordinators.
 //!
-//! Each node restores on its own, so all results depend on the backup and the [`Destination`] alone: not on a clock, and not on the
-//! order of the brokers.
+//! Each node restores on its own, so all results depend on the backup and the [`Destination`]
+//! alone: not on a clock, and not on the order of the brokers.
 
 mod metadata;
 
@@ -34,7 +35,8 @@ impl Destination {
     }
 }
 
-/// Returns the empty backup that a restore writes first, so that the old cluster stops its garbage collections. Its incremental series identifies the restore.
+/// Returns the empty backup that a restore writes first, so that the old cluster stops its garbage
+/// collections. Its incremental series identifies the restore.
 pub fn announcement(backup: &BackupName, to: &Destination) -> BackupName {
     let mut arguments = Vec::new();
     backup.key().put(&mut arguments);
@@ -52,13 +54,14 @@ pub fn announcement(backup: &BackupName, to: &Destination) -> BackupName {
     }
 }
 
-/// Returns whether a cluster was restored from this backup, or from a later one of the same cluster. Any other backup may have
-/// records that it has never had.
+/// Returns whether a cluster was restored from this backup, or from a later one of the same
+/// cluster. Any other backup may have records that it has never had.
 pub fn is_ancestor(backup: &BackupName, remote: &Remote) -> bool {
     remote.has_begun(lineage(&backup.cluster_id), backup.backup_generation)
 }
 
-/// Returns the id of an incremental series without backups, whose backup generation in a restored image is that of the restored backup of this cluster.
+/// Returns the id of an incremental series without backups, whose backup generation in a restored
+/// image is that of the restored backup of this cluster.
 fn lineage(cluster_id: &str) -> Uuid {
     Uuid::from_u128(fnv(cluster_id.as_bytes()))
 }
@@ -70,14 +73,16 @@ fn fnv(bytes: &[u8]) -> u128 {
     bytes.iter().fold(BASIS, |hash, byte| (hash ^ u128::from(*byte)).wrapping_mul(PRIME))
 }
 
-/// Returns the leader epoch of the batches that a restore appends to a partition of the [restored image](image). It is above all epochs
-/// of the old cluster. No leader has it, because the first election raises it.
+/// Returns the leader epoch of the batches that a restore appends to a partition of the [restored
+/// image](image). It is above all epochs of the old cluster. No leader has it, because the first
+/// election raises it.
 pub fn write_epoch(partition: &Partition) -> LeaderEpoch {
     partition.leader_epoch
 }
 
-/// Returns the records to append to a coordinator's partition, in this order. `image` is the restored one, and `end_of` returns the end
-/// of a restored log. Offsets are capped at it, and dropped if there is none.
+/// Returns the records to append to a coordinator's partition, in this order. `image` is the
+/// restored one, and `end_of` returns the end of a restored log. Offsets are capped at it, and
+/// dropped if there is none.
 pub fn coordinator_records(
     coordinator: &CoordinatorBackup,
     image: &Image,
@@ -94,7 +99,8 @@ pub fn coordinator_records(
     }
 }
 
-/// Changes the records of a coordinator. Like a replay, it skips those that this release cannot read.
+/// Changes the records of a coordinator. Like a replay, it skips those that this release cannot
+/// read.
 fn convert<M: PartitionMachine>(
     coordinator: &CoordinatorBackup,
     change: impl FnOnce(Vec<M::Record>) -> Vec<M::Record>,

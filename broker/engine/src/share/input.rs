@@ -14,8 +14,8 @@ use crate::metadata::Image;
 pub enum Input {
     /// A request about one share-partition.
     Request(Ticket, Key, Request),
-    /// Writes snapshots of the states after a key, as many as fit into a batch, so that earlier records can be pruned. Deletes the states
-    /// of topics that are gone for good.
+    /// Writes snapshots of the states after a key, as many as fit into a batch, so that earlier
+    /// records can be pruned. Deletes the states of topics that are gone for good.
     Checkpoint(Ticket, Option<Key>, Arc<Image>),
     /// Time has passed. This machine has no timers.
     Tick,
@@ -37,7 +37,8 @@ pub enum Request {
     Read {
         /// The leader's epoch.
         leader_epoch: i32,
-        /// The epochs in its log, ending with its own. They show whether the log has lost records that the state knows.
+        /// The epochs in its log, ending with its own. They show whether the log has lost records
+        /// that the state knows.
         epoch_starts: Vec<EpochStart>,
     },
     /// Stores changes.

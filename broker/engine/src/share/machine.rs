@@ -17,7 +17,8 @@ use crate::metadata::Image;
 /// The size at which a checkpoint ends a batch. One more snapshot still fits.
 const CHECKPOINT_BYTES: usize = 256 << 10;
 
-/// The maximum number of ranges in a record, each of which takes 20 bytes. A window needs less than half of them.
+/// The maximum number of ranges in a record, each of which takes 20 bytes. A window needs less than
+/// half of them.
 const RANGES_MAX: usize = 700_000;
 /// The size of a batch that the logs of `__share_group_state` must accept.
 pub const BATCH_BYTES_MAX: usize = 16 << 20;
@@ -31,7 +32,8 @@ pub struct ShareConfig {
     pub reply_timeout: Duration,
 }
 
-/// The coordinator of all share-partitions whose state is in one partition of `__share_group_state`. All of its state is hard.
+/// The coordinator of all share-partitions whose state is in one partition of
+/// `__share_group_state`. All of its state is hard.
 #[derive(Debug, PartialEq, Eq)]
 pub struct Coordinator {
     config: ShareConfig,
@@ -96,7 +98,8 @@ impl Coordinator {
         states.filter(move |(_, state)| state.batches().iter().any(is_archiving)).map(|it| it.0)
     }
 
-    /// Returns the records for a backup: the start offsets alone, with epochs that fence no leader and no group.
+    /// Returns the records for a backup: the start offsets alone, with epochs that fence no leader
+    /// and no group.
     pub fn start_offsets(&self) -> Vec<Record> {
         let record = |(key, known): (&Key, &State)| {
             let start = known.start;
@@ -176,7 +179,8 @@ impl Coordinator {
             state_batches,
             ..
         } = change;
-        // A state that no leader has read is newer than the writer's, even if its group was recreated and has the same epoch.
+        // A state that no leader has read is newer than the writer's, even if its group was
+        // recreated and has the same epoch.
         if state_epoch < known.state_epoch || known.leader_epoch < 0 {
             return Err(ErrorCode::FencedStateEpoch);
         } else if known.updates < self.config.updates_max
@@ -226,8 +230,9 @@ impl Coordinator {
     }
 }
 
-/// Forgets the offsets that the log has lost since `known_epoch`. Records are visible before they are synced, so new ones can get the
-/// offsets of records that were accepted. This is the only case in which the start offset moves back.
+/// Forgets the offsets that the log has lost since `known_epoch`. Records are visible before they
+/// are synced, so new ones can get the offsets of records that were accepted. This is the only case
+/// in which the start offset moves back.
 fn cut(state: &mut State, known_epoch: i32, epoch_starts: &[EpochStart]) {
     if let Some(next) = epoch_starts.iter().find(|it| it.epoch > known_epoch && known_epoch >= 0) {
         state.start = state.start.min(next.offset);

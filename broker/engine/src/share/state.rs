@@ -95,13 +95,15 @@ pub struct State {
     pub(super) created: TimestampMs,
     /// The number of updates since the last snapshot.
     pub(super) updates: usize,
-    /// The delivery count and the outcome. Of two values for a record, the higher one is the later one.
+    /// The delivery count and the outcome. Of two values for a record, the higher one is the later
+    /// one.
     pub(super) ranges: RangeMap<(i16, Outcome)>,
 }
 
 impl State {
-    /// Returns the ranges. Records in none of them have never been delivered. Adjacent finished ranges are joined, and get the higher
-    /// count and outcome, so that a late update cannot undo them.
+    /// Returns the ranges. Records in none of them have never been delivered. Adjacent finished
+    /// ranges are joined, and get the higher count and outcome, so that a late update cannot undo
+    /// them.
     pub(super) fn batches(&self) -> Vec<StateBatch> {
         let mut batches = Vec::<StateBatch>::new();
         for (range, &(count, outcome)) in self.ranges.within(ALL) {

@@ -1,4 +1,5 @@
-//! Ends a transaction (by request, on a timeout, or for a new producer), and tracks its markers until they are written.
+//! Ends a transaction (by request, on a timeout, or for a new producer), and tracks its markers
+//! until they are written.
 
 use std::collections::BTreeSet;
 
@@ -64,7 +65,8 @@ impl Coordinator {
         }
     }
 
-    /// Returns the response to a retried EndTxn, or to an EndTxn for a transaction that the coordinator has aborted; otherwise `None`.
+    /// Returns the response to a retried EndTxn, or to an EndTxn for a transaction that the
+    /// coordinator has aborted; otherwise `None`.
     fn handle_retried_end(&self, request: &EndTransaction) -> Option<Result<Producer, ErrorCode>> {
         let known = self.transaction(&request.id)?;
         if request.next.is_none() || known.ended_by != Some(request.producer) {
@@ -94,7 +96,8 @@ impl Coordinator {
         self.decide(now, id, ended, Outcome::Abort, out);
     }
 
-    /// Makes the final decision on how a transaction ends. The markers are written once the decision is on disk.
+    /// Makes the final decision on how a transaction ends. The markers are written once the
+    /// decision is on disk.
     fn decide(
         &mut self,
         now: Now,

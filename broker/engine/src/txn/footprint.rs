@@ -1,4 +1,5 @@
-//! The footprint of a transactional id: an estimate of its memory, which the host charges to a tenant. It decides nothing in the machine.
+//! The footprint of a transactional id: an estimate of its memory, which the host charges to a
+//! tenant. It decides nothing in the machine.
 
 use std::collections::BTreeSet;
 

@@ -14,7 +14,8 @@ use crate::machine::{Producer, Ticket, requests};
 /// An input of the coordinator.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Input {
-    /// A request with its ticket. The reply carries the same ticket, so that it can be matched to the request.
+    /// A request with its ticket. The reply carries the same ticket, so that it can be matched to
+    /// the request.
     Request(Ticket, Request),
     /// All partitions have the markers of this [decision](Markers::decision).
     Written(TransactionalId, u64),
@@ -38,14 +39,15 @@ pub enum Output {
 pub struct Markers {
     /// The transactional id.
     pub id: TransactionalId,
-    /// The sequence number of the decision within this coordinator. The markers of one decision may be requested several times.
+    /// The sequence number of the decision within this coordinator. The markers of one decision may
+    /// be requested several times.
     pub decision: u64,
     /// The producer id and epoch to write in the markers.
     pub producer: Producer,
     /// The outcome of the transaction.
     pub outcome: Outcome,
-    /// True if the markers bump the producer epoch (KIP-890). In that case, any transaction that is open under the new
-    /// epoch is a later one.
+    /// True if the markers bump the producer epoch (KIP-890). In that case, any transaction that is
+    /// open under the new epoch is a later one.
     pub bumps_epoch: bool,
     /// The partitions that need a marker.
     pub partitions: BTreeSet<TopicPartition>,
@@ -95,7 +97,8 @@ pub struct EndTransaction {
     pub producer: Producer,
     /// The outcome of the transaction.
     pub outcome: Outcome,
-    /// The producer id and epoch for the next transaction; `None` if they do not change (`transaction.version` below 2).
+    /// The producer id and epoch for the next transaction; `None` if they do not change
+    /// (`transaction.version` below 2).
     pub next: Option<Producer>,
 }
 
@@ -143,7 +146,8 @@ requests! {
     AddPartitions => Result<(), ErrorCode>;
     /// Returns the partitions that the transaction may not write to.
     VerifyPartitions => Result<BTreeSet<TopicPartition>, ErrorCode>;
-    /// Ends a transaction. Once the outcome is decided, returns the producer id and epoch for the next transaction.
+    /// Ends a transaction. Once the outcome is decided, returns the producer id and epoch for the
+    /// next transaction.
     EndTransaction => Result<Producer, ErrorCode>;
     /// Describes a transactional id.
     DescribeTransaction => Described;
@@ -152,7 +156,8 @@ requests! {
 }
 
 impl Request {
-    /// Returns the transactional id, which determines the coordinator. `None` if every coordinator is asked.
+    /// Returns the transactional id, which determines the coordinator. `None` if every coordinator
+    /// is asked.
     pub fn id(&self) -> Option<&TransactionalId> {
         match self {
             Self::InitProducer(request) => Some(&request.id),
@@ -182,7 +187,8 @@ impl Request {
 }
 
 impl Reply {
-    /// Replaces a successful reply with `error`, because the records that it depends on were not stored.
+    /// Replaces a successful reply with `error`, because the records that it depends on were not
+    /// stored.
     pub fn refused(self, error: ErrorCode) -> Self {
         match self {
             Self::InitProducer(_) => Self::InitProducer(Err(error)),

@@ -17,23 +17,28 @@ use super::timers::{Timer, Timers};
 use super::transaction::{State, Transaction};
 use crate::machine::{Instant, Machine, Now, Out, Producer, Ticket};
 
-/// The coordinator of all transactional ids whose state is in one partition of `__transaction_state`.
+/// The coordinator of all transactional ids whose state is in one partition of
+/// `__transaction_state`.
 #[derive(Debug)]
 pub struct Coordinator {
     config: TransactionConfig,
     /// Hard state, which only `apply` changes. Boxed, because a B-tree leaves many entries unused.
     pub(super) stored: BTreeMap<TransactionalId, Box<Transaction>>,
-    /// Soft state: the requests that wait for the markers of the previous transaction, with their deadlines.
+    /// Soft state: the requests that wait for the markers of the previous transaction, with their
+    /// deadlines.
     pub(super) waiting: BTreeMap<TransactionalId, VecDeque<(Instant, Ticket, Request)>>,
-    /// Soft state: each id's previous producer id and epoch, so that a producer that missed a response can repeat its request (KIP-360).
+    /// Soft state: each id's previous producer id and epoch, so that a producer that missed a
+    /// response can repeat its request (KIP-360).
     pub(super) previous_producers: BTreeMap<TransactionalId, Producer>,
-    /// Soft state: for each id, the sequence number of the decision (to commit or abort) whose markers are being written.
+    /// Soft state: for each id, the sequence number of the decision (to commit or abort) whose
+    /// markers are being written.
     pub(super) pending_markers: BTreeMap<TransactionalId, u64>,
     /// Soft state: the number of decisions so far.
     pub(super) decisions: u64,
     /// The number of stored transactions that write their commit markers.
     committing: usize,
-    /// The number of commits that the applied records have decided. It depends on how much of the log was compacted.
+    /// The number of commits that the applied records have decided. It depends on how much of the
+    /// log was compacted.
     commits: u64,
     pub(super) timers: Timers,
     /// Soft state: the ids whose footprints may have changed since the host last asked.
@@ -127,13 +132,15 @@ impl Coordinator {
         self.stored.get(id).map(Box::as_ref)
     }
 
-    /// Returns whether the markers of this decision are still being written. An id has one decision at a time.
+    /// Returns whether the markers of this decision are still being written. An id has one decision
+    /// at a time.
     pub fn awaits_markers(&self, id: &TransactionalId, decision: u64) -> bool {
         self.pending_markers.get(id) == Some(&decision)
     }
 
-    /// Returns a number that grows with each decision to commit, or `None` while a commit writes its markers. If one machine returns the
-    /// same number twice, it has had no commit marker written in between.
+    /// Returns a number that grows with each decision to commit, or `None` while a commit writes
+    /// its markers. If one machine returns the same number twice, it has had no commit marker
+    /// written in between.
     pub fn completed_commits(&self) -> Option<u64> {
         (self.committing == 0).then_some(self.commits)
     }
@@ -157,7 +164,8 @@ impl Coordinator {
         self.stored.values().try_for_each(|transaction| transaction.check())
     }
 
-    /// Starts the timers after a replay: open transactions get the rest of their timeout, and missing markers are requested again.
+    /// Starts the timers after a replay: open transactions get the rest of their timeout, and
+    /// missing markers are requested again.
     fn wake(&mut self, now: Now) {
         if std::mem::replace(&mut self.awake, true) {
             return;
@@ -224,7 +232,8 @@ impl Coordinator {
                 Response::Later
             }
             State::Preparing(_) => Response::Later,
-            // The producer has missed a response, or its transaction was ended by the coordinator. Its next epoch is already stored.
+            // The producer has missed a response, or its transaction was ended by the coordinator.
+            // Its next epoch is already stored.
             State::Empty | State::Complete(_)
                 if expected.is_some_and(|it| it != known.producer) =>
             {
@@ -234,7 +243,8 @@ impl Coordinator {
             State::Empty | State::Complete(_) => {
                 let last = known.producer;
                 let next = known.producer.next();
-                // Only a producer that sent its epoch may repeat the request. A new producer sends none, and fences its predecessor.
+                // Only a producer that sent its epoch may repeat the request. A new producer sends
+                // none, and fences its predecessor.
                 match expected {
                     Some(_) => drop(self.previous_producers.insert(id.clone(), last)),
                     None => drop(self.previous_producers.remove(id)),
@@ -308,9 +318,9 @@ impl Coordinator {
         Response::Committed(Reply::VerifyPartitions(missing))
     }
 
-    /// Runs the timers that are due. Stops once a timer emits records, so that they are applied before the next timer
-    /// runs; the caller ticks again at once if another timer is due. `date` is the wall-clock time for expiring ids, or
-    /// `None` if the clock cannot be trusted.
+    /// Runs the timers that are due. Stops once a timer emits records, so that they are applied
+    /// before the next timer runs; the caller ticks again at once if another timer is due. `date`
+    /// is the wall-clock time for expiring ids, or `None` if the clock cannot be trusted.
     fn tick(&mut self, now: Now, date: Option<TimestampMs>, out: &mut Out<Self>) {
         while out.records().is_empty() {
             match self.timers.pop_due(now.instant) {
@@ -332,7 +342,8 @@ impl Coordinator {
         self.timers.set(Timer::Markers(id), now.instant.after(MARKERS_WAIT));
     }
 
-    /// Handles the first waiting request of a transactional id, if the markers are written or the request has waited for too long.
+    /// Handles the first waiting request of a transactional id, if the markers are written or the
+    /// request has waited for too long.
     fn serve_waiting(&mut self, now: Now, id: &TransactionalId, out: &mut Out<Self>) {
         let Some(waiting) = self.waiting.get_mut(id) else { return };
         let is_settled = |known: &Transaction| !matches!(known.state, State::Preparing(_));
@@ -365,7 +376,8 @@ impl Coordinator {
         }
     }
 
-    /// Deletes the ids that have not been used for `transactional.id.expiration.ms` at `date`. If `date` is `None`, none is deleted.
+    /// Deletes the ids that have not been used for `transactional.id.expiration.ms` at `date`. If
+    /// `date` is `None`, none is deleted.
     fn sweep(&mut self, now: Now, date: Option<TimestampMs>, out: &mut Out<Self>) {
         self.timers.set(Timer::Sweep, now.instant.after(self.config.sweep_interval));
         let Some(date) = date else { return };

@@ -1,6 +1,7 @@
 //! The records of a `__transaction_state` partition, in Kafka's own layout.
 //!
-//! We write version 1 of [`TransactionValue`] only if it is needed, because all brokers since 0.11 can read version 0.
+//! We write version 1 of [`TransactionValue`] only if it is needed, because all brokers since 0.11
+//! can read version 0.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -9,7 +9,8 @@ pub(super) enum Timer {
     Open(TransactionalId),
     /// It is time to request the markers of a transaction, for the first time or again.
     Markers(TransactionalId),
-    /// The first request that is parked on this transactional id may be ready, or may have timed out.
+    /// The first request that is parked on this transactional id may be ready, or may have timed
+    /// out.
     Waiting(TransactionalId),
     /// The next search for unused ids is due.
     Sweep,

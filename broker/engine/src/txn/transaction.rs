@@ -52,14 +52,17 @@ pub struct Transaction {
     pub state: State,
     /// The partitions of the transaction.
     pub partitions: BTreeSet<TopicPartition>,
-    /// When the transaction began, by the coordinator's wall clock; [`TimestampMs::NONE`] if there was none.
+    /// When the transaction began, by the coordinator's wall clock; [`TimestampMs::NONE`] if there
+    /// was none.
     pub started: TimestampMs,
     /// When this state was written.
     pub updated: TimestampMs,
-    /// The producer id and epoch from before the transaction was ended, by the producer or by the coordinator. The producer continues under
-    /// the next epoch, and requests with the old epoch are rejected (KIP-890). `None` if the epoch does not change, as in older versions.
+    /// The producer id and epoch from before the transaction was ended, by the producer or by the
+    /// coordinator. The producer continues under the next epoch, and requests with the old epoch
+    /// are rejected (KIP-890). `None` if the epoch does not change, as in older versions.
     pub ended_by: Option<Producer>,
-    /// The producer id to continue with once the markers are written, if the current one has exhausted its epochs.
+    /// The producer id to continue with once the markers are written, if the current one has
+    /// exhausted its epochs.
     pub next_id: Option<ProducerId>,
 }
 
@@ -83,7 +86,8 @@ impl Transaction {
         self.producer == producer || self.next_id.map(Producer::first) == Some(producer)
     }
 
-    /// Returns the producer for the next transaction, or `None` if the current one has exhausted its epochs.
+    /// Returns the producer for the next transaction, or `None` if the current one has exhausted
+    /// its epochs.
     pub(super) fn successor(&self) -> Option<Producer> {
         match self.next_id {
             Some(id) => Some(Producer::first(id)),

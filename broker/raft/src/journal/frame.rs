@@ -11,8 +11,9 @@
 //! body
 //! ```
 //!
-//! `synced` distinguishes a torn write from a damaged disk. If a later frame says that an unreadable frame was durable,
-//! acknowledged data has been lost. Otherwise the unreadable frame is a torn write that was never acknowledged.
+//! `synced` distinguishes a torn write from a damaged disk. If a later frame says that an
+//! unreadable frame was durable, acknowledged data has been lost. Otherwise the unreadable frame is
+//! a torn write that was never acknowledged.
 
 use engine::metadata::codec::{Field, Reader};
 use memchr::memmem;
@@ -79,7 +80,8 @@ impl<'a> Frame<'a> {
         HEADER_LEN + self.body.len()
     }
 
-    /// Returns every valid frame that starts anywhere in `bytes`. Used to search the data after a damaged frame.
+    /// Returns every valid frame that starts anywhere in `bytes`. Used to search the data after a
+    /// damaged frame.
     pub(super) fn find_all(bytes: &'a [u8]) -> impl Iterator<Item = Self> {
         let magic = MAGIC.to_be_bytes();
         let magics = memmem::Finder::new(&magic).into_owned();

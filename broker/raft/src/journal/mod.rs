@@ -1,8 +1,9 @@
 //! The journal: Raft's entries and votes on disk.
 //!
-//! An append-only sequence of [`JournalRecord`]s in one directory, divided into segments. Everything that Raft must not
-//! forget is a record, including votes and truncations: one file is written and synced, in one order, and nothing is
-//! changed in place. (`docs/decisions/raft-journal.md` explains why it is not a partition's log.)
+//! An append-only sequence of [`JournalRecord`]s in one directory, divided into segments.
+//! Everything that Raft must not forget is a record, including votes and truncations: one file is
+//! written and synced, in one order, and nothing is changed in place.
+//! (`docs/decisions/raft-journal.md` explains why it is not a partition's log.)
 //!
 //! ```text
 //! __cluster_metadata-0/00000000000000000000.journal    head, vote, entry, entry, …
@@ -11,16 +12,20 @@
 //!
 //! # Invariants
 //!
-//! - Replaying the records yields entries with consecutive indexes, starting right after the last purged one.
-//! - A new segment is started only when the previous one is completely durable, so only the last one can be torn.
-//! - The last frame of the last segment is followed by zeros, so that no abandoned frame can be mistaken for a new one.
-//! - The last segment keeps [`JournalOptions::headroom_bytes`] of preallocated space if the disk allows it, so that a full disk
-//!   still has room for votes and for the deletion of topics.
+//! - Replaying the records yields entries with consecutive indexes, starting right after the last
+//!   purged one.
+//! - A new segment is started only when the previous one is completely durable, so only the last
+//!   one can be torn.
+//! - The last frame of the last segment is followed by zeros, so that no abandoned frame can be
+//!   mistaken for a new one.
+//! - The last segment keeps [`JournalOptions::headroom_bytes`] of preallocated space if the disk
+//!   allows it, so that a full disk still has room for votes and for the deletion of topics.
 //!
 //! # Failure
 //!
-//! A failed write or sync is final: the journal rejects everything from then on. At startup, unreadable data is dropped
-//! if it was never acknowledged. Otherwise startup fails ([`super::journal::OpenError`]).
+//! A failed write or sync is final: the journal rejects everything from then on. At startup,
+//! unreadable data is dropped if it was never acknowledged. Otherwise startup fails
+//! ([`super::journal::OpenError`]).
 
 mod frame;
 mod record;
@@ -55,8 +60,8 @@ pub(crate) struct JournalOptions {
 
 impl Default for JournalOptions {
     fn default() -> Self {
-        // Every startup writes a record for each partition. A full disk must have room for several restarts, since only a
-        // running broker can free space.
+        // Every startup writes a record for each partition. A full disk must have room for several
+        // restarts, since only a running broker can free space.
         Self { segment_bytes: 8 << 20, step_bytes: 1 << 20, headroom_bytes: 4 << 20 }
     }
 }
@@ -92,7 +97,8 @@ impl Contents {
                 // Without an earlier segment, the entries before this segment have been purged.
                 self.purged = self.purged.or(last.filter(|_| self.entries.is_empty()));
             }
-            // The entry was later replaced or purged; otherwise the previous segment would still exist.
+            // The entry was later replaced or purged; otherwise the previous segment would still
+            // exist.
             JournalRecord::Entry(entry) if self.is_purged(entry.log_id.index) => {}
             JournalRecord::Entry(entry) if entry.log_id.index == self.next_index() => {
                 self.entries.insert(entry.log_id.index, entry);
@@ -117,8 +123,8 @@ impl Contents {
     }
 }
 
-/// Returns the log id with the higher index. The terms do not matter: a snapshot of a later term may end before the
-/// remaining entries of an earlier leader.
+/// Returns the log id with the higher index. The terms do not matter: a snapshot of a later term
+/// may end before the remaining entries of an earlier leader.
 fn further(one: Option<LogId>, other: LogId) -> Option<LogId> {
     one.filter(|one| one.index >= other.index).or(Some(other))
 }
@@ -183,7 +189,8 @@ impl Journal {
         Ok(())
     }
 
-    /// Writes a zero byte to the zeroed space after the last record, to check that the disk responds.
+    /// Writes a zero byte to the zeroed space after the last record, to check that the disk
+    /// responds.
     pub(crate) fn touch(&mut self) -> io::Result<()> {
         if self.preallocate() > 0 {
             let written = self.active.file.write_at(&[IoSlice::new(&[0])], self.active.end);
@@ -193,8 +200,8 @@ impl Journal {
         self.sync()
     }
 
-    /// Removes segments that contain only purged entries, once the purge is durable. A failed removal is retried next
-    /// time.
+    /// Removes segments that contain only purged entries, once the purge is durable. A failed
+    /// removal is retried next time.
     pub(crate) fn remove_purged(&mut self) -> io::Result<()> {
         let purged = self.purged.map(|purged| purged.index);
         let is_over = |segment: &Segment| segment.last_index <= purged;
@@ -206,12 +213,14 @@ impl Journal {
         Ok(())
     }
 
-    /// Allocates room for `bytes` more bytes plus the headroom, if the disk has space. Returns the available room.
+    /// Allocates room for `bytes` more bytes plus the headroom, if the disk has space. Returns the
+    /// available room.
     pub(crate) fn reserve(&mut self, bytes: u64) -> u64 {
         let wanted = self.active.end + bytes + self.options.headroom_bytes;
         if wanted > self.active.allocated {
             let target = wanted.next_multiple_of(self.options.step_bytes);
-            // A full disk is not an error here: the caller gets the available room, and decides what to write.
+            // A full disk is not an error here: the caller gets the available room, and decides
+            // what to write.
             if self.active.file.allocate(target).is_ok() {
                 self.active.allocated = target;
             }
@@ -282,7 +291,8 @@ impl Journal {
         }
     }
 
-    /// Starts a new segment. If there is no space or file descriptor for one, the current segment keeps growing.
+    /// Starts a new segment. If there is no space or file descriptor for one, the current segment
+    /// keeps growing.
     fn roll(&mut self) -> io::Result<()> {
         let head = self.head();
         let begun = begin(&self.disk, &self.dir, &self.options, self.next_sequence, &head);
@@ -310,7 +320,8 @@ fn put(record: &JournalRecord, sequence: u64, synced: u64, out: &mut Vec<u8>) {
     Frame { sequence, synced, kind, version, body: &body }.put(out);
 }
 
-/// Creates the segment whose first frame has this number. The segment and its name are durable when this returns.
+/// Creates the segment whose first frame has this number. The segment and its name are durable when
+/// this returns.
 fn begin(
     disk: &AnyDisk,
     dir: &Path,

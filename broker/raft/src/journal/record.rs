@@ -10,10 +10,11 @@ pub(super) const VERSION: u8 = 0;
 /// A fact to remember. Replaying the records in order yields the state of the journal.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) enum JournalRecord {
-    /// The first record of every segment: it summarizes the state of the earlier segments, except for their entries.
-    /// This allows those segments to be removed once their entries are purged.
+    /// The first record of every segment: it summarizes the state of the earlier segments, except
+    /// for their entries. This allows those segments to be removed once their entries are purged.
     Head {
-        /// The last entry before this segment, purged or not. If there is no earlier segment, it has been purged.
+        /// The last entry before this segment, purged or not. If there is no earlier segment, it
+        /// has been purged.
         last: Option<LogId>,
         /// The vote.
         vote: Option<Vote>,
@@ -27,7 +28,8 @@ pub(crate) enum JournalRecord {
         /// The last remaining entry.
         last: Option<LogId>,
     },
-    /// Entries up to this log id are in a snapshot. The id may be beyond the last entry if the snapshot came from a leader.
+    /// Entries up to this log id are in a snapshot. The id may be beyond the last entry if the
+    /// snapshot came from a leader.
     Purge(LogId),
 }
 

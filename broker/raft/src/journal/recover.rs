@@ -1,12 +1,14 @@
 //! Recovery: reads a journal after a clean or unclean stop.
 //!
-//! Segments are read in order, frame by frame. If a frame is unreadable and not just zeros, there are two cases. In the
-//! last segment, a power failure may have interrupted a write: its frames were never acknowledged, and are zeroed.
-//! Otherwise the disk has lost durable data: then nothing is repaired and the start fails, because a broker that
-//! forgets topics would go on to delete their data.
+//! Segments are read in order, frame by frame. If a frame is unreadable and not just zeros, there
+//! are two cases. In the last segment, a power failure may have interrupted a write: its frames
+//! were never acknowledged, and are zeroed. Otherwise the disk has lost durable data: then nothing
+//! is repaired and the start fails, because a broker that forgets topics would go on to delete
+//! their data.
 //!
-//! Recovery trusts only the data on the device. After a failed sync, a page looks intact in the page cache but would be lost with the
-//! next power failure, although later frames say that it is durable. So the cached pages are dropped before anything is read.
+//! Recovery trusts only the data on the device. After a failed sync, a page looks intact in the
+//! page cache but would be lost with the next power failure, although later frames say that it is
+//! durable. So the cached pages are dropped before anything is read.
 
 use std::io;
 use std::path::{Path, PathBuf};

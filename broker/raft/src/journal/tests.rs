@@ -215,7 +215,8 @@ fn without_space_for_a_new_segment_the_old_one_continues() {
     let disk = MemDisk::new();
     let (mut journal, _) = open(&disk).expect("an empty directory is a new journal");
     journal.reserve(10_000);
-    // Make the disk as full as the files are now: there is room within them, but not for another file.
+    // Make the disk as full as the files are now: there is room within them, but not for another
+    // file.
     let full: u64 = disk
         .list(Path::new(DIR))
         .expect("the directory exists")
@@ -274,7 +275,8 @@ impl Step {
     }
 }
 
-/// Runs the steps until the power fails. Returns the confirmed state, and the possible states after the interrupted step.
+/// Runs the steps until the power fails. Returns the confirmed state, and the possible states after
+/// the interrupted step.
 fn live(journal: &mut Journal, steps: &[Step], mut model: Contents) -> (Contents, Vec<Contents>) {
     for step in steps {
         let records = step.records(&model);

@@ -74,8 +74,8 @@ impl Access<'_> {
         }
     }
 
-    /// Returns the first holder of an id that the caller may get. The error does not tell an id that
-    /// the caller may not get from one that does not exist.
+    /// Returns the first holder of an id that the caller may get. The error does not tell an id
+    /// that the caller may not get from one that does not exist.
     pub(super) fn pick<'v>(
         self,
         id: &str,

@@ -135,7 +135,8 @@ impl Candidate {
         }
     }
 
-    /// Returns whether a version has this text. Its references may be other versions of the same files.
+    /// Returns whether a version has this text. Its references may be other versions of the same
+    /// files.
     pub(super) fn has_text_of(&self, call: &mut Call<'_>, version: &Version) -> Outcome<bool> {
         let stored = &version.content.text;
         Ok(*stored == self.sent.text || *stored == self.text(call, self.form)?)

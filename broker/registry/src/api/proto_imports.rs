@@ -4,7 +4,8 @@
 //! share. So without an ACL for that name, a caller may use single versions: those that it has
 //! registered itself, and those that its schemas import. A caller who sends the same file as
 //! another gets a version of its own, with the same id. It never sees a file that it has not sent,
-//! and that none of its topics needs. A name that an ACL covers is not shared: nobody else adds to it.
+//! and that none of its topics needs. A name that an ACL covers is not shared: nobody else adds to
+//! it.
 
 use std::collections::BTreeSet;
 

@@ -34,7 +34,8 @@ pub(super) fn text(schema: &str) -> Outcome {
     Ok(RegistryReply { status: 200, body: Bytes::copy_from_slice(schema.as_bytes()) })
 }
 
-/// Responds with the part of a list that `offset` and `limit` select, and at most `items_max` items.
+/// Responds with the part of a list that `offset` and `limit` select, and at most `items_max`
+/// items.
 pub(super) fn page(
     query: &Query,
     items_max: usize,

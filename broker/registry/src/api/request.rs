@@ -69,7 +69,8 @@ impl Request {
         self.route.cost == Cost::ById && !self.query.flag("fetchMaxId")
     }
 
-    /// Returns whether a lookup by id names a subject that this catalog lacks. A newer one may find that in another context.
+    /// Returns whether a lookup by id names a subject that this catalog lacks. A newer one may find
+    /// that in another context.
     pub(crate) fn names_unknown_subject(&self, catalog: &Catalog) -> bool {
         let named = self.qualify(self.query.text("subject").unwrap_or(""));
         let (context, name) = subject::split(&named);
@@ -94,7 +95,8 @@ impl Request {
         self.route.path.starts_with("/subjects/")
     }
 
-    /// Decides the request. It changes nothing but `checks`, so it may be repeated on a newer catalog.
+    /// Decides the request. It changes nothing but `checks`, so it may be repeated on a newer
+    /// catalog.
     pub(crate) fn answer(
         &self,
         context: &Context<'_>,

@@ -19,7 +19,8 @@ pub(super) struct Route {
     pub(super) handler: fn(&mut Call<'_>) -> Outcome,
     pub(super) summary: &'static str,
     pub(super) parameters: &'static str,
-    /// The permission that the handler requires: for the subject's topic, unless it names the cluster.
+    /// The permission that the handler requires: for the subject's topic, unless it names the
+    /// cluster.
     pub(super) needs: &'static str,
 }
 

@@ -30,7 +30,8 @@ impl Submission {
         self.schema.as_ref().is_some_and(|text| !text.trim().is_empty())
     }
 
-    /// Returns its content. Metadata or rules without a schema apply to that of the `latest` version.
+    /// Returns its content. Metadata or rules without a schema apply to that of the `latest`
+    /// version.
     pub(super) fn into_content(self, latest: Option<&Version>) -> Outcome<Content> {
         require_valid_rules(self.rule_set.as_deref())?;
         let metadata = self.metadata;

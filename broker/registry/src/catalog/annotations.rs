@@ -1,4 +1,5 @@
-//! The metadata and the rules of a schema. The registry stores them, and only clients execute rules.
+//! The metadata and the rules of a schema. The registry stores them, and only clients execute
+//! rules.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -50,7 +50,8 @@ impl Catalog {
     /// Returns `None` if the record is unreadable.
     fn apply_readable(&mut self, record: Parsed) -> Option<()> {
         let Parsed { offset, ref entry, key, version } = record;
-        // Old releases of Karapace delete with an empty value, and restored backups have JSON for it.
+        // Old releases of Karapace delete with an empty value, and restored backups have JSON for
+        // it.
         let value = entry.value.as_deref().filter(|it| !matches!(*it, b"" | b"\"\"" | b"null"));
         match (key?, value) {
             (Key::Slot { slot, sequence }, Some(value)) => {

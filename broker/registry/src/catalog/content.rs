@@ -10,7 +10,8 @@ use uuid::Uuid;
 use super::annotations::tree_bytes;
 use super::{Metadata, Place, RuleSet, subject, to_json};
 
-/// Everything that an id stands for. Equal contents have the same id under all subjects of a context.
+/// Everything that an id stands for. Equal contents have the same id under all subjects of a
+/// context.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Content {
     pub(crate) format: Format,

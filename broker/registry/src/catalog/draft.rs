@@ -17,7 +17,8 @@ const SKIPPED_IDS: i32 = 100_000;
 /// remain, such as Confluent Cloud's from 100,001 on, and nothing shows that they were lost.
 const FIRST_ID_AFTER_LOSS: i32 = 1_000_000_000;
 
-/// The maximum number of losses for which a context skips ids at once. A link's source may impose any number.
+/// The maximum number of losses for which a context skips ids at once. A link's source may impose
+/// any number.
 const LOSSES_MAX: i64 = 1_000;
 
 /// The maximum number of other registries' deletions that one change completes.

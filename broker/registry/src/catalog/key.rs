@@ -11,7 +11,8 @@ use super::{subject, to_json};
 /// The meaning of a key, regardless of its spelling.
 #[derive(Debug)]
 pub(super) enum Key {
-    /// The record sets a slot or empties it. Redpanda adds the offset at which it expects the record.
+    /// The record sets a slot or empties it. Redpanda adds the offset at which it expects the
+    /// record.
     Slot { slot: Slot, sequence: Option<i64> },
     /// The record soft-deletes the versions of a subject, up to the one in its value.
     DeleteSubject(Arc<str>),

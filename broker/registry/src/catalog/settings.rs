@@ -30,7 +30,8 @@ pub(crate) struct Config {
     pub(crate) default_rule_set: Option<RuleSet>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) override_rule_set: Option<RuleSet>,
-    /// The fields that have only one possible value here, and those that another registry has stored.
+    /// The fields that have only one possible value here, and those that another registry has
+    /// stored.
     #[serde(flatten)]
     pub(super) other: Map<String, Value>,
 }

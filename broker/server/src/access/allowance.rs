@@ -1,6 +1,8 @@
-//! The allowance: the part of a tenant's memory pool that the lists of clients and writers may take.
+//! The allowance: the part of a tenant's memory pool that the lists of clients and writers may
+//! take.
 //!
-//! These lists only inform the operator, so they leave most of the room to the state that the tenant's clients need.
+//! These lists only inform the operator, so they leave most of the room to the state that the
+//! tenant's clients need.
 
 use crate::scheduling::MemoryPool;
 use crate::telemetry::choices::MemoryCategory;

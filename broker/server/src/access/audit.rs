@@ -1,4 +1,5 @@
-//! The audit log: records the principal, operation, resource and client address of a request, and whether it was allowed.
+//! The audit log: records the principal, operation, resource and client address of a request, and
+//! whether it was allowed.
 //!
 //! Requests add lines without waiting. A background task writes them. If it cannot keep up, lines
 //! are dropped, and the next line reports how many.
@@ -203,7 +204,8 @@ mod tests {
 
     use super::*;
 
-    /// Regression test: all clients used to share one limit, so one client could hide the denials of others by flooding the log.
+    /// Regression test: all clients used to share one limit, so one client could hide the denials
+    /// of others by flooding the log.
     #[test]
     fn a_flood_of_denials_does_not_hide_those_of_other_clients() {
         let mut config = BrokerConfig::default().audit;

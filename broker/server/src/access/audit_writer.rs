@@ -51,7 +51,8 @@ pub(super) async fn run(broker: Arc<Broker>) {
     }
 }
 
-/// Checks that the file and the topic can be used. A broker must not serve clients that it cannot audit.
+/// Checks that the file and the topic can be used. A broker must not serve clients that it cannot
+/// audit.
 pub(crate) async fn check(config: &config::Audit) -> Result<(), String> {
     let file = &config.audit_log_file;
     let topic = &config.audit_log_topic;
@@ -72,7 +73,8 @@ async fn append(file: &str, text: &str) -> std::io::Result<()> {
     file.flush().await
 }
 
-/// Creates the producer for the topic. It authenticates with this broker's inter-broker credentials.
+/// Creates the producer for the topic. It authenticates with this broker's inter-broker
+/// credentials.
 fn producer(broker: &Broker, topic: &str) -> Option<(Producer, TopicName)> {
     let config = broker.config();
     let image = broker.image();

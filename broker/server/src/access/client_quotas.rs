@@ -1,8 +1,9 @@
 //! Client quotas: tracks how far clients have exceeded their quotas on this broker (KIP-13).
 //!
-//! A client that exceeds a quota is throttled until its average rate is back within the quota. It gets its response first
-//! and waits afterwards, so that it does not mistake the delay for an unresponsive broker (KIP-219).
-//! Creating or deleting partitions and opening connections cannot be undone, so these are refused if the client is too far over its quota.
+//! A client that exceeds a quota is throttled until its average rate is back within the quota. It
+//! gets its response first and waits afterwards, so that it does not mistake the delay for an
+//! unresponsive broker (KIP-219). Creating or deleting partitions and opening connections cannot be
+//! undone, so these are refused if the client is too far over its quota.
 
 use std::collections::BTreeMap;
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
@@ -22,13 +23,16 @@ use crate::scheduling::throttle::Throttle;
 /// The maximum throttle time per response. Any remaining excess counts toward the next response.
 const PAUSE_MAX: Duration = Duration::from_secs(11);
 
-/// The same for producers. Their records cannot be held back in any other way, so the pause must cover even a large batch.
+/// The same for producers. Their records cannot be held back in any other way, so the pause must
+/// cover even a large batch.
 const PRODUCER_PAUSE_MAX: Duration = Duration::from_secs(300);
 
-/// The maximum throttle time for the `request_percentage` quota. It is short so that throttled clients can still send heartbeats.
+/// The maximum throttle time for the `request_percentage` quota. It is short so that throttled
+/// clients can still send heartbeats.
 const PAUSE_FOR_TIME_MAX: Duration = Duration::from_secs(1);
 
-/// The allowed burst of partition changes, in seconds' worth of quota, as in Kafka. `Throttle` allows one more second on top of this.
+/// The allowed burst of partition changes, in seconds' worth of quota, as in Kafka. `Throttle`
+/// allows one more second on top of this.
 const MUTATIONS_AHEAD: Duration = Duration::from_secs(10);
 
 /// The maximum time that a new connection is delayed.
@@ -93,7 +97,8 @@ struct Tracked {
 }
 
 impl Tracked {
-    /// Evicts idle clients whenever the number of clients has doubled, so that the average cost per request is constant.
+    /// Evicts idle clients whenever the number of clients has doubled, so that the average cost per
+    /// request is constant.
     fn sweep(&mut self, now: Instant) {
         if self.throttles.len() >= (SWEEP_FROM / SHARDS).max(2 * self.kept) {
             // Another thread may be about to charge a throttle that it holds.
@@ -144,7 +149,8 @@ impl ClientQuotas {
         all.into_iter().map(|((key, entity), usage)| (key, entity, usage)).collect()
     }
 
-    /// Admits the creation or deletion of partitions. The `Err` value is the time to wait before a retry.
+    /// Admits the creation or deletion of partitions. The `Err` value is the time to wait before a
+    /// retry.
     pub(crate) fn admit_mutations(
         &self,
         quota: AppliedQuota,
@@ -174,8 +180,8 @@ impl ClientQuotas {
         (Arc::clone(tracked.throttles.entry((key, sharing)).or_insert_with(new)), rate)
     }
 
-    /// Returns how long a new connection waits, according to `max.connection.creation.rate` and the quota of
-    /// its address, or `None` if that is too long.
+    /// Returns how long a new connection waits, according to `max.connection.creation.rate` and the
+    /// quota of its address, or `None` if that is too long.
     pub(crate) fn connection_delay(
         &self,
         image: &Image,
@@ -242,7 +248,8 @@ mod tests {
         assert_eq!(admit(1, 104), Ok(()));
     }
 
-    /// Regression test: the sweep drained every throttle at one byte per second, so no client's excess ever shrank.
+    /// Regression test: the sweep drained every throttle at one byte per second, so no client's
+    /// excess ever shrank.
     #[test]
     fn idle_client_ids_are_evicted_and_do_not_affect_other_clients() {
         let clients = ClientQuotas::default();

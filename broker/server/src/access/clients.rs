@@ -1,7 +1,8 @@
 //! The activity of clients: who writes and reads how much, who is throttled, and who gets errors.
 //!
-//! Clients invent their own names, so each entry is charged to its tenant. The clients that a tenant has no room for share one entry,
-//! and hide no other tenant's. A connection keeps its entry, so a request costs no lookup.
+//! Clients invent their own names, so each entry is charged to its tenant. The clients that a
+//! tenant has no room for share one entry, and hide no other tenant's. A connection keeps its
+//! entry, so a request costs no lookup.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, Ipv4Addr};
@@ -64,7 +65,8 @@ struct Counts {
     last_write: Option<Instant>,
     /// The weakest `acks` of its recent writes, and the time of the last such write.
     weakest_acks: Option<(Acks, Instant)>,
-    /// The topics that it has written in the second of its last write. Each sweep empties it, so it needs no limit.
+    /// The topics that it has written in the second of its last write. Each sweep empties it, so it
+    /// needs no limit.
     just_written: BTreeSet<TopicId>,
     requests: RecentRate,
     /// The bytes written to and read from each topic.
@@ -133,7 +135,8 @@ impl Clients {
         self.0.lock().sweep(now);
     }
 
-    /// Lists the clients whose principals `is_visible` accepts. Topics that `may_name` rejects are counted without their names.
+    /// Lists the clients whose principals `is_visible` accepts. Topics that `may_name` rejects are
+    /// counted without their names.
     pub(crate) fn list(
         &self,
         now: Instant,
@@ -167,8 +170,8 @@ impl Clients {
 }
 
 impl Table {
-    /// Drops the clients that have left, at most once per second. While their tenant is short of room, they are dropped as soon
-    /// as they have no rate.
+    /// Drops the clients that have left, at most once per second. While their tenant is short of
+    /// room, they are dropped as soon as they have no rate.
     fn sweep(&mut self, now: Instant) {
         if self.swept_at.is_some_and(|at| now.since(at) < Duration::from_secs(1)) {
             return;
@@ -224,7 +227,8 @@ impl Activity {
         self.is_follower.store(true, Ordering::Relaxed);
     }
 
-    /// Counts the bytes of a topic at the time of the latest request, which saves reading the clock.
+    /// Counts the bytes of a topic at the time of the latest request, which saves reading the
+    /// clock.
     pub(crate) fn note_bytes(&self, topic: &TopicName, direction: Direction, bytes: usize) {
         let Counts { topics, other_topics, last_request: now, .. } = &mut *self.counts.lock();
         let index = topics.iter().position(|(name, _)| name == topic).or_else(|| {
@@ -242,7 +246,8 @@ impl Activity {
             .add(bytes as u64, *now);
     }
 
-    /// Records a write. Returns its time if it is the first to this topic in its second, so that shared tables are rarely locked.
+    /// Records a write. Returns its time if it is the first to this topic in its second, so that
+    /// shared tables are rarely locked.
     pub(crate) fn record_write(&self, topic: TopicId, acks: Acks) -> Option<Instant> {
         let Counts { last_write, weakest_acks, just_written, last_request: now, .. } =
             &mut *self.counts.lock();

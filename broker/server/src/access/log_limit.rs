@@ -1,4 +1,5 @@
-//! Limits how many denials and failed logins are logged, so that one client can neither flood a log nor crowd out other clients.
+//! Limits how many denials and failed logins are logged, so that one client can neither flood a log
+//! nor crowd out other clients.
 
 use std::collections::HashMap;
 use std::time::Duration;
@@ -10,7 +11,8 @@ use crate::scheduling::Tenant;
 /// The overall limit, as a multiple of the limit for one client.
 const OVERALL_FACTOR: usize = 10;
 
-/// Counts the lines of the current interval. Only admitted lines are counted, so the overall limit also bounds the memory.
+/// Counts the lines of the current interval. Only admitted lines are counted, so the overall limit
+/// also bounds the memory.
 #[derive(Debug)]
 pub(super) struct LogLimit {
     interval: Duration,

@@ -1,8 +1,9 @@
 //! Limits the rate at which passwords can be guessed, for every way to log in.
 //!
-//! Delaying a failure is not enough: a client can guess on many connections, and take a late response for a failure. So the results for
-//! one user and one address form a queue. Each failure occupies it for `connection.failed.authentication.delay.ms`, and a success waits for
-//! the failures before it. Other users, and the same user at other addresses, do not wait.
+//! Delaying a failure is not enough: a client can guess on many connections, and take a late
+//! response for a failure. So the results for one user and one address form a queue. Each failure
+//! occupies it for `connection.failed.authentication.delay.ms`, and a success waits for the
+//! failures before it. Other users, and the same user at other addresses, do not wait.
 
 use std::collections::HashMap;
 use std::hash::{BuildHasher, RandomState};
@@ -34,8 +35,9 @@ impl LoginThrottle {
         Self { delay, hasher: RandomState::new(), queues: Mutex::default() }
     }
 
-    /// Verifies a login. Returns the result, and the time for which the client must not learn it. Returns `None` without verifying if the
-    /// queue is full. A step that names no user has no password to guess, and only its own failure is delayed.
+    /// Verifies a login. Returns the result, and the time for which the client must not learn it.
+    /// Returns `None` without verifying if the queue is full. A step that names no user has no
+    /// password to guess, and only its own failure is delayed.
     pub fn attempt<T, E>(
         &self,
         (address, user): (IpAddr, Option<&str>),

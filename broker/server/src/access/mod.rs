@@ -1,7 +1,9 @@
-//! Access control: [logins](auth), the authorizer, the quotas, and the record of decisions and logins.
+//! Access control: [logins](auth), the authorizer, the quotas, and the record of decisions and
+//! logins.
 //!
-//! Denials and failed logins go to the audit log, if there is one, and always to the broker's log. Clients retry them many times a
-//! second, so the broker's log reports each distinct failure once a minute. Both logs have a limit per client (`LogLimit`).
+//! Denials and failed logins go to the audit log, if there is one, and always to the broker's log.
+//! Clients retry them many times a second, so the broker's log reports each distinct failure once a
+//! minute. Both logs have a limit per client (`LogLimit`).
 
 mod allowance;
 pub mod audit;
@@ -119,12 +121,14 @@ impl Access {
         self.record(Event { client, operation, resource, name, is_allowed });
     }
 
-    /// Returns whether `principal` may impersonate other users. Only super users may, and they exist only with an authorizer.
+    /// Returns whether `principal` may impersonate other users. Only super users may, and they
+    /// exist only with an authorizer.
     pub(crate) fn may_impersonate(&self, principal: &str) -> bool {
         self.authorizer.as_ref().is_some_and(|authorizer| authorizer.is_super_user(principal))
     }
 
-    /// Records an attempt to continue as another user. `name` has that user's principal and address.
+    /// Records an attempt to continue as another user. `name` has that user's principal and
+    /// address.
     pub(crate) fn record_impersonation(&self, client: &Client, name: &str, is_allowed: bool) {
         self.record(Event { client, operation: IMPERSONATE, resource: "USER", name, is_allowed });
     }
@@ -151,7 +155,8 @@ impl Access {
         self.audit(Event { client, operation, resource, name, is_allowed: true });
     }
 
-    /// Records that the console has accepted or refused a form. `name` is the path that the form was sent to.
+    /// Records that the console has accepted or refused a form. `name` is the path that the form
+    /// was sent to.
     pub fn record_form(&self, client: &Client, name: &str, is_allowed: bool) {
         self.record(Event { client, operation: SUBMIT, resource: "FORM", name, is_allowed });
     }
@@ -179,7 +184,8 @@ impl Access {
         });
     }
 
-    /// Records a failed login on a listener. `user` is the name that the client has claimed, if the mechanism has one.
+    /// Records a failed login on a listener. `user` is the name that the client has claimed, if the
+    /// mechanism has one.
     pub fn record_failed_login(
         &self,
         client: &Client,
@@ -210,7 +216,8 @@ impl Access {
         self.should_log(client.key(), failure)
     }
 
-    /// Returns whether to log a failure that a tenant can repeat at will. Each distinct one is logged once a minute.
+    /// Returns whether to log a failure that a tenant can repeat at will. Each distinct one is
+    /// logged once a minute.
     pub(crate) fn should_log(&self, tenant: Tenant, failure: impl Hash) -> bool {
         let mut hasher = DefaultHasher::new();
         failure.hash(&mut hasher);

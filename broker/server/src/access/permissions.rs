@@ -1,4 +1,5 @@
-//! The permissions of a client. Every authorization decision is made here, so every one reaches the audit log.
+//! The permissions of a client. Every authorization decision is made here, so every one reaches the
+//! audit log.
 
 use std::fmt;
 use std::net::IpAddr;
@@ -17,7 +18,8 @@ use super::audit::Client;
 use super::auth::{Authorizer, Requester};
 use crate::Broker;
 
-/// The permissions of a client at the time of its request. `None` if there is neither an authorizer nor an audit log.
+/// The permissions of a client at the time of its request. `None` if there is neither an authorizer
+/// nor an audit log.
 #[derive(Clone, Debug)]
 pub struct Permissions(Option<Arc<Checker>>);
 
@@ -55,7 +57,8 @@ impl Permissions {
         Self(are_checked.then(|| Arc::new(checker())))
     }
 
-    /// Returns whether everything is allowed and nothing is recorded, so that checks can be skipped.
+    /// Returns whether everything is allowed and nothing is recorded, so that checks can be
+    /// skipped.
     pub fn are_unchecked(&self) -> bool {
         self.0.is_none()
     }
@@ -65,13 +68,15 @@ impl Permissions {
         self.0.as_ref().map(|checker| &*checker.client.principal)
     }
 
-    /// Returns the client's identity, to be stored with work that the broker does for it later. `None` without an authorizer.
+    /// Returns the client's identity, to be stored with work that the broker does for it later.
+    /// `None` without an authorizer.
     pub(crate) fn grant(&self) -> Option<Grant> {
         let (_, _, Requester { principal, host }) = self.authorizer()?;
         Some(Grant { principal: principal.into(), address: host })
     }
 
-    /// Returns everything besides the principal that the decisions depend on. `None` without an authorizer.
+    /// Returns everything besides the principal that the decisions depend on. `None` without an
+    /// authorizer.
     pub(crate) fn basis(&self) -> Option<(Acls, IpAddr)> {
         let (_, image, requester) = self.authorizer()?;
         Some((image.acls().clone(), requester.host))
@@ -87,7 +92,8 @@ impl Permissions {
         self.record(operation, resource, name, self.allows(operation, resource, name))
     }
 
-    /// Like [`Self::require`], but also succeeds if the client may perform the operation `on_cluster` on the cluster resource.
+    /// Like [`Self::require`], but also succeeds if the client may perform the operation
+    /// `on_cluster` on the cluster resource.
     pub(crate) fn require_or_cluster(
         &self,
         operation: Operation,
@@ -110,7 +116,8 @@ impl Permissions {
         self.for_topic(name, id, |name| self.require(operation, ResourceType::Topic, name))
     }
 
-    /// Checks that the client may be an idempotent producer. Permission to write to any topic is sufficient (KIP-679).
+    /// Checks that the client may be an idempotent producer. Permission to write to any topic is
+    /// sufficient (KIP-679).
     pub(crate) fn require_idempotent_write(&self) -> Result<(), Denial> {
         let operation = Operation::IdempotentWrite;
         let cluster = ResourceType::Cluster;
@@ -148,9 +155,10 @@ impl Permissions {
         self.0.as_ref()?.missing.get()
     }
 
-    /// Returns whether a response may include something that the client has not asked for by name. A denial is not recorded,
-    /// because the client has not attempted anything, and one listing would crowd out the denials that matter. Nor is the
-    /// permission for a change: it only filters the response, and its record would claim that the client has changed something.
+    /// Returns whether a response may include something that the client has not asked for by name.
+    /// A denial is not recorded, because the client has not attempted anything, and one listing
+    /// would crowd out the denials that matter. Nor is the permission for a change: it only filters
+    /// the response, and its record would claim that the client has changed something.
     pub fn may_see(&self, operation: Operation, resource: ResourceType, name: &str) -> bool {
         use Operation::{ClusterAction, Describe, DescribeConfigs, Read};
         let is_recorded = matches!(operation, Describe | DescribeConfigs | Read | ClusterAction);
@@ -158,15 +166,17 @@ impl Permissions {
             && (!is_recorded || self.record(operation, resource, name, true).is_ok())
     }
 
-    /// Returns whether the client has a permission. Nothing is recorded, so the caller must [require](Self::require) the one it acts on.
+    /// Returns whether the client has a permission. Nothing is recorded, so the caller must
+    /// [require](Self::require) the one it acts on.
     pub fn allows(&self, operation: Operation, resource: ResourceType, name: &str) -> bool {
         self.authorizer().is_none_or(|(authorizer, image, requester)| {
             authorizer.allows(image.acls(), requester, operation, (resource, name))
         })
     }
 
-    /// Returns whether a request that was allowed to read something, and has waited since, may still read it according to `image`: the
-    /// ACLs allow it, and the credentials of its user are unchanged. Nothing is recorded, because the client's next request is refused.
+    /// Returns whether a request that was allowed to read something, and has waited since, may
+    /// still read it according to `image`: the ACLs allow it, and the credentials of its user are
+    /// unchanged. Nothing is recorded, because the client's next request is refused.
     pub(crate) fn may_still_read(&self, image: &Image, resource: ResourceType, name: &str) -> bool {
         let Some(checker) = self.0.as_ref().filter(|it| !std::ptr::eq(&*it.image, image)) else {
             return true;
@@ -178,7 +188,8 @@ impl Permissions {
             })
     }
 
-    /// Returns whether the client has the permission of a node. Nothing is recorded, because this only decides who pays for a request.
+    /// Returns whether the client has the permission of a node. Nothing is recorded, because this
+    /// only decides who pays for a request.
     pub(crate) fn may_act_as_node(&self) -> bool {
         self.allows(Operation::ClusterAction, ResourceType::Cluster, CLUSTER_NAME)
     }
@@ -195,9 +206,10 @@ impl Permissions {
         self.for_topic(name, id, check).is_ok()
     }
 
-    /// Runs a check for the name of a topic. If a request has both a name and an id, both must pass, because they may belong
-    /// to different topics. With an authorizer, an unknown id is denied, because the controller (or this broker, a moment
-    /// later) may resolve it to a topic that was never checked.
+    /// Runs a check for the name of a topic. If a request has both a name and an id, both must
+    /// pass, because they may belong to different topics. With an authorizer, an unknown id is
+    /// denied, because the controller (or this broker, a moment later) may resolve it to a topic
+    /// that was never checked.
     pub(crate) fn for_topic(
         &self,
         name: &str,
@@ -217,7 +229,8 @@ impl Permissions {
         if name.is_empty() { Ok(()) } else { check(name) }
     }
 
-    /// Clears the bits in a response's "authorized operations" field for the operations that the client may not perform (KIP-430).
+    /// Clears the bits in a response's "authorized operations" field for the operations that the
+    /// client may not perform (KIP-430).
     pub(crate) fn narrow(&self, operations: &mut i32, resource: ResourceType, name: &str) {
         for operation in Operation::ALL {
             let bit = 1 << operation.code();
@@ -236,7 +249,8 @@ impl Permissions {
         ))
     }
 
-    /// Records a decision. A handler calls this for a rule that needs no ACL, such as the ownership of a delegation token.
+    /// Records a decision. A handler calls this for a rule that needs no ACL, such as the ownership
+    /// of a delegation token.
     pub fn record(
         &self,
         operation: Operation,

@@ -10,7 +10,8 @@ use protocol::extension::QuotaUsage;
 use crate::Broker;
 use crate::logs::StorageLedger;
 
-/// The maximum number of quotas that are reported. A default quota applies to as many entities as clients invent.
+/// The maximum number of quotas that are reported. A default quota applies to as many entities as
+/// clients invent.
 const REPORTED_MAX: usize = 500;
 
 /// The interval at which topics are compared with their storage quotas.
@@ -36,7 +37,8 @@ pub(super) async fn run(broker: Arc<Broker>) {
 }
 
 impl Broker {
-    /// Returns the use of the quotas on this broker, starting with those that are closest to their limits.
+    /// Returns the use of the quotas on this broker, starting with those that are closest to their
+    /// limits.
     pub fn quota_usage(&self) -> Vec<QuotaUsage> {
         let image = self.image();
         let now = self.platform.clock.instant();
@@ -90,7 +92,8 @@ fn part<'a>(entity: &'a QuotaEntity, kind: &str) -> Option<&'a str> {
     })
 }
 
-/// Returns the limit that the clients of an entity share; `None` if it has been removed, or another entity applies now.
+/// Returns the limit that the clients of an entity share; `None` if it has been removed, or another
+/// entity applies now.
 fn limit_of(quotas: &Quotas, key: QuotaKey, entity: &QuotaEntity) -> Option<Quota> {
     let [user, client_id, address, topic] =
         QuotaEntity::TYPES.map(|kind| part(entity, kind).unwrap_or_default());

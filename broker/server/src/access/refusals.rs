@@ -1,11 +1,13 @@
 //! The clients that this broker refuses, with the rhythm of each refusal.
 //!
-//! Anyone who reaches a listener can fail to log in, under any name. Failed logins therefore have a table of their own, each address has
-//! a small share of a table, and a newcomer never displaces a refusal that continues. A user name is kept only if that user exists,
-//! because people type passwords into the wrong field.
+//! Anyone who reaches a listener can fail to log in, under any name. Failed logins therefore have a
+//! table of their own, each address has a small share of a table, and a newcomer never displaces a
+//! refusal that continues. A user name is kept only if that user exists, because people type
+//! passwords into the wrong field.
 //!
-//! In the other tables each user has limits of its own, and so cannot hide the refusals of another. No memory pool pays for these tables: a
-//! stranger with many addresses would take the budget from the clients that work.
+//! In the other tables each user has limits of its own, and so cannot hide the refusals of another.
+//! No memory pool pays for these tables: a stranger with many addresses would take the budget from
+//! the clients that work.
 
 use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr};
@@ -26,9 +28,11 @@ use super::writers::is_broker;
 
 /// The maximum number of addresses of one owner in a table.
 const ADDRESSES_MAX: usize = 512;
-/// The number of entries of one user at one address, beyond which they lose the names that the client has chosen.
+/// The number of entries of one user at one address, beyond which they lose the names that the
+/// client has chosen.
 pub(crate) const NAMED_MAX: usize = 8;
-/// The maximum number of entries of one address. The last [`NAMED_MAX`] are reserved for those without names.
+/// The maximum number of entries of one address. The last [`NAMED_MAX`] are reserved for those
+/// without names.
 const ENTRIES_MAX: usize = 3 * NAMED_MAX;
 /// The length after which a name is cut off, in bytes. A topic's name always fits.
 const NAME_BYTES_MAX: usize = 249;
@@ -146,11 +150,13 @@ impl Key {
 #[derive(Debug)]
 struct Series {
     meter: RhythmMeter,
-    /// The cause of the last refusal, if its error has several. The text varies, so it is not part of the key.
+    /// The cause of the last refusal, if its error has several. The text varies, so it is not part
+    /// of the key.
     fault: Option<String>,
     /// True if a client with this name has logged in since the series began.
     has_logged_in: bool,
-    /// True if a refusal has followed such a login. Several programs then share the name, and a login says nothing about the others.
+    /// True if a refusal has followed such a login. Several programs then share the name, and a
+    /// login says nothing about the others.
     is_shared: bool,
 }
 
@@ -223,7 +229,8 @@ impl Refusals {
         self.requests.lock().note(client.address, key, now);
     }
 
-    /// Records the error of a write, unless clients get over it by themselves. `fault` is its cause, if it has several.
+    /// Records the error of a write, unless clients get over it by themselves. `fault` is its
+    /// cause, if it has several.
     pub(crate) fn record_write(
         &self,
         client: &ClientName,
@@ -240,7 +247,8 @@ impl Refusals {
         }
     }
 
-    /// Records the error of a join or of a heartbeat that joins, unless clients get over it by themselves.
+    /// Records the error of a join or of a heartbeat that joins, unless clients get over it by
+    /// themselves.
     pub(crate) fn record_join(
         &self,
         client: &ClientName,
@@ -359,7 +367,8 @@ impl Table {
         self.by_address.range(first..).take_while(|((its, _), _)| its == owner).count()
     }
 
-    /// Drops old refusals, at most once per second. While room is scarce, they are dropped as soon as their series has ended.
+    /// Drops old refusals, at most once per second. While room is scarce, they are dropped as soon
+    /// as their series has ended.
     fn sweep(&mut self, now: Instant) {
         if now.since(self.swept_at) < Duration::from_secs(1) {
             return;

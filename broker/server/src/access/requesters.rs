@@ -1,6 +1,8 @@
-//! The principals that were recently allowed to change topics and configurations through this broker.
+//! The principals that were recently allowed to change topics and configurations through this
+//! broker.
 //!
-//! The metadata log does not record who asked for a change. The console finds that out by matching its events with these entries.
+//! The metadata log does not record who asked for a change. The console finds that out by matching
+//! its events with these entries.
 
 use std::collections::VecDeque;
 use std::sync::Arc;

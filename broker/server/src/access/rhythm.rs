@@ -5,7 +5,8 @@ use std::time::Duration;
 use engine::machine::Instant;
 use protocol::extension::Rhythm;
 
-/// A pause is remembered for one to two such periods, which is long enough to recognize an hourly job.
+/// A pause is remembered for one to two such periods, which is long enough to recognize an hourly
+/// job.
 pub(super) const PERIOD: Duration = Duration::from_secs(2 * 3_600);
 
 /// Measures one series of events.

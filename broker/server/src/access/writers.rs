@@ -1,7 +1,9 @@
-//! The writers of each topic, with the rhythm of their writes, so that the health report notices when they stop.
+//! The writers of each topic, with the rhythm of their writes, so that the health report notices
+//! when they stop.
 //!
-//! The list of clients soon forgets those that have left, which are the ones that matter here. Clients invent their own names, so each
-//! writer is charged to its tenant. The rhythm of a topic as a whole does not depend on that.
+//! The list of clients soon forgets those that have left, which are the ones that matter here.
+//! Clients invent their own names, so each writer is charged to its tenant. The rhythm of a topic
+//! as a whole does not depend on that.
 
 use std::collections::BTreeMap;
 use std::ops::Bound;
@@ -105,7 +107,8 @@ impl Writers {
     }
 }
 
-/// Returns whether a broker writes for itself. Its audit log, dead letters and ZooKeeper log are not pipelines.
+/// Returns whether a broker writes for itself. Its audit log, dead letters and ZooKeeper log are
+/// not pipelines.
 pub(super) fn is_broker(ClientName { client_id: id, .. }: &ClientName) -> bool {
     [audit_writer::CLIENT_ID, protocol::zookeeper::CLIENT_ID].contains(&id.as_str())
         || (id.starts_with("broker-") && id.ends_with("-dead-letters"))

@@ -1,7 +1,8 @@
 //! Authorization: a [`Authorization`] checks a request before its handler runs.
 //!
-//! Items that the client may not access are removed from the request, so the handler never sees them, and their error is the same
-//! whether they exist or not. A response that lists resources is filtered to those that the client may see.
+//! Items that the client may not access are removed from the request, so the handler never sees
+//! them, and their error is the same whether they exist or not. A response that lists resources is
+//! filtered to those that the client may see.
 
 use protocol::codec::RequestBody;
 
@@ -64,7 +65,8 @@ pub(super) struct Authorization<'a, A: RequestBody> {
 /// The changes that authorization makes to the response of the handler.
 pub(super) struct ResponseFilter<A: RequestBody> {
     pub(super) redaction: Option<Redaction<A::Response>>,
-    /// The denied items, grouped by the reason for the denial. Each group is stored as a request that contains only those items.
+    /// The denied items, grouped by the reason for the denial. Each group is stored as a request
+    /// that contains only those items.
     pub(super) denied: Vec<(Denial, A)>,
 }
 
@@ -79,7 +81,8 @@ impl<'a, A: RequestBody + Default + 'static> Authorization<'a, A> {
         }
     }
 
-    /// Removes the items of a list that fail the `check`. The response reports them with their error.
+    /// Removes the items of a list that fail the `check`. The response reports them with their
+    /// error.
     pub(super) fn each<T>(
         &mut self,
         request: &mut A,
@@ -104,7 +107,8 @@ impl<'a, A: RequestBody + Default + 'static> Authorization<'a, A> {
         }
     }
 
-    /// Registers `redact`, which removes everything that the client may not see from the handler's response.
+    /// Registers `redact`, which removes everything that the client may not see from the handler's
+    /// response.
     pub(super) fn redact(
         &mut self,
         redact: impl FnOnce(&Permissions, &mut A::Response) + Send + 'static,

@@ -9,8 +9,9 @@ use super::{ClientConnection, Dispatcher, RawResponse};
 use crate::Broker;
 use crate::access::audit::Interface;
 
-/// A handle to the broker that serves admin requests. The broker exists only after its node has joined a cluster, and is dropped with the
-/// node. Raft messages must not depend on the broker, or the cluster could never form. All clones of a handle refer to the same broker.
+/// A handle to the broker that serves admin requests. The broker exists only after its node has
+/// joined a cluster, and is dropped with the node. Raft messages must not depend on the broker, or
+/// the cluster could never form. All clones of a handle refer to the same broker.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct BrokerHandle(Arc<OnceLock<Weak<Broker>>>);
 
@@ -30,7 +31,8 @@ impl BrokerHandle {
         self.0.get().and_then(Weak::upgrade)
     }
 
-    /// Audits the denial of an inter-node message. The audit log only exists once the node has joined.
+    /// Audits the denial of an inter-node message. The audit log only exists once the node has
+    /// joined.
     pub(crate) fn audit_denial(&self, peer: &ClientConnection) {
         let Some(broker) = self.get() else { return };
         let client = peer.client("", Interface::Raft);

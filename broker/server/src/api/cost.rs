@@ -1,4 +1,5 @@
-//! The memory that a request takes until its response is complete, as far as it is known before decoding.
+//! The memory that a request takes until its response is complete, as far as it is known before
+//! decoding.
 
 use bytes::Bytes;
 use protocol::validator::{self, Measure, ValidationError, ValidationProblem};
@@ -13,13 +14,16 @@ use super::shape::Rejection;
 /// The cost that a request may have, however small the budget is.
 const CEILING_MIN: usize = 64 << 20;
 
-/// The copies of a string: for the controller or a coordinator, in its result and its error message, and in their encoded forms.
+/// The copies of a string: for the controller or a coordinator, in its result and its error
+/// message, and in their encoded forms.
 const TEXT_COPIES: usize = 7;
 
-/// The copies of other bytes, such as the assignments of a group: in the coordinator, in its record and in the response.
+/// The copies of other bytes, such as the assignments of a group: in the coordinator, in its record
+/// and in the response.
 const BYTES_COPIES: usize = 3;
 
-/// The bytes of a request whose copies do not count. The members of a large group must be able to wait in JoinGroup together.
+/// The bytes of a request whose copies do not count. The members of a large group must be able to
+/// wait in JoinGroup together.
 const PLAIN_BYTES: usize = 1 << 20;
 
 /// The memory of a result that lists all configuration keys of a resource, with its encoded form.
@@ -31,7 +35,8 @@ const CONFIGS_OPTION_BYTES: usize = 8 << 10;
 /// The memory of the shorter result that describes a new topic.
 const NEW_TOPIC_BYTES: usize = 8 << 10;
 
-/// The memory of a waiting fetch for each byte of its request, whose partitions take 16 bytes or more.
+/// The memory of a waiting fetch for each byte of its request, whose partitions take 16 bytes or
+/// more.
 const FETCH_EXPANSION: usize = 32;
 
 /// The source of a response's size.
@@ -41,7 +46,8 @@ pub(crate) enum Growth {
     Bounded,
     /// The metadata. The request is a query: handling it twice does no harm.
     WithMetadata,
-    /// Other state of the broker. The request is a query too, and it may wait for a coordinator or a disk while it holds results.
+    /// Other state of the broker. The request is a query too, and it may wait for a coordinator or
+    /// a disk while it holds results.
     WithState,
 }
 
@@ -103,15 +109,16 @@ fn extension_in(frame: &Bytes) -> Option<ApiKey> {
     extensions::carried(EndpointType::Brokers, head.version, &body).map(|row| row.key)
 }
 
-/// Returns the memory in bytes that a tenant is charged for a request, given as a frame without its length. One that will be rejected
-/// without decoding costs only its size.
+/// Returns the memory in bytes that a tenant is charged for a request, given as a frame without its
+/// length. One that will be rejected without decoding costs only its size.
 pub fn of_frame(frame: &Bytes) -> usize {
     let mut body = frame.clone();
     let Ok(head) = header::decode_request_head(&mut body) else { return frame.len() };
     let Some(key) = head.supported_key() else { return frame.len() };
     match validator::measure(key, head.version, &body) {
         Ok(measure) => of_body(key, frame.len(), measure),
-        // The body is copied, with three bytes for each invalid one. Only that copy can be measured, so assume the worst.
+        // The body is copied, with three bytes for each invalid one. Only that copy can be
+        // measured, so assume the worst.
         Err(ValidationError { problem: ValidationProblem::Text, .. })
             if body.len() <= validator::REPLACED_BYTES_MAX =>
         {
@@ -128,8 +135,8 @@ pub fn of_frame(frame: &Bytes) -> usize {
     }
 }
 
-/// Guesses the cost of a small request without a pass over it. Only a fetch needs more than its size
-/// in advance, because its client decides how long it waits.
+/// Guesses the cost of a small request without a pass over it. Only a fetch needs more than its
+/// size in advance, because its client decides how long it waits.
 pub(crate) fn of_small_frame(frame: &Bytes) -> usize {
     let code = frame.first_chunk::<2>().map(|code| i16::from_be_bytes(*code));
     if code == Some(ApiKey::Fetch as i16) || code == Some(ApiKey::ShareFetch as i16) {
@@ -138,7 +145,8 @@ pub(crate) fn of_small_frame(frame: &Bytes) -> usize {
     frame.len()
 }
 
-/// Returns the cost of a request that the validator has measured. The results of its items take about as much as the decoded items.
+/// Returns the cost of a request that the validator has measured. The results of its items take
+/// about as much as the decoded items.
 pub(super) fn of_body(key: ApiKey, size: usize, measure: Measure) -> usize {
     let copies = match key {
         // Records are not copied.
@@ -156,7 +164,8 @@ pub(super) fn of_body(key: ApiKey, size: usize, measure: Measure) -> usize {
     size + 2 * measure.decoded_bytes + TEXT_COPIES * measure.text_bytes + copies + descriptions
 }
 
-/// Refuses a request that costs more than the whole budget. An overcommit would otherwise let it take any amount of memory.
+/// Refuses a request that costs more than the whole budget. An overcommit would otherwise let it
+/// take any amount of memory.
 pub(super) fn check(call: &Call<'_>, api: ApiKey, cost: usize) -> Result<(), Rejection> {
     if cost <= CEILING_MIN {
         return Ok(());

@@ -5,7 +5,8 @@ use protocol::StrBytes;
 
 use crate::Broker;
 
-/// Submits to the controller the items that have not been refused yet. Returns an outcome for each item, in the order of `requested`.
+/// Submits to the controller the items that have not been refused yet. Returns an outcome for each
+/// item, in the order of `requested`.
 pub(super) async fn decide<T, A, R>(
     broker: &Broker,
     requested: Vec<Result<T, ApiError>>,

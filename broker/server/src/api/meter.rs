@@ -1,4 +1,5 @@
-//! Request metering: charges a request to the client's quotas, and determines how long the client is throttled.
+//! Request metering: charges a request to the client's quotas, and determines how long the client
+//! is throttled.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -75,7 +76,8 @@ pub(super) struct Meter {
     image: Arc<Image>,
     principal: Arc<str>,
     client: String,
-    /// True if the client is a broker. It works for all tenants, so only the quotas of topics apply to it.
+    /// True if the client is a broker. It works for all tenants, so only the quotas of topics apply
+    /// to it.
     is_broker: bool,
     pause: Pause,
     activity: Option<Arc<Activity>>,
@@ -98,8 +100,9 @@ impl Meter {
         })
     }
 
-    /// Charges the bytes written to or read from these topics, which are given by name or id. A topic's quota does not pause a consumer,
-    /// because [fetches leave that topic out](Self::withholds) and serve the others.
+    /// Charges the bytes written to or read from these topics, which are given by name or id. A
+    /// topic's quota does not pause a consumer, because [fetches leave that topic
+    /// out](Self::withholds) and serve the others.
     pub(super) fn charge_topics<'a>(
         &self,
         key: QuotaKey,
@@ -120,7 +123,8 @@ impl Meter {
         self.charge(key, self.client_quota(key), all);
     }
 
-    /// Charges the time since the request arrived. Classic heartbeats are exempt, so that members can show that they are alive.
+    /// Charges the time since the request arrived. Classic heartbeats are exempt, so that members
+    /// can show that they are alive.
     pub(super) fn charge_time(&self) {
         self.charge_duration(self.broker.platform.clock.instant().since(self.arrived_at));
     }
@@ -147,21 +151,24 @@ impl Meter {
         pause
     }
 
-    /// Shortens the pause of a client whose locks would otherwise expire. It still gets no records until it is within its quota.
+    /// Shortens the pause of a client whose locks would otherwise expire. It still gets no records
+    /// until it is within its quota.
     pub(super) fn pause_at_most(&self, limit: Duration) {
         if let Some(pause) = self.pause.take() {
             self.pause.at_least(pause.min(limit));
         }
     }
 
-    /// Returns the time for which the client gets no records of a topic, because it or the topic is over a quota.
+    /// Returns the time for which the client gets no records of a topic, because it or the topic is
+    /// over a quota.
     pub(super) fn withholds(&self, topic: &str) -> Duration {
         let key = QuotaKey::Fetched;
         let quotas = self.image.quotas().of_topic(key, topic).chain(self.client_quota(key));
         quotas.map(|quota| self.record(key, quota, 0)).max().unwrap_or_default()
     }
 
-    /// Returns why a topic accepts no more records, if it has used up a storage quota this many times on this broker.
+    /// Returns why a topic accepts no more records, if it has used up a storage quota this many
+    /// times on this broker.
     pub(super) fn why_full(&self, topic: &str, times: f64) -> Option<String> {
         let (quota, entity) = self
             .image
@@ -175,8 +182,9 @@ impl Meter {
         ))
     }
 
-    /// Charges the creation or deletion of partitions to the client's quota. A client that is over its quota gets
-    /// `THROTTLING_QUOTA_EXCEEDED`, or is only throttled if it does not support that error (KIP-599).
+    /// Charges the creation or deletion of partitions to the client's quota. A client that is over
+    /// its quota gets `THROTTLING_QUOTA_EXCEEDED`, or is only throttled if it does not support that
+    /// error (KIP-599).
     pub(super) fn admit_mutations(
         meter: Option<&Self>,
         partitions: usize,
@@ -201,7 +209,8 @@ impl Meter {
         })
     }
 
-    /// Returns the quota that applies to the client, and the entity that identifies the clients sharing that quota.
+    /// Returns the quota that applies to the client, and the entity that identifies the clients
+    /// sharing that quota.
     fn client_quota(&self, key: QuotaKey) -> Option<AppliedQuota> {
         if self.is_broker {
             return None;
@@ -221,8 +230,9 @@ impl Meter {
     }
 }
 
-/// Returns whether a request says that it comes from a broker, and has the permission of one. Without an authorizer every client has that
-/// permission, so the id of the audit log, which an application may have by chance, does not count then.
+/// Returns whether a request says that it comes from a broker, and has the permission of one.
+/// Without an authorizer every client has that permission, so the id of the audit log, which an
+/// application may have by chance, does not count then.
 fn is_broker(call: &Call<'_>) -> bool {
     let id = call.client_id();
     let is_audit_log = id == audit_writer::CLIENT_ID && call.broker.authorizer().is_some();

@@ -1,11 +1,12 @@
 //! The APIs that the broker serves, one file each.
 //!
-//! Each file implements `Api` for one request type: the versions, the limits, the shape of the messages, the required permissions, and
-//! the handler. The `mod.rs` of each directory lists the APIs in that directory. Those lists drive ApiVersions, the `pipeline` and
+//! Each file implements `Api` for one request type: the versions, the limits, the shape of the
+//! messages, the required permissions, and the handler. The `mod.rs` of each directory lists the
+//! APIs in that directory. Those lists drive ApiVersions, the `pipeline` and
 //! `docs/reference/protocol.md`. Sapwood's own requests are in `extensions`.
 //!
-//! A version is listed only if its requests decode, its handler does what Kafka documents for that version, and its responses
-//! encode. A test checks every version.
+//! A version is listed only if its requests decode, its handler does what Kafka documents for that
+//! version, and its responses encode. A test checks every version.
 
 mod access;
 mod broker_handle;

@@ -1,7 +1,8 @@
 //! SASL on a controller listener, before the node is part of a cluster.
 //!
-//! Nodes must authenticate in order to form the cluster, so their logins cannot wait for the broker that serves all other requests. Until
-//! it exists, only PLAIN with the users from the configuration can succeed.
+//! Nodes must authenticate in order to form the cluster, so their logins cannot wait for the broker
+//! that serves all other requests. Until it exists, only PLAIN with the users from the
+//! configuration can succeed.
 
 use std::error::Error;
 

@@ -1,4 +1,5 @@
-//! The operations that a client may perform on a resource, as in the "authorized operations" of a response.
+//! The operations that a client may perform on a resource, as in the "authorized operations" of a
+//! response.
 
 /// A set of operations: one bit each. The position of the bit is Kafka's code for the operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -1,4 +1,5 @@
-//! Regular expressions for names. As with RE2, matching takes time proportional to the lengths of the name and the pattern.
+//! Regular expressions for names. As with RE2, matching takes time proportional to the lengths of
+//! the name and the pattern.
 
 use regex::Regex;
 

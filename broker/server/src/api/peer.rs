@@ -68,7 +68,8 @@ pub(crate) struct ClientConnection {
     pub(crate) listener: Arc<str>,
     /// The type of node behind that listener.
     pub(crate) endpoint_type: EndpointType,
-    /// Counts this connection in the metrics for its client software, if the client named its software in ApiVersions (KIP-511).
+    /// Counts this connection in the metrics for its client software, if the client named its
+    /// software in ApiVersions (KIP-511).
     pub(crate) software: Option<SoftwareGuard>,
     /// True if that software is Sapwood's own client.
     pub(super) is_sapwood: bool,
@@ -80,7 +81,8 @@ pub(crate) struct ClientConnection {
     pub(crate) pause: Pause,
     /// True if it is a follower, which has no quotas.
     pub(crate) is_follower: bool,
-    /// The memory in bytes that its last request holds until the response is complete. A handler that parks more adds to it.
+    /// The memory in bytes that its last request holds until the response is complete. A handler
+    /// that parks more adds to it.
     pub(crate) request_cost: usize,
     /// Passes the permit of a response beyond its tenant's room to the connection.
     pub(crate) permit_slot: PermitSlot,
@@ -161,7 +163,8 @@ impl ClientConnection {
         Identity { address: self.address, listener, principal: self.principal(), pause }
     }
 
-    /// Returns the principal to authorize: the impersonated one, the SASL principal, or else the one from the certificate.
+    /// Returns the principal to authorize: the impersonated one, the SASL principal, or else the
+    /// one from the certificate.
     pub(crate) fn principal(&self) -> Arc<str> {
         if let Some(principal) = &self.impersonated {
             return Arc::clone(principal);
@@ -172,8 +175,9 @@ impl ClientConnection {
         }
     }
 
-    /// Returns whether the connection may still be switched to another user: it has completed its login, and has not been switched yet.
-    /// Before the login its principal is anonymous, and that principal may be a super user for the sake of another listener.
+    /// Returns whether the connection may still be switched to another user: it has completed its
+    /// login, and has not been switched yet. Before the login its principal is anonymous, and that
+    /// principal may be a super user for the sake of another listener.
     pub(super) fn can_impersonate(&self) -> bool {
         self.login.is_accepted() && self.impersonated.is_none()
     }
@@ -214,7 +218,8 @@ impl ClientConnection {
         Client::new(self.principal(), self.address.ip(), id, interface)
     }
 
-    /// Returns the client's identity for the fair scheduler. The returned value is updated when the client authenticates.
+    /// Returns the client's identity for the fair scheduler. The returned value is updated when the
+    /// client authenticates.
     pub(crate) fn origin(&self) -> Origin {
         let user = Arc::clone(&self.user);
         let tls_principal = Arc::clone(&self.tls_principal);
@@ -242,8 +247,9 @@ impl ClientConnection {
         self.memory_pool.get_or_init(open).clone()
     }
 
-    /// Notes that the peer says that it is another node. It then pays from the reserve, if it has the listener and the permission of one.
-    /// Each claim checks that again, because this broker may learn of the ACL after the first.
+    /// Notes that the peer says that it is another node. It then pays from the reserve, if it has
+    /// the listener and the permission of one. Each claim checks that again, because this broker
+    /// may learn of the ACL after the first.
     pub(super) fn claim_node(&mut self, broker: &Broker) {
         self.claims_node = true;
         let pays_as_client =
@@ -260,7 +266,8 @@ impl ClientConnection {
             && Permissions::new(broker, client).may_act_as_node()
     }
 
-    /// Audits the login of a client that its certificate identifies. Only the first call has an effect.
+    /// Audits the login of a client that its certificate identifies. Only the first call has an
+    /// effect.
     pub(crate) fn audit_certificate(&mut self, broker: &Broker) {
         let is_first = !std::mem::replace(&mut self.is_audited, true);
         if is_first
@@ -271,7 +278,8 @@ impl ClientConnection {
         }
     }
 
-    /// Records that the client was refused before it named a user. `reason` completes "cannot log in: ".
+    /// Records that the client was refused before it named a user. `reason` completes "cannot log
+    /// in: ".
     pub(super) fn record_locked_out(
         &self,
         broker: &Broker,
@@ -298,7 +306,8 @@ impl ClientConnection {
         }
     }
 
-    /// Returns whether it has completed its first login, or needs none. This stays true while it reauthenticates.
+    /// Returns whether it has completed its first login, or needs none. This stays true while it
+    /// reauthenticates.
     pub(crate) fn has_logged_in(&self) -> bool {
         self.login.is_accepted() || self.user.get().is_some()
     }

@@ -1,4 +1,5 @@
-//! The pipeline that every request passes through: authenticate, decode, limit, authorize, handle, count, encode.
+//! The pipeline that every request passes through: authenticate, decode, limit, authorize, handle,
+//! count, encode.
 
 use std::ops::RangeInclusive;
 use std::sync::Arc;
@@ -32,7 +33,8 @@ use crate::peers::CLIENT_ID_PREFIX;
 use crate::scheduling::MemoryPool;
 use crate::telemetry::Metrics;
 
-/// The maximum number of items to handle on a thread shared with other connections. Larger requests take a millisecond or more.
+/// The maximum number of items to handle on a thread shared with other connections. Larger requests
+/// take a millisecond or more.
 const INLINE_ITEMS_MAX: usize = 1_000;
 
 /// The same limit for the size of an extension, whose items the validator cannot count.
@@ -152,7 +154,8 @@ impl Dispatcher {
         peer.memory_pool(&self.broker)
     }
 
-    /// Records a connection whose TLS handshake has failed, in the audit log and among the refusals.
+    /// Records a connection whose TLS handshake has failed, in the audit log and among the
+    /// refusals.
     pub(crate) fn audit_failed_handshake(&self, peer: &ClientConnection, why: &str) {
         let reason = format!("TLS fails ({why})");
         peer.record_locked_out(&self.broker, "", ErrorCode::NetworkException, &reason);
@@ -300,7 +303,8 @@ fn encode<A: Api>(
 ) -> Vec<Bytes> {
     match codec::encode_response_with(A::KEY, version, correlation_id, missing, response) {
         Ok(chunks) => chunks.into_vec(),
-        // A response that does not encode in its own version is a bug. Dropping it would make the client wait forever.
+        // A response that does not encode in its own version is a bug. Dropping it would make the
+        // client wait forever.
         Err(error) => panic!("cannot encode {:?} version {version}: {error}", A::KEY),
     }
 }
@@ -341,8 +345,9 @@ impl Stopwatch {
     }
 }
 
-/// Handles a request with an unsupported version. ApiVersions gets a version 0 response with the supported version range (KIP-511),
-/// so that the client can retry. Other APIs have no version that every client can decode, so the broker closes the connection.
+/// Handles a request with an unsupported version. ApiVersions gets a version 0 response with the
+/// supported version range (KIP-511), so that the client can retry. Other APIs have no version that
+/// every client can decode, so the broker closes the connection.
 fn unsupported(
     broker: &Broker,
     peer: &ClientConnection,

@@ -1,6 +1,8 @@
-//! The shape of an API's messages: where the request lists its items, and where the response reports their errors.
+//! The shape of an API's messages: where the request lists its items, and where the response
+//! reports their errors.
 //!
-//! Refusing a request, denying some of its items, dropping repeated items and counting errors all follow from the shape.
+//! Refusing a request, denying some of its items, dropping repeated items and counting errors all
+//! follow from the shape.
 
 use std::collections::hash_map::Entry;
 use std::collections::{HashMap, HashSet};
@@ -27,8 +29,8 @@ impl Rejection {
         Self { version, code, message, items_max: usize::MAX }
     }
 
-    /// Reports the error for the first item only. One error is enough for the client to see the failure, and the response to a huge
-    /// request stays small.
+    /// Reports the error for the first item only. One error is enough for the client to see the
+    /// failure, and the response to a huge request stays small.
     pub(super) fn for_first_item(self) -> Self {
         Self { items_max: 1, ..self }
     }
@@ -129,7 +131,8 @@ macro_rules! shape {
     };
 }
 
-/// Implements [`Api::each_error`](super::call::Api::each_error), given the paths through the lists of a response to its error codes.
+/// Implements [`Api::each_error`](super::call::Api::each_error), given the paths through the lists
+/// of a response to its error codes.
 macro_rules! errors {
     ($($($step:ident).+),+) => {
         fn each_error(response: &Self::Response, count: &mut dyn FnMut(i16)) {
@@ -154,7 +157,8 @@ macro_rules! with_outcome {
     }};
 }
 
-/// Drops the repeated partitions from a list of topics, whose fields are given as in `(name).partitions(index)`.
+/// Drops the repeated partitions from a list of topics, whose fields are given as in
+/// `(name).partitions(index)`.
 macro_rules! unique_partitions {
     ($topics:expr, ($($key:ident),+).$parts:ident$(($index:ident))?) => {
         $crate::api::shape::keep_first_parts(
@@ -167,7 +171,8 @@ pub(super) use {errors, shape, unique_partitions, with_outcome};
 
 /// Appends a default element to a list of a response, and returns it.
 pub(super) fn push<T: Default>(list: &mut Vec<T>) -> &mut T {
-    // A response may have a hundred thousand lists with a single element, and by default each vector would reserve room for four.
+    // A response may have a hundred thousand lists with a single element, and by default each
+    // vector would reserve room for four.
     if list.is_empty() {
         list.reserve_exact(1);
     }

@@ -72,8 +72,8 @@ async fn is_damaged(
     }
 }
 
-/// Makes the foreign backups with these keys this cluster's, so that they expire. Without `accepts_loss`, it must have been restored
-/// from them.
+/// Makes the foreign backups with these keys this cluster's, so that they expire. Without
+/// `accepts_loss`, it must have been restored from them.
 pub(crate) async fn claim(
     broker: &Broker,
     keys: Vec<String>,
@@ -111,7 +111,8 @@ pub(crate) async fn claim(
     broker.controller.submit(ClaimBackups { backups, time: broker.date() }).await?
 }
 
-/// Writes the first backup into a store that has none, although the cluster has uploaded records elsewhere.
+/// Writes the first backup into a store that has none, although the cluster has uploaded records
+/// elsewhere.
 pub(crate) async fn initialize(broker: &Broker) -> Result<(), ApiError> {
     let bucket = require_writable(broker)?;
     let _turn = broker.backups.turn.lock().await;
@@ -123,8 +124,9 @@ pub(crate) async fn initialize(broker: &Broker) -> Result<(), ApiError> {
     backup_generation.announce(broker, bucket).await
 }
 
-/// Reports all remote segments as missing, before a store without this cluster's backups becomes its own. Leaders then upload what they still
-/// have, and no backup counts as good without the rest.
+/// Reports all remote segments as missing, before a store without this cluster's backups becomes
+/// its own. Leaders then upload what they still have, and no backup counts as good without the
+/// rest.
 async fn suspect_all_remote_segments(broker: &Broker) -> Result<(), ApiError> {
     let found = broker.image().remote().offset_ranges().map(DamagedItem::RemoteSegments).collect();
     broker.partitions.report_damage(ReportDamage { found, cleared: Vec::new() }).await

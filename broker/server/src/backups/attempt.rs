@@ -37,7 +37,8 @@ impl<'a> Attempt<'a> {
         Self { broker, number: broker.platform.random.seed().cast_signed(), brokers }
     }
 
-    /// Returns a value that stays the same while no log changes, or `None` unless all brokers have responded.
+    /// Returns a value that stays the same while no log changes, or `None` unless all brokers have
+    /// responded.
     pub(super) async fn probe(mut self) -> Option<Responses> {
         let asked = self.brokers.len();
         Some(self.run(Step::Probe, Uuid::nil()).await).filter(|all| all.len() == asked)
@@ -50,7 +51,8 @@ impl<'a> Attempt<'a> {
         }
     }
 
-    /// Lets the brokers write their incremental segments, and combines their reports. The backup generation must have begun after the snapshot.
+    /// Lets the brokers write their incremental segments, and combines their reports. The backup
+    /// generation must have begun after the snapshot.
     pub(super) async fn assemble(
         mut self,
         backup_generation: &BackupGeneration,

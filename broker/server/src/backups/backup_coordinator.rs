@@ -1,6 +1,8 @@
-//! The backup coordinator: the live broker with the lowest id takes the backups, lets them expire, and orders the garbage collections.
+//! The backup coordinator: the live broker with the lowest id takes the backups, lets them expire,
+//! and orders the garbage collections.
 //!
-//! Two brokers may briefly both do that. It is harmless: each writes an incremental series of its own, and garbage stays garbage.
+//! Two brokers may briefly both do that. It is harmless: each writes an incremental series of its
+//! own, and garbage stays garbage.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -27,10 +29,12 @@ use super::{REQUESTS_MAX, compute, retention_defaults, store_failed};
 use crate::Broker;
 use crate::logs::remote::bucket::Bucket;
 
-/// The time after which a new incremental series begins. The last backup of each incremental series is kept.
+/// The time after which a new incremental series begins. The last backup of each incremental series
+/// is kept.
 const SERIES_DURATION: Duration = Duration::from_secs(3_600);
 
-/// The number of intervals that an incremental series lasts at least. Each new incremental series uploads all incremental segments again.
+/// The number of intervals that an incremental series lasts at least. Each new incremental series
+/// uploads all incremental segments again.
 const SERIES_INTERVALS_MIN: u32 = 10;
 
 /// The number of attempts after which an inconsistent backup is written.
@@ -39,7 +43,8 @@ const ATTEMPTS: usize = 3;
 /// The pause between two attempts.
 const ATTEMPT_PAUSE: Duration = Duration::from_secs(1);
 
-/// The longest interval between garbage collections while a partition is damaged. They find the objects that an operator has put back.
+/// The longest interval between garbage collections while a partition is damaged. They find the
+/// objects that an operator has put back.
 const DAMAGE_GC_INTERVAL: Duration = Duration::from_secs(300);
 
 /// The state of a broker while it is the backup coordinator.
@@ -54,15 +59,16 @@ pub(super) struct BackupCoordinator {
     /// The number of the next garbage collection.
     gc_number: u64,
     collections: mpsc::UnboundedSender<CollectionRequest>,
-    /// Closed once the last garbage collection has ended. Dropping it cancels that garbage collection.
+    /// Closed once the last garbage collection has ended. Dropping it cancels that garbage
+    /// collection.
     collecting: Option<oneshot::Sender<()>>,
 }
 
 /// The last backup of this backup coordinator.
 struct Written {
     name: BackupName,
-    /// The image from before its snapshot. That of its backup generation may have remote segments which the backup does not count yet, such as the copy that has
-    /// replaced a damaged one.
+    /// The image from before its snapshot. That of its backup generation may have remote segments
+    /// which the backup does not count yet, such as the copy that has replaced a damaged one.
     image: Arc<Image>,
     /// The result of the probe that has preceded it.
     probed: Option<Responses>,
@@ -120,7 +126,8 @@ impl BackupCoordinator {
         if now >= self.next_generation {
             Box::pin(self.back_up(&mut *series.lock().await, listing)).await?;
             self.next_generation = now + config.remote.backup_interval;
-            // The listing lacks the new backup. So the previous one stays for another backup generation, until all brokers know the new one.
+            // The listing lacks the new backup. So the previous one stays for another backup
+            // generation, until all brokers know the new one.
             self.expire(listing).await;
         }
         Ok(())
@@ -152,7 +159,8 @@ impl BackupCoordinator {
         self.gc_number += 1;
     }
 
-    /// Returns the time after which an incremental series ends. Its incremental segments must not keep deleted records much longer than backups do.
+    /// Returns the time after which an incremental series ends. Its incremental segments must not
+    /// keep deleted records much longer than backups do.
     fn series_duration(&self) -> Duration {
         let config = self.broker.config();
         let shortest = config.remote.backup_interval.saturating_mul(SERIES_INTERVALS_MIN);
@@ -165,7 +173,8 @@ impl BackupCoordinator {
         series.began.elapsed() >= self.series_duration()
             // All its later backups would need the damaged incremental segment too.
             || image.remote().damage().objects().any(|key| key.starts_with(&prefix))
-            // Retention may now delete records early. The last backup of the incremental series keeps them.
+            // Retention may now delete records early. The last backup of the incremental series
+            // keeps them.
             || series.has_clock_jumped(self.broker.date())
     }
 
@@ -228,7 +237,8 @@ impl BackupCoordinator {
         }
     }
 
-    /// Reads the previous backup of this cluster. A damaged one must not prevent its successor, so it counts as none.
+    /// Reads the previous backup of this cluster. A damaged one must not prevent its successor, so
+    /// it counts as none.
     async fn previous(&self, listing: &Listing) -> Result<Option<Backup>, ApiError> {
         let image = self.broker.image();
         let last = self.written.as_ref().map(|last| &last.name);
@@ -245,7 +255,8 @@ impl BackupCoordinator {
         }
     }
 
-    /// Checks that the store has the incremental segments of this incremental series. All its later backups would name a missing one too, so a new incremental series begins.
+    /// Checks that the store has the incremental segments of this incremental series. All its later
+    /// backups would name a missing one too, so a new incremental series begins.
     async fn check_incremental_segments(
         &self,
         series: &mut IncrementalSeries,
@@ -308,7 +319,8 @@ impl BackupCoordinator {
         }
     }
 
-    /// Deletes some of the expired backups. Later backup generations delete the others, and retry those that fail.
+    /// Deletes some of the expired backups. Later backup generations delete the others, and retry
+    /// those that fail.
     async fn expire(&self, listing: &Listing) {
         let date = self.broker.peers.trusted_date();
         let keep = self.broker.config().remote.backup_keep;

@@ -1,4 +1,5 @@
-//! Backup generations and incremental series. Each backup and each garbage collection commits a backup generation, and thereby gets a fresh image.
+//! Backup generations and incremental series. Each backup and each garbage collection commits a
+//! backup generation, and thereby gets a fresh image.
 
 use std::sync::Arc;
 
@@ -28,7 +29,8 @@ pub(super) struct BackupGeneration {
     pub(super) image: Arc<Image>,
 }
 
-/// Consecutive backup generations of one backup coordinator. Their backups share incremental segments.
+/// Consecutive backup generations of one backup coordinator. Their backups share incremental
+/// segments.
 #[derive(Debug)]
 pub(super) struct IncrementalSeries {
     pub(super) id: Uuid,
@@ -59,7 +61,9 @@ impl IncrementalSeries {
         self.last.is_some()
     }
 
-    /// Commits the next backup generation. A backup generation of another incremental series ends this one, because a garbage collection in it may have deleted this one's incremental segments.
+    /// Commits the next backup generation. A backup generation of another incremental series ends
+    /// this one, because a garbage collection in it may have deleted this one's incremental
+    /// segments.
     pub(super) async fn next_generation(
         &mut self,
         broker: &Broker,

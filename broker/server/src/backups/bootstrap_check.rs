@@ -1,5 +1,5 @@
-//! The check that a node with empty directories does not create a cluster where one should be restored. Its supervisor may have started it
-//! after the loss of a volume.
+//! The check that a node with empty directories does not create a cluster where one should be
+//! restored. Its supervisor may have started it after the loss of a volume.
 
 use std::time::Duration;
 
@@ -22,8 +22,8 @@ pub(crate) enum EarlierData {
 }
 
 impl EarlierData {
-    /// Looks for such data. A store that fails does not keep a new cluster from starting: if it turns out to have backups, they are
-    /// foreign, and stay until an operator discards them.
+    /// Looks for such data. A store that fails does not keep a new cluster from starting: if it
+    /// turns out to have backups, they are foreign, and stay until an operator discards them.
     pub(crate) async fn find(platform: &Platform) -> Option<Self> {
         let store = platform.store.as_deref()?;
         let error = match timeout(LIMIT, Self::list(store)).await {

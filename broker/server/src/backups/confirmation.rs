@@ -1,6 +1,7 @@
 //! The rule that confirms a bucket: it has a backup of this cluster, and this broker may read it.
 //!
-//! Without the read, a missing permission would show only once the store has the last copy of some records.
+//! Without the read, a missing permission would show only once the store has the last copy of some
+//! records.
 
 use std::time::Duration;
 
@@ -41,7 +42,8 @@ impl ReadAccess {
                 }
                 *self = Self::Refused;
             }
-            // The backup has expired since the listing, or the store is away. The next check tries again.
+            // The backup has expired since the listing, or the store is away. The next check tries
+            // again.
             Err(_) => {}
         }
     }

@@ -1,16 +1,20 @@
-//! The garbage collection: checks that the store has all objects that are needed, and deletes the others. No other code deletes remote segments and incremental segments.
+//! The garbage collection: checks that the store has all objects that are needed, and deletes the
+//! others. No other code deletes remote segments and incremental segments.
 //!
 //! It runs beside the backups. Its steps must keep their order:
 //!
 //! 1. Read the backups. With the metadata, they tell which objects are needed.
-//! 2. List the remote segments and the incremental segments, page by page. Check the length of each one that is needed, and *scrub* some: read all their bytes.
-//!    The others are candidates for deletion.
+//! 2. List the remote segments and the incremental segments, page by page. Check the length of each
+//!    one that is needed, and *scrub* some: read all their bytes. The others are candidates for
+//!    deletion.
 //! 3. Report the damage, which is whatever is needed and has no intact object.
-//! 4. While the backup coordinator takes no backup, list the backups again, and read the new ones. A cluster that was restored meanwhile shows up
-//!    here before it needs an object.
-//! 5. Commit a backup generation, which ends all other incremental series. Its image comes after step 2, so it knows every leader and incremental series that has written
-//!    a candidate. Stop if a backup is foreign, or another incremental series has had a backup generation.
-//! 6. Delete the candidates that neither that image, nor a backup, nor the current incremental series needs.
+//! 4. While the backup coordinator takes no backup, list the backups again, and read the new ones.
+//!    A cluster that was restored meanwhile shows up here before it needs an object.
+//! 5. Commit a backup generation, which ends all other incremental series. Its image comes after
+//!    step 2, so it knows every leader and incremental series that has written a candidate. Stop if
+//!    a backup is foreign, or another incremental series has had a backup generation.
+//! 6. Delete the candidates that neither that image, nor a backup, nor the current incremental
+//!    series needs.
 //!
 //! Garbage stays garbage, so the last step may take any time. No step depends on a clock.
 
@@ -42,7 +46,8 @@ use crate::Broker;
 use crate::logs::remote::Remote;
 use crate::logs::remote::damage::{Integrity, ObjectName};
 
-/// The most objects that one garbage collection deletes. They take 10 MB; later garbage collections find the others.
+/// The most objects that one garbage collection deletes. They take 10 MB; later garbage collections
+/// find the others.
 const CANDIDATES_MAX: usize = 100_000;
 
 /// The number of attempts at steps 4 and 5. A backup would wait for a retry within them.
@@ -62,7 +67,8 @@ pub(super) struct GarbageCollection {
     pub(super) number: u64,
 }
 
-/// A garbage collection, and a channel that its backup coordinator closes to cancel it. The garbage collection closes it when it has ended.
+/// A garbage collection, and a channel that its backup coordinator closes to cancel it. The garbage
+/// collection closes it when it has ended.
 pub(super) type CollectionRequest = (GarbageCollection, oneshot::Receiver<()>);
 
 /// The result of steps 1 and 2.
@@ -75,7 +81,8 @@ struct MarkResult {
     candidates: Vec<ObjectName>,
 }
 
-/// Returns the number of whole intervals since 1970. A garbage collection is due when it changes, so that restarts do not put it off.
+/// Returns the number of whole intervals since 1970. A garbage collection is due when it changes,
+/// so that restarts do not put it off.
 pub(super) fn interval_number(date: TimestampMs, interval: Duration) -> u64 {
     let interval_ms = u64::try_from(interval.as_millis()).unwrap_or(u64::MAX).max(1);
     date.get().unsigned_abs() / interval_ms
@@ -157,7 +164,8 @@ impl GarbageCollection {
         Ok(survey)
     }
 
-    /// Reads an object if it is this garbage collection's turn, or if it was damaged: an operator may have put it back.
+    /// Reads an object if it is this garbage collection's turn, or if it was damaged: an operator
+    /// may have put it back.
     async fn passes_scrub(
         &self,
         broker: &Broker,
@@ -197,7 +205,8 @@ impl GarbageCollection {
     ) -> Result<BackupGeneration, ApiError> {
         let mut series = self.series.lock().await;
         if !series.has_generations() {
-            // Only a gap between two backup generations of this incremental series shows that another one has had a backup generation.
+            // Only a gap between two backup generations of this incremental series shows that
+            // another one has had a backup generation.
             series.next_generation(broker).await?;
         }
         let listing = Listing::fetch(&*remote.bucket).await?;
@@ -219,7 +228,8 @@ impl GarbageCollection {
     }
 }
 
-/// Returns the remote segments and the incremental segments in a page, with their lengths. Objects with other names are never garbage.
+/// Returns the remote segments and the incremental segments in a page, with their lengths. Objects
+/// with other names are never garbage.
 fn parse(page: &[Object]) -> Vec<(ObjectName, u64)> {
     page.iter().filter_map(|object| Some((ObjectName::parse(&object.key)?, object.bytes))).collect()
 }
@@ -243,7 +253,8 @@ impl MarkResult {
         }
     }
 
-    /// Returns the differences from the damage that was known when the garbage collection began. Later reports of leaders stand.
+    /// Returns the differences from the damage that was known when the garbage collection began.
+    /// Later reports of leaders stand.
     fn findings(&self, known: &Damage) -> ReportDamage {
         let mut report = ReportDamage::default();
         report.found.extend(
@@ -294,7 +305,8 @@ impl MarkResult {
     }
 }
 
-/// Deletes objects. It gives up if the store deletes none of a group; the next garbage collection finds the rest again.
+/// Deletes objects. It gives up if the store deletes none of a group; the next garbage collection
+/// finds the rest again.
 async fn delete(store: &dyn Store, garbage: &[ObjectName]) -> Result<(), ApiError> {
     let mut objects = 0;
     for group in garbage.chunks(REQUESTS_MAX) {

@@ -15,10 +15,12 @@ use super::{compute, store_failed};
 use crate::Broker;
 use crate::logs::remote::bucket::Bucket;
 
-/// The number of recent backups that are kept, so that an operator has the time to restore one on each node of a second cluster.
+/// The number of recent backups that are kept, so that an operator has the time to restore one on
+/// each node of a second cluster.
 const RECENT: usize = 15;
 
-/// The most backups that are kept: those of four months. The metadata remembers more incremental series, so an own backup does not become foreign.
+/// The most backups that are kept: those of four months. The metadata remembers more incremental
+/// series, so an own backup does not become foreign.
 const KEPT_MAX: usize = 3_000;
 
 /// The backups with their sizes, oldest first. Objects with other names are left out.
@@ -103,15 +105,17 @@ impl Listing {
         names
     }
 
-    /// Returns whether a backup is there, and none has a later backup generation. After a later one, this cluster must show that it is alive:
-    /// a copy of its disks takes all earlier backups for its own.
+    /// Returns whether a backup is there, and none has a later backup generation. After a later
+    /// one, this cluster must show that it is alive: a copy of its disks takes all earlier backups
+    /// for its own.
     pub(super) fn ends_with(&self, name: &BackupName) -> bool {
         self.0.contains_key(name)
             && self.0.keys().all(|other| other.backup_generation <= name.backup_generation)
     }
 
-    /// Returns whether a backup may be written. It declares the bucket to be the right one, so a cluster that has remote segments must already
-    /// have a backup there. That of a copy of its disks counts too: the copy may have expired the others, and must stop collecting garbage.
+    /// Returns whether a backup may be written. It declares the bucket to be the right one, so a
+    /// cluster that has remote segments must already have a backup there. That of a copy of its
+    /// disks counts too: the copy may have expired the others, and must stop collecting garbage.
     pub(super) fn allows_backup(&self, image: &Image) -> bool {
         self.has_own(image.remote())
             || self.0.keys().any(|name| image.cluster_id() == Some(&name.cluster_id))
@@ -123,10 +127,13 @@ impl Listing {
         self.has_own(remote) && self.foreign(remote).is_empty()
     }
 
-    /// Returns the own backups that are no longer kept. `date` is `None` while the clock cannot be trusted.
+    /// Returns the own backups that are no longer kept. `date` is `None` while the clock cannot be
+    /// trusted.
     ///
-    /// The newest one and the newest consistent one always stay. For `keep`, so do the [`RECENT`] ones, and the last consistent one of
-    /// each incremental series. That one also stays until `series_min` later incremental series have ended, which takes as long whatever the clock says.
+    /// The newest one and the newest consistent one always stay. For `keep`, so do the [`RECENT`]
+    /// ones, and the last consistent one of each incremental series. That one also stays until
+    /// `series_min` later incremental series have ended, which takes as long whatever the clock
+    /// says.
     pub(super) fn expired(
         &self,
         remote: &Remote,
@@ -191,7 +198,8 @@ mod tests {
         Listing::of(&Vec::from_iter(backup_generations.iter().map(object)))
     }
 
-    /// Returns an image in which incremental series n has ended with backup generation 10 n, after n seconds.
+    /// Returns an image in which incremental series n has ended with backup generation 10 n, after
+    /// n seconds.
     fn with_series(count: u32) -> Image {
         let record = |n: u32| BackupRecord {
             series: Uuid::from_u128(n.into()),

@@ -1,4 +1,5 @@
-//! Backups in the object store, and the garbage collection, which deletes the remote segments that nothing needs (docs/decisions/tiered-storage.md).
+//! Backups in the object store, and the garbage collection, which deletes the remote segments that
+//! nothing needs (docs/decisions/tiered-storage.md).
 //!
 //! | module | subject |
 //! |---|---|
@@ -57,7 +58,8 @@ const REQUESTS_MAX: usize = 16;
 /// A broker's knowledge of the backups.
 #[derive(Debug, Default)]
 pub(crate) struct Backups {
-    /// The last time at which the newest consistent backup was up to date. Only the backup coordinator knows it.
+    /// The last time at which the newest consistent backup was up to date. Only the backup
+    /// coordinator knows it.
     current_at: Mutex<Option<TimestampMs>>,
     /// The number of foreign backups in the last listing.
     foreign: AtomicUsize,

@@ -1,4 +1,5 @@
-//! The objects that some backups need. Their memory grows with the epoch ranges and the incremental segments, not with the remote segments.
+//! The objects that some backups need. Their memory grows with the epoch ranges and the incremental
+//! segments, not with the remote segments.
 
 use std::collections::BTreeSet;
 

@@ -13,7 +13,8 @@ use crate::logs::remote::bucket::Bucket;
 const PREFIX: &str = "probes/";
 const CONTENT: &[u8] = b"sapwood doctor wrote this object. You may delete it.\n";
 
-/// The time for all steps. A request to a store may take minutes, and the client would not wait for that.
+/// The time for all steps. A request to a store may take minutes, and the client would not wait for
+/// that.
 const LIMIT: Duration = Duration::from_secs(10);
 
 /// Returns a message for each step that has failed.

@@ -1,7 +1,9 @@
-//! A broker's part in a backup: it notes a *snapshot* through its logs, and then writes their incremental segments.
+//! A broker's part in a backup: it notes a *snapshot* through its logs, and then writes their
+//! incremental segments.
 //!
-//! A snapshot is consistent if no transaction commits while it is noted. The backup coordinator begins each [`Step`] only after all brokers have ended
-//! the previous one. Delaying the commits makes that likely, but only the comparison in [`Step::Compare`] makes it safe.
+//! A snapshot is consistent if no transaction commits while it is noted. The backup coordinator
+//! begins each [`Step`] only after all brokers have ended the previous one. Delaying the commits
+//! makes that likely, but only the comparison in [`Step::Compare`] makes it safe.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -26,17 +28,20 @@ use crate::logs::remote::bucket::Bucket;
 use crate::logs::remote::incremental_segments::{IncrementalSegments, LogSnapshot};
 use crate::logs::remote::upload::is_uploaded;
 
-/// The time after which the snapshot of a silent backup coordinator is dropped, with the segments that it keeps alive.
+/// The time after which the snapshot of a silent backup coordinator is dropped, with the segments
+/// that it keeps alive.
 const ABANDONED_AFTER: Duration = Duration::from_secs(30);
 
 /// The steps of a backup, in their order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Step {
-    /// Returns a number that stays the same while no log changes. An idle cluster needs no further step.
+    /// Returns a number that stays the same while no log changes. An idle cluster needs no further
+    /// step.
     Probe,
     /// Delays new commits, and waits for those that are writing their markers.
     Hold,
-    /// Notes the offsets of groups. They precede the records, so a restored group may repeat records, but skips none.
+    /// Notes the offsets of groups. They precede the records, so a restored group may repeat
+    /// records, but skips none.
     Offsets,
     /// Notes the ends of the logs.
     Ends,
@@ -218,8 +223,9 @@ async fn report(
     compute(broker, encode).await
 }
 
-/// Returns the new partitions whose first leader is this broker, and which it had not opened at the snapshot. They were empty then. Without
-/// them, a client that keeps creating topics would make every backup inconsistent.
+/// Returns the new partitions whose first leader is this broker, and which it had not opened at the
+/// snapshot. They were empty then. Without them, a client that keeps creating topics would make
+/// every backup inconsistent.
 fn unopened(broker: &Broker, earlier: &Image, image: &Image, hosted: &Topics) -> Vec<LogBackup> {
     let mut logs = Vec::new();
     for topic in image.topics().iter().filter(|topic| topic.name.as_str() != TopicName::SCHEMAS) {

@@ -12,7 +12,8 @@ use crate::Broker;
 const WAITING_REMOTE_SEGMENTS_MAX: i64 = 2;
 
 impl Broker {
-    /// Describes this broker's store, if it has one or needs one. Blocks, but sends no request to the store.
+    /// Describes this broker's store, if it has one or needs one. Blocks, but sends no request to
+    /// the store.
     pub fn describe_store(&self) -> Option<StoreState> {
         let Some(bucket) = bucket_of(self) else {
             return self

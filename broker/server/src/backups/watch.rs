@@ -1,4 +1,5 @@
-//! The task that checks that this broker has the right bucket. On the backup coordinator, it also does the backup coordinator's work.
+//! The task that checks that this broker has the right bucket. On the backup coordinator, it also
+//! does the backup coordinator's work.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -22,7 +23,8 @@ use crate::logs::remote::bucket::Bucket;
 /// The longest time between two listings.
 const INTERVAL: Duration = Duration::from_secs(60);
 
-/// The delay while the bucket is unconfirmed or the backup coordinator fails. It grows by a quarter each time.
+/// The delay while the bucket is unconfirmed or the backup coordinator fails. It grows by a quarter
+/// each time.
 const RETRY_MIN: Duration = Duration::from_millis(100);
 const RETRY_MAX: Duration = Duration::from_secs(10);
 

@@ -1,5 +1,6 @@
-//! The lag of groups as a time. A leader knows when its records were written and when they expire. A coordinator adds what it has seen
-//! of each group over time; that memory is soft, and a new coordinator starts from the times of the last commits.
+//! The lag of groups as a time. A leader knows when its records were written and when they expire.
+//! A coordinator adds what it has seen of each group over time; that memory is soft, and a new
+//! coordinator starts from the times of the last commits.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
@@ -21,7 +22,8 @@ const LEADERS_WAIT: Duration = Duration::from_secs(2);
 const PACE_WINDOW_MS: i64 = 60_000;
 /// The minimum time between two samples of the lag, and thus the shortest measurement.
 const SAMPLE_MS: i64 = 2_000;
-/// The time for which a group that is missing from the lists is remembered. Its coordinator may only have been slow.
+/// The time for which a group that is missing from the lists is remembered. Its coordinator may
+/// only have been slow.
 const MEMORY_MS: i64 = 300_000;
 /// The time for which a group must have been active to be more than an experiment.
 const BRIEF_MS: i64 = 45_000;
@@ -29,8 +31,9 @@ const BRIEF_MS: i64 = 45_000;
 const ACTIVE_MS: i64 = 600_000;
 
 impl Broker {
-    /// Returns the groups that this broker coordinates, with their lag in each partition whose leader responds within `wait`.
-    /// Each call is a sample for the pace of the groups, and reports the records that they have lost since the last one.
+    /// Returns the groups that this broker coordinates, with their lag in each partition whose
+    /// leader responds within `wait`. Each call is a sample for the pace of the groups, and reports
+    /// the records that they have lost since the last one.
     pub fn groups_with_lag(self: &Arc<Self>, wait: Duration) -> BoxFuture<'_, Vec<Group>> {
         Box::pin(async move {
             let mut groups = positions::describe(self, self.list_sampled_groups().await).await;
@@ -55,7 +58,8 @@ impl Broker {
         self.coordinators.backlogs.lock().fill(groups, now, report_loss);
     }
 
-    /// Returns the backlogs of the groups that this broker coordinates. Concurrent requests share one measurement.
+    /// Returns the backlogs of the groups that this broker coordinates. Concurrent requests share
+    /// one measurement.
     pub(crate) async fn backlogs(self: &Arc<Self>) -> Vec<Backlog> {
         let broker = Arc::clone(self);
         let measure = || async move {
@@ -169,13 +173,14 @@ impl Backlogs {
         }
     }
 
-    /// Sets the backlogs of the groups, and removes their uncommitted positions. `report_loss` gets a group, a topic and the number of
-    /// records that it has just lost there.
+    /// Sets the backlogs of the groups, and removes their uncommitted positions. `report_loss` gets
+    /// a group, a topic and the number of records that it has just lost there.
     fn fill(&mut self, groups: &mut [Group], now: i64, mut report_loss: impl FnMut(&Backlog, i64)) {
         for group in groups {
             let memory = self.groups.entry(group.id.to_string()).or_default();
             memory.record_activity(group, now);
-            // A rebalance hides the assignments, but does not end the wait of a group without offsets.
+            // A rebalance hides the assignments, but does not end the wait of a group without
+            // offsets.
             let is_between_assignments =
                 group.positions.is_empty() && now - memory.active_at < MEMORY_MS;
             if group.has_all_positions && !is_between_assignments {
@@ -190,7 +195,8 @@ impl Backlogs {
 
 impl GroupHistory {
     fn record_activity(&mut self, group: &mut Group, now: i64) {
-        // Without the time of a last progress, which a share group does not store, this coordinator counts from its first sample.
+        // Without the time of a last progress, which a share group does not store, this coordinator
+        // counts from its first sample.
         let is_new_share = group.is_share() && self.topics.is_empty();
         for position in
             group.positions.iter_mut().filter(|position| is_new_share || !position.is_committed)
@@ -233,7 +239,8 @@ impl GroupHistory {
                 is_brief: self.began_at.is_some_and(|at| self.active_at - at < BRIEF_MS),
                 is_unassigned: !group.assigned_topics.is_empty()
                     && !group.assigned_topics.contains(name),
-                // Members that have read all remaining records may not commit until the next one arrives.
+                // Members that have read all remaining records may not commit until the next one
+                // arrives.
                 is_in_gap: backlog.is_in_gap && (group.members == 0 || backlog.age_ms.is_some()),
                 ..backlog
             };
@@ -247,7 +254,8 @@ impl GroupHistory {
 }
 
 impl PartitionHistory {
-    /// Takes a sample of a position whose leader has answered. Returns the number of records that were deleted unread since the last one.
+    /// Takes a sample of a position whose leader has answered. Returns the number of records that
+    /// were deleted unread since the last one.
     fn update(
         &mut self,
         at: &Position,
@@ -262,7 +270,8 @@ impl PartitionHistory {
         };
         let progress = (at.next(), at.finished);
         let before = Some(*self).filter(|before| before.progress == progress);
-        // The end of a transaction ends the wait for it, although an aborted one leaves nothing to commit.
+        // The end of a transaction ends the wait for it, although an aborted one leaves nothing to
+        // commit.
         let blocker = at.blocker();
         let since = before.filter(|it| it.blocker == blocker).and_then(|it| it.waiting_since);
         let end = Offset(start.max(at.committed).get() + lag);
@@ -282,8 +291,8 @@ impl PartitionHistory {
 }
 
 impl TopicHistory {
-    /// Returns the backlog, without the facts of its group. Returns `None` unless the leaders of all partitions have answered, and
-    /// the group has an offset or something to commit.
+    /// Returns the backlog, without the facts of its group. Returns `None` unless the leaders of
+    /// all partitions have answered, and the group has an offset or something to commit.
     fn update(&mut self, positions: &[Position], now: i64) -> Option<Backlog> {
         let mut known = positions
             .iter()
@@ -296,7 +305,8 @@ impl TopicHistory {
             (at.partition, at.first_end.unwrap_or(Offset(start.get() + lag)))
         });
         self.first_ends = first_ends.collect();
-        // Members may have begun at the end. They have something to commit only once a record has arrived after them.
+        // Members may have begun at the end. They have something to commit only once a record has
+        // arrived after them.
         known.retain(|(at, .., unread_range)| {
             at.is_committed || (at.first_end.is_some() && unread_range.first.is_some())
         });
@@ -360,7 +370,8 @@ impl TopicHistory {
     }
 }
 
-/// Returns the time until retention deletes an unread record of a topic. The oldest one has this age.
+/// Returns the time until retention deletes an unread record of a topic. The oldest one has this
+/// age.
 fn expires_ms(positions: &[Position], age_ms: i64) -> Option<i64> {
     // Members that never commit may well have read the oldest records.
     let firsts = || {

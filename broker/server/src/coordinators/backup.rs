@@ -26,7 +26,8 @@ impl Broker {
     }
 }
 
-/// Returns an empty backup and the records of each loaded coordinator. Only `select` runs under its lock.
+/// Returns an empty backup and the records of each loaded coordinator. Only `select` runs under its
+/// lock.
 fn copy<M: PartitionMachine + 'static>(
     coordinators: &CoordinatorMap<M>,
     select: fn(&M) -> Vec<M::Record>,

@@ -1,6 +1,8 @@
-//! The transaction coordinators' part in a backup, which is consistent only if no transaction commits while it is noted.
+//! The transaction coordinators' part in a backup, which is consistent only if no transaction
+//! commits while it is noted.
 //!
-//! A hold delays commits, which makes that likely. Only the comparison of two [`QuiescentState`]s makes it safe.
+//! A hold delays commits, which makes that likely. Only the comparison of two [`QuiescentState`]s
+//! makes it safe.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Weak};
@@ -93,7 +95,8 @@ impl Drop for GateGuard {
 }
 
 impl Broker {
-    /// Delays new commits, and waits until the earlier ones have written their markers. Both end after [`HOLD_MAX`].
+    /// Delays new commits, and waits until the earlier ones have written their markers. Both end
+    /// after [`HOLD_MAX`].
     pub(crate) async fn hold_commits(self: &Arc<Self>) -> CommitHold {
         let closure = self.coordinators.commit_gate.close();
         let transactions = Arc::clone(&self.coordinators.transactions);
@@ -125,7 +128,8 @@ impl QuiescentState {
     }
 }
 
-/// Waits until no loaded coordinator has a commit under way. One that had none may still get one that has just passed the gate.
+/// Waits until no loaded coordinator has a commit under way. One that had none may still get one
+/// that has just passed the gate.
 async fn drain(transactions: &Transactions) {
     let mut steps = transactions.changed.subscribe();
     let is_committing =

@@ -1,7 +1,8 @@
-//! The shares that tenants hold of the headroom for group configurations (docs/decisions/abandoned-state.md).
+//! The shares that tenants hold of the headroom for group configurations
+//! (docs/decisions/abandoned-state.md).
 //!
-//! The controller limits the total, but the metadata names no owner. So each broker counts what a tenant has added through it, and lets
-//! the tenant hold only as much as is still free.
+//! The controller limits the total, but the metadata names no owner. So each broker counts what a
+//! tenant has added through it, and lets the tenant hold only as much as is still free.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -27,8 +28,9 @@ pub(crate) struct ConfigShares(Mutex<BTreeMap<Tenant, Arc<AsyncMutex<usize>>>>);
 pub(crate) struct ConfigShare(OwnedMutexGuard<usize>);
 
 impl ConfigShares {
-    /// Refuses the changes of groups for which the tenant has no headroom. The caller keeps the share until the controller has answered.
-    /// The tenant's next request waits for that, so that it sees what this one has added.
+    /// Refuses the changes of groups for which the tenant has no headroom. The caller keeps the
+    /// share until the controller has answered. The tenant's next request waits for that, so that
+    /// it sees what this one has added.
     pub(crate) async fn admit<T>(
         &self,
         broker: &Broker,
@@ -64,7 +66,8 @@ impl ConfigShares {
 }
 
 impl ConfigShare {
-    /// Adds the growth of a group by these keys and values. Fails with POLICY_VIOLATION if the tenant has no headroom for it.
+    /// Adds the growth of a group by these keys and values. Fails with POLICY_VIOLATION if the
+    /// tenant has no headroom for it.
     fn grow<'a>(
         &mut self,
         configs: &Configs,

@@ -1,8 +1,10 @@
-//! The coordinators of one kind on this broker: one for each partition of their internal topic that the broker leads.
+//! The coordinators of one kind on this broker: one for each partition of their internal topic that
+//! the broker leads.
 //!
-//! The logic of a coordinator is in [`coordinator`](engine::coordinator). This module drives it: it owns the
-//! lock, the task that runs when the partition has acknowledged more records or a timer has expired, and the channels
-//! for the replies. A request locks the coordinator first, then its partition; never the other way round.
+//! The logic of a coordinator is in [`coordinator`](engine::coordinator). This module drives it: it
+//! owns the lock, the task that runs when the partition has acknowledged more records or a timer
+//! has expired, and the channels for the replies. A request locks the coordinator first, then its
+//! partition; never the other way round.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -48,7 +50,8 @@ pub struct CoordinatorMap<M: PartitionMachine> {
     /// Provides the metadata image, to check which topics exist.
     controller: Arc<RaftHost>,
     coordinators: RwLock<BTreeMap<PartitionIndex, Arc<RunningCoordinator<M>>>>,
-    /// Incremented after each step of a coordinator, which may have become available, or may no longer be.
+    /// Incremented after each step of a coordinator, which may have become available, or may no
+    /// longer be.
     pub(super) changed: watch::Sender<u64>,
     next_ticket: AtomicU64,
     /// Receives the messages that are not replies.
@@ -82,7 +85,8 @@ pub(super) struct RunningCoordinator<M: PartitionMachine> {
     inbox: Mutex<Vec<M::Input>>,
     is_unloaded: AtomicBool,
     outbox: mpsc::UnboundedSender<Outgoing<M::Output>>,
-    /// Notified when the partition has acknowledged more records, or the coordinator's next step may have changed.
+    /// Notified when the partition has acknowledged more records, or the coordinator's next step
+    /// may have changed.
     notify: Notify,
 }
 
@@ -90,7 +94,8 @@ pub(super) struct RunningCoordinator<M: PartitionMachine> {
 struct State<M: PartitionMachine> {
     term: CoordinatorTerm<M>,
     reply_senders: BTreeMap<Ticket, oneshot::Sender<M::Output>>,
-    /// The offset that the coordinator is waiting to have acknowledged, and the id of the waker that it has parked on the partition.
+    /// The offset that the coordinator is waiting to have acknowledged, and the id of the waker
+    /// that it has parked on the partition.
     watched: Option<(Offset, WaiterId)>,
 }
 
@@ -176,7 +181,8 @@ impl<M: PartitionMachine + 'static> CoordinatorMap<M> {
         drop(available.await.expect("self holds the sender"));
     }
 
-    /// Sends a request to a coordinator. The reply comes once it is safe to send, and is an error if the coordinator is missing.
+    /// Sends a request to a coordinator. The reply comes once it is safe to send, and is an error
+    /// if the coordinator is missing.
     pub(super) fn call_at(
         &self,
         coordinator: Option<Arc<RunningCoordinator<M>>>,
@@ -185,7 +191,8 @@ impl<M: PartitionMachine + 'static> CoordinatorMap<M> {
         self.call_if(coordinator, input, |_, _| true)
     }
 
-    /// Like [`Self::call_at`], but first lets `has_headroom` charge the request, under the same lock. Clients retry a request without headroom.
+    /// Like [`Self::call_at`], but first lets `has_headroom` charge the request, under the same
+    /// lock. Clients retry a request without headroom.
     pub(super) fn call_if(
         &self,
         coordinator: Option<Arc<RunningCoordinator<M>>>,
@@ -212,8 +219,9 @@ impl<M: PartitionMachine + 'static> CoordinatorMap<M> {
         receiver
     }
 
-    /// Tells the coordinators of the topics that were deleted from the cluster, or have returned from the trash. This includes topics
-    /// that had no replica here, but not topics that have only moved to other brokers.
+    /// Tells the coordinators of the topics that were deleted from the cluster, or have returned
+    /// from the trash. This includes topics that had no replica here, but not topics that have only
+    /// moved to other brokers.
     pub(crate) fn follow_topics(&self, moves: &[TopicMove], deleted: &[TopicName]) {
         if !(moves.is_empty() && deleted.is_empty()) {
             for coordinator in self.all().iter() {
@@ -333,7 +341,8 @@ impl<M: PartitionMachine + 'static> RunningCoordinator<M> {
         self.hosted.monitor().lock(&self.state, max_wait)
     }
 
-    /// Adds both notifications to the inbox at once, because the deletion alone would drop the offsets that are to move.
+    /// Adds both notifications to the inbox at once, because the deletion alone would drop the
+    /// offsets that are to move.
     fn follow_topics(&self, moves: &[TopicMove], deleted: &[TopicName]) {
         let moved = (!moves.is_empty()).then(|| M::topics_moved(moves.to_vec()));
         let deleted = (!deleted.is_empty()).then(|| M::topics_deleted(deleted.to_vec()));
@@ -390,7 +399,8 @@ impl<M: PartitionMachine + 'static> RunningCoordinator<M> {
         inspect(&self.lock_with(LockTimeout::Brief)?.term)
     }
 
-    /// Returns the ids whose footprints may have changed. A coordinator that is stuck keeps them for the next call.
+    /// Returns the ids whose footprints may have changed. A coordinator that is stuck keeps them
+    /// for the next call.
     pub(super) fn take_resized(&self) -> Vec<Arc<str>> {
         let state = self.lock_with(LockTimeout::Brief);
         state.map(|mut state| state.term.take_resized()).unwrap_or_default()
@@ -444,7 +454,8 @@ impl<M: PartitionMachine + 'static> RunningCoordinator<M> {
         }
         let result = act(now, &mut state.term, partition.as_deref_mut(), &mut outputs);
         if let (Some(end), Some(partition)) = (state.term.waits_for(), &mut partition) {
-            // Register the waker again if it fired early, for example because too few replicas were in sync. More may join later.
+            // Register the waker again if it fired early, for example because too few replicas were
+            // in sync. More may join later.
             let is_watched =
                 |(up_to, parked): (Offset, _)| up_to >= end && partition.has_parked(parked);
             if !state.watched.is_some_and(is_watched) {
@@ -456,7 +467,8 @@ impl<M: PartitionMachine + 'static> RunningCoordinator<M> {
             .as_ref()
             .is_some_and(|it| it.log().durable_offset() < it.log().end_offset())
         {
-            // No request waits for the records that a timer writes, such as the tombstones of expired ids.
+            // No request waits for the records that a timer writes, such as the tombstones of
+            // expired ids.
             self.flush_queue.note(&self.hosted);
         }
         drop(partition);

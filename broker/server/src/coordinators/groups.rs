@@ -42,7 +42,8 @@ impl Groups {
         self.all().into_iter().map(send).collect()
     }
 
-    /// Asks the group coordinator in this partition to commit or abort the offsets that a transaction has staged there.
+    /// Asks the group coordinator in this partition to commit or abort the offsets that a
+    /// transaction has staged there.
     pub(crate) fn end_staged(
         &self,
         partition: PartitionIndex,
@@ -56,7 +57,8 @@ impl Groups {
 }
 
 impl Broker {
-    /// Like [`Groups::call`], for a client. Its tenant pays for the growth of the group, and gets an error that clients retry if it cannot.
+    /// Like [`Groups::call`], for a client. Its tenant pays for the growth of the group, and gets
+    /// an error that clients retry if it cannot.
     pub(crate) fn call_group<A: TypedRequest>(
         &self,
         tenant: &Tenant,

@@ -1,7 +1,7 @@
 //! Samples the lag of groups in the background, with a fixed budget for each tick.
 //!
-//! The groups take turns. Those without members or commits have a small budget of their own, so that
-//! any number of them costs little, and does not delay the others.
+//! The groups take turns. Those without members or commits have a small budget of their own, so
+//! that any number of them costs little, and does not delay the others.
 
 use std::sync::Arc;
 use std::time::Duration;

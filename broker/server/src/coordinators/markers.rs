@@ -1,13 +1,14 @@
 //! Markers: tell the partitions of a transaction how it has ended.
 //!
-//! The coordinator sends the markers once its decision is on disk. This task resends them until each partition's leader has written its
-//! marker to all replicas, even if leaders change, and then reports to the coordinator. If the coordinator moves to another broker, that
-//! broker starts over.
+//! The coordinator sends the markers once its decision is on disk. This task resends them until
+//! each partition's leader has written its marker to all replicas, even if leaders change, and then
+//! reports to the coordinator. If the coordinator moves to another broker, that broker starts over.
 //!
-//! Each transactional id has one delivery at a time. Before `transaction.version` 2, a producer reuses its epoch for the next transaction,
-//! so a repeated marker would end that transaction.
+//! Each transactional id has one delivery at a time. Before `transaction.version` 2, a producer
+//! reuses its epoch for the next transaction, so a repeated marker would end that transaction.
 //!
-//! A topic in the trash cannot take a marker. Its [history](engine::metadata::History) keeps it instead, before the transaction completes.
+//! A topic in the trash cannot take a marker. Its [history](engine::metadata::History) keeps it
+//! instead, before the transaction completes.
 
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
@@ -113,7 +114,8 @@ async fn deliver(broker: &Broker, delivery: Delivery) {
     }
 }
 
-/// Sends the markers to each leader once. Returns the partitions that still need a marker, which excludes deleted partitions.
+/// Sends the markers to each leader once. Returns the partitions that still need a marker, which
+/// excludes deleted partitions.
 async fn write(
     broker: &Broker,
     coordinator_epoch: i32,

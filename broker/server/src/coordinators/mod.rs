@@ -52,7 +52,8 @@ pub(crate) struct Coordinators {
     pub(crate) transactions: Arc<Transactions>,
     pub(crate) share_states: Arc<ShareStates>,
     pub(crate) commit_gate: Arc<CommitGate>,
-    /// Receives the transaction markers that the coordinators send to partitions. The task that delivers them takes this receiver.
+    /// Receives the transaction markers that the coordinators send to partitions. The task that
+    /// delivers them takes this receiver.
     markers: Mutex<Option<Outbox<txn::Output>>>,
     pub(crate) producer_ids: ProducerIds,
     pub(crate) commit_waits: CommitWaits,
@@ -89,7 +90,8 @@ impl Coordinators {
         }
     }
 
-    /// Lets all coordinators notice that their leases have ended or returned, even without a request.
+    /// Lets all coordinators notice that their leases have ended or returned, even without a
+    /// request.
     pub(crate) fn check_leases(&self) {
         self.groups.wake_all();
         self.transactions.wake_all();
@@ -110,7 +112,8 @@ impl Coordinators {
     }
 }
 
-/// Starts the delivery of transaction markers, and the settling of reservations. Each coordinator starts its own task when it is loaded.
+/// Starts the delivery of transaction markers, and the settling of reservations. Each coordinator
+/// starts its own task when it is loaded.
 pub(crate) fn start(broker: &Arc<Broker>, tasks: &Tasks) {
     let outbox = broker.coordinators.markers.lock().take().expect("a broker starts once");
     tasks.vital("the delivery of transaction markers", markers::run(Arc::clone(broker), outbox));

@@ -14,7 +14,8 @@ use crate::Broker;
 use crate::logs::topic::sets_write_caching;
 
 impl Broker {
-    /// Returns the facts of all live brokers that respond within `wait`, regardless of any user's permissions.
+    /// Returns the facts of all live brokers that respond within `wait`, regardless of any user's
+    /// permissions.
     pub async fn pipeline_facts(self: &Arc<Self>, wait: Duration) -> PipelineFacts {
         let ask = |id: NodeId| async move {
             if id == self.node_id {
@@ -33,7 +34,8 @@ impl Broker {
         PipelineFacts { are_complete: reports.len() == asked, reports }
     }
 
-    /// Dates the changes of leaders for the rule about silent topics, and forgets old writers. Must be called every few seconds.
+    /// Dates the changes of leaders for the rule about silent topics, and forgets old writers. Must
+    /// be called every few seconds.
     pub fn review_writers(&self) {
         let now = self.platform.clock.instant();
         self.access.writers.review(&self.image(), now);

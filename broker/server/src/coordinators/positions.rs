@@ -19,8 +19,8 @@ use tokio::time::timeout;
 use super::groups::in_turn;
 use crate::Broker;
 
-/// The maximum time to wait for a coordinator. A coordinator responds only after its last write has been synced, and a hung disk
-/// must not block the page that would report the problem.
+/// The maximum time to wait for a coordinator. A coordinator responds only after its last write has
+/// been synced, and a hung disk must not block the page that would report the problem.
 pub const COORDINATOR_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The current state of a group.
@@ -50,7 +50,8 @@ impl Group {
         self.kind == "share"
     }
 
-    /// Returns the number of records that the group has yet to read, summed over the partitions whose lag is known.
+    /// Returns the number of records that the group has yet to read, summed over the partitions
+    /// whose lag is known.
     pub fn lag(&self) -> i64 {
         let uncommitted = self.backlogs.iter().map(|backlog| backlog.uncommitted_lag);
         self.positions.iter().filter_map(|position| position.lag).chain(uncommitted).sum()
@@ -71,13 +72,16 @@ pub struct Position {
     pub partition: PartitionIndex,
     /// The offset.
     pub committed: Offset,
-    /// False if a member owns the partition, but the group has no offset in it. The offset is then 0.
+    /// False if a member owns the partition, but the group has no offset in it. The offset is
+    /// then 0.
     pub(super) is_committed: bool,
-    /// The end of such a partition when the coordinator first saw its owner, who may have begun there.
+    /// The end of such a partition when the coordinator first saw its owner, who may have begun
+    /// there.
     pub(super) first_end: Option<Offset>,
     /// The number of later records that a share group has finished.
     pub(super) finished: i64,
-    /// The number of unfinished records after the committed offset; `None` unless the partition's leader has reported its extent.
+    /// The number of unfinished records after the committed offset; `None` unless the partition's
+    /// leader has reported its extent.
     pub lag: Option<i64>,
     /// The time of the commit, in milliseconds since 1970.
     pub(super) committed_at: i64,
@@ -87,7 +91,8 @@ pub struct Position {
 }
 
 impl Position {
-    /// Creates a position at a committed offset, without the facts that the partition's leader adds.
+    /// Creates a position at a committed offset, without the facts that the partition's leader
+    /// adds.
     pub(super) fn new(topic: TopicName, partition: PartitionIndex, committed: Offset) -> Self {
         Self {
             topic,
@@ -117,7 +122,8 @@ impl Position {
     }
 }
 
-/// Returns all groups of this broker, sorted by name. Groups whose coordinator is loading or does not respond in time are left out.
+/// Returns all groups of this broker, sorted by name. Groups whose coordinator is loading or does
+/// not respond in time are left out.
 pub(super) async fn list(broker: &Broker) -> Vec<ListedGroup> {
     let listed = broker.groups().call_all(&ListGroups::default()).into_iter();
     let listed = in_turn(listed.map(|reply| timeout(COORDINATOR_TIMEOUT, reply))).await;
@@ -127,7 +133,8 @@ pub(super) async fn list(broker: &Broker) -> Vec<ListedGroup> {
     listed
 }
 
-/// Returns these groups with their positions, without those that are gone, or whose coordinator does not respond in time.
+/// Returns these groups with their positions, without those that are gone, or whose coordinator
+/// does not respond in time.
 pub(super) async fn describe(broker: &Broker, listed: Vec<ListedGroup>) -> Vec<Group> {
     // Send all requests before waiting for a reply, so that they all wait for the same sync.
     let groups: Vec<_> = listed.into_iter().map(|listed| group(broker, listed)).collect();
@@ -141,7 +148,8 @@ pub(super) async fn describe(broker: &Broker, listed: Vec<ListedGroup>) -> Vec<G
     groups
 }
 
-/// Returns a group; `None` if it does not exist, or if its coordinator is gone or does not respond in time.
+/// Returns a group; `None` if it does not exist, or if its coordinator is gone or does not respond
+/// in time.
 fn group(
     broker: &Broker,
     listed: ListedGroup,
@@ -188,7 +196,8 @@ fn group(
     }
 }
 
-/// Adds the start offsets of a share group. It has none in a partition from which no member has fetched.
+/// Adds the start offsets of a share group. It has none in a partition from which no member has
+/// fetched.
 async fn add_starts(broker: &Broker, group: &mut Group, share: &ShareGroup) {
     let image = broker.image();
     let mut names = Vec::new();

@@ -1,4 +1,5 @@
-//! Producer ids: assigned from blocks that the controller allocates, so that most requests do not wait for it.
+//! Producer ids: assigned from blocks that the controller allocates, so that most requests do not
+//! wait for it.
 
 use std::sync::Arc;
 
@@ -21,7 +22,8 @@ impl ProducerIds {
         Self { controller, node_id, left: Mutex::new(None) }
     }
 
-    /// Returns an id that was never assigned before. Waits for the controller when the block is used up.
+    /// Returns an id that was never assigned before. Waits for the controller when the block is
+    /// used up.
     pub(crate) async fn next(&self, broker_epoch: i64) -> Result<ProducerId, ErrorCode> {
         let mut left = self.left.lock().await;
         let block = match left.take().filter(|block| block.count > 0) {
@@ -37,7 +39,8 @@ impl ProducerIds {
         let request = AllocateProducerIds { broker: self.node_id, broker_epoch };
         match self.controller.submit(request).await {
             Ok(Ok(block)) => Ok(block),
-            // The client retries. If an operator has removed this broker, the controller rejects its requests until it registers again.
+            // The client retries. If an operator has removed this broker, the controller rejects
+            // its requests until it registers again.
             Ok(Err(_)) | Err(_) => Err(ErrorCode::CoordinatorLoadInProgress),
         }
     }

@@ -1,9 +1,12 @@
-//! The reservations for groups and transactional ids. The tenant that has last made one of them grow pays for all of it.
+//! The reservations for groups and transactional ids. The tenant that has last made one of them
+//! grow pays for all of it.
 //!
-//! The coordinators know nothing of this, so their state is never evicted, and always loads. Only a request that would add to it is
-//! refused. The reservations are soft state: after a coordinator has moved, a group is inherited until it grows again.
+//! The coordinators know nothing of this, so their state is never evicted, and always loads. Only a
+//! request that would add to it is refused. The reservations are soft state: after a coordinator
+//! has moved, a group is inherited until it grows again.
 //!
-//! An id is measured again only after its reservation or its state has changed, so abandoned ids cost no time.
+//! An id is measured again only after its reservation or its state has changed, so abandoned ids
+//! cost no time.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -51,7 +54,8 @@ impl Reservations {
         }
     }
 
-    /// Has all ids measured again. A machine that was dropped or replaced no longer reports its changes.
+    /// Has all ids measured again. A machine that was dropped or replaced no longer reports its
+    /// changes.
     pub(super) fn mark_all_stale(&self) {
         self.is_stale.store(true, Ordering::Release);
     }
@@ -63,7 +67,8 @@ impl Reservations {
         }
     }
 
-    /// Charges the growth that a request for `id` may cause. Returns `false` if the request must be refused.
+    /// Charges the growth that a request for `id` may cause. Returns `false` if the request must be
+    /// refused.
     pub(super) fn grow(&self, id: &Arc<str>, more: usize, tenant: &Tenant) -> bool {
         if more == 0 {
             return true;
@@ -87,7 +92,8 @@ impl Reservations {
         fits
     }
 
-    /// Like [`Self::grow`], for state whose size is known, and which often shrinks again. Without a tenant, the last payer pays.
+    /// Like [`Self::grow`], for state whose size is known, and which often shrinks again. Without a
+    /// tenant, the last payer pays.
     pub(super) fn grow_to(&self, id: &Arc<str>, bytes: usize, tenant: Option<&Tenant>) -> bool {
         let known = self.by_id.lock().get(id).map(|it| (it.bytes(), it.memory_pool().clone()));
         let more = bytes.saturating_sub(known.as_ref().map_or(0, |(charged, _)| *charged));
@@ -95,7 +101,8 @@ impl Reservations {
         payer.is_none_or(|payer| self.grow(id, more, payer))
     }
 
-    /// Sets each reservation that may be wrong to the footprint of its id, and drops those of ids that are gone from this broker.
+    /// Sets each reservation that may be wrong to the footprint of its id, and drops those of ids
+    /// that are gone from this broker.
     async fn settle<M: PartitionMachine + 'static>(
         &self,
         coordinators: &CoordinatorMap<M>,

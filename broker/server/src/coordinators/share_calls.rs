@@ -16,13 +16,15 @@ use tokio::time::{Instant, timeout, timeout_at};
 use crate::Broker;
 use crate::peers::Lane;
 
-/// The first delay before a request is repeated. It doubles up to [`BACKOFF_MAX`]. New metadata ends it at once.
+/// The first delay before a request is repeated. It doubles up to [`BACKOFF_MAX`]. New metadata
+/// ends it at once.
 const BACKOFF_MIN: Duration = Duration::from_millis(10);
 const BACKOFF_MAX: Duration = Duration::from_secs(1);
 /// The maximum number of requests to share coordinators in flight for one request of a client.
 const IN_FLIGHT_MAX: usize = 256;
 
-/// Sends requests about partitions of a group to their share coordinators, and returns the replies in the same order.
+/// Sends requests about partitions of a group to their share coordinators, and returns the replies
+/// in the same order.
 pub(crate) async fn call_states(
     broker: &Broker,
     group: &str,
@@ -46,7 +48,8 @@ pub(crate) async fn call_states(
 }
 
 impl Broker {
-    /// Asks the share coordinators for the progress of a group in these partitions. Returns `None` unless all of them respond in time.
+    /// Asks the share coordinators for the progress of a group in these partitions. Returns `None`
+    /// unless all of them respond in time.
     pub(super) async fn share_progress(
         &self,
         group: &str,
@@ -99,7 +102,8 @@ async fn call(broker: &Broker, key: &Key, request: Request) -> Result<Reply, Err
             broker.call_share_coordinator(key.clone(), request).await
         }
         leader => {
-            // A connection that has gone silent must not hold up the members for a whole request timeout.
+            // A connection that has gone silent must not hold up the members for a whole request
+            // timeout.
             let limit = broker.config().queues.write_timeout + BACKOFF_MAX;
             timeout(limit, Box::pin(call_remote(broker, leader, key, request)))
                 .await

@@ -18,7 +18,8 @@ use crate::logs::hosted::HostedPartition;
 pub(crate) type ShareStates = CoordinatorMap<share::Coordinator>;
 
 impl Broker {
-    /// Sends a request to the coordinator of a share-partition on this broker. The reply comes once it is safe to send.
+    /// Sends a request to the coordinator of a share-partition on this broker. The reply comes once
+    /// it is safe to send.
     pub(crate) fn call_share_coordinator(
         &self,
         key: Key,
@@ -46,7 +47,8 @@ impl Broker {
         async move { answer(reply?).await }
     }
 
-    /// Writes a snapshot of each state of a coordinator, and deletes the records that precede them. Returns the end of the snapshots.
+    /// Writes a snapshot of each state of a coordinator, and deletes the records that precede them.
+    /// Returns the end of the snapshots.
     pub(crate) async fn prune_share_states(
         &self,
         index: PartitionIndex,
@@ -88,7 +90,8 @@ impl Broker {
         all.filter_map(|it| it.inspect(|_| Arc::clone(&it.hosted))).collect()
     }
 
-    /// Returns whether a share coordinator has a state of a topic that is gone for good. This visits all of its states.
+    /// Returns whether a share coordinator has a state of a topic that is gone for good. This
+    /// visits all of its states.
     pub(crate) fn has_share_orphans(&self, index: PartitionIndex) -> bool {
         let image = self.image();
         let coordinator = self.coordinators.share_states.at(index);

@@ -1,4 +1,5 @@
-//! Asks a transaction's coordinator, on any broker, to add partitions to the transaction or to verify that they are part of it (KIP-890).
+//! Asks a transaction's coordinator, on any broker, to add partitions to the transaction or to
+//! verify that they are part of it (KIP-890).
 
 use std::collections::BTreeSet;
 
@@ -23,8 +24,9 @@ use crate::scheduling::Tenant;
 const BROKER_VERSION: i16 = 4;
 
 impl Broker {
-    /// Makes sure that the transaction's coordinator has registered these partitions, so that it writes markers to them when the
-    /// transaction ends. `adds` is true if the producer relies on the brokers to add the partitions (`transaction.version` 2).
+    /// Makes sure that the transaction's coordinator has registered these partitions, so that it
+    /// writes markers to them when the transaction ends. `adds` is true if the producer relies on
+    /// the brokers to add the partitions (`transaction.version` 2).
     pub(crate) async fn add_or_verify_transaction(
         &self,
         tenant: &Tenant,
@@ -47,7 +49,8 @@ impl Broker {
             true => self.coordinators.transactions.call(asked).await,
             false => {
                 let request = to_request(&asked, adds);
-                // The response waits for the markers of the previous transaction, which its tenant can hold up.
+                // The response waits for the markers of the previous transaction, which its tenant
+                // can hold up.
                 let lane = Lane::Tenant(tenant.clone());
                 let call = self.peers.call_in_lane(
                     "transactions",
@@ -82,7 +85,8 @@ impl Broker {
         match missing {
             Ok(missing) if missing.is_empty() => Ok(()),
             Ok(_) => Err(ErrorCode::InvalidTxnState),
-            // The coordinator has just moved, is being loaded, or does not know the topic yet: the client sends the records again.
+            // The coordinator has just moved, is being loaded, or does not know the topic yet: the
+            // client sends the records again.
             Err(
                 ErrorCode::UnknownTopicOrPartition
                 | ErrorCode::OperationNotAttempted

@@ -16,8 +16,9 @@ use crate::scheduling::Tenant;
 pub(crate) type Transactions = CoordinatorMap<txn::Coordinator>;
 
 impl Transactions {
-    /// Sends a request to the coordinator of its transactional id. The future resolves once the reply is safe to send.
-    /// It always resolves: if there is no coordinator, the reply is an error.
+    /// Sends a request to the coordinator of its transactional id. The future resolves once the
+    /// reply is safe to send. It always resolves: if there is no coordinator, the reply is an
+    /// error.
     pub(crate) fn call<A: TypedRequest>(
         &self,
         request: A,
@@ -25,8 +26,9 @@ impl Transactions {
         self.call_for(None, request)
     }
 
-    /// Like [`Self::call`]. The tenant pays for a new id and for the partitions of a transaction, and gets an error that clients retry if
-    /// it cannot. Without a tenant, the id's last payer does.
+    /// Like [`Self::call`]. The tenant pays for a new id and for the partitions of a transaction,
+    /// and gets an error that clients retry if it cannot. Without a tenant, the id's last payer
+    /// does.
     pub(crate) fn call_for<A: TypedRequest>(
         &self,
         tenant: Option<&Tenant>,

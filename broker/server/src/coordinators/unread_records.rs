@@ -1,7 +1,7 @@
 //! The records that groups have yet to read.
 //!
-//! A coordinator knows only the committed offsets, so it asks the leaders of the partitions. Its own replica would not do: it may have
-//! none, or one that is out of sync.
+//! A coordinator knows only the committed offsets, so it asks the leaders of the partitions. Its
+//! own replica would not do: it may have none, or one that is out of sync.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -23,7 +23,8 @@ use crate::logs::hosted::HostedPartition;
 
 /// Sets the lag and the unread records of each position whose leader responds within `wait`.
 pub(super) async fn fill(broker: &Arc<Broker>, groups: &mut [Group], wait: Duration) {
-    // Reading the unread records may be slow. A request without offsets, on its own connection, gets the lag in records nevertheless.
+    // Reading the unread records may be slow. A request without offsets, on its own connection,
+    // gets the lag in records nevertheless.
     let (extents, unread_records) = join(
         call_leaders(broker, "lag", requests(broker, groups, false), wait),
         call_leaders(broker, "backlog", requests(broker, groups, true), wait),

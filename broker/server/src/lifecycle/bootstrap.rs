@@ -1,5 +1,7 @@
-//! The users and feature levels that a new cluster begins with, if its metadata dir was formatted with them:
-//! `kafka-storage.sh format --add-scram 'SCRAM-SHA-256=[name=ada,password=hers]' --feature group.version=0` (KIP-900, KIP-1022).
+//! The users and feature levels that a new cluster begins with, if its metadata dir was formatted
+//! with them:
+//! `kafka-storage.sh format --add-scram 'SCRAM-SHA-256=[name=ada,password=hers]' --feature group.version=0`
+//! (KIP-900, KIP-1022).
 
 use std::collections::BTreeMap;
 use std::io;

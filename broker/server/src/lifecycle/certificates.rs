@@ -57,8 +57,9 @@ fn unusable(subject: &str, error: &TlsError) -> Problem {
     Problem::error(what, error.to_string(), "Correct the file or the ssl.* settings")
 }
 
-/// Checks that the certificate is usable and names the host that peers connect to. A mismatch is an error if other nodes use the
-/// listener, since they would reject this node. For clients it is only a warning, because they have their own verification settings.
+/// Checks that the certificate is usable and names the host that peers connect to. A mismatch is an
+/// error if other nodes use the listener, since they would reject this node. For clients it is only
+/// a warning, because they have their own verification settings.
 fn of_listener(config: &BrokerConfig, listener: &Listener) -> Option<Problem> {
     let cluster = &config.cluster;
     let settings = listener.tls.as_ref()?;

@@ -1,4 +1,5 @@
-//! The controller's rules for valid configurations, implemented with the key definitions (rows) in `config`.
+//! The controller's rules for valid configurations, implemented with the key definitions (rows) in
+//! `config`.
 
 use std::sync::Arc;
 
@@ -55,7 +56,8 @@ impl ConfigRules for Rows {
         checked.map_err(|error| refusal(&error))
     }
 
-    /// Writing an unchanged value leaves its grant alone, because tools send back the values that they have read.
+    /// Writing an unchanged value leaves its grant alone, because tools send back the values that
+    /// they have read.
     fn pinned_by(&self, held: &ConfigValues, set: &[(&str, &str)]) -> Vec<&'static str> {
         let new = |key: &str| set.iter().find(|it| it.0 == key).map(|it| it.1);
         let is_pinned = |key: &DelegatingKey| {

@@ -1,4 +1,5 @@
-//! Tells the controller that all log dirs of this broker are cordoned, unless the controller can see that in the metadata.
+//! Tells the controller that all log dirs of this broker are cordoned, unless the controller can
+//! see that in the metadata.
 
 use engine::controller::BrokerCordoned;
 use protocol::{ConfigSource, cordon};
@@ -20,7 +21,8 @@ pub(super) async fn run(broker: &Broker) {
         let is_cordoned = (0..config.cluster.log_dirs.len()).all(|dir| config.is_cordoned(dir));
         if is_cordoned && setting.as_deref() != Some(cordon::ALL) {
             let report = BrokerCordoned { id: broker.node_id, epoch: broker.epoch(), setting };
-            // The report is repeated, because it may be lost, and a new controller starts without it.
+            // The report is repeated, because it may be lost, and a new controller starts without
+            // it.
             let _ = broker.controller.submit_within(report, interval).await;
         }
         sleep(interval).await;

@@ -1,4 +1,5 @@
-//! The reconciler's work on disks. It runs in the background, so that no change of leader waits for a slow or hung disk.
+//! The reconciler's work on disks. It runs in the background, so that no change of leader waits for
+//! a slow or hung disk.
 
 use std::io;
 use std::sync::{Arc, OnceLock};
@@ -15,7 +16,8 @@ use crate::logs::dirs::LogDirId;
 use crate::logs::dirs::TrashedCopy;
 use crate::logs::hosted::{CloseState, HostedPartition};
 
-/// The number of logs that one batch creates in parallel, so that the file system merges their syncs.
+/// The number of logs that one batch creates in parallel, so that the file system merges their
+/// syncs.
 const PARALLEL_CREATIONS: usize = 8;
 
 /// One step for one partition.
@@ -23,8 +25,8 @@ const PARALLEL_CREATIONS: usize = 8;
 pub(super) enum DiskTask {
     /// Creates a log.
     Create(TopicId, LogConfig),
-    /// Adds a log to the checkpoints. That must precede its first record, or a restart could not tell a deleted directory from one
-    /// that was never created.
+    /// Adds a log to the checkpoints. That must precede its first record, or a restart could not
+    /// tell a deleted directory from one that was never created.
     List,
     /// Deletes the directory or sets it aside. The partition, if it was open, is already retired.
     Remove(Option<Arc<HostedPartition>>, Retire),
@@ -79,7 +81,8 @@ pub(super) async fn run(
         if let DiskTask::Remove(Some(hosted), _)
         | DiskTask::Trash(Trashing { hosted: Some(hosted), .. }) = task
         {
-            // A sync in progress would fail, or write into the directory of a new topic with the same name.
+            // A sync in progress would fail, or write into the directory of a new topic with the
+            // same name.
             drop(hosted.pause_syncs().await);
         }
     }
@@ -146,7 +149,8 @@ fn trash(
     let log_dir = task.hosted.as_ref().map_or(log_dir, |hosted| settle(broker, hosted));
     let earlier = broker.partitions.dirs.trashed_copy((task.topic_id, id.partition));
     if earlier.is_some_and(|copy| copy.log.complete_at == Some(task.deleted_at)) {
-        // The log is in the trash already, so this directory is left over from an earlier copy of the log dir.
+        // The log is in the trash already, so this directory is left over from an earlier copy of
+        // the log dir.
         return remove(broker, log_dir, id, Retire::Stray);
     }
     let log = task.closed.get_or_init(|| {
@@ -175,7 +179,8 @@ fn trash(
 fn release_name(broker: &Broker, log_dir: LogDirId, id: &TopicPartition) {
     broker.partitions.dirs.forget_unopened(id);
     broker.partitions.retired.lock().remove(id);
-    // As long as the checkpoints list this partition, a new one with the same name would count as lost after a crash.
+    // As long as the checkpoints list this partition, a new one with the same name would count as
+    // lost after a crash.
     broker.partitions.dirs[log_dir].lock_checkpoints().record_gone(id);
     broker.partitions.dirs[log_dir].want_checkpoints();
 }

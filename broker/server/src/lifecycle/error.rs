@@ -1,4 +1,5 @@
-//! The errors that keep a broker from starting, or force it to stop. Each says what failed, and where.
+//! The errors that keep a broker from starting, or force it to stop. Each says what failed, and
+//! where.
 
 use std::io;
 

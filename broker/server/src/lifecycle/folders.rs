@@ -1,5 +1,6 @@
-//! The part of the reconciler that creates and removes partitions. A partition has at most one [disk task](super::disk_tasks) at a time,
-//! and its other actions are planned again when that task has ended.
+//! The part of the reconciler that creates and removes partitions. A partition has at most one
+//! [disk task](super::disk_tasks) at a time, and its other actions are planned again when that task
+//! has ended.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -25,8 +26,8 @@ use crate::logs::topic::log_config;
 /// The number of batches that may create directories in one log dir at once. One more removes them.
 const CREATORS: usize = 4;
 
-/// A log dir, and whether the tasks are removals. Creations wait for those only on a nearly full disk, which they would
-/// otherwise fill faster than the removals free it.
+/// A log dir, and whether the tasks are removals. Creations wait for those only on a nearly full
+/// disk, which they would otherwise fill faster than the removals free it.
 type Lane = (LogDirId, bool);
 
 /// The disk tasks in all their stages.
@@ -84,7 +85,8 @@ impl Reconciler {
         }
     }
 
-    /// Repeats the failed removals and restorations. The next plan contains the other failed tasks, if they are still needed.
+    /// Repeats the failed removals and restorations. The next plan contains the other failed tasks,
+    /// if they are still needed.
     pub(super) fn retry_tasks(&mut self) {
         for (id, task) in std::mem::take(&mut self.folders.failed) {
             self.folders.end(&id);
@@ -97,8 +99,9 @@ impl Reconciler {
         }
     }
 
-    /// Prefers the dirs that accept records, and then those that are not cordoned. Among these, chooses the requested dir, or else the
-    /// one with the fewest partitions. A cordon is no reason to fail, because the replica is already assigned to this broker.
+    /// Prefers the dirs that accept records, and then those that are not cordoned. Among these,
+    /// chooses the requested dir, or else the one with the fewest partitions. A cordon is no reason
+    /// to fail, because the replica is already assigned to this broker.
     pub(super) fn create(&mut self, image: &Image, id: &TopicPartition, topic_id: TopicId) {
         if self.restore(image, id, topic_id) {
             return;
@@ -196,7 +199,8 @@ impl Reconciler {
     /// Adds open logs to the registry, all at once.
     pub(super) fn add_to_registry(&self, image: &Image, hosted: &[Arc<HostedPartition>]) {
         let Partitions { dirs, registry, events, .. } = &*self.broker.partitions;
-        // A sweep of the checkpoints must see a log as either hosted or unopened, or it would remove its offsets.
+        // A sweep of the checkpoints must see a log as either hosted or unopened, or it would
+        // remove its offsets.
         let unopened = || hosted.iter().filter(|hosted| dirs.is_unopened(&hosted.id));
         let ids: BTreeSet<_> = unopened().map(|hosted| hosted.log_dir()).collect();
         let _guards: Vec<_> = ids.into_iter().map(|id| dirs[id].lock_checkpoints()).collect();
@@ -227,7 +231,8 @@ impl Reconciler {
         }
     }
 
-    /// Returns the state of a topic that has a log. The first log has been opened with the configuration in `image`.
+    /// Returns the state of a topic that has a log. The first log has been opened with the
+    /// configuration in `image`.
     pub(super) fn local_topic(&mut self, image: &Image, name: &TopicName) -> &mut LocalTopic {
         self.local.topics.entry(name.clone()).or_insert_with(|| LocalTopic {
             config: image.configs().of_topic(name).cloned().unwrap_or_default(),
@@ -251,7 +256,8 @@ impl Reconciler {
         topic.partitions.insert(id.partition, LocalPartition { topic_id, role, origin });
         let partitions = &self.broker.partitions;
         let hosted = partitions.host(partition, log_dir);
-        // A log that is missing at a start may have been mistaken for a deleted topic's, because its topic id was damaged.
+        // A log that is missing at a start may have been mistaken for a deleted topic's, because
+        // its topic id was damaged.
         let is_starting = !image.brokers().is_active(self.broker.node_id);
         if let Some(unverified_reason) =
             unverified_reason.or(is_starting.then_some(UnverifiedReason::Crash))

@@ -1,7 +1,7 @@
 //! Heartbeats: tell the active controller that this broker is alive, in a cluster of several nodes.
 //!
-//! The broker registers as fenced, and is unfenced once it serves clients: from then on it may lead partitions. A
-//! single broker sends no heartbeats.
+//! The broker registers as fenced, and is unfenced once it serves clients: from then on it may lead
+//! partitions. A single broker sends no heartbeats.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -28,14 +28,15 @@ const SOON: Duration = Duration::from_millis(100);
 /// The maximum time that a stopping broker waits for a controller that does not answer.
 const CONTROLLER_WAIT_MAX: Duration = Duration::from_secs(5);
 
-/// The maximum time that the controller may take to report on the handover. The controller may also be shutting down.
+/// The maximum time that the controller may take to report on the handover. The controller may also
+/// be shutting down.
 const HAND_OVER_ANSWER_MAX: Duration = Duration::from_millis(500);
 
 /// The interval at which a stopping broker asks whether its handovers have ended.
 const HAND_OVER_LOOK: Duration = Duration::from_millis(20);
 
-/// The time for which the broker keeps responding after it is fenced. Its clients learn the new leaders
-/// from its responses (KIP-951), and the other brokers stop listing it.
+/// The time for which the broker keeps responding after it is fenced. Its clients learn the new
+/// leaders from its responses (KIP-951), and the other brokers stop listing it.
 const FAREWELL: Duration = LISTED_AFTER_HANDOVER.saturating_mul(2);
 
 /// Runs until it is aborted. `serves` is true once clients are served.
@@ -170,7 +171,8 @@ async fn beat(
     broker.controller.submit_within(heartbeat, wait).await
 }
 
-/// Reports the replicas that cannot serve or replicate, so that other brokers take over if they can.
+/// Reports the replicas that cannot serve or replicate, so that other brokers take over if they
+/// can.
 async fn report_conditions(broker: &Broker) {
     let mut images = broker.controller.subscribe();
     // True if the controller may still hold a report that is not empty.
@@ -213,7 +215,8 @@ fn stalled_leaders(broker: &Broker) -> Vec<(NodeId, i64)> {
     stalled
 }
 
-/// Registers again, because the controller does not know this process: an operator has removed the broker, or another process uses its id.
+/// Registers again, because the controller does not know this process: an operator has removed the
+/// broker, or another process uses its id.
 pub(super) async fn register_again(broker: &Broker, registration: &RegisterBroker) {
     match broker.controller.submit(registration.clone()).await {
         Ok(Ok(epoch)) => {
@@ -254,8 +257,8 @@ pub(super) async fn hand_over(broker: &Broker) {
     }
 }
 
-/// Asks to shut down until the controller agrees. Returns false if it has not done so in time, or if
-/// no other broker is left to take over.
+/// Asks to shut down until the controller agrees. Returns false if it has not done so in time, or
+/// if no other broker is left to take over.
 async fn await_fencing(broker: &Broker) -> bool {
     // A handover waits a session timeout for its successor at most.
     let deadline =
@@ -278,7 +281,8 @@ async fn await_fencing(broker: &Broker) -> bool {
     false
 }
 
-/// Returns whether any other broker can take over. If all brokers stop together, the last ones have no successor.
+/// Returns whether any other broker can take over. If all brokers stop together, the last ones have
+/// no successor.
 fn has_successor(broker: &Broker) -> bool {
     let image = broker.image();
     let others = image.brokers().iter().filter(|other| other.id != broker.node_id);

@@ -36,11 +36,12 @@ fn count_one(me: NodeId, was: &Partition, is: &Partition, metrics: &Metrics) {
     }
 }
 
-/// Returns whether `leader` won an unclean election between two states of a partition. There may be other changes between them.
+/// Returns whether `leader` won an unclean election between two states of a partition. There may be
+/// other changes between them.
 fn is_unclean(leader: NodeId, was: &Partition, is: &Partition) -> bool {
     let was_complete = was.isr.contains(&leader) || was.eligible.contains(&leader);
-    // An unclean election follows an epoch without a leader. Without that epoch, the replica has caught up and taken over in one
-    // step, as at the end of a reassignment.
+    // An unclean election follows an epoch without a leader. Without that epoch, the replica has
+    // caught up and taken over in one step, as at the end of a reassignment.
     let was_leaderless = was.leader.is_none() || is.leader_epoch.get() - was.leader_epoch.get() > 1;
     !was_complete && was_leaderless && *is.isr == [leader]
 }

@@ -35,7 +35,8 @@ use crate::scheduling::throttle::Throttle;
 use crate::scheduling::{FairScheduler, MemoryPools};
 use crate::telemetry::Metrics;
 
-/// The budget of the clients that have not logged in, in bytes. Most logins are too small to be charged.
+/// The budget of the clients that have not logged in, in bytes. Most logins are too small to be
+/// charged.
 const LOGINS_BYTES: usize = 4 << 20;
 
 /// The budget of the controller listeners, in bytes.
@@ -239,7 +240,8 @@ fn for_controllers(node: &OpenedNode) -> HandlerFactory {
     })
 }
 
-/// A listener without a socket. It serves the streams that it is given as if they were accepted connections.
+/// A listener without a socket. It serves the streams that it is given as if they were accepted
+/// connections.
 pub struct StreamListener {
     shared: Shared,
     connections: Connections,
@@ -318,7 +320,8 @@ struct SharedResources {
 }
 
 impl SharedResources {
-    /// Returns the resources for clients. The caller lifts the connection rate limit for a separate inter-broker listener.
+    /// Returns the resources for clients. The caller lifts the connection rate limit for a separate
+    /// inter-broker listener.
     fn of_clients(broker: &Arc<Broker>) -> Self {
         let resources = Self::new(&broker.settings, &broker.metrics, broker.platform.memory_bytes);
         broker.connections.get_or_init(|| Arc::clone(&resources.counts));

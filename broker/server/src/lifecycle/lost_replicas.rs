@@ -1,9 +1,12 @@
-//! Lost replicas: a starting broker tells the controller which of its replicas lack records, before it is unfenced.
+//! Lost replicas: a starting broker tells the controller which of its replicas lack records, before
+//! it is unfenced.
 //!
-//! Replicas in the ISR and eligible replicas (KIP-966) are assumed to have every acknowledged record, whether their brokers are up
-//! or not. A disk that was replaced or restored from an older copy, or a directory that was deleted, silently breaks that assumption: the
-//! broker would create an empty log and could be elected, and the good replicas would be truncated to match it. So the broker
-//! reports the loss while it is still fenced, and the replica cannot rejoin the ISR until it has copied the records again.
+//! Replicas in the ISR and eligible replicas (KIP-966) are assumed to have every acknowledged
+//! record, whether their brokers are up or not. A disk that was replaced or restored from an older
+//! copy, or a directory that was deleted, silently breaks that assumption: the broker would create
+//! an empty log and could be elected, and the good replicas would be truncated to match it. So the
+//! broker reports the loss while it is still fenced, and the replica cannot rejoin the ISR until it
+//! has copied the records again.
 
 use std::io;
 use std::sync::Arc;
@@ -28,7 +31,8 @@ const NAMED_MAX: usize = 5;
 pub(super) type Replica = (TopicPartition, TopicId);
 
 impl Reconciler {
-    /// Returns this broker's in-sync or eligible replicas that have lost records. Must be called before missing logs are created.
+    /// Returns this broker's in-sync or eligible replicas that have lost records. Must be called
+    /// before missing logs are created.
     pub(super) fn lost_replicas(&self) -> Vec<Replica> {
         let broker = &self.broker;
         let image = self.broker.image();
@@ -51,7 +55,8 @@ impl Reconciler {
         let local = self.local.topics.get(&id.topic);
         let local = local.and_then(|local| local.partitions.get(&index));
         if local.is_none_or(|local| local.topic_id != topic) {
-            // The log may be in the trash. If it is not, the loss is reported before another log is created.
+            // The log may be in the trash. If it is not, the loss is reported before another log is
+            // created.
             if self
                 .broker
                 .image()
@@ -61,8 +66,9 @@ impl Reconciler {
             {
                 return false;
             }
-            // A log can only have had records if a checkpoint lists it. If the directory is left over from a deleted topic
-            // with the same name, the checkpoint entry refers to that topic.
+            // A log can only have had records if a checkpoint lists it. If the directory is left
+            // over from a deleted topic with the same name, the checkpoint entry refers to that
+            // topic.
             let is_listed = dirs.iter().any(|dir| dir.lists(id));
             return !dirs.are_intact() || is_listed && local.is_none();
         }
@@ -126,7 +132,8 @@ async fn report_losses(
             }
             Ok(outcome) => return outcome.map_err(StartError::Refused),
             Err(error @ SubmitError::Stopped) => return Err(error.into()),
-            // This broker must not lead before the controller has recorded the losses, however long that takes.
+            // This broker must not lead before the controller has recorded the losses, however long
+            // that takes.
             Err(error) => {
                 warn!(%error, "cannot report the incomplete replicas to the controller; trying again");
                 sleep(AGAIN).await;

@@ -1,4 +1,5 @@
-//! The metadata dir: the directory for this node's metadata log. It is locked against other processes.
+//! The metadata dir: the directory for this node's metadata log. It is locked against other
+//! processes.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -20,7 +21,8 @@ pub(super) struct MetadataDir {
     pub(super) path: PathBuf,
     /// True if the log already exists, or metadata was adopted for it.
     pub(super) has_log: bool,
-    /// The metadata of Apache Kafka or of a backup, if this node has adopted it and has not joined its cluster yet.
+    /// The metadata of Apache Kafka or of a backup, if this node has adopted it and has not joined
+    /// its cluster yet.
     pub(super) adopted: Option<Arc<Adopted>>,
     /// The initial controllers, if the dir was formatted with them and has no log yet.
     pub(super) initial: Option<InitialControllers>,
@@ -79,8 +81,9 @@ impl MetadataDir {
 
     /// Completes an adoption or a restore, now that the node has the metadata of its cluster.
     ///
-    /// A cluster that has none of the adopted topics was created empty, and would make this node set all its partitions aside. A
-    /// restore is identified by its chains of backups: with another one, the replicas would have different records at the same offsets.
+    /// A cluster that has none of the adopted topics was created empty, and would make this node
+    /// set all its partitions aside. A restore is identified by its chains of backups: with another
+    /// one, the replicas would have different records at the same offsets.
     pub(super) fn finish_adoption(
         &mut self,
         disk: &AnyDisk,
@@ -108,7 +111,8 @@ impl MetadataDir {
     }
 }
 
-/// Returns `metadata.log.dir`. The default is the entry of `log.dirs` that holds the metadata log, or else the first entry.
+/// Returns `metadata.log.dir`. The default is the entry of `log.dirs` that holds the metadata log,
+/// or else the first entry.
 pub fn path(disk: &AnyDisk, config: &BrokerConfig) -> PathBuf {
     let found = match config.controller.metadata_log_dir {
         Some(_) => None,

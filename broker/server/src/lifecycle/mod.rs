@@ -1,7 +1,8 @@
 //! Starts a broker, and stops it.
 //!
-//! [`OpenedNode`] opens the log dirs, starts the controller and its Raft log, registers the broker, opens the partitions
-//! that the metadata assigns to it (`reconciler`), and opens the listeners. The result is a [`crate::Broker`].
+//! [`OpenedNode`] opens the log dirs, starts the controller and its Raft log, registers the broker,
+//! opens the partitions that the metadata assigns to it (`reconciler`), and opens the listeners.
+//! The result is a [`crate::Broker`].
 
 mod bootstrap;
 mod certificates;

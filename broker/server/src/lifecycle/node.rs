@@ -54,7 +54,8 @@ pub struct OpenedNode {
 }
 
 impl OpenedNode {
-    /// Opens the log dirs and the metadata log. `controllers_at` lists the endpoints of this node's controller listeners, if any.
+    /// Opens the log dirs and the metadata log. `controllers_at` lists the endpoints of this node's
+    /// controller listeners, if any.
     #[boxed]
     pub async fn open(
         platform: Platform,
@@ -94,7 +95,8 @@ impl OpenedNode {
     }
 
     /// Bootstraps the cluster or rejoins it, registers as reachable at `endpoints`, and opens the
-    /// partitions. The node leads and follows partitions only after [`enter`](Node::enter) is called.
+    /// partitions. The node leads and follows partitions only after [`enter`](Node::enter) is
+    /// called.
     #[boxed]
     pub async fn join(self, endpoints: Vec<Endpoint>) -> Result<Node, StartError> {
         let controller = Arc::clone(self.controller());
@@ -217,7 +219,8 @@ impl Node {
         Ok(Self { broker: Arc::clone(broker), tasks, flushers, serves, _metadata: metadata })
     }
 
-    /// Reports that clients are served from now on, and waits until the controller has unfenced this broker.
+    /// Reports that clients are served from now on, and waits until the controller has unfenced
+    /// this broker.
     #[boxed]
     pub async fn enter(&self) {
         if !self.is_broker() {
@@ -230,7 +233,8 @@ impl Node {
         drop(images.wait_for(|image| image.brokers().is_active(me)).await);
     }
 
-    /// Stops delivering to share groups, and waits for the records that they hold. Dropping the future gives up on them.
+    /// Stops delivering to share groups, and waits for the records that they hold. Dropping the
+    /// future gives up on them.
     #[boxed]
     pub async fn drain_queues(&self) {
         if self.hands_over() {
@@ -238,8 +242,9 @@ impl Node {
         }
     }
 
-    /// Hands over this broker's partitions to other brokers before it stops, where possible. It begins with [`Self::drain_queues`],
-    /// unless that was called before. The rest takes a session timeout and a few seconds at most.
+    /// Hands over this broker's partitions to other brokers before it stops, where possible. It
+    /// begins with [`Self::drain_queues`], unless that was called before. The rest takes a session
+    /// timeout and a few seconds at most.
     #[boxed]
     pub async fn hand_over(&self) {
         self.drain_queues().await;
@@ -283,7 +288,8 @@ impl Node {
         }
         self.tasks.abort().await;
         let broker = self.broker;
-        // A reconciler pass in progress outlives its aborted task. Wait for it, because it may load another coordinator.
+        // A reconciler pass in progress outlives its aborted task. Wait for it, because it may load
+        // another coordinator.
         let _ = broker.blocking(|broker| *broker.partitions.may_change.write() = false).await;
         broker.coordinators.groups.unload_all();
         broker.coordinators.transactions.unload_all();

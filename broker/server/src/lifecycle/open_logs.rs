@@ -47,7 +47,8 @@ fn open_one(broker: &Broker, image: &Image, found: &FoundLog) -> Opened {
     let is_logged = broker.partitions.dirs.is_unopened(partition);
     let log = match broker.partitions.dirs.open_found(found, config, broker.platform.clock.wall()) {
         Ok(mut log) => {
-            // No checksum covers a batch's epoch. The batch is its own evidence, so this need not be durable.
+            // No checksum covers a batch's epoch. The batch is its own evidence, so this need not
+            // be durable.
             let known = image
                 .topics()
                 .by_id(topic_id)
@@ -61,7 +62,8 @@ fn open_one(broker: &Broker, image: &Image, found: &FoundLog) -> Opened {
                     drop(log.mark_suspect(last.start_offset));
                 }
             }
-            // The controller hears only of the losses in topics that exist, so a log that goes to the trash must remember its own.
+            // The controller hears only of the losses in topics that exist, so a log that goes to
+            // the trash must remember its own.
             let is_deleted = image.trash().deleted_at(topic_id).is_some() && by_name() != topic_id;
             if is_deleted
                 && (log.lost().is_some() || broker.partitions.dirs[found.log_dir].is_outdated())
@@ -82,7 +84,8 @@ fn open_one(broker: &Broker, image: &Image, found: &FoundLog) -> Opened {
 }
 
 impl Reconciler {
-    /// Opens logs. A log that cannot be opened still counts as existing, so that no new log is created in its place.
+    /// Opens logs. A log that cannot be opened still counts as existing, so that no new log is
+    /// created in its place.
     pub(super) fn open_logs(&mut self, image: &Image, found: &[FoundLog]) {
         let mut hosted = Vec::with_capacity(found.len());
         let opened = open_all(&self.broker, image, found);
@@ -103,7 +106,8 @@ impl Reconciler {
                 TopicPartition { topic: topic.name.clone(), partition: partition.partition }
             });
             if successor.is_some_and(|successor| all.contains(&(topic_id, successor))) {
-                // An earlier copy of the log dir has left this log, which has returned from the trash under another name since.
+                // An earlier copy of the log dir has left this log, which has returned from the
+                // trash under another name since.
                 self.broker.partitions.dirs.mark_unopened(&partition, log_dir);
                 continue;
             }
@@ -126,7 +130,8 @@ impl Reconciler {
         self.add_to_registry(image, &hosted);
     }
 
-    /// Sets aside the damaged logs on which their partitions no longer depend. The next plan creates them anew.
+    /// Sets aside the damaged logs on which their partitions no longer depend. The next plan
+    /// creates them anew.
     fn replace_damaged(&mut self, image: &Image) {
         let me = self.broker.node_id;
         for id in self.broker.partitions.dirs.unopened() {
@@ -142,8 +147,8 @@ impl Reconciler {
         }
     }
 
-    /// Retries the logs that could not be opened. A retry delays the creation of new topics, so the pause before the
-    /// next retry is proportional to the duration of this one.
+    /// Retries the logs that could not be opened. A retry delays the creation of new topics, so the
+    /// pause before the next retry is proportional to the duration of this one.
     pub(super) fn open_again(&mut self, image: &Image) {
         self.replace_damaged(image);
         let partitions = &self.broker.partitions;

@@ -27,7 +27,8 @@ pub(super) async fn join_quorum(
         return Ok(());
     }
     let arrival = Arc::new(arrival);
-    // Other nodes cannot connect to a broker-only node, so it fetches its Raft messages instead. Both tasks end with the `RaftHost`.
+    // Other nodes cannot connect to a broker-only node, so it fetches its Raft messages instead.
+    // Both tasks end with the `RaftHost`.
     if !config.node.process_roles.controller {
         let controller = Arc::clone(controller);
         let arrival = Arc::clone(&arrival);
@@ -54,7 +55,8 @@ fn arrival(config: &BrokerConfig, initial: Option<&InitialControllers>) -> JoinO
     JoinOptions { controllers: named(config), may_bootstrap, role }
 }
 
-/// Returns the controllers that the configuration names, with their node ids if these are configured.
+/// Returns the controllers that the configuration names, with their node ids if these are
+/// configured.
 pub fn named(config: &BrokerConfig) -> Vec<ConfiguredController> {
     let fixed = addresses(config).into_iter();
     let fixed: Vec<_> =
@@ -66,7 +68,8 @@ pub fn named(config: &BrokerConfig) -> Vec<ConfiguredController> {
     config.cluster.bootstrap.iter().map(found).collect()
 }
 
-/// Returns the controllers with which this node bootstraps a new cluster directly. If there are none, it [asks to join](join_quorum).
+/// Returns the controllers with which this node bootstraps a new cluster directly. If there are
+/// none, it [asks to join](join_quorum).
 pub(super) fn founders(
     config: &BrokerConfig,
     identity: &NodeIdentity,
@@ -98,7 +101,8 @@ fn is_alone(config: &BrokerConfig) -> bool {
     config.cluster.voters.is_empty() && config.cluster.bootstrap.is_empty()
 }
 
-/// Refuses a node without a log that would be one of the [`founders`] of a cluster, although the store has backups.
+/// Refuses a node without a log that would be one of the [`founders`] of a cluster, although the
+/// store has backups.
 pub(super) async fn check_founding(
     platform: &Platform,
     config: &BrokerConfig,

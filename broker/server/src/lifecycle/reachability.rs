@@ -1,7 +1,9 @@
-//! Checks that this broker can connect to the other brokers, and reports the unreachable ones to the controller.
+//! Checks that this broker can connect to the other brokers, and reports the unreachable ones to
+//! the controller.
 //!
-//! Each broker is probed once per heartbeat interval, and reported after half a session timeout without a response. In a large cluster,
-//! the brokers take turns while all of them respond. A report always rests on probes of all: the controller ignores one that names most.
+//! Each broker is probed once per heartbeat interval, and reported after half a session timeout
+//! without a response. In a large cluster, the brokers take turns while all of them respond. A
+//! report always rests on probes of all: the controller ignores one that names most.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -73,7 +75,8 @@ async fn probe(broker: &Broker, peers: &[Peer]) -> Vec<Option<client::Error>> {
     join_all(peers.iter().map(|&(id, epoch)| broker.peers.probe(id, epoch))).await
 }
 
-/// Returns the brokers that follow `last` in the ring of ids, and moves `last` on. `others` is sorted.
+/// Returns the brokers that follow `last` in the ring of ids, and moves `last` on. `others` is
+/// sorted.
 fn next_sample(others: &[Peer], last: &mut NodeId) -> Vec<Peer> {
     let (earlier, later) = others.split_at(others.partition_point(|(id, _)| *id <= *last));
     let sample: Vec<_> = later.iter().chain(earlier).take(SAMPLE).copied().collect();

@@ -1,8 +1,9 @@
 //! The reconciler: brings this broker into the state that the metadata requires.
 //!
-//! It waits for a new image, asks `reconcile` for the necessary actions, and performs them one after the other. Actions that need a
-//! disk [run in the background](super::folders). A failure is logged and retried by a later pass. Partitions on a hung disk are left
-//! for later too, and do not delay the others. Only the reconciler adds partitions to the registry and removes them.
+//! It waits for a new image, asks `reconcile` for the necessary actions, and performs them one
+//! after the other. Actions that need a disk [run in the background](super::folders). A failure is
+//! logged and retried by a later pass. Partitions on a hung disk are left for later too, and do not
+//! delay the others. Only the reconciler adds partitions to the registry and removes them.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -36,7 +37,8 @@ pub(super) struct Reconciler {
     pub(super) local: Local,
     /// The image that `local` reflects, apart from actions that have failed or wait.
     image: Arc<Image>,
-    /// The failures of the last pass, with the topics to plan again. Each is logged once, however often it is retried.
+    /// The failures of the last pass, with the topics to plan again. Each is logged once, however
+    /// often it is retried.
     failures: BTreeMap<String, Option<TopicName>>,
     pub(super) folders: Folders,
     pub(super) restoration: Restoration,
@@ -122,7 +124,8 @@ impl Reconciler {
         }
     }
 
-    /// Brings the broker in line with the current image, on a thread that may block. Does nothing once the broker stops.
+    /// Brings the broker in line with the current image, on a thread that may block. Does nothing
+    /// once the broker stops.
     async fn pass(mut self, cause: Cause) -> Result<Self, JoinError> {
         let broker = Arc::clone(&self.broker);
         let image = self.broker.image();
@@ -185,7 +188,8 @@ impl Reconciler {
         actions
     }
 
-    /// Configures the topics that have got more partitions, because the size of their segments may depend on that number.
+    /// Configures the topics that have got more partitions, because the size of their segments may
+    /// depend on that number.
     fn resized(&self, image: &Image, diff: &Diff) -> Vec<Action> {
         let resized = |diff: &TopicDiff| {
             let TopicDiff::Changed { name, .. } = diff else { return None };
@@ -258,7 +262,8 @@ impl Reconciler {
         Ok(())
     }
 
-    /// Returns a partition if it may get records: its log dir has not failed, and a checkpoint lists it.
+    /// Returns a partition if it may get records: its log dir has not failed, and a checkpoint
+    /// lists it.
     fn ready(&mut self, id: &TopicPartition) -> Result<Option<Arc<HostedPartition>>, String> {
         let hosted = self.hosted(id)?;
         if self.broker.partitions.dirs[hosted.log_dir()].has_failed() || hosted.is_poisoned() {

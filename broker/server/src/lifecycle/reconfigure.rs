@@ -1,4 +1,5 @@
-//! The part of the reconciler that applies changed settings: cluster-wide, per-broker and topic settings.
+//! The part of the reconciler that applies changed settings: cluster-wide, per-broker and topic
+//! settings.
 
 use std::sync::Arc;
 
@@ -11,7 +12,8 @@ use super::reconciler::{Reconciler, lock};
 use crate::logs::topic::{LogSettings, local_retention, log_config};
 
 impl Reconciler {
-    /// Visits the topics without overrides only if the settings of their logs change, and the others only if any default does.
+    /// Visits the topics without overrides only if the settings of their logs change, and the
+    /// others only if any default does.
     pub(super) fn configure_broker(
         &mut self,
         image: &Image,
@@ -105,14 +107,16 @@ impl Reconciler {
     }
 }
 
-/// Returns whether a periodic task may be due earlier under the `new` configuration. Only a longer retention is known to be harmless.
+/// Returns whether a periodic task may be due earlier under the `new` configuration. Only a longer
+/// retention is known to be harmless.
 fn may_hasten_maintenance(old: &TopicConfig, new: &TopicConfig) -> bool {
     let mut rest = new.clone();
     (rest.retention_ms, rest.retention_bytes) = (old.retention_ms, old.retention_bytes);
     rest != *old || may_delete_more(old, new)
 }
 
-/// Returns whether a topic has just left the trash. Even a longer `retention.ms` then deletes more, because the old one has waited.
+/// Returns whether a topic has just left the trash. Even a longer `retention.ms` then deletes more,
+/// because the old one has waited.
 fn is_just_undeleted(image: &Image, name: &TopicName) -> bool {
     let history = image.topic(name).and_then(|topic| image.trash().history(topic.id));
     history.is_some_and(|it| it.state.is_settling())
@@ -126,7 +130,8 @@ fn differs_beyond_retention(old: &BrokerConfig, new: &BrokerConfig) -> bool {
     rest != *old
 }
 
-/// Returns whether retention may delete records under the `new` configuration that it has kept under the `old` one.
+/// Returns whether retention may delete records under the `new` configuration that it has kept
+/// under the `old` one.
 fn may_delete_more(old: &TopicConfig, new: &TopicConfig) -> bool {
     let limit = |value: i64| u64::try_from(value).unwrap_or(u64::MAX);
     limit(new.retention_ms) < limit(old.retention_ms)
@@ -135,7 +140,8 @@ fn may_delete_more(old: &TopicConfig, new: &TopicConfig) -> bool {
         || new.retention_min_ms != old.retention_min_ms
         || new.cleanup_policy.delete != old.cleanup_policy.delete
         || local_retention(new) != local_retention(old)
-        // The next pass of retention also removes the remote log of a topic that has left the store.
+        // The next pass of retention also removes the remote log of a topic that has left the
+        // store.
         || new.remote_backup_enable != old.remote_backup_enable
         || new.cleanup_policy.compact != old.cleanup_policy.compact
 }

@@ -39,9 +39,9 @@ pub(super) fn registration(
     }
 }
 
-/// Registers this process. Its epoch fences late requests from earlier processes of this node. If the `node.id` is registered
-/// with other disks, the host may just have been replaced, so the registration is retried until the old process's
-/// `session` timeout has expired.
+/// Registers this process. Its epoch fences late requests from earlier processes of this node. If
+/// the `node.id` is registered with other disks, the host may just have been replaced, so the
+/// registration is retried until the old process's `session` timeout has expired.
 pub(super) async fn register(
     controller: &RaftHost,
     registration: &RegisterBroker,

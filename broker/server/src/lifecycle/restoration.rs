@@ -1,10 +1,13 @@
-//! The part of the reconciler that moves logs into the trash, and brings them back when their topic is undeleted.
+//! The part of the reconciler that moves logs into the trash, and brings them back when their topic
+//! is undeleted.
 //!
-//! The controller assumes that every in-sync or eligible replica of an undeleted partition has all its records. A broker without a
-//! complete copy therefore has no log at all until the controller has taken it out of those sets.
+//! The controller assumes that every in-sync or eligible replica of an undeleted partition has all
+//! its records. A broker without a complete copy therefore has no log at all until the controller
+//! has taken it out of those sets.
 //!
-//! The copy may be from an earlier deletion, if the broker has missed the undelete after it. No record was committed without this replica
-//! in between, or the replica would have left those sets. But beside a second copy, it may be the older one.
+//! The copy may be from an earlier deletion, if the broker has missed the undelete after it. No
+//! record was committed without this replica in between, or the replica would have left those sets.
+//! But beside a second copy, it may be the older one.
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, OnceLock};
@@ -51,7 +54,8 @@ impl Default for Restoration {
 }
 
 impl Reconciler {
-    /// Returns the task that takes a log out of the way. It goes to the trash if its topic is there, or has returned under another name.
+    /// Returns the task that takes a log out of the way. It goes to the trash if its topic is
+    /// there, or has returned under another name.
     pub(super) fn removal(
         &mut self,
         image: &Image,

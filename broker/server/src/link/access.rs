@@ -28,7 +28,8 @@ pub(super) enum SourceAuthorizer {
 }
 
 impl SourceAuthorizer {
-    /// Returns why a broker with this configuration admits clients that the source rejects, whichever ACLs it has.
+    /// Returns why a broker with this configuration admits clients that the source rejects,
+    /// whichever ACLs it has.
     pub(super) fn why_unenforced(&self, config: &BrokerConfig) -> Option<String> {
         let rules = &config.authorization;
         match self {
@@ -95,7 +96,8 @@ pub(super) fn grants_access<'a>(
         && topics.any(|name| matches(pattern, name))
 }
 
-/// Rejects a new ACL entry that grants access to the resources of a link whose source decides on that.
+/// Rejects a new ACL entry that grants access to the resources of a link whose source decides on
+/// that.
 pub(crate) fn check_new_acl(
     broker: &Broker,
     acl: &(ResourcePattern, AclEntry),
@@ -108,7 +110,8 @@ pub(crate) fn check_new_acl(
     check_grant(broker, acl, None)
 }
 
-/// Rejects an entry that grants access to the resources of a link whose source decides on that, unless that link is `except`.
+/// Rejects an entry that grants access to the resources of a link whose source decides on that,
+/// unless that link is `except`.
 pub(super) fn check_grant(
     broker: &Broker,
     (pattern, entry): &(ResourcePattern, AclEntry),

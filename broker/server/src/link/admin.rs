@@ -72,7 +72,8 @@ fn check_limits(spec: &LinkSpec) -> Result<(), String> {
     Ok(())
 }
 
-/// Checks that the source is reachable, recent enough, and not this cluster. Returns its cluster id.
+/// Checks that the source is reachable, recent enough, and not this cluster. Returns its cluster
+/// id.
 async fn probe(broker: &Broker, source: &LinkSource) -> Result<String, String> {
     let connection = source.cluster.any().await.map_err(|error| {
         format!("{error}; check the link's address, security.protocol, trust store and credentials")

@@ -1,8 +1,9 @@
 //! The client settings of a link, in the form in which the metadata stores them.
 //!
-//! Every node has a copy of the metadata, so it must contain nothing with which a client could authenticate. Secrets are therefore
-//! encrypted with `password.encoder.secret`. Each has its own AES-256-GCM key: the HMAC-SHA256 of a random salt under that secret. The
-//! stored value is the salt, the ciphertext and the tag, in Base64.
+//! Every node has a copy of the metadata, so it must contain nothing with which a client could
+//! authenticate. Secrets are therefore encrypted with `password.encoder.secret`. Each has its own
+//! AES-256-GCM key: the HMAC-SHA256 of a random salt under that secret. The stored value is the
+//! salt, the ciphertext and the tag, in Base64.
 
 use aws_lc_rs::aead::{AES_256_GCM, Aad, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
 use aws_lc_rs::hmac;
@@ -15,8 +16,9 @@ use protocol::link::LinkSetting;
 
 const SALT_BYTES: usize = 16;
 
-/// Validates the settings of a request, and encrypts their secrets. Keeps only the keys that affect connections, by their names in the Java
-/// client: the value of any other key might be a secret that is not recognized as one.
+/// Validates the settings of a request, and encrypts their secrets. Keeps only the keys that affect
+/// connections, by their names in the Java client: the value of any other key might be a secret
+/// that is not recognized as one.
 pub(crate) fn seal(
     given: &[LinkSetting],
     config: &BrokerConfig,
@@ -59,9 +61,11 @@ pub(super) fn open(stored: &[LinkSetting], config: &BrokerConfig) -> Result<Sett
     Ok(settings)
 }
 
-/// Rejects settings that give the link's creator, or this cluster's clients, access that they do not have themselves.
+/// Rejects settings that give the link's creator, or this cluster's clients, access that they do
+/// not have themselves.
 pub(super) fn check_access(stored: &[LinkSetting], config: &BrokerConfig) -> Result<(), String> {
-    // The broker would send a request to any server, or read any of its files, and pass the result on (CVE-2025-27817).
+    // The broker would send a request to any server, or read any of its files, and pass the result
+    // on (CVE-2025-27817).
     let mut urls = stored.iter().filter(|it| it.key.ends_with(".url"));
     if let Some(LinkSetting { key, value }) =
         urls.find(|it| !config.links.link_oauthbearer_allowed_urls.contains(&it.value))
@@ -93,7 +97,8 @@ pub(super) fn check_access(stored: &[LinkSetting], config: &BrokerConfig) -> Res
 
 /// Rejects a setting that would make the broker read one of its files.
 fn check_location(key: &str) -> Result<(), String> {
-    // The link could otherwise authenticate with the broker's own key. `sapwood link` sends the content of such files instead.
+    // The link could otherwise authenticate with the broker's own key. `sapwood link` sends the
+    // content of such files instead.
     if key.ends_with(".location") {
         return Err(format!("a link cannot have {key}: give certificates and keys as PEM text"));
     }
@@ -148,7 +153,8 @@ fn decrypt(secret: &str, key: &str, stored: &str) -> Option<String> {
 mod tests {
     use super::*;
 
-    /// The value was computed with another implementation. Every later release must be able to decrypt it.
+    /// The value was computed with another implementation. Every later release must be able to
+    /// decrypt it.
     #[test]
     fn a_stored_secret_opens_only_with_its_encoder_secret_and_under_its_key() {
         let stored = "BwcHBwcHBwcHBwcHBwcHB+hvdssSlX7bG3mUhsPgRSFmcPiSSSsV";

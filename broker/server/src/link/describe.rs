@@ -1,4 +1,5 @@
-//! Descriptions of links. Each broker contributes the partitions that it leads, and its own problems.
+//! Descriptions of links. Each broker contributes the partitions that it leads, and its own
+//! problems.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -25,7 +26,8 @@ pub(crate) fn here(broker: &Broker, name: Option<&str>) -> Result<Vec<LinkDescri
     }
 }
 
-/// Returns the high watermarks of a link's partitions in this cluster. A partition is missing if its leader does not respond.
+/// Returns the high watermarks of a link's partitions in this cluster. A partition is missing if
+/// its leader does not respond.
 pub(super) async fn high_watermarks(
     broker: &Broker,
     name: &str,

@@ -1,6 +1,8 @@
-//! Links: copying topics, settings and group offsets from another cluster, which is called the source.
+//! Links: copying topics, settings and group offsets from another cluster, which is called the
+//! source.
 //!
-//! The metadata says which links exist, which topics belong to them, and in which state they are. Each broker runs four tasks per link:
+//! The metadata says which links exist, which topics belong to them, and in which state they are.
+//! Each broker runs four tasks per link:
 //!
 //! | task | copies | on |
 //! |---|---|---|
@@ -9,9 +11,9 @@
 //! | `queues` | start offsets of share groups, and group settings | the active broker with the lowest id |
 //! | `settings` | `topics`, their configurations, and `security` settings | the active broker with the lowest id |
 //!
-//! The tasks keep only soft state, so any of them may be aborted and restarted at any time. Without links, none of them runs.
-//! `admin` handles the requests of operators, and `change` switches or finishes a link once
-//! `compare` has found no failed precondition. See docs/decisions/links.md.
+//! The tasks keep only soft state, so any of them may be aborted and restarted at any time. Without
+//! links, none of them runs. `admin` handles the requests of operators, and `change` switches or
+//! finishes a link once `compare` has found no failed precondition. See docs/decisions/links.md.
 
 pub(crate) mod access;
 pub(crate) mod admin;
@@ -46,7 +48,8 @@ use tracing::{error, warn};
 use self::sources::LinkSource;
 use crate::Broker;
 
-/// The delay before the tasks of a link start again, after a panic or after its secrets could not be decrypted.
+/// The delay before the tasks of a link start again, after a panic or after its secrets could not
+/// be decrypted.
 const RESTART_DELAY: Duration = Duration::from_secs(5);
 
 /// Starts the tasks that follow the links in the metadata.
@@ -54,7 +57,8 @@ pub(crate) fn start(broker: &Arc<Broker>, tasks: &Tasks) {
     tasks.restarted("the copying of links", broker, run);
 }
 
-/// Runs the tasks of all links, and restarts those of a link whose definition changes. Aborting it aborts all of them.
+/// Runs the tasks of all links, and restarts those of a link whose definition changes. Aborting it
+/// aborts all of them.
 async fn run(broker: Arc<Broker>) {
     let mut images = broker.controller.subscribe();
     // Dropping a set aborts its task.
@@ -76,7 +80,8 @@ async fn run(broker: Arc<Broker>) {
     }
 }
 
-/// Runs the tasks of one link. A panic, which a misbehaving source might cause, restarts them and leaves the broker running.
+/// Runs the tasks of one link. A panic, which a misbehaving source might cause, restarts them and
+/// leaves the broker running.
 async fn supervise(broker: Arc<Broker>, link: String) {
     let mut logged = None;
     loop {
@@ -100,7 +105,8 @@ async fn supervise(broker: Arc<Broker>, link: String) {
     }
 }
 
-/// Stops copying a topic. If the controller does not respond, the caller finds the same reason again.
+/// Stops copying a topic. If the controller does not respond, the caller finds the same reason
+/// again.
 async fn stop_topic(broker: &Broker, source: &LinkSource, topic: TopicId, reason: &str) {
     let request = StopLinkedTopic { topic, reason: reason.into() };
     if broker.controller.submit(request).await == Ok(true)

@@ -1,7 +1,8 @@
 //! Copies the committed offsets of the groups that this broker coordinates.
 //!
-//! An offset is committed here only once the high watermark here has reached it. Otherwise a consumer that moves here would find its
-//! position out of range, and `auto.offset.reset` would make it jump. The coordinator rejects the commit if the group has members here.
+//! An offset is committed here only once the high watermark here has reached it. Otherwise a
+//! consumer that moves here would find its position out of range, and `auto.offset.reset` would
+//! make it jump. The coordinator rejects the commit if the group has members here.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -24,8 +25,8 @@ use crate::coordinators::groups::in_turn;
 /// The pause between two rounds.
 const INTERVAL: Duration = Duration::from_secs(5);
 
-/// The number of rounds after which unchanged offsets are committed again. This reverts changes that were made here, and keeps the
-/// offsets from expiring.
+/// The number of rounds after which unchanged offsets are committed again. This reverts changes
+/// that were made here, and keeps the offsets from expiring.
 const ROUNDS_PER_REFRESH: u64 = 12;
 
 /// The number of groups whose offsets are requested, or committed, at the same time.
@@ -50,13 +51,15 @@ pub(super) async fn run(broker: Arc<Broker>, source: Arc<LinkSource>) {
     }
 }
 
-/// Copies the offsets once, and returns the problems. With `is_refresh`, it also commits those that have not changed.
+/// Copies the offsets once, and returns the problems. With `is_refresh`, it also commits those that
+/// have not changed.
 async fn round(
     broker: &Broker,
     source: &LinkSource,
     is_refresh: bool,
 ) -> Result<Vec<String>, String> {
-    // The lock is held for the whole round, so that a slow round cannot overwrite the offsets of a later one.
+    // The lock is held for the whole round, so that a slow round cannot overwrite the offsets of a
+    // later one.
     let mut state = source.offsets.lock().await;
     let admin = Admin::new(source.cluster.clone());
     let mut problems = Vec::new();
@@ -146,8 +149,9 @@ fn copy_of<'a>(
     (*linked.link == *link && linked.state.is_copy() && linked.stopped.is_none()).then_some(linked)
 }
 
-/// Returns the offsets to commit. An offset that is ahead of the copy is kept until the copy reaches it. Waiting for the latest offset
-/// instead could take forever, because a busy group may be ahead in every round.
+/// Returns the offsets to commit. An offset that is ahead of the copy is kept until the copy
+/// reaches it. Waiting for the latest offset instead could take forever, because a busy group may
+/// be ahead in every round.
 fn plan(known: &mut CopiedOffsets, offsets: GroupOffsets, ends: &Ends) -> Due {
     let mut waiting = std::mem::take(&mut known.waiting);
     let mut due = Vec::new();
@@ -168,7 +172,8 @@ fn plan(known: &mut CopiedOffsets, offsets: GroupOffsets, ends: &Ends) -> Due {
     due
 }
 
-/// Returns a commit from outside the group. The offsets are sorted by partition, and their topics are linked.
+/// Returns a commit from outside the group. The offsets are sorted by partition, and their topics
+/// are linked.
 fn commit(group: &str, due: &[(TopicPartition, CommittedOffset)], image: &Image) -> OffsetCommit {
     let topics = due.chunk_by(|one, other| one.0.topic == other.0.topic).filter_map(|offsets| {
         let topic = image.topic(&offsets.first()?.0.topic)?;
@@ -201,7 +206,8 @@ mod tests {
 
     use super::*;
 
-    /// Plans a round in which the source has `committed` and the copy ends at `end`. Returns the offset that is committed here.
+    /// Plans a round in which the source has `committed` and the copy ends at `end`. Returns the
+    /// offset that is committed here.
     fn step(known: &mut CopiedOffsets, committed: i64, end: i64) -> Option<i64> {
         let topic = TopicName::new("t").expect("a valid topic name");
         let partition = TopicPartition { topic, partition: PartitionIndex(0) };

@@ -1,10 +1,12 @@
 //! Copies the start offsets of share groups, and the settings of share groups and streams groups.
 //!
-//! No API reveals which records above a start offset are finished, so this cluster delivers those again. An offset is capped at the
-//! end of the copy. A group may therefore repeat records after a move, but it skips none.
+//! No API reveals which records above a start offset are finished, so this cluster delivers those
+//! again. An offset is capped at the end of the copy. A group may therefore repeat records after a
+//! move, but it skips none.
 //!
-//! A setting that makes the broker act for a user is not copied to a cluster with an authorizer. It would act for the link's user there,
-//! and no API reveals who has set it (docs/decisions/delegated-work.md).
+//! A setting that makes the broker act for a user is not copied to a cluster with an authorizer. It
+//! would act for the link's user there, and no API reveals who has set it
+//! (docs/decisions/delegated-work.md).
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -104,7 +106,8 @@ pub(super) async fn run(broker: Arc<Broker>, source: Arc<LinkSource>) {
     };
     loop {
         sleep(INTERVAL).await;
-        // A switch waits for this lock, so that a round cannot overwrite the offsets that it hands over.
+        // A switch waits for this lock, so that a round cannot overwrite the offsets that it hands
+        // over.
         let _round = source.offsets.lock().await;
         let problems = tokio::select! {
             biased;
@@ -145,7 +148,8 @@ impl QueueCopier<'_> {
         let ours = listed_groups(self.here, self.source).await?;
         // Settings may precede their group, and decide where it starts.
         names.retain(|name| !theirs.contains_key(name) && !ours.contains_key(name));
-        // No broker lists a group whose coordinator is down, so those that were copied before are asked for too.
+        // No broker lists a group whose coordinator is down, so those that were copied before are
+        // asked for too.
         let known = ours.values().filter(|it| it.is_share() && !theirs.contains_key(&it.group));
         let listed = theirs.values().filter(|it| is_copied(it));
         names.extend(listed.chain(known).map(|it| it.group.clone()));
@@ -225,8 +229,9 @@ impl QueueCopier<'_> {
     ) -> Result<(), Error> {
         let partitions = Vec::from_iter(wanted.keys().cloned());
         let copied = ends(self.here, &partitions, Isolation::ReadUncommitted).await?;
-        // Kafka does not store the offset that `latest` has chosen until a record is delivered. It would be chosen again after the move,
-        // and skip the records that were written while the members were stopped. So the copy gets the end of the log, once.
+        // Kafka does not store the offset that `latest` has chosen until a record is delivered. It
+        // would be chosen again after the move, and skip the records that were written while the
+        // members were stopped. So the copy gets the end of the log, once.
         let is_latest = settings.iter().any(|it| {
             it.name == "share.auto.offset.reset" && it.value.as_deref() == Some("latest")
         });
@@ -249,7 +254,8 @@ impl QueueCopier<'_> {
         self.here.alter_share_offsets(group, &changes).await?.into_iter().try_for_each(|it| it.1)
     }
 
-    /// Copies the settings of a group, and returns them. A key that only this cluster has stays as it is.
+    /// Copies the settings of a group, and returns them. A key that only this cluster has stays as
+    /// it is.
     async fn copy_settings(&self, group: &str) -> Result<CopiedSettings, Failure> {
         let resource = Resource::Group(group.to_owned());
         let wanted = settings(self.there, &resource).await?;
@@ -295,7 +301,8 @@ async fn has_authorizer(admin: &Admin) -> bool {
     !acls.is_err_and(|error| error.code() == Some(ErrorCode::SecurityDisabled))
 }
 
-/// Returns the start offsets of a group in these partitions, which are sorted. There are none unless it is a share group.
+/// Returns the start offsets of a group in these partitions, which are sorted. There are none
+/// unless it is a share group.
 pub(super) async fn starts(
     admin: &Admin,
     group: &str,

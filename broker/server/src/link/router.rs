@@ -1,4 +1,5 @@
-//! The router: assigns each linked partition that this broker leads to the copier for its leader at the source.
+//! The router: assigns each linked partition that this broker leads to the copier for its leader at
+//! the source.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

@@ -1,7 +1,9 @@
-//! Copies ACLs and quotas. The metadata records which of them a link has copied, so those that were created here are left alone.
+//! Copies ACLs and quotas. The metadata records which of them a link has copied, so those that were
+//! created here are left alone.
 //!
-//! Only the ACLs for the link's topics, groups and transactional ids are copied. Copying ends with the switch: from then on this
-//! cluster is the one that operators manage, and the source may have entries that only keep its former clients out.
+//! Only the ACLs for the link's topics, groups and transactional ids are copied. Copying ends with
+//! the switch: from then on this cluster is the one that operators manage, and the source may have
+//! entries that only keep its former clients out.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -37,7 +39,8 @@ type Items = BTreeMap<LinkedItem, Option<Quota>>;
 /// Copies the ACLs and quotas of a link's source to this cluster.
 #[derive(Debug, Default)]
 pub(super) struct SecurityCopier {
-    /// The source's items after the previous round without problems. If one is the same now, any difference was made here.
+    /// The source's items after the previous round without problems. If one is the same now, any
+    /// difference was made here.
     copied: Items,
     /// The entries that were last reported as not copied in full.
     reported: Vec<String>,
@@ -253,7 +256,8 @@ impl SourceSecurity {
         Vec::from_iter(differing.map(|change| change.item)).into_iter()
     }
 
-    /// Returns the changes that make the items here match the source's. Those that restrict access come before those that widen it.
+    /// Returns the changes that make the items here match the source's. Those that restrict access
+    /// come before those that widen it.
     fn changes(&self, link: &str, image: &Image) -> Vec<ItemChange> {
         // The link takes over an entry that both clusters have, so that it is revoked here too.
         let is_unowned = |item: &LinkedItem| {

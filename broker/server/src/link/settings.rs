@@ -1,4 +1,5 @@
-//! The task that copies the source's metadata, and reports the differences that remain. It acts on one broker only.
+//! The task that copies the source's metadata, and reports the differences that remain. It acts on
+//! one broker only.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -38,7 +39,8 @@ pub(super) async fn run(broker: Arc<Broker>, source: Arc<LinkSource>) {
     }
 }
 
-/// Copies everything once, until the switch. Returns the problems that remain, or the reason why the source could not be read.
+/// Copies everything once, until the switch. Returns the problems that remain, or the reason why
+/// the source could not be read.
 async fn round(
     broker: &Broker,
     source: &LinkSource,

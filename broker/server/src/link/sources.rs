@@ -39,7 +39,8 @@ const NOTICES_MAX: usize = 100;
 /// The sources of all links. It is empty until a link is used.
 #[derive(Debug)]
 pub(crate) struct LinkSources {
-    /// The platform's own connector, without the TLS that this cluster's brokers use among themselves.
+    /// The platform's own connector, without the TLS that this cluster's brokers use among
+    /// themselves.
     connector: Arc<dyn Connector>,
     open: Mutex<BTreeMap<String, Arc<LinkSource>>>,
     /// The number of running copiers of all links. Each has at most one fetch in flight.
@@ -101,7 +102,8 @@ pub(crate) struct Selection {
 impl Broker {
     /// Returns the source of a link.
     pub(crate) fn link_source(&self, name: &str) -> Result<Arc<LinkSource>, ApiError> {
-        // The image is read under the lock, so that a slow caller cannot bring back an older definition.
+        // The image is read under the lock, so that a slow caller cannot bring back an older
+        // definition.
         let mut open = self.links.open.lock();
         let image = self.image();
         let link = find_link(name, &image)?;
@@ -122,7 +124,8 @@ impl Broker {
         Ok(source)
     }
 
-    /// Checks that metadata has come from the cluster for which the link was created. Its addresses may lead to another one by now.
+    /// Checks that metadata has come from the cluster for which the link was created. Its addresses
+    /// may lead to another one by now.
     pub(crate) fn check_source(
         &self,
         source: &LinkSource,
@@ -232,7 +235,8 @@ impl LinkSource {
         self.problems.lock().values().flatten().cloned().collect()
     }
 
-    /// Logs an event that an operator should know about, and keeps it for the description of the link.
+    /// Logs an event that an operator should know about, and keeps it for the description of the
+    /// link.
     pub(crate) fn report(&self, event: String) {
         warn!(link = self.spec.name.as_str(), "{event}");
         let mut events = self.events.lock();

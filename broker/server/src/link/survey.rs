@@ -1,4 +1,5 @@
-//! A survey: the topics, settings, ACLs and quotas of a source at one moment. The link copies from it, and compares this cluster with it.
+//! A survey: the topics, settings, ACLs and quotas of a source at one moment. The link copies from
+//! it, and compares this cluster with it.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

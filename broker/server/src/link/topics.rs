@@ -20,11 +20,12 @@ use crate::Broker;
 /// The number of topics in one request to the source or to the controller.
 pub(super) const TOPICS_PER_REQUEST: usize = 100;
 
-/// The number of consecutive rounds in which the source must deny that a topic exists. One broker's metadata may be out of date.
+/// The number of consecutive rounds in which the source must deny that a topic exists. One broker's
+/// metadata may be out of date.
 const MISSING_ROUNDS: u32 = 3;
 
-/// The keys that are copied even if the topic only inherits them from the source's brokers. With our defaults instead, the topic could
-/// lose records or reject producers after the switch.
+/// The keys that are copied even if the topic only inherits them from the source's brokers. With
+/// our defaults instead, the topic could lose records or reject producers after the switch.
 const PINNED: [&str; 7] = [
     "cleanup.policy",
     "delete.retention.ms",
@@ -40,14 +41,16 @@ type Configs = Vec<(Arc<str>, Arc<str>)>;
 /// Copies the topics of a link's source, with their partition counts and configurations.
 #[derive(Debug, Default)]
 pub(super) struct TopicCopier {
-    /// The configurations that were copied in the previous round. If they are the same now, any difference was made here.
+    /// The configurations that were copied in the previous round. If they are the same now, any
+    /// difference was made here.
     copied: BTreeMap<TopicName, Configs>,
     /// The number of consecutive rounds in which each linked topic did not exist at the source.
     missing: BTreeMap<TopicId, u32>,
 }
 
 impl TopicCopier {
-    /// Copies the topics of a survey. Returns the problems with single topics, or the reason why the round has failed.
+    /// Copies the topics of a survey. Returns the problems with single topics, or the reason why
+    /// the round has failed.
     pub(super) async fn copy(
         &mut self,
         broker: &Broker,
@@ -112,7 +115,8 @@ impl TopicCopier {
             if !source.topics.has(&name) {
                 stop_topic(broker, source, id, NOT_SELECTED).await;
             } else if !view.topics.contains_key(&name) {
-                // A topic that the link's user may not describe is missing from the list too, but gets another error here.
+                // A topic that the link's user may not describe is missing from the list too, but
+                // gets another error here.
                 let found = source.cluster.require(std::slice::from_ref(&name)).await;
                 if found
                     .is_err_and(|error| error.code() == Some(ErrorCode::UnknownTopicOrPartition))
@@ -142,7 +146,8 @@ pub(super) fn running_copies(broker: &Broker, source: &LinkSource) -> Vec<(Topic
     running.filter_map(|(id, _)| Some((id, image.topics().by_id(id)?.name.clone()))).collect()
 }
 
-/// Reads the selected topics with their configurations. Also returns those whose configuration is not readable, each with the error.
+/// Reads the selected topics with their configurations. Also returns those whose configuration is
+/// not readable, each with the error.
 pub(super) async fn read(
     broker: &Broker,
     source: &LinkSource,
@@ -171,7 +176,8 @@ pub(super) async fn read(
     Ok((found, unreadable))
 }
 
-/// Describes each key whose value here differs from the source's. A value that this cluster rejects only counts if records depend on it.
+/// Describes each key whose value here differs from the source's. A value that this cluster rejects
+/// only counts if records depend on it.
 pub(super) fn differing_keys(topic: &SourceTopic, image: &Image) -> Vec<String> {
     let ours = image.configs().of_topic(&topic.name).cloned().unwrap_or_default();
     let theirs: BTreeMap<_, _> = topic.configs.iter().cloned().collect();

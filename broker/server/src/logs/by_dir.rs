@@ -1,5 +1,6 @@
-//! The hosted partitions by log dir: their number, and those that the next checkpoint must visit. The partitions keep both up to date,
-//! so that neither a new log nor a checkpoint scans the registry.
+//! The hosted partitions by log dir: their number, and those that the next checkpoint must visit.
+//! The partitions keep both up to date, so that neither a new log nor a checkpoint scans the
+//! registry.
 
 use std::sync::{Arc, Weak};
 
@@ -21,7 +22,8 @@ impl ByDir {
         Arc::new(Self { counts: Mutex::new(vec![0; log_dirs]), changed })
     }
 
-    /// Locks the numbers of partitions that are not retired. A partition moves or retires only under this lock.
+    /// Locks the numbers of partitions that are not retired. A partition moves or retires only
+    /// under this lock.
     pub(crate) fn counts(&self) -> MutexGuard<'_, Vec<usize>> {
         self.counts.lock()
     }
@@ -30,7 +32,8 @@ impl ByDir {
         self.changed[log_dir.index()].lock().push(hosted);
     }
 
-    /// Takes the partitions that are new in a log dir, or whose offsets have changed. The caller holds the lock of its checkpoints.
+    /// Takes the partitions that are new in a log dir, or whose offsets have changed. The caller
+    /// holds the lock of its checkpoints.
     pub(super) fn take_changed(&self, log_dir: LogDirId) -> Vec<Arc<HostedPartition>> {
         let changed = std::mem::take(&mut *self.changed[log_dir.index()].lock());
         // One that has moved away is in the list of its new dir too.

@@ -1,7 +1,8 @@
-//! Writes the checkpoints with the offsets of the partitions, so that a restart reads only the records after them.
+//! Writes the checkpoints with the offsets of the partitions, so that a restart reads only the
+//! records after them.
 //!
-//! The first and the last checkpoint of a process visit every partition, and so does one in an hour. The others visit
-//! [those that have changed](super::by_dir).
+//! The first and the last checkpoint of a process visit every partition, and so does one in an
+//! hour. The others visit [those that have changed](super::by_dir).
 
 use std::sync::Arc;
 
@@ -93,7 +94,8 @@ impl Partitions {
         true
     }
 
-    /// Records that the new log start offset is checkpointed. The leader may be waiting for this to answer a DeleteRecords request.
+    /// Records that the new log start offset is checkpointed. The leader may be waiting for this to
+    /// answer a DeleteRecords request.
     fn start_written(&self, hosted: &HostedPartition, start: Offset) {
         let Ok(mut partition) = hosted.lock_blocking() else { return };
         partition.start_written(start);

@@ -1,4 +1,5 @@
-//! The file descriptor limit of this process: half of the descriptors are for the logs, half for connections.
+//! The file descriptor limit of this process: half of the descriptors are for the logs, half for
+//! connections.
 
 use storage::files::Budget;
 
@@ -8,7 +9,8 @@ pub(super) fn budget() -> Budget {
     Budget { files_max: default.files_max.min(file_limit() / 2), ..default }
 }
 
-/// Returns the maximum number of segments that may stay open because they wait for a checkpoint of the journal.
+/// Returns the maximum number of segments that may stay open because they wait for a checkpoint of
+/// the journal.
 pub(super) fn unsynced_files_max() -> usize {
     file_limit() / 2
 }

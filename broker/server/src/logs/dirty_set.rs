@@ -1,4 +1,5 @@
-//! The dirty set: tells each periodic task which partitions need it, so that idle ones cost nothing.
+//! The dirty set: tells each periodic task which partitions need it, so that idle ones cost
+//! nothing.
 //!
 //! | a partition is due | for | because |
 //! |---|---|---|
@@ -7,9 +8,9 @@
 //! | at a deadline | one maintenance task | the last [`WorkItem`] has named that time |
 //! | after a [review](HostedPartition::review) | every maintenance task | it is new, has moved, or has new settings |
 //!
-//! The dirty set only chooses whom to visit: each visit decides from the partition's own state, so a
-//! needless one does no harm. Deadlines are dates, and therefore follow a jump of the clock. A slow
-//! [round of reviews](run_reviews) limits the delay that a missed event could cause.
+//! The dirty set only chooses whom to visit: each visit decides from the partition's own state, so
+//! a needless one does no harm. Deadlines are dates, and therefore follow a jump of the clock. A
+//! slow [round of reviews](run_reviews) limits the delay that a missed event could cause.
 
 use std::cell::Cell;
 use std::collections::BTreeMap;
@@ -44,7 +45,8 @@ pub(crate) struct DirtySets {
     tasks: u16,
 }
 
-/// The partitions of one log dir that each maintenance task must visit. No other lock is taken under these.
+/// The partitions of one log dir that each maintenance task must visit. No other lock is taken
+/// under these.
 #[derive(Debug, Default)]
 struct DirtySet {
     listed: Mutex<[Listed; TASKS]>,
@@ -108,7 +110,8 @@ pub(super) struct Membership {
     /// Orders the visits, and tells the partition from an earlier one with the same id.
     number: u64,
     pub(super) hosted: Weak<HostedPartition>,
-    /// The maintenance tasks that need not hear of a change: they have listed or dismissed the partition.
+    /// The maintenance tasks that need not hear of a change: they have listed or dismissed the
+    /// partition.
     informed: AtomicU16,
 }
 
@@ -145,7 +148,8 @@ impl DirtySets {
             || !dirty_set.listed.lock()[task as usize].is_empty()
     }
 
-    /// Returns whether a maintenance task must review all partitions of a log dir. The caller then does so.
+    /// Returns whether a maintenance task must review all partitions of a log dir. The caller then
+    /// does so.
     fn take_outdated(&self, task: MaintenanceTask, log_dir: LogDirId) -> bool {
         let outdated = &self.by_dir[log_dir.index()].outdated;
         outdated.fetch_and(!task.bit(), Ordering::SeqCst) & task.bit() != 0
@@ -211,7 +215,8 @@ impl Drop for Membership {
 }
 
 impl HostedPartition {
-    /// Makes the partition due after a change. This only reads a flag until a maintenance task has visited it.
+    /// Makes the partition due after a change. This only reads a flag until a maintenance task has
+    /// visited it.
     pub(crate) fn record_change(&self) {
         self.inform(LOG_TASKS);
     }
@@ -258,7 +263,8 @@ impl WorkItem {
         Self { hosted, config, task, has_ended: Cell::new(false) }
     }
 
-    /// Ends the visit. The maintenance task has no more work here before a change, or before the deadline.
+    /// Ends the visit. The maintenance task has no more work here before a change, or before the
+    /// deadline.
     pub(super) fn end(&self, deadline: Option<TimestampMs>) {
         self.has_ended.set(true);
         if let Some(at) = deadline {
@@ -267,7 +273,8 @@ impl WorkItem {
         }
     }
 
-    /// Ends the visit, and ignores changes until a review, because the maintenance task does not apply.
+    /// Ends the visit, and ignores changes until a review, because the maintenance task does not
+    /// apply.
     pub(super) fn dismiss(&self) {
         self.has_ended.set(true);
         self.hosted.membership.informed.fetch_or(self.task.bit(), Ordering::SeqCst);
@@ -307,7 +314,8 @@ impl Partitions {
         visits
     }
 
-    /// Returns the date that deadlines are compared with. Some work goes by this node's clock, and some by the time of the majority.
+    /// Returns the date that deadlines are compared with. Some work goes by this node's clock, and
+    /// some by the time of the majority.
     pub(super) fn dirty_set_date(&self) -> TimestampMs {
         self.services.platform.clock.wall().max(self.services.peers.date())
     }
@@ -317,8 +325,8 @@ impl Partitions {
         self.dirs.ids().flat_map(|log_dir| self.visits(task, log_dir)).collect()
     }
 
-    /// Lets each maintenance task review every partition in its next pass. Call it after the broker's settings
-    /// have changed, once the registry has the new defaults.
+    /// Lets each maintenance task review every partition in its next pass. Call it after the
+    /// broker's settings have changed, once the registry has the new defaults.
     pub(crate) fn review_all(&self) {
         for dirty_set in &self.dirty_sets.by_dir {
             dirty_set.outdated.store(LOG_TASKS, Ordering::SeqCst);

@@ -1,7 +1,9 @@
-//! The partitions that this broker follows, by leader and log dir, so that a hung disk stops only its own fetchers.
+//! The partitions that this broker follows, by leader and log dir, so that a hung disk stops only
+//! its own fetchers.
 //!
-//! Each pair has one or more [`Source`]s, and a fetcher ([`replication`](crate::replication)) replicates each of them. This module tells it
-//! what has changed since it last asked: which partitions were added or removed, and which have synced more records than they have reported.
+//! Each pair has one or more [`Source`]s, and a fetcher ([`replication`](crate::replication))
+//! replicates each of them. This module tells it what has changed since it last asked: which
+//! partitions were added or removed, and which have synced more records than they have reported.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -34,8 +36,9 @@ struct Placement {
     placed: BTreeMap<Key, Arc<Source>>,
 }
 
-/// The sources of one leader and log dir. They get new partitions in turn: a hash of the index could put all partitions that a leader has
-/// of a topic on one source, because their indexes are evenly spaced.
+/// The sources of one leader and log dir. They get new partitions in turn: a hash of the index
+/// could put all partitions that a leader has of a topic on one source, because their indexes are
+/// evenly spaced.
 #[derive(Debug, Default)]
 struct Pair {
     sources: Vec<Arc<Source>>,
@@ -57,9 +60,11 @@ struct State {
     followed: IndexMap<Key, Arc<HostedPartition>>,
     /// The partitions that have changes to report to their leader, or are no longer followed.
     changed: BTreeSet<Key>,
-    /// The time since which the fetcher has tried to get a response; `None` while it does other work.
+    /// The time since which the fetcher has tried to get a response; `None` while it does other
+    /// work.
     waiting_since: Option<Instant>,
-    /// The times of the current connection's last bytes and of its handshake. Only later bytes count as progress.
+    /// The times of the current connection's last bytes and of its handshake. Only later bytes
+    /// count as progress.
     received: Option<(LastReceived, Instant)>,
     /// The last error of that wait.
     error: Option<String>,
@@ -85,7 +90,8 @@ impl Following {
         self.place(&mut self.placement.lock(), leader, hosted);
     }
 
-    /// Reports a followed partition again, after it has moved to another log dir, or has become or ceased to be suspect.
+    /// Reports a followed partition again, after it has moved to another log dir, or has become or
+    /// ceased to be suspect.
     pub(crate) fn refresh(&self, hosted: &Arc<HostedPartition>) {
         let mut placement = self.placement.lock();
         if let Some(leader) = placement.placed.get(&hosted.key()).map(|source| source.leader) {
@@ -93,7 +99,8 @@ impl Following {
         }
     }
 
-    /// Sets the number of fetchers for each leader and log dir. If it changes, the partitions are spread anew.
+    /// Sets the number of fetchers for each leader and log dir. If it changes, the partitions are
+    /// spread anew.
     pub(crate) fn set_fetchers(&self, fetchers: usize) {
         let mut placement = self.placement.lock();
         if std::mem::replace(&mut placement.fetchers, fetchers).max(1) == fetchers {
@@ -115,7 +122,8 @@ impl Following {
         }
     }
 
-    /// Gives a partition to the source whose turn it is. It leaves its old one first, so that two fetchers never have it at once.
+    /// Gives a partition to the source whose turn it is. It leaves its old one first, so that two
+    /// fetchers never have it at once.
     fn assign(&self, placement: &mut Placement, leader: NodeId, hosted: &Arc<HostedPartition>) {
         let key = hosted.key();
         let log_dir = hosted.log_dir();
@@ -224,7 +232,8 @@ impl Source {
         self.state.lock().followed.get(&key).cloned()
     }
 
-    /// Takes the partitions that are to be reported. Those that are no longer followed come with `None`.
+    /// Takes the partitions that are to be reported. Those that are no longer followed come with
+    /// `None`.
     pub(crate) fn take_changes(&self) -> Vec<(Key, Option<Arc<HostedPartition>>)> {
         let mut state = self.state.lock();
         let changed = std::mem::take(&mut state.changed);

@@ -26,7 +26,8 @@ use super::traffic::TrafficMeter;
 use crate::scheduling::throttle::Backlog;
 use crate::telemetry::TopicMetrics;
 
-/// A partition that is stored on the platform's disk. A request waits on it by registering the waker of its task.
+/// A partition that is stored on the platform's disk. A request waits on it by registering the
+/// waker of its task.
 pub(crate) type Partition = partition::Partition<Waker>;
 
 /// A partition, identified by its topic's id: a topic that is recreated has different keys.
@@ -68,11 +69,13 @@ pub struct HostedPartition {
     pub(super) membership: Membership,
     monitors: Monitors,
     pub(super) by_dir: Arc<ByDir>,
-    /// True if it is on the list for the next checkpoint of its log dir. It changes only under the partition's lock.
+    /// True if it is on the list for the next checkpoint of its log dir. It changes only under the
+    /// partition's lock.
     awaits_checkpoint: AtomicBool,
 }
 
-/// A locked partition. Dropping it reports the changes: to the subscribers, the dirty set and the checkpoints.
+/// A locked partition. Dropping it reports the changes: to the subscribers, the dirty set and the
+/// checkpoints.
 #[derive(Debug)]
 pub struct PartitionGuard<'a> {
     partition: MutexGuard<'a, Partition>,
@@ -80,7 +83,8 @@ pub struct PartitionGuard<'a> {
     poisoned: Option<&'a AtomicBool>,
     hosted: &'a HostedPartition,
     access: Access,
-    /// The offsets for the checkpoints, when it was locked. They cannot change without a guard, so no change goes unnoticed.
+    /// The offsets for the checkpoints, when it was locked. They cannot change without a guard, so
+    /// no change goes unnoticed.
     checkpointed: [Offset; 3],
 }
 
@@ -106,7 +110,8 @@ enum Access {
 }
 
 impl PartitionGuard<'_> {
-    /// Returns the offsets for a checkpoint. Their next change puts the partition on the list again.
+    /// Returns the offsets for a checkpoint. Their next change puts the partition on the list
+    /// again.
     pub(super) fn take_checkpoint(&self) -> partition::Offsets {
         self.hosted.awaits_checkpoint.store(false, Ordering::Relaxed);
         self.partition.offsets()
@@ -228,12 +233,14 @@ impl HostedPartition {
         &self.monitors[self.log_dir().index()]
     }
 
-    /// Returns the log dir that contains it. It cannot change while the partition or that dir's checkpoints are locked.
+    /// Returns the log dir that contains it. It cannot change while the partition or that dir's
+    /// checkpoints are locked.
     pub fn log_dir(&self) -> LogDirId {
         LogDirId(self.log_dir.load(Ordering::Acquire))
     }
 
-    /// Records that the log has moved. The caller holds the partition's lock, and the checkpoint locks of both dirs.
+    /// Records that the log has moved. The caller holds the partition's lock, and the checkpoint
+    /// locks of both dirs.
     pub(crate) fn set_log_dir(&self, log_dir: LogDirId) {
         let mut counts = self.by_dir.counts();
         let source = self.log_dir.swap(log_dir.index(), Ordering::AcqRel);
@@ -246,29 +253,35 @@ impl HostedPartition {
         self.review();
     }
 
-    /// Waits for a sync of the log's own files, and prevents any other until the guard is dropped. The journal continues.
+    /// Waits for a sync of the log's own files, and prevents any other until the guard is dropped.
+    /// The journal continues.
     pub(crate) async fn pause_syncs(&self) -> tokio::sync::OwnedMutexGuard<()> {
         Arc::clone(&self.syncing).lock_owned().await
     }
 
-    /// Locks the partition. The lock is normally held only for a memory copy or an index lookup, and never across an await.
+    /// Locks the partition. The lock is normally held only for a memory copy or an index lookup,
+    /// and never across an await.
     ///
-    /// Fails if the partition is retired, if a thread has panicked under the lock, or if a write to a hung disk holds it.
+    /// Fails if the partition is retired, if a thread has panicked under the lock, or if a write to
+    /// a hung disk holds it.
     pub fn lock(&self) -> Result<PartitionGuard<'_>, ErrorCode> {
         self.lock_with(LockTimeout::UntilHung)
     }
 
-    /// Like [`Self::lock`], but waits for a stuck disk for at most a second. For work that concerns other log dirs too.
+    /// Like [`Self::lock`], but waits for a stuck disk for at most a second. For work that concerns
+    /// other log dirs too.
     pub fn lock_briefly(&self) -> Result<PartitionGuard<'_>, ErrorCode> {
         self.lock_with(LockTimeout::Brief)
     }
 
-    /// Like [`Self::lock`], but waits even for a hung disk. For work that concerns only this log dir, and must not be skipped.
+    /// Like [`Self::lock`], but waits even for a hung disk. For work that concerns only this log
+    /// dir, and must not be skipped.
     pub(crate) fn lock_blocking(&self) -> Result<PartitionGuard<'_>, ErrorCode> {
         self.lock_with(LockTimeout::Endless)
     }
 
-    /// Like [`Self::lock`], but waits only as long as an append may take. For work that would hold up all other partitions.
+    /// Like [`Self::lock`], but waits only as long as an append may take. For work that would hold
+    /// up all other partitions.
     pub(crate) fn try_lock(&self) -> Option<PartitionGuard<'_>> {
         self.lock_with(LockTimeout::None).ok()
     }
@@ -284,14 +297,16 @@ impl HostedPartition {
                 access: Access::Read,
             }),
             _ => {
-                // A hung disk also keeps the role from changing, so the subscribers would never look for the next leader.
+                // A hung disk also keeps the role from changing, so the subscribers would never
+                // look for the next leader.
                 self.subscribers.release_all();
                 Err(ErrorCode::KafkaStorageError)
             }
         }
     }
 
-    /// Runs an append on a network thread, so that a hung disk is noticed and cannot block all of these threads.
+    /// Runs an append on a network thread, so that a hung disk is noticed and cannot block all of
+    /// these threads.
     pub(crate) fn write<T>(&self, write: impl FnOnce() -> T) -> T {
         self.monitor().write(write)
     }
@@ -309,7 +324,8 @@ impl HostedPartition {
         self.retired.load(Ordering::Relaxed)
     }
 
-    /// Takes the partition out of service for good, because its directory is about to be renamed. Never waits for the disk.
+    /// Takes the partition out of service for good, because its directory is about to be renamed.
+    /// Never waits for the disk.
     pub(crate) fn retire(&self) {
         let mut counts = self.by_dir.counts();
         if !self.retired.swap(true, Ordering::Relaxed) {
@@ -325,7 +341,8 @@ impl HostedPartition {
         self.release_waiters(LockTimeout::Endless);
     }
 
-    /// Closes the log of a retired partition, whose directory outlasts the process. Returns its offsets, and the state of its files.
+    /// Closes the log of a retired partition, whose directory outlasts the process. Returns its
+    /// offsets, and the state of its files.
     pub(crate) fn close_retired(&self) -> Option<(partition::Offsets, CloseState)> {
         let partition = self.monitor().lock(&self.partition, LockTimeout::Endless);
         let mut partition = partition.filter(|_| !self.is_poisoned())?;
@@ -362,7 +379,8 @@ impl HostedPartition {
         self.flush.fetch_update(Ordering::AcqRel, Ordering::Acquire, step) == Ok(flush_state::IDLE)
     }
 
-    /// Marks the partition for a lazy sync, which no request waits for. Returns `false` if it was already marked.
+    /// Marks the partition for a lazy sync, which no request waits for. Returns `false` if it was
+    /// already marked.
     pub(crate) fn record_lazy_sync(&self) -> bool {
         !self.lazy_sync.load(Ordering::Relaxed) && !self.lazy_sync.swap(true, Ordering::AcqRel)
     }
@@ -377,7 +395,8 @@ impl HostedPartition {
         self.flush.store(flush_state::SYNCING, Ordering::Release);
     }
 
-    /// Ends a sync. Returns whether more was appended meanwhile, so that the partition goes back into the queue.
+    /// Ends a sync. Returns whether more was appended meanwhile, so that the partition goes back
+    /// into the queue.
     pub(crate) fn end_sync(&self) -> bool {
         let step = |state| match state {
             flush_state::SYNCING_AND_DIRTY => Some(flush_state::QUEUED),

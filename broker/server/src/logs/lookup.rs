@@ -32,7 +32,8 @@ impl Partitions {
     }
 
     /// Returns the number of partitions in the cluster that are not served: those without a leader,
-    /// and those that this broker should lead but whose log is not open, has failed or is blocked by a hung disk.
+    /// and those that this broker should lead but whose log is not open, has failed or is blocked
+    /// by a hung disk.
     pub fn offline_partitions(&self, image: &Image) -> usize {
         let topics = self.registry.topics();
         let is_served = |topic: TopicId, index| {
@@ -59,8 +60,9 @@ impl Partitions {
 
     /// Returns the error for a partition that this broker does not host.
     ///
-    /// A partition that exists in the cluster is led elsewhere, or its log is not open here yet: the client looks for the
-    /// leader and retries. Only a nonexistent partition is reported as unknown, since clients interpret that as a deleted topic.
+    /// A partition that exists in the cluster is led elsewhere, or its log is not open here yet:
+    /// the client looks for the leader and retries. Only a nonexistent partition is reported as
+    /// unknown, since clients interpret that as a deleted topic.
     pub(crate) fn why_not_hosted(&self, topic: TopicRef<&str>, index: PartitionIndex) -> ErrorCode {
         match self.image().topics().get(&topic) {
             Some(known) if known.partition(index).is_some() => ErrorCode::NotLeaderOrFollower,

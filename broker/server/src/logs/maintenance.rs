@@ -1,9 +1,11 @@
 //! The maintenance of a log dir: its periodic work, each kind at its own interval.
 //!
-//! It deletes old segments, writes the checkpoints for the next start, and monitors free space. It also syncs records that no
-//! producer waits for, so that a power failure loses at most a minute of them with `write.caching`.
+//! It deletes old segments, writes the checkpoints for the next start, and monitors free space. It
+//! also syncs records that no producer waits for, so that a power failure loses at most a minute of
+//! them with `write.caching`.
 //!
-//! Each log dir has its own loop, so that a hung disk does not delay the others. The [dirty set](super::dirty_set) chooses the logs.
+//! Each log dir has its own loop, so that a hung disk does not delay the others. The [dirty
+//! set](super::dirty_set) chooses the logs.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -20,14 +22,16 @@ use super::space::retention::manage_space;
 /// The interval at which idle logs release the memory and files that they do not need.
 const IDLE_EVICTION: Duration = Duration::from_secs(30);
 
-/// The maximum number of producers that one partition tracks. It bounds the work under its lock; memory pools bound the memory.
+/// The maximum number of producers that one partition tracks. It bounds the work under its lock;
+/// memory pools bound the memory.
 const PRODUCERS_MAX: usize = 100_000;
 
-/// The interval at which a log dir's generation counter is incremented. After a crash, the broker detects a restored backup
-/// if that backup is more than two generations old.
+/// The interval at which a log dir's generation counter is incremented. After a crash, the broker
+/// detects a restored backup if that backup is more than two generations old.
 const GENERATION: Duration = Duration::from_secs(5);
 
-/// The number of checkpoint intervals after which the files are replaced, so that damage to them does not last.
+/// The number of checkpoint intervals after which the files are replaced, so that damage to them
+/// does not last.
 const RENEWAL: u32 = 60;
 
 /// Runs until it is aborted.
@@ -91,7 +95,8 @@ pub(super) async fn run(partitions: Arc<Partitions>, log_dir: LogDirId) {
 }
 
 impl Partitions {
-    /// Releases the memory and files that quiet logs do not need, and forgets expired producers and old traffic.
+    /// Releases the memory and files that quiet logs do not need, and forgets expired producers and
+    /// old traffic.
     fn evict_idle_logs(&self, log_dir: LogDirId) {
         let now = self.services.platform.clock.now();
         let expiration_ms = i64::from(self.config().log.producer_id_expiration_ms);
@@ -121,8 +126,9 @@ impl Partitions {
         }
     }
 
-    /// Requests a sync of everything that is still unsynced: with `write.caching`, this includes acknowledged records.
-    /// Otherwise a restart would read all of it again, and the files of full segments would stay open.
+    /// Requests a sync of everything that is still unsynced: with `write.caching`, this includes
+    /// acknowledged records. Otherwise a restart would read all of it again, and the files of full
+    /// segments would stay open.
     fn sync_remaining(&self, log_dir: LogDirId) {
         for work_item in self.visits(MaintenanceTask::Sync, log_dir) {
             let hosted = &work_item.hosted;

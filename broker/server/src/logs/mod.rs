@@ -10,7 +10,8 @@
 //! | `remote` | the part of the logs that is in an object store: uploads, reads, and the incremental segments of backups |
 //! | `damage` | finding and repairing damage, and the conditions that the controller hears of |
 //!
-//! This module does not depend on requests, coordinators or links. It reaches the rest of the node only through its `Services`.
+//! This module does not depend on requests, coordinators or links. It reaches the rest of the node
+//! only through its `Services`.
 
 mod by_dir;
 mod checkpoints;
@@ -88,13 +89,14 @@ pub struct Partitions {
     dirty_sets: Arc<DirtySets>,
     ticks: Ticks,
     expendable: Mutex<Expendable>,
-    /// True while partitions may still be opened, created and removed. Locked during such a change, so that a shutdown
-    /// cannot run at the same time.
+    /// True while partitions may still be opened, created and removed. Locked during such a change,
+    /// so that a shutdown cannot run at the same time.
     pub(crate) may_change: RwLock<bool>,
     pub(crate) pending_folders: Mutex<BTreeMap<TopicPartition, PendingFolder>>,
     /// The partitions that have left the registry, but whose directories have not been renamed yet.
     pub(crate) retired: Mutex<BTreeMap<TopicPartition, Arc<HostedPartition>>>,
-    /// The undeleted partitions that this broker leads, and in which a transaction from before the deletion is open.
+    /// The undeleted partitions that this broker leads, and in which a transaction from before the
+    /// deletion is open.
     pub(crate) undeleted: Mutex<BTreeMap<TopicPartition, Arc<HostedPartition>>>,
     /// The partitions that are copied from other brokers.
     pub(crate) following: Following,
@@ -166,7 +168,8 @@ impl Partitions {
         }
     }
 
-    /// Starts the tasks, once the logs are open. Only [the flushers](sync::flushers::start) are needed before that.
+    /// Starts the tasks, once the logs are open. Only [the flushers](sync::flushers::start) are
+    /// needed before that.
     pub(crate) fn start(self: &Arc<Self>, tasks: &Tasks, stored: &StoredBytes) {
         for log_dir in self.dirs.ids() {
             tasks.restarted("the maintenance of a log dir", self, move |it| {
@@ -250,7 +253,8 @@ impl Partitions {
         self.config().is_cordoned(log_dir.index())
     }
 
-    /// Locks a partition for monitoring. Returns `None` if it is out of service, or if an append to a hung disk holds the lock.
+    /// Locks a partition for monitoring. Returns `None` if it is out of service, or if an append to
+    /// a hung disk holds the lock.
     pub fn observe<'a>(&self, hosted: &'a HostedPartition) -> Option<PartitionGuard<'a>> {
         hosted.lock_briefly().ok()
     }
@@ -262,12 +266,14 @@ impl Partitions {
         HostedPartition::new(partition, log_dir, metrics, monitors, &self.by_dir, &self.dirty_sets)
     }
 
-    /// Lets retention run within a second, because records or settings have changed what it may delete.
+    /// Lets retention run within a second, because records or settings have changed what it may
+    /// delete.
     pub(crate) fn want_retention(&self) {
         self.events.retention_wanted.send_modify(|count| *count += 1);
     }
 
-    /// Refuses an append to a log dir that does not work, or has little free space: the rest is reserved for offsets, metadata and deletions.
+    /// Refuses an append to a log dir that does not work, or has little free space: the rest is
+    /// reserved for offsets, metadata and deletions.
     pub(crate) fn check_space(&self, log_dir: LogDirId) -> Result<(), ErrorCode> {
         match self.dirs[log_dir].condition() {
             Condition::Healthy => return Ok(()),
@@ -308,13 +314,14 @@ impl Partitions {
         }
     }
 
-    /// Returns whether a follower may append to this replica. On a nearly full disk, the remaining space is reserved
-    /// for offsets, metadata and deletions.
+    /// Returns whether a follower may append to this replica. On a nearly full disk, the remaining
+    /// space is reserved for offsets, metadata and deletions.
     pub(crate) fn may_copy(&self, hosted: &HostedPartition) -> bool {
         self.dirs[hosted.log_dir()].space.has_space() || self.image().is_own_topic(&hosted.id.topic)
     }
 
-    /// Returns the ranges of records that are missing on disk, or damaged beyond repair, sorted by partition.
+    /// Returns the ranges of records that are missing on disk, or damaged beyond repair, sorted by
+    /// partition.
     pub fn lost_records(&self) -> Vec<(TopicPartition, Lost)> {
         let lost = |hosted: Arc<HostedPartition>| {
             let lost = hosted.lock_briefly().ok()?.log().unavailable()?;

@@ -1,4 +1,5 @@
-//! Notices: losses of records that the metadata does not show. The console lists them among its events.
+//! Notices: losses of records that the metadata does not show. The console lists them among its
+//! events.
 
 use std::collections::VecDeque;
 

@@ -1,10 +1,11 @@
-//! The reservations for the producers of one partition. A tenant pays for each producer id that it brings to the leader, until the id expires
-//! or is [evicted](super::producer_eviction).
-//! The others, which were copied from a leader or loaded from the disk, are inherited.
+//! The reservations for the producers of one partition. A tenant pays for each producer id that it
+//! brings to the leader, until the id expires or is [evicted](super::producer_eviction). The
+//! others, which were copied from a leader or loaded from the disk, are inherited.
 //!
-//! A partition accepts any sequence from a producer that it does not know. So after a refusal, the batches that are in flight behind the
-//! refused one must fail too, even if there is room by then. A note for each refused producer would be state that nobody pays for.
-//! Instead, all new producers of the tenant must begin with the sequence 0 for a while.
+//! A partition accepts any sequence from a producer that it does not know. So after a refusal, the
+//! batches that are in flight behind the refused one must fail too, even if there is room by then.
+//! A note for each refused producer would be state that nobody pays for. Instead, all new producers
+//! of the tenant must begin with the sequence 0 for a while.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -81,7 +82,8 @@ impl ProducerReservations {
         owner.resize();
     }
 
-    /// Releases the producers that are gone, and inherits those without a tenant. `has_forgotten` is true if some have just expired.
+    /// Releases the producers that are gone, and inherits those without a tenant. `has_forgotten`
+    /// is true if some have just expired.
     pub(super) fn settle(
         &mut self,
         stored: &StoredState,

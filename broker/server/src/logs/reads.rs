@@ -1,4 +1,5 @@
-//! Reads records for clients: from a disk that may hang, from a replica that may be damaged, and from a store that may be slow.
+//! Reads records for clients: from a disk that may hang, from a replica that may be damaged, and
+//! from a store that may be slow.
 
 use std::io::{self, ErrorKind};
 use std::sync::Arc;
@@ -40,7 +41,8 @@ impl Chunk {
     }
 }
 
-/// Joins the chunks of a read. There is usually one; a read that spans two segments is copied into one buffer.
+/// Joins the chunks of a read. There is usually one; a read that spans two segments is copied into
+/// one buffer.
 pub(crate) fn joined(mut chunks: Vec<Bytes>) -> Bytes {
     match chunks.len() {
         0 => Bytes::new(),
@@ -49,7 +51,8 @@ pub(crate) fn joined(mut chunks: Vec<Bytes>) -> Bytes {
     }
 }
 
-/// Reads records that are not in the page cache, on the blocking pool. A failure alerts the scrubber.
+/// Reads records that are not in the page cache, on the blocking pool. A failure alerts the
+/// scrubber.
 pub(crate) async fn load_cold(
     partitions: &Partitions,
     tenant: &Tenant,
@@ -60,13 +63,15 @@ pub(crate) async fn load_cold(
         Ok(chunks) => Ok(joined(chunks)),
         Err(error) => {
             partitions.read_checks.suspect(hosted, Some(from));
-            // The segment was probably deleted or moved before it was read. The next read finds its successor.
+            // The segment was probably deleted or moved before it was read. The next read finds its
+            // successor.
             if error.kind() == ErrorKind::NotFound { Ok(Bytes::new()) } else { Err(error) }
         }
     }
 }
 
-/// Runs reads on the blocking pool, in a tenant's turn at a disk. Fails if the disk does not respond.
+/// Runs reads on the blocking pool, in a tenant's turn at a disk. Fails if the disk does not
+/// respond.
 pub(crate) async fn run_cold<T: Send + 'static>(
     partitions: &Partitions,
     tenant: &Tenant,
@@ -104,7 +109,8 @@ pub(crate) fn check(
     }
 }
 
-/// Returns the aborted transactions before `end`. The thread's other tasks move on if it must wait for the disk.
+/// Returns the aborted transactions before `end`. The thread's other tasks move on if it must wait
+/// for the disk.
 pub(crate) fn aborted(
     partitions: &Partitions,
     search: &AbortedSearch,
@@ -114,7 +120,8 @@ pub(crate) fn aborted(
     search.try_resident(end).map_or_else(|| workers.block_in_place_if(true, || search.run(end)), Ok)
 }
 
-/// Returns the cache, and the remote segment that a plan reads. The caller must not hold the partition's lock.
+/// Returns the cache, and the remote segment that a plan reads. The caller must not hold the
+/// partition's lock.
 pub(super) fn cache_for<'a>(
     partitions: &'a Partitions,
     hosted: &Arc<HostedPartition>,
@@ -148,7 +155,8 @@ pub(crate) fn remote(
     cache.read(tenant, &name, plan)
 }
 
-/// Like [`try_read`], but waits for the store. After `remote.fetch.max.wait.ms` it fails with REQUEST_TIMED_OUT, and the load goes on.
+/// Like [`try_read`], but waits for the store. After `remote.fetch.max.wait.ms` it fails with
+/// REQUEST_TIMED_OUT, and the load goes on.
 pub(crate) async fn read(
     partitions: &Partitions,
     tenant: &Tenant,
@@ -167,7 +175,8 @@ pub(crate) async fn read(
     }
 }
 
-/// Reads at least one batch of a partition that this broker leads, unless there is none at that offset.
+/// Reads at least one batch of a partition that this broker leads, unless there is none at that
+/// offset.
 pub(crate) async fn try_read(
     partitions: &Partitions,
     tenant: &Tenant,

@@ -8,7 +8,8 @@ use tokio::sync::Notify;
 
 use super::hosted::{HostedPartition, Partition};
 
-/// The changed partitions of one session, by their slots in it. Each entry has used up a subscription, which bounds the list.
+/// The changed partitions of one session, by their slots in it. Each entry has used up a
+/// subscription, which bounds the list.
 #[derive(Debug)]
 pub(crate) struct ReadyList {
     /// Distinguishes it from all other lists of the broker.
@@ -74,7 +75,8 @@ impl ReadyList {
 }
 
 impl Subscription<'_> {
-    /// Puts the slot on the list at the next change of these kinds. The caller reads the partition under the same lock.
+    /// Puts the slot on the list at the next change of these kinds. The caller reads the partition
+    /// under the same lock.
     pub(crate) fn renew(
         self,
         hosted: &Arc<HostedPartition>,

@@ -63,7 +63,8 @@ impl HostedTopic {
 #[derive(Debug)]
 pub struct Registry {
     topics: ArcSwap<Topics>,
-    /// The topics without overrides share this, so that a change of the broker's values need not visit them.
+    /// The topics without overrides share this, so that a change of the broker's values need not
+    /// visit them.
     defaults: ConfigCell,
     /// Incremented after each pass of the reconciler, so that tasks can wait for a topic.
     pub(crate) changed: watch::Sender<u64>,
@@ -134,10 +135,12 @@ impl Registry {
         partitions
     }
 
-    /// Adds partitions that are now open, all at once. `own` returns the configuration of a new topic that has overrides.
-    /// A known topic keeps its configuration until [`Self::configure`], whose caller must see what changes.
+    /// Adds partitions that are now open, all at once. `own` returns the configuration of a new
+    /// topic that has overrides. A known topic keeps its configuration until [`Self::configure`],
+    /// whose caller must see what changes.
     ///
-    /// `is_current` returns whether the metadata has the partition's topic under its name. If not, it never displaces one that is.
+    /// `is_current` returns whether the metadata has the partition's topic under its name. If not,
+    /// it never displaces one that is.
     pub(crate) fn add(
         &self,
         opened: &[Arc<HostedPartition>],
@@ -156,7 +159,8 @@ impl Registry {
         });
     }
 
-    /// Changes the configuration of a topic in the current snapshot. With `None`, the topic follows the defaults.
+    /// Changes the configuration of a topic in the current snapshot. With `None`, the topic follows
+    /// the defaults.
     pub(crate) fn configure(&self, topic: &HostedTopic, own: Option<Arc<TopicConfig>>) {
         let follows_defaults = Arc::ptr_eq(&topic.config, &self.defaults);
         match own {

@@ -1,6 +1,7 @@
 //! Searches by timestamp in a whole log: in its history first, and then in its segments.
 //!
-//! The names of the remote segments tell which one has the record, so a search normally reads one index and one piece.
+//! The names of the remote segments tell which one has the record, so a search normally reads one
+//! index and one piece.
 
 use std::ops::ControlFlow;
 use std::sync::Arc;
@@ -50,8 +51,8 @@ type Found = Result<Option<FoundTimestamp>, ErrorCode>;
 impl Search<'_> {
     /// Finds the first record with at least this timestamp.
     ///
-    /// While the store fails, a result within the local log is enough if an older record precedes it there. It is wrong only if the
-    /// history has a later timestamp than that record.
+    /// While the store fails, a result within the local log is enough if an older record precedes
+    /// it there. It is wrong only if the history has a later timestamp than that record.
     pub(crate) async fn first_at(&self, time: TimestampMs) -> Found {
         if !self.as_leader(Partition::has_history)? {
             return Box::pin(self.first_in_whole_log(time)).await;
@@ -103,7 +104,8 @@ impl Search<'_> {
         let mut best = self.in_segments(local).await?;
         let mut low = best.map_or(0, |it| it.timestamp.get());
         let mut high = bound.map_or(-1, TimestampMs::get);
-        // The first guess is right unless that record was deleted, or its remote segment has no timestamps. Then the range is halved.
+        // The first guess is right unless that record was deleted, or its remote segment has no
+        // timestamps. Then the range is halved.
         let mut guess = high;
         while low <= high {
             match self.first_in_whole_log(TimestampMs(guess)).await? {
@@ -122,7 +124,8 @@ impl Search<'_> {
         Ok(look(&partition))
     }
 
-    /// Searches the first remote segment of a plan. Without a result, returns the offset at which to continue.
+    /// Searches the first remote segment of a plan. Without a result, returns the offset at which
+    /// to continue.
     async fn in_remote_segment(
         &self,
         mut plan: RemotePlan,
@@ -154,7 +157,8 @@ impl Search<'_> {
         self.run(move || search.run()).await.map_err(|error| self.failed(&error))
     }
 
-    /// Runs a job in the tenant's turn. The job charges its own time, because it continues if the client disconnects.
+    /// Runs a job in the tenant's turn. The job charges its own time, because it continues if the
+    /// client disconnects.
     async fn run<T: Send + 'static>(&self, job: impl FnOnce() -> T + Send + 'static) -> T {
         let bill = self.bill.clone();
         let clock = self.partitions.services.platform.clock;

@@ -7,7 +7,8 @@ use std::task::{Poll, Wake, Waker};
 
 use futures::task::AtomicWaker;
 
-/// A signal that fires after a number of wakes. One task waits for it; any thread can wake it through [`Signal::waker`].
+/// A signal that fires after a number of wakes. One task waits for it; any thread can wake it
+/// through [`Signal::waker`].
 #[derive(Debug)]
 pub(crate) struct Signal {
     left: AtomicUsize,

@@ -1,9 +1,12 @@
-//! The subscribers of a partition: the fetch sessions, and the check of its ISR, which do not look at it again until it changes.
+//! The subscribers of a partition: the fetch sessions, and the check of its ISR, which do not look
+//! at it again until it changes.
 //!
-//! No code that changes a partition has to report that. The partition's guard compares the [`Outline`] whenever it has been borrowed
-//! mutably. A partition that is retired, poisoned or stuck on its disk cannot be compared, and releases all subscribers.
+//! No code that changes a partition has to report that. The partition's guard compares the
+//! [`Outline`] whenever it has been borrowed mutably. A partition that is retired, poisoned or
+//! stuck on its disk cannot be compared, and releases all subscribers.
 //!
-//! A subscription ends with the first change, so an unused session costs a busy partition only one step.
+//! A subscription ends with the first change, so an unused session costs a busy partition only one
+//! step.
 //!
 //! The order of the locks is: session, partition, subscribers, ready list.
 
@@ -40,7 +43,8 @@ struct Ticket {
 }
 
 impl Subscribers {
-    /// Subscribes a slot of a list. It does not hear of the changes that the caller has made under this lock of the partition.
+    /// Subscribes a slot of a list. It does not hear of the changes that the caller has made under
+    /// this lock of the partition.
     pub(super) fn add(
         &self,
         locked: &Partition,
@@ -182,7 +186,8 @@ mod tests {
         assert_eq!(stuck, (vec![7], 1));
     }
 
-    /// A partition that changes its fetcher is in two sessions for a moment. The new one must repeat what the old one overwrites.
+    /// A partition that changes its fetcher is in two sessions for a moment. The new one must
+    /// repeat what the old one overwrites.
     #[test]
     fn a_report_from_another_session_of_a_follower_makes_the_partition_due() {
         let dir = TempDir::new().expect("a directory");

@@ -1,4 +1,5 @@
-//! Converts a topic's configuration into validation rules for produced records and settings for its logs.
+//! Converts a topic's configuration into validation rules for produced records and settings for its
+//! logs.
 
 use std::hash::{DefaultHasher, Hash, Hasher};
 
@@ -79,7 +80,8 @@ impl LogSettings {
         } else {
             topic.segment_ms
         };
-        // Only whole segments leave the disk, so a short tail needs small ones. A batch must still fit.
+        // Only whole segments leave the disk, so a short tail needs small ones. A batch must still
+        // fit.
         let LocalRetention { ms, bytes } = local_retention(topic).unwrap_or_default();
         let segment_ms = segment_ms.min(ms.map_or(i64::MAX, |ms| TAIL_SEGMENT_MS_MIN.max(ms / 4)));
         let least = BUDGET_SEGMENT_BYTES_MIN.max(topic.max_message_bytes);
@@ -87,7 +89,8 @@ impl LogSettings {
         let common = LogConfig {
             segment_bytes: size(topic.segment_bytes.min(quarter)),
             segment_ms,
-            // Without this cap, the roll time could be negative, and every record would start a new segment.
+            // Without this cap, the roll time could be negative, and every record would start a new
+            // segment.
             roll_jitter_ms: topic.segment_jitter_ms.min(segment_ms),
             index_interval_bytes: size(topic.index_interval_bytes),
             segment_index_bytes: size(topic.segment_index_bytes),
@@ -144,7 +147,8 @@ fn size(bytes: usize) -> u32 {
     u32::try_from(bytes).expect("Kafka's limit fits in 31 bits")
 }
 
-/// Returns a fraction of `max_ms` that differs between partitions, and stays the same after a restart.
+/// Returns a fraction of `max_ms` that differs between partitions, and stays the same after a
+/// restart.
 fn jitter(max_ms: i64, id: &TopicPartition) -> i64 {
     let mut hasher = DefaultHasher::new();
     id.hash(&mut hasher);
@@ -159,7 +163,8 @@ fn timestamp_type(topic: &TopicConfig) -> TimestampType {
     }
 }
 
-/// Returns the codec and level with which batches are stored, or `None` to store them as they were sent.
+/// Returns the codec and level with which batches are stored, or `None` to store them as they were
+/// sent.
 pub(crate) fn stored_compression(topic: &TopicConfig) -> Option<(Compression, Option<i32>)> {
     match topic.compression_type {
         CompressionType::Producer => None,
@@ -185,7 +190,8 @@ mod tests {
 
     use super::*;
 
-    /// Regression: a few kilobytes made a small broker run out of memory, at once or in the cleaner.
+    /// Regression: a few kilobytes made a small broker run out of memory, at once or in the
+    /// cleaner.
     #[test]
     fn a_batch_that_decompresses_to_over_half_of_the_budget_is_refused() {
         let options = BatchOptions { compression: Compression::Zstd, ..BatchOptions::default() };

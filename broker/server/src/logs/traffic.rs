@@ -1,4 +1,5 @@
-//! Measures the recent traffic of a partition's leader, for balancing. Requests only add to two counters.
+//! Measures the recent traffic of a partition's leader, for balancing. Requests only add to two
+//! counters.
 
 use std::time::Duration;
 
@@ -8,7 +9,8 @@ use protocol::traffic::Traffic;
 
 use crate::telemetry::Counter;
 
-/// The rates cover between one and two such periods, or the time since this broker became the leader.
+/// The rates cover between one and two such periods, or the time since this broker became the
+/// leader.
 const PERIOD: Duration = Duration::from_secs(300);
 
 /// The time that clients get to find a new leader. Until then, its traffic is not known.
@@ -28,7 +30,8 @@ struct Window {
     start: Reading,
     /// The next start.
     next: Reading,
-    /// True if the partition had no records when this broker became its leader, so that no earlier traffic is missing.
+    /// True if the partition had no records when this broker became its leader, so that no earlier
+    /// traffic is missing.
     is_new: bool,
     /// True if the last expiry has found no traffic since the start.
     is_quiet: bool,
@@ -48,7 +51,8 @@ impl TrafficMeter {
         *self.window.lock() = Window { start, next: start, is_new, is_quiet: false };
     }
 
-    /// Forgets old traffic. Returns the time until the next call, or `None` if only new traffic needs one.
+    /// Forgets old traffic. Returns the time until the next call, or `None` if only new traffic
+    /// needs one.
     pub(crate) fn expire(&self, now: Instant) -> Option<Duration> {
         let mut window = self.window.lock();
         if window.is_quiet {

@@ -13,7 +13,8 @@ use super::hosted::{HostedPartition, Partition};
 type Lower<'a> = &'a dyn Fn(Offset) -> io::Result<()>;
 
 impl Partitions {
-    /// Runs `truncate` on a thread that may block, and returns the new log end offset. If the disk fails, its log dir goes offline.
+    /// Runs `truncate` on a thread that may block, and returns the new log end offset. If the disk
+    /// fails, its log dir goes offline.
     pub(crate) async fn truncate_log<F>(
         self: &Arc<Self>,
         hosted: &Arc<HostedPartition>,
@@ -24,7 +25,8 @@ impl Partitions {
     {
         let held = Arc::clone(hosted);
         let work = move |partitions: &Arc<Self>| -> Result<Offset, TruncationError> {
-            // Must be taken before the partition's lock, in the same order as when checkpoints are written.
+            // Must be taken before the partition's lock, in the same order as when checkpoints are
+            // written.
             let guard = partitions.dirs.lock_checkpoints_of(&held);
             let lower = |end| guard.lower(&held.id, end);
             let mut partition = held.lock().map_err(TruncationError::NotFollowing)?;

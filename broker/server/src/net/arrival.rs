@@ -7,7 +7,8 @@ use tokio::time::Instant;
 /// The minimum transfer rate of a request.
 pub(super) const BYTES_PER_SECOND_MIN: f64 = 16.0 * 1024.0;
 
-/// The time within which a request must arrive. A larger one keeps more headroom from others, so it needs a higher rate.
+/// The time within which a request must arrive. A larger one keeps more headroom from others, so it
+/// needs a higher rate.
 const TRANSFER_TIME_MAX: Duration = Duration::from_secs(60);
 
 /// The time by which a request may fall behind its rate.
@@ -17,7 +18,8 @@ const LAG_MAX: Duration = Duration::from_secs(4);
 #[derive(Debug)]
 pub(super) struct PartialRequest {
     bytes_per_second: f64,
-    /// The time until which it has kept its rate. This is never in the future, so a burst does not excuse a later trickle.
+    /// The time until which it has kept its rate. This is never in the future, so a burst does not
+    /// excuse a later trickle.
     on_time_until: Instant,
 }
 

@@ -25,7 +25,8 @@ pub(crate) enum Closed {
     /// The received bytes are not a frame that we accept.
     #[error(transparent)]
     Frame(#[from] FrameError),
-    /// A handler closed it: the bytes are not a valid request, or a disconnect is the only way to report an error to the client.
+    /// A handler closed it: the bytes are not a valid request, or a disconnect is the only way to
+    /// report an error to the client.
     #[error("{0}")]
     Refused(String),
     /// No request for `connections.max.idle.ms`.
@@ -37,7 +38,8 @@ pub(crate) enum Closed {
     /// The listener requires authentication, and the client did not complete it in time.
     #[error("the client did not authenticate in time")]
     AuthenticationTimeout,
-    /// A request was left half sent or a response unread, and other clients needed the connection slot or the memory.
+    /// A request was left half sent or a response unread, and other clients needed the connection
+    /// slot or the memory.
     #[error("the connection has stalled, and connection slots or memory are running out")]
     Stalled,
     /// It exceeded a limit on connections, and was not one of the admin commands.

@@ -1,24 +1,31 @@
 //! A connection: requests in, responses out, in the order of the requests.
 //!
-//! One task drives one connection. It is a loop of three steps: move finished responses to the outbox,
-//! write what the socket accepts, read and dispatch new requests. The *ordered* part of a request (decode,
-//! authorize, append) runs inside the loop, in order of arrival and on the same thread. While a request then waits (for a sync, for
-//! replicas, or in a long poll), later requests are processed. The responses still leave in order.
+//! One task drives one connection. It is a loop of three steps: move finished responses to the
+//! outbox, write what the socket accepts, read and dispatch new requests. The *ordered* part of a
+//! request (decode, authorize, append) runs inside the loop, in order of arrival and on the same
+//! thread. While a request then waits (for a sync, for replicas, or in a long poll), later requests
+//! are processed. The responses still leave in order.
 //!
 //! # Limits
 //!
-//! - A request larger than `socket.request.max.bytes` closes the connection before memory is reserved for it.
-//! - The tenant pays for the whole of a large request before it is read, for any request before it is decoded, and for a response until it
-//!   is sent ([`ConnectionMemory`]). Without headroom, the connection pauses, and no deadline runs meanwhile except that of a login.
-//! - A large request that arrives too slowly ([`PartialRequest`]) closes its connection if another tenant waits for headroom.
-//! - A response that may be far larger than its request is kept only if the tenant has headroom for it ([`Query`]).
+//! - A request larger than `socket.request.max.bytes` closes the connection before memory is
+//!   reserved for it.
+//! - The tenant pays for the whole of a large request before it is read, for any request before it
+//!   is decoded, and for a response until it is sent ([`ConnectionMemory`]). Without headroom, the
+//!   connection pauses, and no deadline runs meanwhile except that of a login.
+//! - A large request that arrives too slowly ([`PartialRequest`]) closes its connection if another
+//!   tenant waits for headroom.
+//! - A response that may be far larger than its request is kept only if the tenant has headroom for
+//!   it ([`Query`]).
 //! - Reading also pauses at [`IN_FLIGHT_MAX`] unanswered requests or [`OUTBOX_MAX`] unsent bytes.
-//! - A response that is unsent after [`CHECK_INTERVAL`] is copied to the heap, so that a client cannot keep deleted files on the disk.
-//!   If it is large, has no permit, and its tenant's other responses had taken all headroom before, the connection is closed instead.
+//! - A response that is unsent after [`CHECK_INTERVAL`] is copied to the heap, so that a client
+//!   cannot keep deleted files on the disk. If it is large, has no permit, and its tenant's other
+//!   responses had taken all headroom before, the connection is closed instead.
 //! - A connection beyond a limit on connections serves only the admin commands of `sapwood`.
-//! - An idle connection is closed after `connections.max.idle.ms`, as in Kafka, unless its share session holds locks. A connection
-//!   without a first request, or with a half-sent one, has a shorter deadline only while connection slots are scarce. So has one that
-//!   holds memory beyond its tenant's headroom.
+//! - An idle connection is closed after `connections.max.idle.ms`, as in Kafka, unless its share
+//!   session holds locks. A connection without a first request, or with a half-sent one, has a
+//!   shorter deadline only while connection slots are scarce. So has one that holds memory beyond
+//!   its tenant's headroom.
 
 mod buffer;
 mod periodic_check;
@@ -62,14 +69,15 @@ const SMALL_BUFFER: usize = 16 << 10;
 /// The size up to which a request is measured only while it is decoded, which spares a second pass.
 const SMALL_REQUEST: usize = 4 << 10;
 
-/// A request is copied out of a large buffer that is this many times its size, because it would keep all of it alive.
+/// A request is copied out of a large buffer that is this many times its size, because it would
+/// keep all of it alive.
 const BUFFER_SHARE_MIN: usize = 16;
 
 /// The interval at which a connection that holds responses or a reservation is checked.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
-/// The maximum time that a connection is served while others wait for the same thread. Without this limit, a busy connection would hold the
-/// thread for a tenth of a second.
+/// The maximum time that a connection is served while others wait for the same thread. Without this
+/// limit, a busy connection would hold the thread for a tenth of a second.
 const TIME_SLICE: Duration = Duration::from_micros(300);
 
 /// The connection of one client, over any bidirectional byte stream.
@@ -100,8 +108,8 @@ pub(crate) struct Connection<S> {
     has_sent_request: bool,
     /// The last activity of the client: it connected, sent bytes, or accepted response bytes.
     active_at: Instant,
-    /// The deadline for the first request, or for one that has partly arrived.
-    /// Once the client has authenticated, it only applies while connection slots or memory are scarce.
+    /// The deadline for the first request, or for one that has partly arrived. Once the client has
+    /// authenticated, it only applies while connection slots or memory are scarce.
     request_due: Option<Instant>,
     /// The time at which a large buffer that is kept for the next request is released.
     kept_until: Option<Instant>,
@@ -197,7 +205,8 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
             self.settle();
             match flushed {
                 Poll::Ready(Err(error)) => return Poll::Ready(error.into()),
-                // The outbox has headroom again. Collect the remaining responses now: those that are already complete will not wake this task.
+                // The outbox has headroom again. Collect the remaining responses now: those that
+                // are already complete will not wake this task.
                 Poll::Ready(Ok(())) if is_full => continue,
                 Poll::Ready(Ok(())) | Poll::Pending => {}
             }
@@ -249,7 +258,8 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
         self.memory.settle(requests, self.response_bytes(), &*self.requests);
     }
 
-    /// Charges this many bytes besides the requests in flight. If it returns `false`, either headroom or the end of those requests wakes `cx`.
+    /// Charges this many bytes besides the requests in flight. If it returns `false`, either
+    /// headroom or the end of those requests wakes `cx`.
     fn poll_headroom(&mut self, bytes: usize, cx: &mut Context<'_>) -> bool {
         let bytes = bytes + self.in_flight.request_bytes();
         let has_headroom = if self.is_busy() {
@@ -271,7 +281,8 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
         has_headroom
     }
 
-    /// Charges a request, and returns the source of its response's size. Returns `None` if it must wait; then `cx` is woken later.
+    /// Charges a request, and returns the source of its response's size. Returns `None` if it must
+    /// wait; then `cx` is woken later.
     fn poll_start(
         &mut self,
         request: &Bytes,
@@ -294,7 +305,8 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
         may_start.then_some(growth)
     }
 
-    /// Moves finished responses from the front of the queue to the outbox. Returns `true` if a full outbox stopped it early.
+    /// Moves finished responses from the front of the queue to the outbox. Returns `true` if a full
+    /// outbox stopped it early.
     fn collect_responses(&mut self, cx: &mut Context<'_>) -> bool {
         while let Some(front) = self.in_flight.front_mut() {
             if self.outbox.len() >= OUTBOX_MAX {
@@ -335,7 +347,8 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
         false
     }
 
-    /// Moves a response to the outbox. If it answers a query and the tenant has no headroom for it, the query waits for that headroom instead.
+    /// Moves a response to the outbox. If it answers a query and the tenant has no headroom for it,
+    /// the query waits for that headroom instead.
     fn deliver(&mut self, response: Vec<Bytes>) {
         if let Some((request, cost)) = self.query.finish() {
             let size = response.iter().map(Bytes::len).sum::<usize>();
@@ -353,7 +366,8 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
         }
     }
 
-    /// Reads once, and dispatches every request that is now complete. `Ready(Ok)` means that it made progress, and more may be possible.
+    /// Reads once, and dispatches every request that is now complete. `Ready(Ok)` means that it
+    /// made progress, and more may be possible.
     fn poll_receive(&mut self, cx: &mut Context<'_>) -> Poll<Result<(), Closed>> {
         let has_input = self.delayed.is_some() || self.frames.buffered() > 0;
         if has_input && self.dispatch_received(cx)? {
@@ -434,7 +448,8 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
                 (response, Some(request)) => {
                     self.query.begin(request, cost);
                     self.in_flight.push(response, cost);
-                    // A response without headroom must be dropped before other connections build theirs.
+                    // A response without headroom must be dropped before other connections build
+                    // theirs.
                     self.collect_responses(cx);
                 }
                 (RawResponse::Nothing, None) => {}
@@ -474,7 +489,8 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
         Ok(Some((request, cost)))
     }
 
-    /// Stops reading for a while if the client has exceeded a quota. Its responses are still sent meanwhile.
+    /// Stops reading for a while if the client has exceeded a quota. Its responses are still sent
+    /// meanwhile.
     fn pause(&mut self) {
         if let Some(pause) = self.requests.take_pause() {
             // A pause can last for minutes, and a stopping broker waits for everything in flight.
@@ -487,7 +503,8 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
         }
     }
 
-    /// Starts the deadline of a request that has partly arrived. It only applies while connection slots or memory are scarce.
+    /// Starts the deadline of a request that has partly arrived. It only applies while connection
+    /// slots or memory are scarce.
     fn begin_request(&mut self) {
         let due = self.active_at + self.limits.request;
         self.request_due = Some(due);
@@ -535,7 +552,8 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
             None => Ok(idle_at),
             Some(due) if due > now => Ok(idle_at.min(due)),
             Some(_) if !self.requests.is_authenticated() => Err(Closed::AuthenticationTimeout),
-            // The broker holds the request up: it has no headroom, or it is a query that waits for its turn.
+            // The broker holds the request up: it has no headroom, or it is a query that waits for
+            // its turn.
             Some(_) if (self.is_paused || self.delayed.is_some()) && self.outbox.is_empty() => {
                 Ok(idle_at.min(now + self.limits.request))
             }
@@ -551,7 +569,8 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
         }
     }
 
-    /// Returns whether the client is waiting for the broker, and so is not idle. A client that does not read its responses is idle.
+    /// Returns whether the client is waiting for the broker, and so is not idle. A client that does
+    /// not read its responses is idle.
     fn is_waiting(&self) -> bool {
         self.memory.is_queued() || (!self.in_flight.is_empty() && self.outbox.len() < OUTBOX_MAX)
     }

@@ -1,7 +1,9 @@
-//! The memory that one connection holds, and its reservations to the tenant's memory pool (docs/decisions/memory-pools.md).
+//! The memory that one connection holds, and its reservations to the tenant's memory pool
+//! (docs/decisions/memory-pools.md).
 //!
-//! A connection with earlier requests in progress grows only while its tenant has headroom, and otherwise waits for these requests. They
-//! never depend on later ones, so pipelining cannot deadlock. Only a connection with nothing in progress queues for headroom, and may overcommit.
+//! A connection with earlier requests in progress grows only while its tenant has headroom, and
+//! otherwise waits for these requests. They never depend on later ones, so pipelining cannot
+//! deadlock. Only a connection with nothing in progress queues for headroom, and may overcommit.
 
 use std::task::Context;
 
@@ -38,7 +40,8 @@ pub(super) struct ConnectionMemory {
     is_lingering: bool,
     /// True while the unsent responses exceed [`LARGE_RESPONSE`].
     is_large: bool,
-    /// The time at which they became so large, if the tenant's other responses had all headroom then.
+    /// The time at which they became so large, if the tenant's other responses had all headroom
+    /// then.
     surplus_since: Option<Instant>,
 }
 
@@ -92,7 +95,8 @@ impl ConnectionMemory {
         fits
     }
 
-    /// Charges this total for requests. Returns `false` if the connection must wait; then `cx` is woken when it may continue.
+    /// Charges this total for requests. Returns `false` if the connection must wait; then `cx` is
+    /// woken when it may continue.
     #[inline]
     pub(super) fn poll_grow(
         &mut self,
@@ -131,7 +135,8 @@ impl ConnectionMemory {
             0 => *reservation = None,
             bytes => open(reservation, category, payer, &self.logins).resize(bytes),
         };
-        // An overcommit lasts until its response is sent. Otherwise, each waiting request would add a response in turn.
+        // An overcommit lasts until its response is sent. Otherwise, each waiting request would add
+        // a response in turn.
         let is_owing = responses > self.allowance && self.is_overcommitted();
         if !self.is_queued && !is_owing {
             set(&mut self.requests, MemoryCategory::Requests, charged(requests, self.allowance));
@@ -147,19 +152,22 @@ impl ConnectionMemory {
         }
     }
 
-    /// Charges the present responses in full from now on. The allowance is only for those that pass within a moment.
+    /// Charges the present responses in full from now on. The allowance is only for those that pass
+    /// within a moment.
     pub(super) fn end_response_allowance(&mut self) {
         self.is_lingering = true;
     }
 
-    /// Starts the turn of an overcommit again, because its request has arrived. Until then, its rate was what counted.
+    /// Starts the turn of an overcommit again, because its request has arrived. Until then, its
+    /// rate was what counted.
     pub(super) fn restart_time_slice(&mut self) {
         if self.is_overcommitted() {
             self.overcommitted_at = Some(Instant::now());
         }
     }
 
-    /// Drops the reservations, so that the next ones go to the memory pool of a client that has just logged in.
+    /// Drops the reservations, so that the next ones go to the memory pool of a client that has
+    /// just logged in.
     pub(super) fn change_payer(&mut self) {
         *self = Self::new(self.logins.clone(), self.allowance);
     }
@@ -179,26 +187,29 @@ impl ConnectionMemory {
         self.requests.as_ref().is_some_and(is_excessive) || self.has_excess_responses()
     }
 
-    /// Returns the time since which the connection has the overcommit, if another one waits for that.
+    /// Returns the time since which the connection has the overcommit, if another one waits for
+    /// that.
     pub(super) fn blocks_others_since(&self) -> Option<Instant> {
         self.overcommitted_at
             .filter(|_| self.requests.as_ref().is_some_and(Reservation::blocks_others))
     }
 
-    /// Returns whether the connection has had the overcommit for a whole turn, and another tenant waits for it.
+    /// Returns whether the connection has had the overcommit for a whole turn, and another tenant
+    /// waits for it.
     pub(super) fn has_overstayed(&self, now: Instant) -> bool {
         self.overcommitted_at.is_some_and(|at| at + OVERCOMMIT_TIME_SLICE <= now)
             && self.is_overcommitted()
             && self.keeps_other_tenants_waiting()
     }
 
-    /// Returns whether the connection is charged for requests while another tenant waits for headroom.
+    /// Returns whether the connection is charged for requests while another tenant waits for
+    /// headroom.
     pub(super) fn keeps_other_tenants_waiting(&self) -> bool {
         self.requests.as_ref().is_some_and(Reservation::blocks_other_tenants)
     }
 
-    /// Returns the time since which the connection holds a large response, if the others of its tenant had used up all headroom before. A
-    /// JoinGroup can cause that.
+    /// Returns the time since which the connection holds a large response, if the others of its
+    /// tenant had used up all headroom before. A JoinGroup can cause that.
     pub(super) fn surplus_response_since(&self) -> Option<Instant> {
         self.surplus_since.filter(|_| self.responses.as_ref().is_some_and(Reservation::is_surplus))
     }
@@ -209,7 +220,8 @@ impl ConnectionMemory {
     }
 }
 
-/// Charges are rounded up, so that small requests rarely change the counters that all connections share.
+/// Charges are rounded up, so that small requests rarely change the counters that all connections
+/// share.
 fn charged(bytes: usize, allowance: usize) -> usize {
     if bytes <= allowance { 0 } else { bytes.next_multiple_of(allowance / 2) }
 }

@@ -1,8 +1,9 @@
 //! The requests on a controller listener: messages from other controllers, and requests from
 //! administrators (KIP-919). Clients that produce and consume are told to use a broker listener.
 //!
-//! Admin requests are authorized like those on any other listener. Inter-node messages need `CLUSTER_ACTION`, like Kafka's
-//! Vote, Fetch and Envelope, because these messages let a peer write to the metadata log.
+//! Admin requests are authorized like those on any other listener. Inter-node messages need
+//! `CLUSTER_ACTION`, like Kafka's Vote, Fetch and Envelope, because these messages let a peer write
+//! to the metadata log.
 
 use std::sync::Arc;
 
@@ -81,7 +82,8 @@ impl NodeAdmission {
         if !self.open.iter().any(|name| name.as_str() == &*peer.listener) {
             return authorizer.allows_node(image.acls(), requester);
         }
-        // Nodes cannot prove who they are here, so `allow.everyone.if.no.acl.found` applies to them, as in Kafka.
+        // Nodes cannot prove who they are here, so `allow.everyone.if.no.acl.found` applies to
+        // them, as in Kafka.
         let cluster = (ResourceType::Cluster, CLUSTER_NAME);
         self.rules.trusts_anonymous_nodes()
             || authorizer.allows(image.acls(), requester, Operation::ClusterAction, cluster)
@@ -177,7 +179,8 @@ mod tests {
     use super::*;
     use crate::net::connection::tests::{LENIENT, serve_with};
 
-    /// The clock must run: a paused one would skip to each timeout while the controller's thread works.
+    /// The clock must run: a paused one would skip to each timeout while the controller's thread
+    /// works.
     #[tokio::test]
     async fn raft_messages_use_kafkas_frames_and_other_requests_need_a_cluster() {
         let dir = tempfile::tempdir().expect("a directory");

@@ -12,7 +12,8 @@ pub(crate) struct Limits {
     pub(crate) login_bytes_max: usize,
     /// The maximum idle time between two requests: `connections.max.idle.ms`.
     pub(crate) idle: Duration,
-    /// The time allowed for the first request to arrive while connection slots are scarce: `connection.first.request.timeout.ms`.
+    /// The time allowed for the first request to arrive while connection slots are scarce:
+    /// `connection.first.request.timeout.ms`.
     pub(crate) first_request: Duration,
     /// The time allowed for the rest of a partly received request to arrive, on top of its transfer
     /// time, while slots or memory are scarce: `connection.stall.timeout.ms`.

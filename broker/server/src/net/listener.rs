@@ -27,7 +27,8 @@ use crate::telemetry::choices::RefuseReason;
 /// The pause after a failed accept (no descriptors left): retrying at once would only spin.
 pub(super) const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
 
-/// The interval at which an idle listener checks its certificate, so that the metric of its expiry follows a renewal.
+/// The interval at which an idle listener checks its certificate, so that the metric of its expiry
+/// follows a renewal.
 const EXPIRY_INTERVAL: Duration = Duration::from_secs(5);
 
 /// Creates the handler for the requests of a connection.
@@ -79,8 +80,8 @@ pub(crate) fn bind(address: SocketAddr, options: &SocketOptions) -> io::Result<T
     socket.set_reuse_address(true)?;
     socket.set_nonblocking(true)?;
     #[cfg(target_os = "linux")]
-    // Use CUBIC even if the system's default is BBR, whose pacing costs a third of the throughput on a fast network and uses 50% more CPU
-    // time. A kernel without CUBIC keeps its default.
+    // Use CUBIC even if the system's default is BBR, whose pacing costs a third of the throughput
+    // on a fast network and uses 50% more CPU time. A kernel without CUBIC keeps its default.
     let _ = socket.set_tcp_congestion(b"cubic");
     if let Some(bytes) = options.send_buffer {
         socket.set_send_buffer_size(bytes)?;

@@ -1,9 +1,9 @@
 //! The network: listeners and connections, and the limits on their resources.
 //!
-//! `listener` accepts connections, `permit` counts them, `connection` reads requests and writes responses,
-//! `controllers` responds to other controllers, `provider` reads the keys of token issuers, `outbox` holds
-//! unsent responses, `memory` charges a connection's memory to its tenant, `query` keeps a request whose response may not fit,
-//! `arrival` times a large request.
+//! `listener` accepts connections, `permit` counts them, `connection` reads requests and writes
+//! responses, `controllers` responds to other controllers, `provider` reads the keys of token
+//! issuers, `outbox` holds unsent responses, `memory` charges a connection's memory to its tenant,
+//! `query` keeps a request whose response may not fit, `arrival` times a large request.
 
 mod admin_reserve;
 mod arrival;

@@ -10,7 +10,8 @@ use tokio::io::AsyncWrite;
 
 use crate::scheduling::OversizePermit;
 
-/// The maximum number of slices in one vectored write. More would not be faster: the kernel copies them one by one.
+/// The maximum number of slices in one vectored write. More would not be faster: the kernel copies
+/// them one by one.
 const SLICES_PER_WRITE: usize = 32;
 
 /// The memory of even the smallest response: its buffer, and its entry in the queue.
@@ -19,7 +20,8 @@ const CHUNK_BYTES_MIN: usize = 384;
 /// The number of chunks for which an empty outbox keeps memory, which nobody pays for.
 const IDLE_CAPACITY: usize = 32;
 
-/// Chunks in the order in which they are sent. Large ones are slices of the log itself, unless the client is slow.
+/// Chunks in the order in which they are sent. Large ones are slices of the log itself, unless the
+/// client is slow.
 #[derive(Debug, Default)]
 pub(super) struct Outbox {
     chunks: VecDeque<Bytes>,
@@ -31,7 +33,8 @@ pub(super) struct Outbox {
     detached: usize,
     /// True if the stream may still buffer some of the written bytes, as TLS does.
     is_held: bool,
-    /// The permits of responses beyond the headroom, each with the bytes up to the end of its response.
+    /// The permits of responses beyond the headroom, each with the bytes up to the end of its
+    /// response.
     permits: Vec<(usize, OversizePermit)>,
 }
 

@@ -12,8 +12,8 @@ use super::admin_reserve::{RESERVE_PER_IP_MAX, Reserve, ReservedSlot};
 use crate::scheduling::Tenant;
 use crate::scheduling::limit_refusals::Usage;
 
-/// The memory of a slot: what a connection with a small allowance can hold without a reservation, with
-/// its socket in the kernel.
+/// The memory of a slot: what a connection with a small allowance can hold without a reservation,
+/// with its socket in the kernel.
 const SLOT_BYTES: usize = 40 << 10;
 
 /// The slots of a connection with TLS, which can fill the buffers of its session.

@@ -1,7 +1,8 @@
 //! The principals of clients that authenticate with a certificate.
 //!
-//! A principal is the subject of the certificate, such as `CN=ada,O=ours`. Access control lists compare it as text, so it is written
-//! exactly as Java's `X500Principal` writes it (RFC 2253). `ssl.principal.mapping.rules` can then change it (KIP-371):
+//! A principal is the subject of the certificate, such as `CN=ada,O=ours`. Access control lists
+//! compare it as text, so it is written exactly as Java's `X500Principal` writes it (RFC 2253).
+//! `ssl.principal.mapping.rules` can then change it (KIP-371):
 //!
 //! ```text
 //! RULE:^CN=(.*?),.*$/$1/L,DEFAULT      pattern / replacement / L or U for lower or upper case; DEFAULT keeps the name
@@ -16,7 +17,8 @@ use x509_cert::der::asn1::Any;
 use x509_cert::der::{Decode, Encode, Tag, Tagged};
 use x509_cert::name::{Name, RelativeDistinguishedName};
 
-/// The attribute types that RFC 2253 has keywords for. All others are written as numbers, with their values in hexadecimal.
+/// The attribute types that RFC 2253 has keywords for. All others are written as numbers, with
+/// their values in hexadecimal.
 const KEYWORDS: [(&str, &str); 9] = [
     ("2.5.4.3", "CN"),
     ("2.5.4.6", "C"),
@@ -29,10 +31,12 @@ const KEYWORDS: [(&str, &str); 9] = [
     ("0.9.2342.19200300.100.1.25", "DC"),
 ];
 
-/// Matches the first rule of a list, with the comma after it. A rule may be empty, and a pattern may contain commas.
+/// Matches the first rule of a list, with the comma after it. A rule may be empty, and a pattern
+/// may contain commas.
 const RULE: &str = r"^\s*(?:(DEFAULT)|RULE:((?:\\.|[^\\/])*)/((?:\\.|[^\\/])*)/([LU]?))?\s*(?:,|$)";
 
-/// The rules that map subject names to principals. The first rule that matches a whole name applies. If none does, the client is rejected.
+/// The rules that map subject names to principals. The first rule that matches a whole name
+/// applies. If none does, the client is rejected.
 #[derive(Debug, Default)]
 pub(crate) struct Rules(Vec<Rule>);
 
@@ -113,8 +117,9 @@ impl Rule {
     }
 }
 
-/// Translates a replacement from Java's syntax, in which a backslash escapes the next character, and `$` is followed by a group number: the
-/// longest run of digits that is a valid index below `groups`. Kafka treats a reference to a missing group as literal text.
+/// Translates a replacement from Java's syntax, in which a backslash escapes the next character,
+/// and `$` is followed by a group number: the longest run of digits that is a valid index below
+/// `groups`. Kafka treats a reference to a missing group as literal text.
 fn replacement(java: &str, groups: usize) -> String {
     let special = Regex::new(r"\\(.)|\$([0-9]+)").expect("a valid pattern");
     let translate = |found: &Captures<'_>| {

@@ -14,7 +14,8 @@ use crate::access::auth::Issuer;
 /// The interval at which the task checks whether a key is missing.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
-/// The minimum time between two fetches of the keys, so that a client that sends made-up key ids cannot overload the provider.
+/// The minimum time between two fetches of the keys, so that a client that sends made-up key ids
+/// cannot overload the provider.
 const REFRESH_INTERVAL_MIN: Duration = Duration::from_secs(10);
 
 /// A failure to read the keys of a provider.
@@ -25,7 +26,8 @@ pub struct JwksError {
     why: String,
 }
 
-/// Reads the keys, and refreshes them in the background. An unreadable file is an error; an unreachable URL is retried.
+/// Reads the keys, and refreshes them in the background. An unreadable file is an error; an
+/// unreachable URL is retried.
 pub(crate) async fn open(options: &Oauth) -> Result<Arc<Issuer>, JwksError> {
     let url = options.sasl_oauthbearer_jwks_endpoint_url.clone().unwrap_or_default();
     let url: Url = url.parse().map_err(|why| JwksError { url, why })?;

@@ -1,7 +1,9 @@
-//! The query of a connection: a request that only reads, and whose response may be far larger than itself.
+//! The query of a connection: a request that only reads, and whose response may be far larger than
+//! itself.
 //!
-//! The size of that response is known only once it is built. If the tenant has no headroom for it then, the connection drops it, waits for
-//! that much headroom, and handles the request again. A query therefore runs alone on its connection, so that no later request overtakes it.
+//! The size of that response is known only once it is built. If the tenant has no headroom for it
+//! then, the connection drops it, waits for that much headroom, and handles the request again. A
+//! query therefore runs alone on its connection, so that no later request overtakes it.
 
 use std::task::{Context, Poll, ready};
 

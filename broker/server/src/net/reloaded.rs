@@ -1,4 +1,5 @@
-//! Values that are loaded from files, mainly certificates, and reloaded when the files are replaced while the broker runs.
+//! Values that are loaded from files, mainly certificates, and reloaded when the files are replaced
+//! while the broker runs.
 
 use std::fs;
 use std::path::PathBuf;
@@ -17,7 +18,8 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// The modification time and the size of a file, which tell whether it was replaced.
 type Stamp = (SystemTime, u64);
 
-/// The value loaded from the files, with the certificate's expiry if expiry warnings should be logged.
+/// The value loaded from the files, with the certificate's expiry if expiry warnings should be
+/// logged.
 pub(super) type Loaded<T> = Result<(T, Option<Expiry>), TlsError>;
 
 /// The current value. Existing connections keep the value that they started with.
@@ -51,7 +53,8 @@ impl<T: Clone> Reloaded<T> {
         self.current.lock().expiry.as_ref().map(|expiry| expiry.ends)
     }
 
-    /// Returns the value from the current files, or the previous value if the current files are unusable.
+    /// Returns the value from the current files, or the previous value if the current files are
+    /// unusable.
     pub(super) fn get(&self) -> T {
         let mut current = self.current.lock();
         if current.checked_at.elapsed() >= CHECK_INTERVAL {

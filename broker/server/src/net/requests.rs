@@ -10,15 +10,18 @@ use crate::scheduling::{MemoryPool, OversizePermit};
 
 /// Handles the requests of one connection.
 pub(crate) trait RequestHandler {
-    /// Runs the part of a request that must happen in order of arrival: decoding, authorization and appending.
+    /// Runs the part of a request that must happen in order of arrival: decoding, authorization and
+    /// appending.
     fn dispatch(&mut self, request: Bytes) -> RawResponse;
 
-    /// Returns whether the client has authenticated, or does not need to. Until then, it has tight memory and time limits.
+    /// Returns whether the client has authenticated, or does not need to. Until then, it has tight
+    /// memory and time limits.
     fn is_authenticated(&self) -> bool {
         true
     }
 
-    /// Returns the memory pool that pays for the connection, or `None` until the client has logged in.
+    /// Returns the memory pool that pays for the connection, or `None` until the client has logged
+    /// in.
     fn memory_pool(&self) -> Option<MemoryPool> {
         None
     }
@@ -43,7 +46,8 @@ pub(crate) trait RequestHandler {
         None
     }
 
-    /// Returns whether the client works on records of a share group, and would lose their locks with the connection.
+    /// Returns whether the client works on records of a share group, and would lose their locks
+    /// with the connection.
     fn holds_records(&self) -> bool {
         false
     }

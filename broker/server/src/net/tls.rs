@@ -2,7 +2,8 @@
 //!
 //! The handshake is part of the stream: it happens when the connection first reads, so that it has
 //! the same limits and deadlines as any connection. Certificates are in files that are replaced
-//! before they expire. A new connection gets the current ones, and existing connections keep theirs.
+//! before they expire. A new connection gets the current ones, and existing connections keep
+//! theirs.
 
 use std::fmt;
 use std::io;
@@ -50,7 +51,8 @@ impl ServerTls {
         Ok(Self { acceptor, rules: Arc::new(rules) })
     }
 
-    /// Returns the time at which the certificate expires, in seconds since the Unix epoch. Reloads the files if they have changed.
+    /// Returns the time at which the certificate expires, in seconds since the Unix epoch. Reloads
+    /// the files if they have changed.
     pub(crate) fn ends(&self) -> i64 {
         drop(self.acceptor.get());
         self.acceptor.ends().map_or(0, |ends| i64::try_from(ends.as_secs()).unwrap_or(i64::MAX))
@@ -80,7 +82,8 @@ pub(crate) fn check(settings: &Tls) -> Result<CertificateDer<'static>, TlsError>
     chain.into_iter().flatten().next().ok_or(TlsError::NoCertificate)
 }
 
-/// Returns the time until the certificate chain of these settings expires, or zero if it has expired.
+/// Returns the time until the certificate chain of these settings expires, or zero if it has
+/// expired.
 pub(crate) fn remaining_validity(settings: &Tls) -> Option<std::time::Duration> {
     Some(Expiry::of(&identity(settings).ok()??.chain)?.remaining())
 }
@@ -218,7 +221,8 @@ impl<S: AsyncRead + AsyncWrite + Unpin> ServerStream<S> {
             let stream = stream?;
             let certificate = stream.get_ref().1.peer_certificates().and_then(<[_]>::first);
             if let Some(certificate) = certificate {
-                // If a client without a principal became anonymous, the ACLs that deny it access would not apply.
+                // If a client without a principal became anonymous, the ACLs that deny it access
+                // would not apply.
                 let principal = self.rules.principal(certificate);
                 let principal =
                     principal.map_err(|error| io::Error::new(io::ErrorKind::InvalidData, error))?;

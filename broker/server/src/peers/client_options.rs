@@ -12,7 +12,8 @@ use protocol::StrBytes;
 use crate::Broker;
 
 impl Broker {
-    /// Returns the options of a client that connects to the inter-broker listeners with this broker's credentials.
+    /// Returns the options of a client that connects to the inter-broker listeners with this
+    /// broker's credentials.
     pub fn client_options(&self, client_id: &'static str) -> ClusterOptions {
         let config = self.config();
         let image = self.image();
@@ -36,7 +37,8 @@ impl Broker {
     }
 }
 
-/// Returns the broker's connector, with a shortcut to its own listener unless TLS needs the advertised host name.
+/// Returns the broker's connector, with a shortcut to its own listener unless TLS needs the
+/// advertised host name.
 fn connector(broker: &Broker, own: Option<Address>) -> Arc<dyn Connector> {
     let config = broker.config();
     let inner = Arc::clone(&broker.platform.connector);
@@ -52,7 +54,8 @@ fn connector(broker: &Broker, own: Option<Address>) -> Arc<dyn Connector> {
     Arc::new(LocalConnector { inner, advertised, bound: Address::new(host, listener.bind.port) })
 }
 
-/// Connects to this broker at the address that it listens on. A broker in a container often cannot reach its advertised address.
+/// Connects to this broker at the address that it listens on. A broker in a container often cannot
+/// reach its advertised address.
 #[derive(Debug)]
 struct LocalConnector {
     inner: Arc<dyn Connector>,

@@ -1,4 +1,5 @@
-//! Compares this node's clock with the clocks of the other nodes every few seconds ([`crate::peers::clock_check`]).
+//! Compares this node's clock with the clocks of the other nodes every few seconds
+//! ([`crate::peers::clock_check`]).
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -14,7 +15,8 @@ use super::clock_check::Skew;
 /// The pause between two comparisons.
 const PAUSE: Duration = Duration::from_secs(2);
 
-/// The number of consecutive mismatches before a warning is logged. After a system suspend, the first comparisons use stale readings.
+/// The number of consecutive mismatches before a warning is logged. After a system suspend, the
+/// first comparisons use stale readings.
 const WRONG_MAX: u32 = 3;
 
 /// Runs until it is aborted.
@@ -22,7 +24,8 @@ pub(super) async fn run(peers: Arc<Peers>) {
     let mut wrong = 0;
     let mut had_jumped = false;
     loop {
-        // Read the clock before sending the request, because it may jump before the response arrives.
+        // Read the clock before sending the request, because it may jump before the response
+        // arrives.
         let sent_at = peers.clock.now();
         let compared = peers.controller.compare_clocks(peers.clock, PAUSE).await;
         peers.clock_check.note(sent_at, &compared);

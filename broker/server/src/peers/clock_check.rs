@@ -1,21 +1,26 @@
-//! The clock check: decides whether this node's wall clock can be trusted to tell how old something is.
+//! The clock check: decides whether this node's wall clock can be trusted to tell how old something
+//! is.
 //!
-//! Records, committed offsets, transactional ids and producer ids expire by age. If the clock is ahead, they expire too early. So
-//! nothing expires while this node's clock differs by more than `SKEW_MAX` from that of the majority of nodes (counting this one).
+//! Records, committed offsets, transactional ids and producer ids expire by age. If the clock is
+//! ahead, they expire too early. So nothing expires while this node's clock differs by more than
+//! `SKEW_MAX` from that of the majority of nodes (counting this one).
 //!
 //! - One wrong clock among three or five is detected, even if it is the active controller's.
 //! - Two nodes that disagree have no majority, and neither trusts its clock.
-//! - A single node has nothing to compare with, and trusts its own clock. After a jump forward, it first waits for a producer's
-//!   timestamp that agrees, or for `CORRECTION`.
+//! - A single node has nothing to compare with, and trusts its own clock. After a jump forward, it
+//!   first waits for a producer's timestamp that agrees, or for `CORRECTION`.
 //!
-//! Between comparisons, the majority's time is extrapolated with the monotonic clock, so a jump of the wall clock is detected at once.
+//! Between comparisons, the majority's time is extrapolated with the monotonic clock, so a jump of
+//! the wall clock is detected at once.
 //!
-//! The readings in a comparison are a few seconds apart. Suppose that a wrong clock is corrected on one node, and just afterwards another
-//! node's clock jumps to the same wrong time. The two then seem to agree, although they never did. So a new majority counts only if it is
-//! unanimous or has lasted for `SETTLING`.
+//! The readings in a comparison are a few seconds apart. Suppose that a wrong clock is corrected on
+//! one node, and just afterwards another node's clock jumps to the same wrong time. The two then
+//! seem to agree, although they never did. So a new majority counts only if it is unanimous or has
+//! lasted for `SETTLING`.
 //!
-//! While its own clock is wrong, a node also timestamps new records and commits with the majority's time
-//! (`ClockCheck::correct`): with a timestamp in the past, they would expire at once on a node whose clock is right.
+//! While its own clock is wrong, a node also timestamps new records and commits with the majority's
+//! time (`ClockCheck::correct`): with a timestamp in the past, they would expire at once on a node
+//! whose clock is right.
 
 use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
 use std::time::Duration;
@@ -25,41 +30,49 @@ use parking_lot::Mutex;
 use protocol::ids::TimestampMs;
 use raft::ClocksCompared;
 
-/// The maximum skew of a trusted clock. Synchronized clocks differ by milliseconds, and a delayed message can add seconds.
+/// The maximum skew of a trusted clock. Synchronized clocks differ by milliseconds, and a delayed
+/// message can add seconds.
 pub(crate) const SKEW_MAX: Duration = Duration::from_secs(120);
 
-/// The time that it takes for a clock's old readings to drop out of the comparisons after the clock is set.
+/// The time that it takes for a clock's old readings to drop out of the comparisons after the clock
+/// is set.
 const SETTLING: Duration = Duration::from_secs(20);
 
-/// The time that a time service gets to correct the only clock after it has jumped forward. The machine may also have been suspended.
+/// The time that a time service gets to correct the only clock after it has jumped forward. The
+/// machine may also have been suspended.
 const CORRECTION: Duration = Duration::from_secs(900);
 
-/// The minimum number of clocks for a unanimous majority, which is trusted without waiting for [`SETTLING`].
+/// The minimum number of clocks for a unanimous majority, which is trusted without waiting for
+/// [`SETTLING`].
 const UNANIMOUS_MIN: usize = 3;
 
 /// Compares this node's wall clock with the clocks of the other nodes.
 #[derive(Debug)]
 pub struct ClockCheck {
     state: Mutex<State>,
-    /// The time of the majority at [`Instant::default`], in milliseconds, or [`NO_MAJORITY`] if it is unknown. Read with every append.
+    /// The time of the majority at [`Instant::default`], in milliseconds, or [`NO_MAJORITY`] if it
+    /// is unknown. Read with every append.
     majority_began_ms: AtomicI64,
     /// True if the last comparison found that this node's clock is wrong.
     is_wrong: AtomicBool,
-    /// A recent time of this node's clock with which a producer's timestamp has agreed, in milliseconds.
+    /// A recent time of this node's clock with which a producer's timestamp has agreed, in
+    /// milliseconds.
     witnessed_ms: AtomicI64,
 }
 
 const NO_MAJORITY: i64 = i64::MIN;
 
-/// A node assumes that it is alone after this many consecutive responses that report no other node's clock. A new active controller has
-/// heard from all nodes by then.
+/// A node assumes that it is alone after this many consecutive responses that report no other
+/// node's clock. A new active controller has heard from all nodes by then.
 const UNHEARD_MAX: u32 = 5;
 
 #[derive(Clone, Copy, Debug)]
 enum State {
-    /// The clock has not been compared since the start. `unheard` counts the consecutive responses that reported no other clock.
+    /// The clock has not been compared since the start. `unheard` counts the consecutive responses
+    /// that reported no other clock.
     Unknown { unheard: u32 },
-    /// The broker has no other clock to compare with. The value is the last reading that it trusted.
+    /// The broker has no other clock to compare with. The value is the last reading that it
+    /// trusted.
     Alone(Now),
     /// The clock was compared.
     Compared(Comparison),
@@ -76,7 +89,8 @@ struct Comparison {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Majority {
     None,
-    /// A majority of clocks has agreed since this instant, but some of the readings may be outdated.
+    /// A majority of clocks has agreed since this instant, but some of the readings may be
+    /// outdated.
     Since(Instant),
     Settled,
 }
@@ -119,7 +133,8 @@ impl ClockCheck {
         }
     }
 
-    /// Records `times` comparisons that found no other clock. A node that has compared its clock before keeps the earlier result.
+    /// Records `times` comparisons that found no other clock. A node that has compared its clock
+    /// before keeps the earlier result.
     fn found_none(&self, now: Now, times: u32) {
         let mut state = self.state.lock();
         *state = match *state {
@@ -148,7 +163,8 @@ impl ClockCheck {
             if has_majority { state.majority(now, others, is_unanimous) } else { Majority::None };
         *state = State::Compared(Comparison { at: now.instant, others, majority });
 
-        // Timestamps follow the previous majority until a new one has settled. Without a majority, only a clock that falls behind does.
+        // Timestamps follow the previous majority until a new one has settled. Without a majority,
+        // only a clock that falls behind does.
         let had_majority = self.majority_began_ms.load(Ordering::Relaxed) != NO_MAJORITY;
         if !has_majority {
             self.is_wrong.store(false, Ordering::Relaxed);
@@ -179,7 +195,8 @@ impl ClockCheck {
         }
     }
 
-    /// Returns whether the wall clock has run ahead of the monotonic one since `last`, and nothing has confirmed it yet.
+    /// Returns whether the wall clock has run ahead of the monotonic one since `last`, and nothing
+    /// has confirmed it yet.
     fn has_jumped(&self, last: Now, now: Now) -> bool {
         let elapsed = now.instant.since(last.instant);
         now.wall.get() - last.wall.get() > millis(elapsed + SKEW_MAX)
@@ -192,13 +209,15 @@ impl ClockCheck {
         matches!(*self.state.lock(), State::Alone(last) if self.has_jumped(last, now))
     }
 
-    /// Returns whether [`Self::correct`] may change a time: a majority of clocks has agreed since the start.
+    /// Returns whether [`Self::correct`] may change a time: a majority of clocks has agreed since
+    /// the start.
     pub(crate) fn may_correct(&self) -> bool {
         self.majority_began_ms.load(Ordering::Relaxed) != NO_MAJORITY
     }
 
-    /// Returns the time, with the majority's wall clock if our clock is wrong. A clock that seems to be ahead
-    /// is corrected only once a comparison confirms this. The machine may merely have been suspended, which stops the monotonic clock.
+    /// Returns the time, with the majority's wall clock if our clock is wrong. A clock that seems
+    /// to be ahead is corrected only once a comparison confirms this. The machine may merely have
+    /// been suspended, which stops the monotonic clock.
     pub(crate) fn correct(&self, now: Now) -> Now {
         let began_ms = self.majority_began_ms.load(Ordering::Relaxed);
         if began_ms == NO_MAJORITY {
@@ -277,7 +296,8 @@ mod tests {
         Now { instant: Instant(instant), wall: TimestampMs(START_MS + elapsed + off_ms) }
     }
 
-    /// Returns whether a node trusts its clock if the other clocks are ahead by the given milliseconds.
+    /// Returns whether a node trusts its clock if the other clocks are ahead by the given
+    /// milliseconds.
     fn trusts(others_ahead_ms: &[i64]) -> bool {
         let check = ClockCheck::default();
         let settled = at(SETTLING.as_secs(), 0);
@@ -309,7 +329,8 @@ mod tests {
         assert!(!check.is_trusted(at(3, WEEK_MS)), "the others have left, but were right");
     }
 
-    /// A leader whose clock was a week behind gave new records such old timestamps that other brokers deleted them.
+    /// A leader whose clock was a week behind gave new records such old timestamps that other
+    /// brokers deleted them.
     #[test]
     fn timestamps_follow_the_clocks_of_the_majority() {
         let check = ClockCheck::default();
@@ -341,7 +362,8 @@ mod tests {
         assert!(trusts(1_808, 0));
     }
 
-    /// Found in simulation: a stale reading from a just-corrected clock confirmed a leader's wrong clock, and records expired.
+    /// Found in simulation: a stale reading from a just-corrected clock confirmed a leader's wrong
+    /// clock, and records expired.
     #[test]
     fn an_outdated_reading_does_not_confirm_a_wrong_clock() {
         let running = ClockCheck::default();

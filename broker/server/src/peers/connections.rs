@@ -1,4 +1,5 @@
-//! The open connections to other brokers. Responses are sent in order, so a request that waits delays all later ones on its connection.
+//! The open connections to other brokers. Responses are sent in order, so a request that waits
+//! delays all later ones on its connection.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -68,7 +68,8 @@ impl Peers {
         }
         // The election of a controller takes less than that.
         if self.lease.unanswered_for().is_some_and(|time| time >= self.session() / 2) {
-            // The first two show that this node's own requests reach the controller. A node that knows none sends no requests.
+            // The first two show that this node's own requests reach the controller. A node that
+            // knows none sends no requests.
             let is_inbound = self.lease.is_unreachable()
                 || self.controller.stale_for().is_some()
                 || self.controller.leader().is_none();

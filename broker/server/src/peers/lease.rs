@@ -71,7 +71,8 @@ pub(crate) enum HeartbeatOutcome {
     Fenced,
     /// No controller has answered.
     Unanswered,
-    /// The controller has answered, but the controllers cannot connect to this node. It counts as no answer.
+    /// The controller has answered, but the controllers cannot connect to this node. It counts as
+    /// no answer.
     Unreachable,
     /// No heartbeat was sent, because the cluster has only one node.
     Needless,
@@ -80,8 +81,9 @@ pub(crate) enum HeartbeatOutcome {
 impl LeaseTracker {
     pub(crate) fn new(config: &BrokerConfig, clock: Clock) -> Self {
         let session = config.node.broker_session_timeout;
-        // A follower always has a fetch pending, which is answered after `replica.fetch.wait.max.ms`
-        // at the latest. A slow network needs a longer session timeout, and this limit grows with it.
+        // A follower always has a fetch pending, which is answered after
+        // `replica.fetch.wait.max.ms` at the latest. A slow network needs a longer session timeout,
+        // and this limit grows with it.
         let fetches = 2 * config.replication.replica_fetch_wait_max + SILENCE_MIN;
         // An active controller that is cut off itself still confirms heartbeats for a moment, while
         // its successor already counts the session. The lease must still span several heartbeats.
@@ -186,13 +188,14 @@ impl LeaseTracker {
         Some(self.clock.instant().since(since))
     }
 
-    /// Returns whether the controllers could not connect to this node when they answered its last heartbeat.
+    /// Returns whether the controllers could not connect to this node when they answered its last
+    /// heartbeat.
     pub(crate) fn is_unreachable(&self) -> bool {
         self.contacts.load().is_unreachable
     }
 
-    /// Returns whether no other node has been heard from for a session timeout, although some may be
-    /// running.
+    /// Returns whether no other node has been heard from for a session timeout, although some may
+    /// be running.
     pub(crate) fn is_cut_off(&self) -> bool {
         let contacts = self.contacts.load();
         let Some(mut last_sign) = contacts.unanswered_since else { return false };
@@ -231,7 +234,8 @@ impl LeaseTracker {
 
     fn redirects_readers(&self) -> bool {
         let Some(mut elapsed) = self.expired_for() else { return false };
-        // A follower leaves when it has a new leader. Readers must then be sent away for a whole period.
+        // A follower leaves when it has a new leader. Readers must then be sent away for a whole
+        // period.
         let now = self.clock.instant();
         for (_, fetched_at) in self.contacts.load().fetches() {
             if self.is_long_ago(fetched_at) {
@@ -290,8 +294,9 @@ impl Redirect {
         id == self.me || self.fetching.contains(&id)
     }
 
-    /// Returns whether half of the followers have gone, so that the other side probably has the quorum.
-    /// A broker without followers cannot tell, and assumes so: it would name replaced leaders for ever.
+    /// Returns whether half of the followers have gone, so that the other side probably has the
+    /// quorum. A broker without followers cannot tell, and assumes so: it would name replaced
+    /// leaders for ever.
     pub(crate) fn is_minority(&self) -> bool {
         self.departed.len() >= self.fetching.len()
     }
@@ -304,7 +309,8 @@ mod tests {
     use super::HeartbeatOutcome::{Confirmed, Fenced, Needless, Unanswered};
     use super::*;
 
-    /// Returns the tracker of a broker with the default timeouts, whose heartbeat was just confirmed.
+    /// Returns the tracker of a broker with the default timeouts, whose heartbeat was just
+    /// confirmed.
     fn confirmed() -> LeaseTracker {
         let tracker = LeaseTracker::new(&BrokerConfig::default(), Clock::system());
         record(&tracker, Confirmed);

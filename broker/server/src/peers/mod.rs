@@ -1,4 +1,5 @@
-//! The other nodes: the connections to them, the detection of their failures, and the comparison of their clocks.
+//! The other nodes: the connections to them, the detection of their failures, and the comparison of
+//! their clocks.
 
 mod client_options;
 mod clock;
@@ -57,10 +58,12 @@ pub struct Peers {
     pub(crate) clock_check: Arc<ClockCheck>,
     /// Answers the questions of other brokers' consoles. Empty in a simulation.
     pub(crate) reporter: OnceLock<Arc<dyn Reporter>>,
-    /// One connection for each broker and API that was used recently. Responses are sent in order, and the response to adding partitions
-    /// to a transaction may wait until markers are written. Sending those markers on the same connection would deadlock.
+    /// One connection for each broker and API that was used recently. Responses are sent in order,
+    /// and the response to adding partitions to a transaction may wait until markers are written.
+    /// Sending those markers on the same connection would deadlock.
     connections: Connections,
-    /// The brokers that this node reached on its latest connection attempt, each with its broker epoch.
+    /// The brokers that this node reached on its latest connection attempt, each with its broker
+    /// epoch.
     reached: Mutex<BTreeMap<NodeId, i64>>,
     /// The brokers that this one cannot work with.
     pub(crate) failures: Failures,
@@ -127,7 +130,8 @@ impl Peers {
         self.clock_check.is_trusted(self.clock.now()).then(|| self.date())
     }
 
-    /// Returns whether no other node has been heard from for a session timeout, although some may be running.
+    /// Returns whether no other node has been heard from for a session timeout, although some may
+    /// be running.
     pub fn is_cut_off(&self) -> bool {
         self.lease.is_cut_off()
     }
@@ -163,12 +167,14 @@ impl Peers {
         Ok(connection?)
     }
 
-    /// Returns whether the latest attempt of any task to connect to this process of a broker has succeeded.
+    /// Returns whether the latest attempt of any task to connect to this process of a broker has
+    /// succeeded.
     pub(crate) fn has_reached(&self, to: NodeId, epoch: i64) -> bool {
         self.reached.lock().get(&to) == Some(&epoch)
     }
 
-    /// Checks that a broker responds. Opens a new connection only if the last one has failed, or belongs to another broker epoch. Returns the error, if any.
+    /// Checks that a broker responds. Opens a new connection only if the last one has failed, or
+    /// belongs to another broker epoch. Returns the error, if any.
     pub(crate) async fn probe(&self, to: NodeId, epoch: i64) -> Option<client::Error> {
         if self.has_reached(to, epoch) {
             let request = ApiVersionsRequest::default();
@@ -184,7 +190,8 @@ impl Peers {
         }
     }
 
-    /// Sends a request to another broker, or to this one, over a connection that is shared by all requests of the same API.
+    /// Sends a request to another broker, or to this one, over a connection that is shared by all
+    /// requests of the same API.
     pub(crate) async fn call<R: client::connection::Call>(
         &self,
         peer: NodeId,
@@ -194,7 +201,8 @@ impl Peers {
         self.call_for_task("colleague", peer, request, version).await
     }
 
-    /// Like [`Self::call`], but the connection belongs to one task, so the requests of other tasks cannot delay this one.
+    /// Like [`Self::call`], but the connection belongs to one task, so the requests of other tasks
+    /// cannot delay this one.
     pub(crate) async fn call_for_task<R: client::connection::Call>(
         &self,
         task: &'static str,
@@ -205,7 +213,8 @@ impl Peers {
         self.call_in_lane(task, Lane::Shared, peer, request, version).await
     }
 
-    /// Like [`Self::call_for_task`], for a request on behalf of a client that can delay the response.
+    /// Like [`Self::call_for_task`], for a request on behalf of a client that can delay the
+    /// response.
     pub(crate) async fn call_in_lane<R: client::connection::Call>(
         &self,
         task: &'static str,
@@ -238,11 +247,13 @@ impl Peers {
         };
         let response = async {
             let response = connection.send(request, version, wait).await?;
-            // That has woken the writer of a shared connection, which this thread's next append must not hold up.
+            // That has woken the writer of a shared connection, which this thread's next append
+            // must not hold up.
             wakes::note();
             response.await
         };
-        // A broker that dies silently never responds, and others take over its partitions long before the request times out.
+        // A broker that dies silently never responds, and others take over its partitions long
+        // before the request times out.
         let response = tokio::select! {
             biased;
             response = response => response.map_err(|error| error.to_string()),
@@ -270,7 +281,8 @@ impl Peers {
         connection.send(request, version, Duration::ZERO).await.ok()?.await.ok()
     }
 
-    /// Returns whether all other brokers have exited, so that their ports refuse connections. A silent broker may only be unreachable.
+    /// Returns whether all other brokers have exited, so that their ports refuse connections. A
+    /// silent broker may only be unreachable.
     pub(crate) async fn is_last_alive(&self) -> bool {
         let config = self.config();
         let image = self.controller.image();
@@ -303,13 +315,15 @@ impl Peers {
     }
 }
 
-/// Returns whether a client id has the form that [`Peers::connect`] gives it. Any client can choose such an id.
+/// Returns whether a client id has the form that [`Peers::connect`] gives it. Any client can choose
+/// such an id.
 pub(crate) fn is_client_id_of_peer(id: &str) -> bool {
     let parts = id.strip_prefix(CLIENT_ID_PREFIX).and_then(|rest| rest.split_once('-'));
     parts.is_some_and(|(node, _)| node.parse::<i32>().is_ok())
 }
 
-/// The reason why an exchange with another broker has failed. A fetcher then starts another session.
+/// The reason why an exchange with another broker has failed. A fetcher then starts another
+/// session.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum PeerError {
     #[error("its address is unknown")]

@@ -1,12 +1,15 @@
 //! The brokers that seem to have just died.
 //!
-//! A client whose leader dies asks another broker for the new leader within a millisecond, but the controllers need about ten
-//! milliseconds to elect one. If the response names the dead leader again, the client does not retry until its own timer expires,
-//! which takes up to a second in librdkafka. So a response that would name such a broker is delayed until a new leader is elected.
+//! A client whose leader dies asks another broker for the new leader within a millisecond, but the
+//! controllers need about ten milliseconds to elect one. If the response names the dead leader
+//! again, the client does not retry until its own timer expires, which takes up to a second in
+//! librdkafka. So a response that would name such a broker is delayed until a new leader is
+//! elected.
 //!
-//! A dead broker also stays in the list of brokers for a while, fenced or not. Otherwise librdkafka would remove the broker while
-//! still moving its partitions to the new leader, lose track of those partitions, and need another second to find them again.
-//! One that stops as planned is listed only briefly, so that it has left the list before it closes its port.
+//! A dead broker also stays in the list of brokers for a while, fenced or not. Otherwise librdkafka
+//! would remove the broker while still moving its partitions to the new leader, lose track of those
+//! partitions, and need another second to find them again. One that stops as planned is listed only
+//! briefly, so that it has left the list before it closes its port.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -16,8 +19,8 @@ use engine::metadata::Image;
 use parking_lot::Mutex;
 use protocol::ids::NodeId;
 
-/// The time for which a broker is suspected. If its process has exited, the controllers detect that within this time.
-/// If only a connection was lost, responses are delayed by at most this time.
+/// The time for which a broker is suspected. If its process has exited, the controllers detect that
+/// within this time. If only a connection was lost, responses are delayed by at most this time.
 pub(crate) const SUSPICION: Duration = Duration::from_secs(1);
 
 /// The time for which a dead broker is still listed. Clients have moved on by then.
@@ -30,7 +33,8 @@ pub(crate) const LISTED_AFTER_HANDOVER: Duration = Duration::from_millis(150);
 pub(crate) struct RecentlyFailed(Mutex<BTreeMap<NodeId, Instant>>);
 
 impl RecentlyFailed {
-    /// Suspects a broker, because the connection to it has ended or the metadata says that it is gone.
+    /// Suspects a broker, because the connection to it has ended or the metadata says that it is
+    /// gone.
     pub(crate) fn lost(&self, broker: NodeId, now: Instant) {
         self.0.lock().insert(broker, now);
     }

@@ -1,7 +1,7 @@
 //! Reports: questions that one broker's console asks the other brokers, and their answers.
 //!
-//! They travel in the extension [`QueryConsole`]. A broker may respond without an answer, which still shows that it is up. The console
-//! defines the contents; this module only carries them.
+//! They travel in the extension [`QueryConsole`]. A broker may respond without an answer, which
+//! still shows that it is up. The console defines the contents; this module only carries them.
 
 use std::fmt::Debug;
 use std::sync::Arc;
@@ -34,7 +34,8 @@ impl Broker {
         reporter.answer(self, question).await
     }
 
-    /// Asks another broker a question. Returns `None` if it responds without an answer. It answers the questions of a task in order.
+    /// Asks another broker a question. Returns `None` if it responds without an answer. It answers
+    /// the questions of a task in order.
     pub async fn fetch_report(
         &self,
         task: &'static str,

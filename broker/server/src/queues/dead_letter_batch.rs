@@ -71,7 +71,8 @@ impl SizeLimits {
         }
     }
 
-    /// Returns the size up to which dead letters share a batch. The margin is for a codec that enlarges them.
+    /// Returns the size up to which dead letters share a batch. The margin is for a codec that
+    /// enlarges them.
     pub(super) fn shared_bytes_max(&self) -> usize {
         self.batch.1.min(self.decompressed.1).min(BYTES_MAX) / 4 * 3
     }
@@ -96,7 +97,8 @@ impl SizeLimits {
 }
 
 impl DeadLetterBatch {
-    /// Builds a batch with as many dead letters as fit. A dead letter has no [`Content`] if its group copies none.
+    /// Builds a batch with as many dead letters as fit. A dead letter has no [`Content`] if its
+    /// group copies none.
     pub(super) fn build(
         share: &SharePartition,
         letters: impl Iterator<Item = (DeadLetterRecord, Option<Content>)>,
@@ -170,7 +172,8 @@ fn kafkas_headers(share: &SharePartition, (offset, count, cause): DeadLetterReco
     ]
 }
 
-/// Returns the headers that tell a record from a later one at its offset. That one has another topic id, or a higher leader epoch.
+/// Returns the headers that tell a record from a later one at its offset. That one has another
+/// topic id, or a higher leader epoch.
 fn identity(share: &SharePartition) -> [Header; 2] {
     let epoch = share.with(|state| state.epoch);
     [header("topic.id", share.key.topic), header("leader.epoch", epoch.get())]

@@ -1,15 +1,17 @@
 //! Writes the records that a share group gives up to its dead letter topic (KIP-1191).
 //!
-//! A record is stored as *archiving* before it is written, and as archived once the topic has acknowledged it. After a crash, the topic
-//! may therefore have it twice. Until then it counts as held, so a topic that stays unavailable stops the partition.
+//! A record is stored as *archiving* before it is written, and as archived once the topic has
+//! acknowledged it. After a crash, the topic may therefore have it twice. Until then it counts as
+//! held, so a topic that stays unavailable stops the partition.
 //!
-//! No content is lost silently. A dead letter that is too large even when it is compressed waits among the [`Oversized`]. One whose record
-//! cannot be had says so in a header.
+//! No content is lost silently. A dead letter that is too large even when it is compressed waits
+//! among the [`Oversized`]. One whose record cannot be had says so in a header.
 //!
-//! Each write is authorized for the [`DelegatingPrincipals`]. A denial is a failure like any other: the records wait.
+//! Each write is authorized for the [`DelegatingPrincipals`]. A denial is a failure like any other:
+//! the records wait.
 //!
-//! The tenant that pays for the share-partition also pays for its dead letters. It prepares one batch at a time, and a dead letter that waits for
-//! that turn holds no record.
+//! The tenant that pays for the share-partition also pays for its dead letters. It prepares one
+//! batch at a time, and a dead letter that waits for that turn holds no record.
 
 use std::future::poll_fn;
 use std::sync::Arc;
@@ -154,7 +156,8 @@ async fn write(
     let name = settings.dead_letters(&broker.config())?.ok_or(
         "the group no longer names a topic; set errors.deadletterqueue.topic.name, or set errors.deadletterqueue.on.failure=drop to give them up",
     )?;
-    // A dead letter that fails again would circle forever. Nothing is lost, because the record is in that topic already.
+    // A dead letter that fails again would circle forever. Nothing is lost, because the record is
+    // in that topic already.
     if name == share.hosted.id.topic {
         let first = letters[0].0;
         let records = letters.len();
@@ -171,10 +174,12 @@ async fn write(
         match prepare_batch(broker, share, letters, size_limits).await? {
             Some(Ok(batch)) => batch,
             Some(Err(excess)) => return Ok(Progress::TooLarge(excess, size_limits)),
-            // Waiting for another tenant or for the store does not count as a failure, so it never drops a dead letter.
+            // Waiting for another tenant or for the store does not count as a failure, so it never
+            // drops a dead letter.
             None => return Ok(Progress::Done(0)),
         };
-    // A quota can delay the write. Without headroom, the tenant's other dead letters wait for it, so that such batches cannot add up.
+    // A quota can delay the write. Without headroom, the tenant's other dead letters wait for it,
+    // so that such batches cannot add up.
     let _turn = (share.memory_pool().headroom_for_records() == 0).then_some(turn);
     produce(broker, &name, share.key.partition, bytes).await?;
     share.metrics.dead_letters.add(count as u64);
@@ -186,8 +191,9 @@ async fn write(
     Ok(Progress::Done(count))
 }
 
-/// Returns a batch with the first dead letters, or the excess of the first one. The batch is charged until it is dropped. Returns `None` if
-/// the reservation has kept the overcommit from another tenant for too long, or the object store has not delivered the records.
+/// Returns a batch with the first dead letters, or the excess of the first one. The batch is
+/// charged until it is dropped. Returns `None` if the reservation has kept the overcommit from
+/// another tenant for too long, or the object store has not delivered the records.
 async fn prepare_batch(
     broker: &Broker,
     share: &Arc<SharePartition>,
@@ -225,7 +231,8 @@ async fn prepare_batch(
         let mut content_at = originals.into_contents();
         let letters = letters.iter().map(|it| (*it, size_limits.copies.then(|| content_at(it.0))));
         let batch = DeadLetterBatch::build(&source, letters, &size_limits, now)?;
-        // The reservation may be the broker's only overcommit, which must not wait for the topic. So it ends with this job.
+        // The reservation may be the broker's only overcommit, which must not wait for the topic.
+        // So it ends with this job.
         let reservation =
             reserved.memory_pool().reserve(MemoryCategory::Requests, batch.bytes.len());
         Ok(DeadLetterBatch { bytes: reservation.attach(batch.bytes), ..batch })
@@ -242,7 +249,8 @@ async fn prepare_batch(
     }
 }
 
-/// Checks that the topic takes dead letters, and returns the terms for them. Creates it if that is allowed.
+/// Checks that the topic takes dead letters, and returns the terms for them. Creates it if that is
+/// allowed.
 async fn prepare_topic(
     broker: &Broker,
     delegating_principals: &DelegatingPrincipals,

@@ -18,7 +18,8 @@ pub(super) struct DelegatingPrincipals {
 #[derive(Debug)]
 struct DelegatingPrincipal {
     key: DelegatingKey,
-    /// `None` if the key was set without an authorizer, or in Kafka. The broker's own permissions then apply, as they do in Kafka.
+    /// `None` if the key was set without an authorizer, or in Kafka. The broker's own permissions
+    /// then apply, as they do in Kafka.
     permissions: Option<Permissions>,
 }
 
@@ -57,7 +58,8 @@ impl DelegatingPrincipals {
         allowed.map_err(|_| self.topic.lacks(create, topic))
     }
 
-    /// Checks that the records of `source` may be copied. One user has chosen the destination, and another may have asked for the copy.
+    /// Checks that the records of `source` may be copied. One user has chosen the destination, and
+    /// another may have asked for the copy.
     pub(super) fn may_copy(&self, source: &str) -> Result<(), String> {
         self.topic.require(Operation::Read, source)?;
         self.copy.require(Operation::Read, source)

@@ -1,4 +1,5 @@
-//! The task of a share-partition: loads its window, stores its changes, ends its locks and delays, and closes it.
+//! The task of a share-partition: loads its window, stores its changes, ends its locks and delays,
+//! and closes it.
 
 use std::sync::{Arc, Once};
 use std::time::Duration;
@@ -15,11 +16,14 @@ use crate::Broker;
 use crate::telemetry::Choice;
 use crate::telemetry::choices::{AbandonReason, Acknowledgement};
 
-/// The interval at which a window checks that its state has not been reset or deleted, unless it rests.
+/// The interval at which a window checks that its state has not been reset or deleted, unless it
+/// rests.
 const REVIEW_INTERVAL: Duration = Duration::from_secs(30);
-/// The interval at which a window looks again at a wall clock that it cannot trust, or at a memory budget that is used up.
+/// The interval at which a window looks again at a wall clock that it cannot trust, or at a memory
+/// budget that is used up.
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
-/// The interval at which a share-partition that is not loaded yet checks that a fetch still waits for it.
+/// The interval at which a share-partition that is not loaded yet checks that a fetch still waits
+/// for it.
 const LOAD_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// Closes its share-partition when it is dropped.
@@ -54,7 +58,8 @@ pub(super) async fn run(broker: Arc<Broker>, share: Arc<SharePartition>) {
     }
 }
 
-/// Returns once no fetch waits for a window that cannot be loaded, such as that of a group that does not exist. The next fetch tries again.
+/// Returns once no fetch waits for a window that cannot be loaded, such as that of a group that
+/// does not exist. The next fetch tries again.
 async fn await_abandonment(share: &SharePartition) {
     loop {
         sleep(LOAD_TIMEOUT).await;
@@ -73,7 +78,8 @@ async fn store(broker: &Arc<Broker>, share: &SharePartition) {
     let mut leader_epoch = share.epoch.get();
     loop {
         let begin = |state: &mut State| {
-            // A write tells the coordinator of a new epoch. Unlike a read, it fails if the state has been reset.
+            // A write tells the coordinator of a new epoch. Unlike a read, it fails if the state
+            // has been reset.
             if std::mem::replace(&mut leader_epoch, state.epoch.get()) != leader_epoch {
                 state.window.iter_mut().for_each(Window::touch);
             }
@@ -146,7 +152,8 @@ impl Driver {
         }
     }
 
-    /// Applies the group's configuration, and pauses for a handover. Returns `false` if this broker no longer leads the partition.
+    /// Applies the group's configuration, and pauses for a handover. Returns `false` if this broker
+    /// no longer leads the partition.
     fn follow_metadata(&self) -> bool {
         let image = self.broker.image();
         let key = &self.share.key;

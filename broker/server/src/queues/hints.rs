@@ -1,8 +1,11 @@
-//! Backlog hints: keep the members of a share group from waiting at one broker while another has records for them.
+//! Backlog hints: keep the members of a share group from waiting at one broker while another has
+//! records for them.
 //!
-//! Some clients fetch from one leader at a time, and wait at each one that has nothing. So a share-partition's [`BacklogWatcher`] notes its group
-//! while records could be delivered and no fetch comes for them. One task [sends](send) the noted groups to the other brokers, again and
-//! again, because a job may outlast a hint. There, the group's fetches [stop waiting](Hints::await_hint).
+//! Some clients fetch from one leader at a time, and wait at each one that has nothing. So a
+//! share-partition's [`BacklogWatcher`] notes its group while records could be delivered and no
+//! fetch comes for them. One task [sends](send) the noted groups to the other brokers, again and
+//! again, because a job may outlast a hint. There, the group's fetches [stop
+//! waiting](Hints::await_hint).
 //!
 //! A hint that is lost or wrong costs only time or empty fetches.
 
@@ -27,11 +30,14 @@ use crate::Broker;
 const INTERVAL: Duration = Duration::from_millis(250);
 /// The time for which a hint holds. It outlasts one missing request.
 const VALIDITY: Duration = Duration::from_millis(600);
-/// The time that a fetch waits despite a hint, so that a member which cannot take the records does not spin.
+/// The time that a fetch waits despite a hint, so that a member which cannot take the records does
+/// not spin.
 const HINTED_WAIT: Duration = Duration::from_millis(10);
-/// The longest time for which a backlog is hinted after a delivery, if the group's locks last longer.
+/// The longest time for which a backlog is hinted after a delivery, if the group's locks last
+/// longer.
 const TIMEOUT_MAX: Duration = Duration::from_secs(60);
-/// The number of groups in a request, and of those for which a broker keeps a hint. Each needs a session at the sender.
+/// The number of groups in a request, and of those for which a broker keeps a hint. Each needs a
+/// session at the sender.
 const GROUPS_MAX: usize = 50_000;
 
 /// The groups with a backlog, here and on other brokers.
@@ -52,7 +58,8 @@ struct Received {
     next_number: u64,
 }
 
-/// Names a group in every release. The hash is cryptographic, so that a tenant cannot choose a name that disturbs another's group.
+/// Names a group in every release. The hash is cryptographic, so that a tenant cannot choose a name
+/// that disturbs another's group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 struct GroupHash(i64);
 
@@ -78,7 +85,8 @@ impl Hints {
         }
     }
 
-    /// Returns when an empty fetch of this group should end, because another broker has records for it.
+    /// Returns when an empty fetch of this group should end, because another broker has records for
+    /// it.
     pub(crate) async fn await_hint(&self, group: &str) {
         let group = GroupHash::of(group);
         let (sender, hint) = oneshot::channel();
@@ -130,7 +138,8 @@ impl Drop for HintGuard<'_> {
     }
 }
 
-/// Sends the noted groups to each other live broker that has responded to the last request. Runs until it is aborted.
+/// Sends the noted groups to each other live broker that has responded to the last request. Runs
+/// until it is aborted.
 pub(super) async fn send(broker: Arc<Broker>) {
     let hints = &broker.shares.hints;
     let (mut calls, mut pending) = (JoinSet::new(), BTreeMap::<NodeId, AbortHandle>::new());
@@ -163,7 +172,8 @@ pub(super) struct BacklogWatcher<'a> {
     share: &'a SharePartition,
     /// It is parked while only new records can begin a backlog.
     watch: LogWatch,
-    /// The time at which the hints for the current backlog stop, unless a member fetches some of it.
+    /// The time at which the hints for the current backlog stop, unless a member fetches some of
+    /// it.
     gives_up_at: Option<Instant>,
     note: Option<HintGuard<'a>>,
 }
@@ -202,7 +212,8 @@ impl<'a> BacklogWatcher<'a> {
         partition.leader().is_ok().then(|| partition.offsets())
     }
 
-    /// Begins a note once no fetch waits. Later fetches do not interrupt it, or the sender could miss a backlog that is being worked off.
+    /// Begins a note once no fetch waits. Later fetches do not interrupt it, or the sender could
+    /// miss a backlog that is being worked off.
     fn follow_backlog(&mut self) {
         let now = Instant::now();
         let is_hinted = self.share.with(|state| {

@@ -20,10 +20,12 @@ use crate::coordinators::share_calls;
 use crate::logs::searches::Search;
 use crate::peers::Lane;
 
-/// The first delay after a failure. It doubles up to [`BACKOFF_MAX`]. A new session ends it at once.
+/// The first delay after a failure. It doubles up to [`BACKOFF_MAX`]. A new session ends it at
+/// once.
 const BACKOFF_MIN: Duration = Duration::from_millis(100);
 const BACKOFF_MAX: Duration = Duration::from_secs(10);
-/// The time for which one notice of skipped records stands for all partitions of its topic, so that they do not displace other notices.
+/// The time for which one notice of skipped records stands for all partitions of its topic, so that
+/// they do not displace other notices.
 const NOTICE_INTERVAL_MS: u64 = 60_000;
 
 /// Loads the window, for as long as the driver runs, and returns the state epoch.
@@ -142,7 +144,8 @@ async fn first_offset(broker: &Arc<Broker>, share: &SharePartition) -> Result<i6
     Ok(found.unwrap_or(offsets.high_watermark).min(offsets.high_watermark).get())
 }
 
-/// Leaves a trace if a new group begins after the first record, because its lag does not show the earlier ones.
+/// Leaves a trace if a new group begins after the first record, because its lag does not show the
+/// earlier ones.
 fn report_skipped(broker: &Broker, share: &SharePartition, start: i64) -> Result<(), ErrorCode> {
     const REMEDY: &str = "To deliver them, stop its members and run `sapwood group seek`. A group from `sapwood queue create` skips nothing.";
     let records = start - share.check_leader()?.start.get();
@@ -168,8 +171,9 @@ fn report_skipped(broker: &Broker, share: &SharePartition, start: i64) -> Result
     Ok(())
 }
 
-/// Starts over at the beginning of the log if the state is missing although a member has the partition, as after an unclean election in
-/// `__share_group_state`. Any other start could skip records.
+/// Starts over at the beginning of the log if the state is missing although a member has the
+/// partition, as after an unclean election in `__share_group_state`. Any other start could skip
+/// records.
 async fn restore_lost_state(broker: &Broker, share: &SharePartition) -> Option<()> {
     let key = &share.key;
     let request =

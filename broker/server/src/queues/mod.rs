@@ -1,10 +1,11 @@
 //! The share-partitions that this broker delivers, and the sessions of their members (KIP-932).
 //!
-//! A [`Session`](sessions::Session) has an [`Attachment`] to each of its share-partitions. The first attachment creates the
-//! [`SharePartition`]. A [`driver`] task then loads the share-partition and stores its changes, until no session needs it.
+//! A [`Session`](sessions::Session) has an [`Attachment`] to each of its share-partitions. The
+//! first attachment creates the [`SharePartition`]. A [`driver`] task then loads the
+//! share-partition and stores its changes, until no session needs it.
 //!
-//! Locks are taken in this order: the sessions, one session, the list of share-partitions, one share-partition. None is held while the
-//! log's partition is locked.
+//! Locks are taken in this order: the sessions, one session, the list of share-partitions, one
+//! share-partition. None is held while the log's partition is locked.
 
 mod dead_letter_batch;
 pub(crate) mod dead_letters;
@@ -83,7 +84,8 @@ impl Shares {
         self.partitions.lock().all().map(|share| Arc::clone(&share.key.group)).collect()
     }
 
-    /// Wakes the tasks of all share-partitions, after a change that the metadata does not show, or not at the same time.
+    /// Wakes the tasks of all share-partitions, after a change that the metadata does not show, or
+    /// not at the same time.
     pub(crate) fn review_all(&self) {
         for share in self.partitions.lock().all() {
             share.outdated.notify_one();
@@ -104,8 +106,8 @@ impl Shares {
 }
 
 impl Broker {
-    /// Attaches a session to a share-partition whose partition this broker leads. The session's tenant pays for a new one. If it
-    /// cannot, the error is one that clients retry.
+    /// Attaches a session to a share-partition whose partition this broker leads. The session's
+    /// tenant pays for a new one. If it cannot, the error is one that clients retry.
     pub(crate) fn attach(&self, key: Key, session: &Session) -> Result<Attachment, ErrorCode> {
         let holder = &session.holder;
         let memory_pool = session.memory_pool();
@@ -140,7 +142,8 @@ impl Broker {
         (partition.leader == Some(self.node_id)).then_some(partition.leader_epoch)
     }
 
-    /// Describes the share-partitions on this broker, each with its group. `group` selects those of one group.
+    /// Describes the share-partitions on this broker, each with its group. `group` selects those of
+    /// one group.
     pub fn queues(&self, group: Option<&str>) -> Vec<(Arc<str>, Queue)> {
         let all = match group {
             Some(group) => Vec::from_iter(self.shares.partitions.lock().of_group(group).cloned()),

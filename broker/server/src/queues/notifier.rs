@@ -1,4 +1,5 @@
-//! A notifier, which wakes a task that waits at a share-partition, and the watch that lets a log ring it.
+//! A notifier, which wakes a task that waits at a share-partition, and the watch that lets a log
+//! ring it.
 
 use std::sync::Arc;
 use std::task::{Wake, Waker};

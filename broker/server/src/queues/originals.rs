@@ -1,4 +1,5 @@
-//! The records that dead letters copy. Their memory is reserved before they are read, and again before they are decompressed.
+//! The records that dead letters copy. Their memory is reserved before they are read, and again
+//! before they are decompressed.
 
 use std::ops::Range;
 
@@ -12,9 +13,11 @@ use crate::Broker;
 use crate::logs::reads::{self, OPENED_BYTES_MAX};
 use crate::scheduling::Reservation;
 
-/// The number of bytes that one write reads, and the decompressed size after which it opens no further batch.
+/// The number of bytes that one write reads, and the decompressed size after which it opens no
+/// further batch.
 const READ_BYTES_MAX: usize = 1 << 20;
-/// The number of headers above which a record is not copied. A header of two bytes takes 64 bytes once it is decoded.
+/// The number of headers above which a record is not copied. A header of two bytes takes 64 bytes
+/// once it is decoded.
 const HEADERS_MAX: usize = 10_000;
 
 /// The record that a dead letter copies.
@@ -49,9 +52,11 @@ impl Missing {
 #[derive(Debug)]
 pub(super) struct Originals {
     batches: Vec<RecordBatch>,
-    /// The offsets whose records cannot be had. Compaction has removed any other record that the batches lack.
+    /// The offsets whose records cannot be had. Compaction has removed any other record that the
+    /// batches lack.
     lost: Vec<(Range<i64>, Missing)>,
-    /// Dead letters from this offset on need another read. An earlier one without a record gets no content.
+    /// Dead letters from this offset on need another read. An earlier one without a record gets no
+    /// content.
     pub(super) end: i64,
     /// The memory of the batches, as they were read and once they are decompressed.
     pub(super) bytes: usize,
@@ -69,8 +74,9 @@ impl Originals {
         largest.clamp(READ_BYTES_MAX, OPENED_BYTES_MAX)
     }
 
-    /// Reads the records at the first of these offsets, which ascend. `reservation` is the reservation, and gets the size of the read.
-    /// Returns `None` if they are in the store, which has not delivered them.
+    /// Reads the records at the first of these offsets, which ascend. `reservation` is the
+    /// reservation, and gets the size of the read. Returns `None` if they are in the store, which
+    /// has not delivered them.
     pub(super) async fn read(
         broker: &Broker,
         share: &SharePartition,
@@ -97,7 +103,8 @@ impl Originals {
         Ok(Some(broker.records.decompressions.run(&tenant, move || all.select(&offsets)).await))
     }
 
-    /// Keeps the first batches that have one of these offsets, and measures them without keeping their records.
+    /// Keeps the first batches that have one of these offsets, and measures them without keeping
+    /// their records.
     fn select(mut self, offsets: &[i64]) -> Self {
         let is_wanted = |batch: &RecordBatch| {
             let first =
@@ -127,7 +134,8 @@ impl Originals {
         self
     }
 
-    /// Returns a function from an offset to its content, which decompresses the batches one by one. The offsets must ascend.
+    /// Returns a function from an offset to its content, which decompresses the batches one by one.
+    /// The offsets must ascend.
     pub(super) fn into_contents(self) -> impl FnMut(i64) -> Content {
         let opened = self
             .batches

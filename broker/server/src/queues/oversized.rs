@@ -1,4 +1,5 @@
-//! The dead letters that are too large for their topic. They wait while the others pass, and are not built again until a setting changes.
+//! The dead letters that are too large for their topic. They wait while the others pass, and are
+//! not built again until a setting changes.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -10,7 +11,8 @@ use super::dead_letter_batch::{Excess, SizeLimits};
 use super::partition::SharePartition;
 use crate::Broker;
 
-/// The interval at which waiting dead letters count as a failed attempt, and look for changes that the metadata does not announce.
+/// The interval at which waiting dead letters count as a failed attempt, and look for changes that
+/// the metadata does not announce.
 const REVIEW_INTERVAL: Duration = Duration::from_secs(30);
 
 /// The oversized dead letters of a share-partition. They count as held, which limits their number.
@@ -39,7 +41,8 @@ impl Oversized {
         self.explain(share);
     }
 
-    /// Releases the dead letters that may fit now: all of them after a change of the terms, and those whose records were deleted.
+    /// Releases the dead letters that may fit now: all of them after a change of the terms, and
+    /// those whose records were deleted.
     pub(super) fn review(&mut self, broker: &Broker, share: &SharePartition) {
         let Some(review_at) = self.review_at else { return };
         let image = broker.image();

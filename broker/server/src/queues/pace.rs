@@ -1,6 +1,7 @@
 //! The pace of a member: the time that it took for its last records.
 //!
-//! Members that wait together split a short backlog. Quick ones need not: tiny parts would cost more requests than they save time.
+//! Members that wait together split a short backlog. Quick ones need not: tiny parts would cost
+//! more requests than they save time.
 
 use std::time::Duration;
 
@@ -23,7 +24,8 @@ impl ProcessingTime {
         self.delivered = Some((now, records));
     }
 
-    /// Notes a fetch. Returns the number of records that the member should finish within [`TIMEOUT`], and at least 1.
+    /// Notes a fetch. Returns the number of records that the member should finish within
+    /// [`TIMEOUT`], and at least 1.
     pub(crate) fn record_fetch(&mut self, now: Instant) -> i64 {
         if let Some((at, records)) = self.delivered.take() {
             self.quick_records = (records as f64 * TIMEOUT.div_duration_f64(now - at)) as i64;

@@ -1,10 +1,14 @@
-//! A share-partition on its leader: the window, the requests that wait for its records, and the confirmation of its changes.
+//! A share-partition on its leader: the window, the requests that wait for its records, and the
+//! confirmation of its changes.
 //!
-//! **Rounds.** The leader has one request in flight to the share coordinator. It is a write if the window has changed, and otherwise a
-//! check that the stored state is still this window's. A response to a member waits for a round that began after its request arrived.
-//! That stores its acknowledgements. It also keeps a replaced leader, or a window from before a reset, from delivering records.
+//! **Rounds.** The leader has one request in flight to the share coordinator. It is a write if the
+//! window has changed, and otherwise a check that the stored state is still this window's. A
+//! response to a member waits for a round that began after its request arrived. That stores its
+//! acknowledgements. It also keeps a replaced leader, or a window from before a reset, from
+//! delivering records.
 //!
-//! **Turns.** Fetches queue up, and only the first one reads. So no member starves, and a new record wakes one fetch instead of all.
+//! **Turns.** Fetches queue up, and only the first one reads. So no member starves, and a new
+//! record wakes one fetch instead of all.
 
 use std::collections::VecDeque;
 use std::sync::{Arc, LazyLock};
@@ -29,13 +33,15 @@ use crate::scheduling::{MemoryPool, Reservation};
 use crate::telemetry::QueueMetrics;
 use crate::telemetry::choices::MemoryCategory;
 
-/// The memory of a share-partition without its task and its window. It lasts until the last session has let go of it.
+/// The memory of a share-partition without its task and its window. It lasts until the last session
+/// has let go of it.
 const OWN_BYTES: usize = 2 << 10;
 /// The memory of its task and of an empty window.
 const TASK_BYTES: usize = 8 << 10;
 /// The memory of a range or a waiting record in a window.
 const TRACKED_BYTES: usize = 150;
-/// The number of those that a window may always track, so that its group advances however short its tenant is.
+/// The number of those that a window may always track, so that its group advances however short its
+/// tenant is.
 const TRACKED_MIN: usize = 64;
 
 type LazyMetrics = LazyLock<Arc<QueueMetrics>, Box<dyn FnOnce() -> Arc<QueueMetrics> + Send>>;
@@ -47,7 +53,8 @@ pub(crate) struct SharePartition {
     pub(crate) hosted: Arc<HostedPartition>,
     /// The leader epoch in which it was created.
     pub(crate) epoch: LeaderEpoch,
-    /// Registered when the window is loaded, so that a group that does not exist leaves no metrics behind.
+    /// Registered when the window is loaded, so that a group that does not exist leaves no metrics
+    /// behind.
     pub(crate) metrics: LazyMetrics,
     /// Seeds the hashes of keys, so that a producer cannot make two keys wait for each other.
     pub(crate) seed: u128,
@@ -72,7 +79,8 @@ pub(crate) struct State {
     pub(crate) state_failure: Option<String>,
     pub(crate) dead_letter_failure: Option<String>,
     pub(super) oversized_dead_letters: Option<String>,
-    /// The offset at which a new group has begun, and a sentence about the records before it. It is shown until the group advances.
+    /// The offset at which a new group has begun, and a sentence about the records before it. It is
+    /// shown until the group advances.
     pub(super) skipped: Option<(i64, String)>,
     /// The number of fetches that want records, including those that have not joined the queue yet.
     pub(crate) queue_slots: usize,
@@ -84,7 +92,8 @@ pub(crate) struct State {
     pub(super) backlog_watcher: Option<Arc<Notifier>>,
     /// The latest leader epoch. This broker has led in each one since the first.
     pub(super) epoch: LeaderEpoch,
-    /// True if the topic has been the copy of a link, which may lose records without a change of leader.
+    /// True if the topic has been the copy of a link, which may lose records without a change of
+    /// leader.
     pub(super) was_copy: bool,
     pause: Option<Pause>,
     rounds_begun: u64,
@@ -111,8 +120,8 @@ impl State {
         self.settings = Arc::new(settings);
     }
 
-    /// Notes that this broker leads in an epoch. Returns `false` if the log may have lost records: it has missed an epoch, in which
-    /// another broker may have led, or the topic was a copy.
+    /// Notes that this broker leads in an epoch. Returns `false` if the log may have lost records:
+    /// it has missed an epoch, in which another broker may have led, or the topic was a copy.
     pub(super) fn follow_epoch(&mut self, epoch: LeaderEpoch) -> bool {
         if epoch.get() - 1 == self.epoch.get() && !self.was_copy {
             self.epoch = epoch;
@@ -136,7 +145,8 @@ impl State {
         self.round_wanted
     }
 
-    /// Returns whether no member fetches and nothing is pending, so that a reset of the stored state would affect no member.
+    /// Returns whether no member fetches and nothing is pending, so that a reset of the stored
+    /// state would affect no member.
     pub(super) fn is_resting(&self) -> bool {
         !self.is_fetched && self.window.as_ref().is_some_and(Window::is_settled)
     }
@@ -147,9 +157,11 @@ impl State {
         self.want_round();
     }
 
-    /// Begins a round if the window has changed or a request waits for one. Returns its number, and the changes to write.
+    /// Begins a round if the window has changed or a request waits for one. Returns its number, and
+    /// the changes to write.
     ///
-    /// If this broker may have been replaced, so may the coordinator that it knows. Only a replicated write proves otherwise.
+    /// If this broker may have been replaced, so may the coordinator that it knows. Only a
+    /// replicated write proves otherwise.
     pub(crate) fn begin_round(
         &mut self,
         may_be_fenced: impl FnOnce() -> bool,
@@ -166,7 +178,8 @@ impl State {
         })
     }
 
-    /// Puts a fetch into the queue. Returns the offset at which to read if it is the first one, or if `may_overtake`.
+    /// Puts a fetch into the queue. Returns the offset at which to read if it is the first one, or
+    /// if `may_overtake`.
     pub(crate) fn take_turn(
         &mut self,
         notifier: &Arc<Notifier>,
@@ -194,7 +207,8 @@ impl State {
         self.backlog_watcher.take_if(|_| self.queue.is_empty()).into_iter().for_each(Wake::wake);
     }
 
-    /// Estimates the number of records that a fetch would find. Returns `None` if no member could get any, whatever the log has.
+    /// Estimates the number of records that a fetch would find. Returns `None` if no member could
+    /// get any, whatever the log has.
     pub(crate) fn backlog(&self, offsets: &Offsets) -> Option<i64> {
         self.wanted_offset().filter(|_| self.sessions > 0)?;
         Some(self.window.as_ref()?.backlog(offsets.visible(isolation(&self.settings)).get()))
@@ -306,7 +320,8 @@ impl SharePartition {
         self.state.lock().reservation.memory_pool().clone()
     }
 
-    /// Charges the window at its current size, and stops its growth while its tenant cannot keep more. Returns whether it is stopped.
+    /// Charges the window at its current size, and stops its growth while its tenant cannot keep
+    /// more. Returns whether it is stopped.
     pub(super) fn charge_window(&self) -> bool {
         self.with(|state| {
             let Some(window) = &mut state.window else { return false };
@@ -319,7 +334,8 @@ impl SharePartition {
         })
     }
 
-    /// Works on the state. Then wakes the first fetch if there is something else to read, and the task if there is something to store.
+    /// Works on the state. Then wakes the first fetch if there is something else to read, and the
+    /// task if there is something to store.
     pub(crate) fn with<T>(&self, work: impl FnOnce(&mut State) -> T) -> T {
         let mut state = self.state.lock();
         let work_for_task = |state: &State| {
@@ -345,7 +361,8 @@ impl SharePartition {
         self.with(|state| state.window.as_mut().map(work))
     }
 
-    /// Returns the offsets of the log. Closes the share-partition if another broker leads, or may have led meanwhile.
+    /// Returns the offsets of the log. Closes the share-partition if another broker leads, or may
+    /// have led meanwhile.
     pub(crate) fn check_leader(&self) -> Result<Offsets, ErrorCode> {
         let led =
             self.hosted.lock_briefly().and_then(|it| Ok((it.leader()?.epoch(), it.offsets())));
@@ -391,7 +408,8 @@ impl SharePartition {
         self.progress.borrow().1
     }
 
-    /// Closes the share-partition if no session uses it, and nothing would be lost. Returns whether it is closed.
+    /// Closes the share-partition if no session uses it, and nothing would be lost. Returns whether
+    /// it is closed.
     pub(crate) fn close_if_idle(&self) -> bool {
         let mut state = self.state.lock();
         let is_settled =
@@ -415,7 +433,8 @@ impl SharePartition {
         self.with(|state| state.window = (!state.is_closed).then(|| load(state.rules.clone())));
     }
 
-    /// Adds a session, unless it is closed. A round checks that the group's offsets have not been reset since it was loaded.
+    /// Adds a session, unless it is closed. A round checks that the group's offsets have not been
+    /// reset since it was loaded.
     pub(super) fn attach(self: &Arc<Self>, holder: &Arc<str>) -> Option<Attachment> {
         self.with(|state| {
             (!state.is_closed).then(|| {

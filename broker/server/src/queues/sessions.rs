@@ -1,4 +1,5 @@
-//! Share sessions: the partitions that a member reads from this broker, and the order of its requests.
+//! Share sessions: the partitions that a member reads from this broker, and the order of its
+//! requests.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -89,7 +90,8 @@ impl Session {
         attachments.any(|it| it.share.with_window(|it| it.is_held_by(&self.holder)) == Some(true))
     }
 
-    /// Charges its partitions. Returns `false` if its tenant cannot keep them, and the session must end.
+    /// Charges its partitions. Returns `false` if its tenant cannot keep them, and the session must
+    /// end.
     pub(crate) fn charge_partitions(&self) -> bool {
         let mut state = self.state.lock();
         let bytes = own_bytes(&self.key) + state.partitions.len() * SUBSCRIPTION_BYTES;
@@ -110,8 +112,9 @@ impl Sessions {
         self.all.lock().len()
     }
 
-    /// Opens a session, which replaces the member's earlier one. At the limit, a principal that has more than half of all sessions gives
-    /// one up to another principal. Fails if there is no headroom, or if the tenant cannot keep the session.
+    /// Opens a session, which replaces the member's earlier one. At the limit, a principal that has
+    /// more than half of all sessions gives one up to another principal. Fails if there is no
+    /// headroom, or if the tenant cannot keep the session.
     pub(crate) fn open(
         self: &Arc<Self>,
         key: SessionKey,

@@ -1,4 +1,5 @@
-//! The share-partitions of this broker. They are indexed, so that a change of the metadata reaches only those that it concerns.
+//! The share-partitions of this broker. They are indexed, so that a change of the metadata reaches
+//! only those that it concerns.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -62,7 +63,8 @@ impl<T> SharePartitions<T> {
         }
     }
 
-    /// Returns those whose leader, features or group's settings may have changed. One may appear twice.
+    /// Returns those whose leader, features or group's settings may have changed. One may appear
+    /// twice.
     pub(super) fn concerned_by<'a>(&'a self, diff: &'a Diff) -> Vec<&'a T> {
         if diff.features {
             return self.all().collect();

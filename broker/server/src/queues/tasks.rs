@@ -1,5 +1,5 @@
-//! The tasks of share groups: one [`driver`] for each share-partition that this broker leads, one that prunes `__share_group_state`,
-//! and one that sends [`hints`].
+//! The tasks of share groups: one [`driver`] for each share-partition that this broker leads, one
+//! that prunes `__share_group_state`, and one that sends [`hints`].
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -12,7 +12,8 @@ use tokio::time::{Instant, sleep};
 use super::{driver, hints};
 use crate::Broker;
 
-/// The number of new records in a partition of `__share_group_state` at which it is pruned early, so that it loads quickly.
+/// The number of new records in a partition of `__share_group_state` at which it is pruned early,
+/// so that it loads quickly.
 const PRUNE_RECORDS: i64 = 100_000;
 /// The interval at which the partitions are checked for that.
 const PRUNE_CHECK_INTERVAL: Duration = Duration::from_secs(10);
@@ -24,7 +25,8 @@ pub(crate) fn start(broker: &Arc<Broker>, tasks: &Tasks) {
     tasks.restarted("the hints at backlogs", broker, hints::send);
 }
 
-/// Starts the drivers, and tells them of new metadata. Runs until it is aborted, which also aborts the drivers.
+/// Starts the drivers, and tells them of new metadata. Runs until it is aborted, which also aborts
+/// the drivers.
 async fn drive(broker: Arc<Broker>) {
     let mut drivers = JoinSet::new();
     let mut images = broker.controller.subscribe();
@@ -46,7 +48,8 @@ async fn drive(broker: Arc<Broker>) {
     }
 }
 
-/// Prunes the partitions that have new records, and drops the metrics of groups that have been absent for two intervals.
+/// Prunes the partitions that have new records, and drops the metrics of groups that have been
+/// absent for two intervals.
 async fn prune(broker: Arc<Broker>) {
     let interval = broker.config().queues.state_topic_prune_interval;
     let mut pruned = BTreeMap::new();

@@ -70,7 +70,8 @@ impl ReplicaVerifier {
     fn unverified(&self) -> Vec<Arc<HostedPartition>> {
         let mut all = self.broker.partitions.registry.partitions();
         let image = self.broker.image();
-        // A log on its way to the trash has no peers to ask, and must keep the evidence of any damage.
+        // A log on its way to the trash has no peers to ask, and must keep the evidence of any
+        // damage.
         let is_live = |hosted: &HostedPartition| {
             image.topic(&hosted.id.topic).is_some_and(|topic| topic.id == hosted.topic_id)
         };
@@ -185,8 +186,9 @@ impl ReplicaVerifier {
         Some((verification_step, comparison.is_suspect))
     }
 
-    /// Makes the leader epoch of the registry's topic jump, because its lost records may have had schema ids. Returns false if the
-    /// controller has not responded, so that the verification must last for another round.
+    /// Makes the leader epoch of the registry's topic jump, because its lost records may have had
+    /// schema ids. Returns false if the controller has not responded, so that the verification must
+    /// last for another round.
     async fn skip_schema_ids(&mut self, hosted: &HostedPartition, image: &Image) -> bool {
         let known = image.partition(&hosted.id.topic, hosted.id.partition);
         let known = known.filter(|_| image.is_registry_topic(&hosted.id.topic));

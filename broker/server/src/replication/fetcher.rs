@@ -1,8 +1,10 @@
-//! A fetcher: copies its share of the partitions that this broker follows from one leader to one log dir, over one connection.
+//! A fetcher: copies its share of the partitions that this broker follows from one leader to one
+//! log dir, over one connection.
 //!
-//! A long fetch is always in flight; the leader answers it when there are new records. A short fetch, which requests no
-//! records and does not wait, tells the leader about a completed sync or a newly followed partition. Both share a session
-//! (KIP-227), so the long fetch uses the offsets that the short fetch reported, and an idle partition costs nothing.
+//! A long fetch is always in flight; the leader answers it when there are new records. A short
+//! fetch, which requests no records and does not wait, tells the leader about a completed sync or a
+//! newly followed partition. Both share a session (KIP-227), so the long fetch uses the offsets
+//! that the short fetch reported, and an idle partition costs nothing.
 
 use std::num::NonZero;
 use std::sync::Arc;
@@ -23,22 +25,26 @@ use crate::logs::following::Source;
 use crate::logs::hosted::HostedPartition;
 use crate::peers::PeerError;
 
-/// The pause of a partition after its first error. Most are brief: the leader has yet to apply the metadata that the follower has.
+/// The pause of a partition after its first error. Most are brief: the leader has yet to apply the
+/// metadata that the follower has.
 const PAUSE_MIN: Duration = Duration::from_millis(10);
 
 /// The pause doubles with each further error, up to this.
 const PAUSE_MAX: Duration = Duration::from_millis(200);
-/// The number of consecutive errors after which a warning is logged. A few are normal while a leader changes.
+/// The number of consecutive errors after which a warning is logged. A few are normal while a
+/// leader changes.
 const ERRORS_TOLERATED: u32 = 25;
 
-/// The interval for checking whether a throttled or paused partition may resume: the configuration may have changed.
+/// The interval for checking whether a throttled or paused partition may resume: the configuration
+/// may have changed.
 const RECHECK_INTERVAL: Duration = Duration::from_secs(1);
 
-/// The first delay before reconnecting to an unreachable leader. It doubles up to `replica.fetch.backoff.ms`.
+/// The first delay before reconnecting to an unreachable leader. It doubles up to
+/// `replica.fetch.backoff.ms`.
 const BACKOFF_MIN: Duration = Duration::from_millis(50);
 
-/// The maximum number of fetches in flight. Short fetches accumulate, because their responses are queued behind the
-/// response to the long fetch.
+/// The maximum number of fetches in flight. Short fetches accumulate, because their responses are
+/// queued behind the response to the long fetch.
 const IN_FLIGHT_MAX: usize = 100;
 
 /// The records of one partition in a response.
@@ -111,7 +117,8 @@ impl Fetcher {
         }
     }
 
-    /// A follower whose disk does not work must not fetch, because it would rejoin the ISR of an idle partition.
+    /// A follower whose disk does not work must not fetch, because it would rejoin the ISR of an
+    /// idle partition.
     fn does_disk_work(&self) -> bool {
         self.broker.partitions.dirs[self.source.log_dir].condition() != Condition::Failed
     }
@@ -171,7 +178,8 @@ impl Fetcher {
         }
     }
 
-    /// Resumes the partitions whose pause has ended, unless they are still throttled. They all share one fetch.
+    /// Resumes the partitions whose pause has ended, unless they are still throttled. They all
+    /// share one fetch.
     fn resume(&self, session: &mut Session) {
         let now = Instant::now();
         for key in session.take_due(now) {
@@ -233,14 +241,16 @@ impl Fetcher {
         Ok(())
     }
 
-    /// Counts records against the throttle. If the partition is throttled, returns the length of its pause.
+    /// Counts records against the throttle. If the partition is throttled, returns the length of
+    /// its pause.
     fn held_back(&self, hosted: &HostedPartition, copied: Option<Copied>) -> Option<Duration> {
         let wait = self.throttled_for(hosted, copied)?.min(RECHECK_INTERVAL);
         (!wait.is_zero()).then_some(wait)
     }
 
-    /// Counts records against the replica's throttle, if it has one, and returns how long it must wait. A replica that is not in sync is
-    /// throttled if its topic lists it (KIP-73), or else if a reassignment is adding it.
+    /// Counts records against the replica's throttle, if it has one, and returns how long it must
+    /// wait. A replica that is not in sync is throttled if its topic lists it (KIP-73), or else if
+    /// a reassignment is adding it.
     fn throttled_for(&self, hosted: &HostedPartition, copied: Option<Copied>) -> Option<Duration> {
         let Broker { platform, node_id, replication, partitions, .. } = &*self.broker;
         let image = self.broker.image();
@@ -278,8 +288,8 @@ impl Fetcher {
         Some(throttle.wait(rate, now))
     }
 
-    /// Handles the response for one partition, and adds it to `awaited` if the leader waits for its sync. If the partition must pause,
-    /// returns for how long.
+    /// Handles the response for one partition, and adds it to `awaited` if the leader waits for its
+    /// sync. If the partition must pause, returns for how long.
     async fn copy(
         &self,
         hosted: &Arc<HostedPartition>,
@@ -373,7 +383,8 @@ impl Fetcher {
         let source = Arc::clone(&self.source);
         let key = hosted.key();
         let truncating = self.broker.partitions.truncate_log(hosted, move |partition, lower| {
-            // Another fetcher may have taken the partition over in the same epoch, and have reported new records since.
+            // Another fetcher may have taken the partition over in the same epoch, and have
+            // reported new records since.
             source
                 .partition(key)
                 .ok_or(TruncationError::NotFollowing(ErrorCode::NotLeaderOrFollower))?;

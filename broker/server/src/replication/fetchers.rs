@@ -11,8 +11,9 @@ use super::fetcher::Fetcher;
 use super::out_of_sync::OutOfSync;
 use crate::Broker;
 
-/// The interval at which the number of fetchers is adjusted, and followers outside the ISR report their progress again. A leader needs a new
-/// report after a follower has left the ISR, and the follower of an idle partition would otherwise never send one.
+/// The interval at which the number of fetchers is adjusted, and followers outside the ISR report
+/// their progress again. A leader needs a new report after a follower has left the ISR, and the
+/// follower of an idle partition would otherwise never send one.
 const REVIEW_INTERVAL: Duration = Duration::from_secs(3);
 
 /// The maximum number of fetchers for each leader and log dir.
@@ -20,7 +21,8 @@ const FETCHERS_MAX: usize = 64;
 /// The same, unless `num.replica.fetchers` is set.
 const DEFAULT_FETCHERS_MAX: usize = 8;
 
-/// The processors of the machine that justify a fetcher. The broker also serves clients and its own followers.
+/// The processors of the machine that justify a fetcher. The broker also serves clients and its own
+/// followers.
 const PROCESSORS_PER_FETCHER: usize = 2;
 /// The memory of the machine that justifies a fetcher, in bytes. Each one holds a response.
 const MEMORY_PER_FETCHER: usize = 256 << 20;
@@ -66,7 +68,8 @@ fn wanted_fetchers(broker: &Broker) -> usize {
     default_fetchers(broker.platform.processors, broker.platform.memory_bytes, pairs)
 }
 
-/// Shares the fetchers that a machine can keep busy among this many pairs of a leader and a log dir.
+/// Shares the fetchers that a machine can keep busy among this many pairs of a leader and a log
+/// dir.
 fn default_fetchers(processors: usize, memory_bytes: usize, pairs: usize) -> usize {
     let total = (processors / PROCESSORS_PER_FETCHER).min(memory_bytes / MEMORY_PER_FETCHER);
     (total / pairs.max(1)).clamp(1, DEFAULT_FETCHERS_MAX)

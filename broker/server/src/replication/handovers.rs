@@ -177,8 +177,8 @@ async fn complete(broker: &Broker, partitions: Vec<SealedPartition>) {
 }
 
 impl Handover {
-    /// Returns whether a share group holds records that the successor would deliver again, and there
-    /// is still time for it to finish them.
+    /// Returns whether a share group holds records that the successor would deliver again, and
+    /// there is still time for it to finish them.
     fn waits_for_share_groups(&self, broker: &Broker) -> bool {
         let Some(group) = broker.shares.undrained_group(self.hosted.key()) else { return false };
         // A full disk refuses the producers meanwhile, and a stop has had its own wait.
@@ -196,8 +196,8 @@ impl Handover {
         false
     }
 
-    /// Seals the partition, again after each change of its epoch. Returns it for the controller once
-    /// the successor has caught up, or the time limit has passed.
+    /// Seals the partition, again after each change of its epoch. Returns it for the controller
+    /// once the successor has caught up, or the time limit has passed.
     fn seal(&mut self, broker: &Broker) -> Option<SealedPartition> {
         let mut caught_up = Vec::new();
         let mut has_pending_acks = false;

@@ -1,12 +1,15 @@
 //! ISR changes: leaders propose them, and the controller decides (KIP-497).
 //!
-//! A leader proposes to add a caught-up follower as soon as the metadata allows its broker to join, since a follower of an idle
-//! partition does not report its progress again. The leader proposes to remove a follower as soon as the metadata shows that its broker is
-//! fenced, stopping or restarted, and checks for lagging followers twice per `replica.lag.time.max.ms`. If the controller's
-//! response is lost, the leader repeats the proposal until it gets a response, because the high watermark depends on the outcome.
+//! A leader proposes to add a caught-up follower as soon as the metadata allows its broker to join,
+//! since a follower of an idle partition does not report its progress again. The leader proposes to
+//! remove a follower as soon as the metadata shows that its broker is fenced, stopping or
+//! restarted, and checks for lagging followers twice per `replica.lag.time.max.ms`. If the
+//! controller's response is lost, the leader repeats the proposal until it gets a response, because
+//! the high watermark depends on the outcome.
 //!
-//! The periodic check covers only active partitions. One whose in-sync replicas have everything *rests*: no follower can lag behind it,
-//! whether it fetches or not. Its next change makes it a candidate again.
+//! The periodic check covers only active partitions. One whose in-sync replicas have everything
+//! *rests*: no follower can lag behind it, whether it fetches or not. Its next change makes it a
+//! candidate again.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
@@ -24,7 +27,8 @@ use crate::logs::hosted::{HostedPartition, Key};
 /// The timeout of a request to the controller.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// The delay before the leader repeats an unanswered proposal, or makes a new one after a rejection.
+/// The delay before the leader repeats an unanswered proposal, or makes a new one after a
+/// rejection.
 const RETRY_BACKOFF: Duration = Duration::from_millis(500);
 
 /// A proposal in flight.
@@ -69,7 +73,8 @@ pub(super) async fn run(broker: Arc<Broker>) {
                     brokers.check_in_sync(id, epoch, is_own || needed.contains(&id)).is_ok()
                 };
                 let proposal = held.propose(now, lag_max, serves);
-                // Only the periodic check lets it rest, or each record of a busy partition would wake this task.
+                // Only the periodic check lets it rest, or each record of a busy partition would
+                // wake this task.
                 if !(is_periodic && held.rest()) {
                     active.insert(hosted.key(), Arc::downgrade(&hosted));
                 } else if held.has_others_in_sync() {

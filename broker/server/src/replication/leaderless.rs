@@ -1,8 +1,9 @@
 //! Partitions without a leader, and their most complete live replicas.
 //!
-//! An unclean election should lose as few records as possible, but the controller does not see the logs.
-//! So the broker that requests the election first asks the live replicas for the ends of their logs, and ranks
-//! them: the latest leader epoch first, then the longest log. An empty replica on a new disk comes last.
+//! An unclean election should lose as few records as possible, but the controller does not see the
+//! logs. So the broker that requests the election first asks the live replicas for the ends of
+//! their logs, and ranks them: the latest leader epoch first, then the longest log. An empty
+//! replica on a new disk comes last.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -33,7 +34,8 @@ pub(crate) fn leaderless(image: &Image) -> impl Iterator<Item = TopicPartition> 
     unled.map(|(topic, partition)| TopicPartition { topic: topic.clone(), partition })
 }
 
-/// Returns the live replicas of each partition, starting with the one that would lose the fewest records.
+/// Returns the live replicas of each partition, starting with the one that would lose the fewest
+/// records.
 pub(crate) async fn candidates(
     broker: &Broker,
     partitions: &[TopicPartition],

@@ -8,11 +8,12 @@
 //!                └─► proposes the ISR ─► controller
 //! ```
 //!
-//! [`partition`](engine::partition) decides what a leader concludes from its followers' fetches, and what a follower
-//! does with a response. This module has the tasks that act on these decisions: the [`fetchers`] of each leader and log dir, and [`in_sync`].
-//! [`unclean`] elects the best available leader when no in-sync or eligible replica is alive. [`balancer`] moves replicas if
-//! `cluster.balance=auto`. [`comparison`] checks replicas after a crash or damage. [`handovers`] lets a successor catch up
-//! before a planned change of leader.
+//! [`partition`](engine::partition) decides what a leader concludes from its followers' fetches,
+//! and what a follower does with a response. This module has the tasks that act on these decisions:
+//! the [`fetchers`] of each leader and log dir, and [`in_sync`]. [`unclean`] elects the best
+//! available leader when no in-sync or eligible replica is alive. [`balancer`] moves replicas if
+//! `cluster.balance=auto`. [`comparison`] checks replicas after a crash or damage. [`handovers`]
+//! lets a successor catch up before a planned change of leader.
 
 mod balancer;
 pub(crate) mod candidates;
@@ -52,15 +53,17 @@ pub struct Replication {
 }
 
 impl Replication {
-    /// Returns how many replicas on this broker have yet to catch up since it started. Once the count reaches 0, it
-    /// stays 0. A rolling restart must wait until then; otherwise two replicas of a partition would be offline at once.
+    /// Returns how many replicas on this broker have yet to catch up since it started. Once the
+    /// count reaches 0, it stays 0. A rolling restart must wait until then; otherwise two replicas
+    /// of a partition would be offline at once.
     pub fn copies_behind(&self, image: &Image, me: NodeId) -> usize {
         if self.caught_up.load(Ordering::Relaxed) {
             return 0;
         }
         let partitions = image.topics().iter().flat_map(|topic| &topic.partitions);
         let is_behind = |partition: &&Arc<Partition>| {
-            // A replica that is being added may be throttled for hours, and its partition does not depend on it yet.
+            // A replica that is being added may be throttled for hours, and its partition does not
+            // depend on it yet.
             let is_added = partition.reassignment.adding.contains(&me);
             partition.replicas.contains(&me) && !partition.isr.contains(&me) && !is_added
         };

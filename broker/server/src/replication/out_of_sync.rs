@@ -8,7 +8,8 @@ use protocol::ids::{NodeId, TopicName};
 
 use crate::logs::hosted::Key;
 
-/// The replicas of one broker that are out of sync, according to an image. An update visits only the topics that have changed.
+/// The replicas of one broker that are out of sync, according to an image. An update visits only
+/// the topics that have changed.
 pub(super) struct OutOfSync {
     me: NodeId,
     image: Arc<Image>,

@@ -21,8 +21,8 @@ use crate::peers::PeerError;
 /// The version of Fetch that followers send. It includes their broker epoch (KIP-903).
 const VERSION: i16 = 18;
 
-/// The maximum number of partitions that one fetch adds, changes or removes. Even if each has its own topic, the request stays well within
-/// the items and the memory that a leader allows.
+/// The maximum number of partitions that one fetch adds, changes or removes. Even if each has its
+/// own topic, the request stays well within the items and the memory that a leader allows.
 const PARTITIONS_MAX: usize = 20_000;
 
 /// A partition with its new request, or with `None` if it leaves the session.
@@ -50,7 +50,8 @@ pub(super) struct InFlight {
 #[derive(Clone, Copy)]
 struct FetchedEpoch {
     epoch: LeaderEpoch,
-    /// The number of the first fetch with this epoch, or of the first fetch after a truncation. `None` until that fetch is sent.
+    /// The number of the first fetch with this epoch, or of the first fetch after a truncation.
+    /// `None` until that fetch is sent.
     since: Option<u64>,
 }
 
@@ -68,7 +69,8 @@ pub(super) struct Session {
     /// The keys of the paused partitions. Their progress is not reported either.
     paused_keys: HashSet<Key>,
     forgotten: Vec<Key>,
-    /// The state of the log dir at the last fetch: whether it had free space, and whether it was deleting records early.
+    /// The state of the log dir at the last fetch: whether it had free space, and whether it was
+    /// deleting records early.
     had_space: (bool, bool),
     /// The number of consecutive errors of each partition.
     pub(super) errors: HashMap<Key, u32>,
@@ -80,7 +82,8 @@ impl Session {
         self.connection.is_spent()
     }
 
-    /// Creates a session. Its first fetch ends the session with the id `previous`, which the leader would otherwise keep for minutes.
+    /// Creates a session. Its first fetch ends the session with the id `previous`, which the leader
+    /// would otherwise keep for minutes.
     pub(super) fn new(connection: Connection, previous: i32) -> Self {
         Self {
             connection,
@@ -101,7 +104,8 @@ impl Session {
         self.fetched.is_empty() && self.forgotten.is_empty()
     }
 
-    /// Returns the leader epoch of a partition in the response to this fetch, or `None` if that part of the response is outdated.
+    /// Returns the leader epoch of a partition in the response to this fetch, or `None` if that
+    /// part of the response is outdated.
     pub(super) fn epoch_in(&self, number: u64, key: Key) -> Option<LeaderEpoch> {
         let fetched = self.fetched.get(&key)?;
         (fetched.since? <= number).then_some(fetched.epoch)
@@ -117,7 +121,8 @@ impl Session {
         (number, kind, response)
     }
 
-    /// Ignores this partition in the responses to all fetches in flight, because those fetches were sent before its log was truncated.
+    /// Ignores this partition in the responses to all fetches in flight, because those fetches were
+    /// sent before its log was truncated.
     pub(super) fn ignore_pending(&mut self, key: Key) {
         self.fetched.entry(key).and_modify(|fetched| fetched.since = None);
     }
@@ -154,8 +159,8 @@ impl Session {
         due
     }
 
-    /// Sends the first fetch, and returns its response. The partitions that do not fit into it follow with the next one.
-    /// `turn` is the number of the fetcher's earlier sessions.
+    /// Sends the first fetch, and returns its response. The partitions that do not fit into it
+    /// follow with the next one. `turn` is the number of the fetcher's earlier sessions.
     pub(super) async fn open(
         &mut self,
         broker: &Broker,
@@ -171,7 +176,8 @@ impl Session {
         Ok(response.await?)
     }
 
-    /// Sends a fetch, after short ones with the changes that do not fit into it. [`Self::next_response`] returns the responses later.
+    /// Sends a fetch, after short ones with the changes that do not fit into it.
+    /// [`Self::next_response`] returns the responses later.
     pub(super) async fn enqueue(
         &mut self,
         broker: &Broker,
@@ -284,7 +290,8 @@ impl Session {
     }
 }
 
-/// Keeps the changes for a first fetch, and returns the others. They take turns: a leader that keeps no session serves only first fetches.
+/// Keeps the changes for a first fetch, and returns the others. They take turns: a leader that
+/// keeps no session serves only first fetches.
 fn split_off_rest(changes: &mut Vec<Change>, turn: usize) -> Vec<Change> {
     if changes.len() <= PARTITIONS_MAX {
         return Vec::new();
@@ -296,8 +303,8 @@ fn split_off_rest(changes: &mut Vec<Change>, turn: usize) -> Vec<Change> {
     rest
 }
 
-/// Divides changes among fetches. A long fetch comes last, because the leader must know every offset before it reads records. A short one
-/// without changes is left out.
+/// Divides changes among fetches. A long fetch comes last, because the leader must know every
+/// offset before it reads records. A short one without changes is left out.
 fn fetches(kind: FetchKind, changes: &[Change]) -> Vec<(FetchKind, &[Change])> {
     let mut fetches: Vec<_> =
         changes.chunks(PARTITIONS_MAX).map(|some| (FetchKind::Short, some)).collect();
@@ -308,7 +315,8 @@ fn fetches(kind: FetchKind, changes: &[Change]) -> Vec<(FetchKind, &[Change])> {
     fetches
 }
 
-/// Returns the session epoch of the fetch with this number. It wraps to 1, since 0 creates a session.
+/// Returns the session epoch of the fetch with this number. It wraps to 1, since 0 creates a
+/// session.
 fn session_epoch(number: u64) -> i32 {
     number.checked_sub(1).map_or(0, |earlier| (earlier % i32::MAX as u64) as i32 + 1)
 }

@@ -1,7 +1,9 @@
-//! Unclean elections: elects a replica that may lack records as the leader of a leaderless partition.
+//! Unclean elections: elects a replica that may lack records as the leader of a leaderless
+//! partition.
 //!
-//! While no replica of the ISR is alive, an operator may prefer losing records to waiting, or a topic may opt in to this
-//! (`unclean.leader.election.enable`). For such topics, brokers start the election themselves.
+//! While no replica of the ISR is alive, an operator may prefer losing records to waiting, or a
+//! topic may opt in to this (`unclean.leader.election.enable`). For such topics, brokers start the
+//! election themselves.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -21,10 +23,12 @@ const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 /// The interval for checking partitions that still have no leader.
 const RECHECK_INTERVAL: Duration = Duration::from_secs(5);
 
-/// The delay after a metadata change before partitions are checked, since changes often come in groups.
+/// The delay after a metadata change before partitions are checked, since changes often come in
+/// groups.
 const DEBOUNCE: Duration = Duration::from_millis(50);
 
-/// Elects leaders where the topic allows it and no in-sync or eligible replica is alive. Runs until it is aborted.
+/// Elects leaders where the topic allows it and no in-sync or eligible replica is alive. Runs until
+/// it is aborted.
 pub(super) async fn run(broker: Arc<Broker>) {
     let mut images = broker.controller.subscribe();
     let mut must_recheck = true;
@@ -63,7 +67,8 @@ pub(super) async fn run(broker: Arc<Broker>) {
     }
 }
 
-/// Returns whether this broker handles a leaderless partition: the topic allows unclean elections, and this is the first live replica.
+/// Returns whether this broker handles a leaderless partition: the topic allows unclean elections,
+/// and this is the first live replica.
 fn is_responsible(broker: &Broker, image: &Image, of: &TopicPartition) -> bool {
     let Some(partition) = image.partition(&of.topic, of.partition) else { return false };
     let first = partition.replicas.iter().find(|id| image.brokers().is_active(**id));

@@ -1,4 +1,5 @@
-//! The dirs of the node: the check that a restore may use them, and its first and last writes. All of this blocks.
+//! The dirs of the node: the check that a restore may use them, and its first and last writes. All
+//! of this blocks.
 
 use std::path::{Path, PathBuf};
 
@@ -54,7 +55,8 @@ impl ErasableDirs {
         Ok(Some(dirs))
     }
 
-    /// Empties the dirs. The node cannot start from now on, until the restore is [finished](finish).
+    /// Empties the dirs. The node cannot start from now on, until the restore is
+    /// [finished](finish).
     pub(super) fn begin(self, random: &Random) -> Result<Restoring, RestoreError> {
         let Self { disk, node_id, cluster_id, log_dirs, separate, metadata_dir } = self;
         let owner = || Owner {

@@ -17,19 +17,22 @@ use super::transfer::Task;
 use crate::logs::hosted::Key;
 use crate::logs::topic::log_config;
 
-/// The size that a log counts as when the logs are spread over the log dirs, in addition to its batches.
+/// The size that a log counts as when the logs are spread over the log dirs, in addition to its
+/// batches.
 const LOG_BYTES: u64 = 1 << 20;
 
 /// The work of this node.
 #[derive(Debug, Default)]
 pub(super) struct Layout {
     pub(super) tasks: Vec<Task>,
-    /// The replicas of the coordinators' topics. Their content depends on the ends of all other logs.
+    /// The replicas of the coordinators' topics. Their content depends on the ends of all other
+    /// logs.
     pub(super) coordinators: Vec<Replica>,
 }
 
 impl Layout {
-    /// Lists this node's replicas in the new image. With `checks_all`, it reads all other partitions too.
+    /// Lists this node's replicas in the new image. With `checks_all`, it reads all other
+    /// partitions too.
     pub(super) fn new(config: &BrokerConfig, image: &Image, checks_all: bool) -> Self {
         let mut layout = Self::default();
         let nothing = ConfigValues::new();
@@ -66,7 +69,8 @@ impl Layout {
         layout
     }
 
-    /// Plans each task, and orders them so that neighbors have their slices in the same incremental segments.
+    /// Plans each task, and orders them so that neighbors have their slices in the same incremental
+    /// segments.
     pub(super) async fn plan(
         &mut self,
         store: &dyn Store,
@@ -95,7 +99,8 @@ impl Layout {
         Ok(())
     }
 
-    /// Assigns each replica to the log dir with the least data so far. Cordoned dirs are used only if all are cordoned.
+    /// Assigns each replica to the log dir with the least data so far. Cordoned dirs are used only
+    /// if all are cordoned.
     pub(super) fn spread(&mut self, config: &BrokerConfig) {
         let mut loads = vec![0; config.cluster.log_dirs.len()];
         let mut place = |replica: &mut Replica, bytes: u64| {

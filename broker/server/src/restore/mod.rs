@@ -1,15 +1,20 @@
-//! Restores a stopped node from a backup in the object store. Each node of the new cluster does so alone, with the same [`Request`].
+//! Restores a stopped node from a backup in the object store. Each node of the new cluster does so
+//! alone, with the same [`Request`].
 //!
 //! The steps must keep their order:
 //!
-//! 1. Lock the dirs, and refuse those with other data. Refuse a new cluster that has already run, and a backup that the store lacks.
-//! 2. Write an empty backup of the new cluster. The old one, if it is alive, deletes no remote segments or incremental segments from then on.
+//! 1. Lock the dirs, and refuse those with other data. Refuse a new cluster that has already run,
+//!    and a backup that the store lacks.
+//! 2. Write an empty backup of the new cluster. The old one, if it is alive, deletes no remote
+//!    segments or incremental segments from then on.
 //! 3. Read the backup, and check that its objects exist.
-//! 4. Write the logs, and then the metadata, with which the next start founds or joins the cluster ([`raft::Adopted`]).
+//! 4. Write the logs, and then the metadata, with which the next start founds or joins the cluster
+//!    ([`raft::Adopted`]).
 //!
-//! All replicas of a partition get the same batches. A node that was interrupted, or has other logs than the cluster's founder, does
-//! not start. One that was never restored is like a node with a new disk: it founds no cluster beside a restored controller, and reports
-//! its replicas as lost before it could lead them.
+//! All replicas of a partition get the same batches. A node that was interrupted, or has other logs
+//! than the cluster's founder, does not start. One that was never restored is like a node with a
+//! new disk: it founds no cluster beside a restored controller, and reports its replicas as lost
+//! before it could lead them.
 
 mod dirs;
 mod error;
@@ -65,8 +70,8 @@ pub struct Request {
     pub backup: BackupName,
     /// The new cluster.
     pub to: Destination,
-    /// True if a log may lack the records of a missing or damaged object. Each node then reads the records of all partitions, because
-    /// the groups' offsets depend on those ends.
+    /// True if a log may lack the records of a missing or damaged object. Each node then reads the
+    /// records of all partitions, because the groups' offsets depend on those ends.
     pub accepts_loss: bool,
     /// True if all records go to the disks, so that the new cluster needs no store.
     pub downloads: bool,
@@ -98,7 +103,8 @@ pub struct Outcome {
     pub notes: Vec<String>,
 }
 
-/// Restores the node with this configuration from `platform.store`. After an error, it can be repeated.
+/// Restores the node with this configuration from `platform.store`. After an error, it can be
+/// repeated.
 pub async fn run(
     disk: &AnyDisk,
     platform: &Platform,
@@ -122,7 +128,8 @@ pub fn metadata(source: &Source, config: &BrokerConfig, request: &Request) -> Re
     restored
 }
 
-/// Returns a sentence for each loss that a restore would cause. It reads no batches, so it finds no damage in them.
+/// Returns a sentence for each loss that a restore would cause. It reads no batches, so it finds no
+/// damage in them.
 pub async fn foresee(
     store: &dyn Store,
     config: &BrokerConfig,
@@ -163,7 +170,8 @@ impl Restore<'_> {
         };
         self.check_brokers()?;
         let store = platform.store.as_deref().ok_or(RestoreError::NoStore)?;
-        // An announcement stops the garbage collections of a live cluster, so a wrong key or URL must not leave one.
+        // An announcement stops the garbage collections of a live cluster, so a wrong key or URL
+        // must not leave one.
         let names = list(store).await?;
         if superseding(&names, &request.to.cluster_id).is_some() {
             return Err(RestoreError::Superseded(request.to.cluster_id.clone()));
@@ -310,7 +318,8 @@ impl Restore<'_> {
     }
 }
 
-/// Returns the job that writes a coordinator's log. No offset in it exceeds the end of the restored records, so a group skips nothing.
+/// Returns the job that writes a coordinator's log. No offset in it exceeds the end of the restored
+/// records, so a group skips nothing.
 fn coordinator_job(
     site: &Arc<SharedState>,
     replica: Replica,
@@ -336,18 +345,19 @@ fn coordinator_job(
     }
 }
 
-/// Returns the records that give up the remote segments of the compacted logs with a loss. Their leaders then upload them again, so the new
-/// cluster's backups are complete.
+/// Returns the records that give up the remote segments of the compacted logs with a loss. Their
+/// leaders then upload them again, so the new cluster's backups are complete.
 fn abandon_copies(image: &Image, losses: &BTreeMap<Key, Loss>) -> Vec<Record> {
     let has_copy = |key: &Key| image.remote().log(*key).is_some_and(|log| log.is_compacted);
     let record = |(topic_id, partition): Key| RemoteLogRecord { topic_id, partition, update: None };
     losses.keys().copied().filter(has_copy).map(record).map(Record::from).collect()
 }
 
-/// Returns an incremental series without backups that stands for the ends and gaps of the logs. A node joins only a cluster that has its incremental series.
+/// Returns an incremental series without backups that stands for the ends and gaps of the logs. A
+/// node joins only a cluster that has its incremental series.
 ///
-/// An object may vanish between the restores of two nodes. Their logs would then have different markers in the same epoch, which
-/// replication does not notice.
+/// An object may vanish between the restores of two nodes. Their logs would then have different
+/// markers in the same epoch, which replication does not notice.
 fn fingerprint(
     announcement: &BackupName,
     source: &Source,
@@ -382,7 +392,8 @@ async fn blocking<T: Send + 'static>(
     })
 }
 
-/// Runs such jobs, several at a time. It waits for all of them even after an error, so that none keeps the dirs locked.
+/// Runs such jobs, several at a time. It waits for all of them even after an error, so that none
+/// keeps the dirs locked.
 async fn in_parallel<T: Send + 'static>(
     workers: &Workers,
     jobs: Vec<impl FnOnce() -> Result<T, RestoreError> + Send + 'static>,

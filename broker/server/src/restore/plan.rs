@@ -1,4 +1,5 @@
-//! The plan of a log: the parts of remote segments and incremental segments that have its batches. It depends only on the backup and its objects.
+//! The plan of a log: the parts of remote segments and incremental segments that have its batches.
+//! It depends only on the backup and its objects.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -49,7 +50,8 @@ pub(super) struct Plan {
     pub(super) chunks: Vec<Chunk>,
     /// The offsets whose objects are missing.
     pub(super) gaps: Vec<Range<Offset>>,
-    /// True if the log is compacted or has its remote segments, and so continues after a gap. Any other log ends at its first gap.
+    /// True if the log is compacted or has its remote segments, and so continues after a gap. Any
+    /// other log ends at its first gap.
     pub(super) skips_gaps: bool,
 }
 
@@ -62,7 +64,8 @@ pub(super) fn local_offsets(log: &LogBackup, downloads: bool) -> Range<Offset> {
     }
 }
 
-/// Returns whether the remote segments belong on the disk. Clients read all other history from the store.
+/// Returns whether the remote segments belong on the disk. Clients read all other history from the
+/// store.
 fn needs_remote_segments(log: &LogBackup, downloads: bool) -> bool {
     (downloads || log.remote.is_compacted) && !log.remote.epoch_ranges.is_empty()
 }
@@ -150,7 +153,8 @@ impl Extent {
     }
 }
 
-/// Reads the directories of the incremental segments, and returns the slices of these logs. A damaged directory has none.
+/// Reads the directories of the incremental segments, and returns the slices of these logs. A
+/// damaged directory has none.
 pub(super) async fn find_slices(
     store: &dyn Store,
     source: &Source,

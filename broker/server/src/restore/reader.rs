@@ -1,4 +1,5 @@
-//! Turns the chunks of a log into batches. It checks all that an append would, so a node without a replica finds the same damage.
+//! Turns the chunks of a log into batches. It checks all that an append would, so a node without a
+//! replica finds the same damage.
 
 use std::ops::Range;
 
@@ -34,7 +35,8 @@ impl Reader {
         self.end
     }
 
-    /// Adds the new batches of the next chunk to `batches`. After an error, which describes damage, those before it are there.
+    /// Adds the new batches of the next chunk to `batches`. After an error, which describes damage,
+    /// those before it are there.
     pub(super) fn read(
         &mut self,
         chunk: &Chunk,
@@ -63,7 +65,8 @@ impl Reader {
         (self.seen, self.rest) = (None, Bytes::new());
     }
 
-    /// Checks a batch, and returns whether it is wanted and new. No checksum covers its offset and its epoch.
+    /// Checks a batch, and returns whether it is wanted and new. No checksum covers its offset and
+    /// its epoch.
     fn admit(&mut self, batch: &RecordBatch, chunk: &Chunk) -> Result<bool, String> {
         let extent = chunk.offsets.start..chunk.object_end;
         let header = batch.header();

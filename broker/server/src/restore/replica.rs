@@ -151,7 +151,8 @@ impl Writer {
 
     /// Returns the markers that end the open transactions, and fence their producers.
     ///
-    /// A transaction without a batch in this log needs none: a remote segment has only decided ones, and its index lists the aborted ones.
+    /// A transaction without a batch in this log needs none: a remote segment has only decided
+    /// ones, and its index lists the aborted ones.
     fn abort_markers(&self, time: TimestampMs) -> Vec<RecordBatch> {
         let mut markers = Vec::new();
         for (id, state) in self.log.producers().iter().filter(|(_, it)| it.open_since.is_some()) {
@@ -187,7 +188,8 @@ impl Writer {
     }
 }
 
-/// Returns the directory in which a log is written. Another topic may have the name of a deleted one.
+/// Returns the directory in which a log is written. Another topic may have the name of a deleted
+/// one.
 fn path_of(site: &SharedState, replica: &Replica) -> PathBuf {
     let dir = &site.dirs.log_dirs()[replica.log_dir];
     match replica.deleted_at {

@@ -32,8 +32,9 @@ pub async fn list(store: &dyn Store) -> Result<Vec<BackupName>, RestoreError> {
     Ok(names)
 }
 
-/// Returns the newest consistent backup of the *new* cluster among `names`, which ascend. All partitions had a leader then, so that
-/// cluster waits for no restore, and a node that is restored now would take old records for the current ones.
+/// Returns the newest consistent backup of the *new* cluster among `names`, which ascend. All
+/// partitions had a leader then, so that cluster waits for no restore, and a node that is restored
+/// now would take old records for the current ones.
 pub fn superseding<'a>(names: &'a [BackupName], cluster_id: &str) -> Option<&'a BackupName> {
     names.iter().rfind(|name| name.cluster_id == cluster_id && name.kind == BackupKind::Consistent)
 }
@@ -45,7 +46,8 @@ pub struct Source {
     pub name: BackupName,
     /// Its content.
     pub backup: Backup,
-    /// One sentence for each missing or damaged incremental segment, and for each range of missing or damaged remote segments.
+    /// One sentence for each missing or damaged incremental segment, and for each range of missing
+    /// or damaged remote segments.
     pub missing: Vec<String>,
     /// The remedy for each partition whose consumers would wait at a missing remote segment.
     pub remedies: Vec<String>,
@@ -53,7 +55,8 @@ pub struct Source {
     pub(super) incremental_segments: BTreeSet<IncrementalSegmentName>,
     /// Its remote segments that the store has, in ascending order.
     remote_segments: BTreeMap<Key, Vec<RemoteSegment>>,
-    /// The remote segments that reach beyond the backup's epoch ranges, each with the end of its epoch range. A repair has written them later.
+    /// The remote segments that reach beyond the backup's epoch ranges, each with the end of its
+    /// epoch range. A repair has written them later.
     pub(super) overhangs: BTreeMap<Key, (RemoteSegment, Offset)>,
 }
 
@@ -121,7 +124,8 @@ impl Source {
         Ok(source)
     }
 
-    /// Returns the time of its oldest remote segment that consumers can read. That remote segment's first records are a little older.
+    /// Returns the time of its oldest remote segment that consumers can read. That remote segment's
+    /// first records are a little older.
     pub fn oldest_remote_segment(&self) -> Option<TimestampMs> {
         self.remote_segments
             .values()
@@ -189,9 +193,10 @@ impl Source {
         }
     }
 
-    /// Handles the repairs that have joined several lost remote segments into one, which now reaches beyond the end of this backup's epoch range. The
-    /// new cluster cannot count such a remote segment, because it writes other records there. So its epoch range ends earlier, and the rest is
-    /// downloaded like an incremental segment.
+    /// Handles the repairs that have joined several lost remote segments into one, which now
+    /// reaches beyond the end of this backup's epoch range. The new cluster cannot count such a
+    /// remote segment, because it writes other records there. So its epoch range ends earlier, and
+    /// the rest is downloaded like an incremental segment.
     fn cut_at_overhangs(&mut self) {
         for at in 0..self.backup.logs.len() {
             let log = &self.backup.logs[at];
@@ -315,7 +320,8 @@ async fn verify(
     }
 }
 
-/// Describes the way past the first gap in a history. A trim beyond it would delete intact records; `doctor` names the next gap.
+/// Describes the way past the first gap in a history. A trim beyond it would delete intact records;
+/// `doctor` names the next gap.
 fn remedy(topic: &str, index: PartitionIndex, gap: Range<Offset>) -> String {
     let Range { start, end } = gap;
     let trim = command_line("sapwood topic trim", topic, &format!("-p {index} -o {end}"));

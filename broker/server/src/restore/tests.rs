@@ -271,7 +271,8 @@ impl Setup {
     }
 }
 
-/// Returns a backup with history in the store, a compacted log, an empty one, and open transactions.
+/// Returns a backup with history in the store, a compacted log, an empty one, and open
+/// transactions.
 fn varied() -> Setup {
     let mut setup = Setup::new(&[10..14, 30..32, 77..77]);
     setup.add_remote_segment(0, &[transactional(8, 1), transactional(9, 2)], false);

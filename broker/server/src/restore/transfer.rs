@@ -1,6 +1,8 @@
-//! Copies logs from the store in *waves* of a limited size. One wave is fetched while the one before it is written.
+//! Copies logs from the store in *waves* of a limited size. One wave is fetched while the one
+//! before it is written.
 //!
-//! A wave has the chunks of many small logs, so that their slices share GETs. A large log spans several waves.
+//! A wave has the chunks of many small logs, so that their slices share GETs. A large log spans
+//! several waves.
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -17,7 +19,8 @@ use super::requests::{REQUESTS_MAX, get_all};
 use super::{RestoreError, in_parallel};
 use crate::logs::hosted::Key;
 
-/// A wave has at most this number of logs for each chunk that it has room for, even if they are empty.
+/// A wave has at most this number of logs for each chunk that it has room for, even if they are
+/// empty.
 const LOGS_PER_CHUNK: u64 = 256;
 
 /// A log to read.
@@ -92,7 +95,8 @@ struct Cursor {
     writer: Option<Writer>,
     /// The gaps that damage has caused so far.
     damage: Vec<Gap>,
-    /// True after damage: until the end of the extent if the plan skips gaps, and otherwise for good.
+    /// True after damage: until the end of the extent if the plan skips gaps, and otherwise for
+    /// good.
     is_skipping: bool,
 }
 

@@ -1,12 +1,16 @@
-//! Fair scheduling: when more connections have work than can be served at once, their tenants (users or client addresses) take turns.
+//! Fair scheduling: when more connections have work than can be served at once, their tenants
+//! (users or client addresses) take turns.
 //!
-//! The runtime polls tasks in the order in which they were woken, so a tenant with a hundred connections would get a hundred
-//! turns for each turn of a single-connection tenant. To prevent that, an event does not wake the connection task. It puts the connection
-//! into the queue of its tenant. Tasks are woken from these queues: one from each in turn, a few at a time.
+//! The runtime polls tasks in the order in which they were woken, so a tenant with a hundred
+//! connections would get a hundred turns for each turn of a single-connection tenant. To prevent
+//! that, an event does not wake the connection task. It puts the connection into the queue of its
+//! tenant. Tasks are woken from these queues: one from each in turn, a few at a time.
 //!
-//! While tenants compete, each gets only a share of the slots. A newcomer then finds a free slot at once, and few threads before it.
+//! While tenants compete, each gets only a share of the slots. A newcomer then finds a free slot at
+//! once, and few threads before it.
 //!
-//! While no connection waits and no tenants compete, a turn takes no lock unless a whole share of the slots is in use.
+//! While no connection waits and no tenants compete, a turn takes no lock unless a whole share of
+//! the slots is in use.
 //!
 //! ```text
 //!            an event                its turn                    its task is polled
@@ -58,7 +62,8 @@ impl Origin {
     }
 }
 
-/// The interval of the reviews. A turn that lasts for two of them no longer counts for its tenant's share, since it may be stuck on a disk.
+/// The interval of the reviews. A turn that lasts for two of them no longer counts for its tenant's
+/// share, since it may be stuck on a disk.
 const REVIEW_INTERVAL: Duration = Duration::from_millis(100);
 
 /// The number of reviews for which the shares apply after two tenants have competed.
@@ -75,8 +80,8 @@ pub struct FairScheduler {
     share: usize,
     /// True while a connection waits or the shares apply. Turns then begin only under the lock.
     ///
-    /// A thread that queues a connection sets this and then looks for a slot. One that frees a slot does so before it reads this. So at
-    /// least one of them notices the other.
+    /// A thread that queues a connection sets this and then looks for a slot. One that frees a slot
+    /// does so before it reads this. So at least one of them notices the other.
     is_contended: AtomicBool,
     state: SharedMutex<State>,
     /// The number of connections so far.
@@ -98,15 +103,17 @@ struct State {
 impl FairScheduler {
     /// Returns a scheduler for the threads of the current runtime.
     pub(crate) fn for_runtime() -> Arc<Self> {
-        // Serve as many connections at a time as there are threads. With a lower limit, a few connections stalled on page
-        // faults in a memory map would block all the others.
+        // Serve as many connections at a time as there are threads. With a lower limit, a few
+        // connections stalled on page faults in a memory map would block all the others.
         let threads = Handle::current().metrics().num_workers();
-        // Beside others, a tenant can still use all processors of a small machine, and most of a large one.
+        // Beside others, a tenant can still use all processors of a small machine, and most of a
+        // large one.
         let processors = std::thread::available_parallelism().map_or(1, usize::from);
         Self::new(threads, processors.max(2).min(threads - threads / 8))
     }
 
-    /// Returns a scheduler that serves this many connections at once. A tenant gets only `share` of them while others have work too.
+    /// Returns a scheduler that serves this many connections at once. A tenant gets only `share` of
+    /// them while others have work too.
     fn new(served_max: usize, share: usize) -> Arc<Self> {
         Arc::new(Self {
             slots: Slots::new(served_max),
@@ -192,7 +199,8 @@ impl FairScheduler {
         }
     }
 
-    /// Stops counting the long turns, and fills the slots that this opens. Returns whether the shares still apply.
+    /// Stops counting the long turns, and fills the slots that this opens. Returns whether the
+    /// shares still apply.
     fn review(&self) -> bool {
         let mut state = self.state.lock();
         state.reviews_left -= 1;
@@ -275,7 +283,8 @@ impl Member {
         slot != NO_SLOT
     }
 
-    /// Begins a turn in the slot that it has taken. If the connection has ended, frees the slot instead and returns `false`.
+    /// Begins a turn in the slot that it has taken. If the connection has ended, frees the slot
+    /// instead and returns `false`.
     fn begin_time_slice(&self) -> bool {
         let has_begun = self.status.begin_time_slice();
         if !has_begun {
@@ -331,7 +340,8 @@ impl Status {
         self.0.compare_exchange(from, to, Ordering::SeqCst, Ordering::SeqCst).is_ok()
     }
 
-    /// Records that there is something to do. Returns whether the connection must now wait for its turn.
+    /// Records that there is something to do. Returns whether the connection must now wait for its
+    /// turn.
     fn notify(&self) -> bool {
         loop {
             match self.0.load(Ordering::SeqCst) {
@@ -348,8 +358,9 @@ impl Status {
         self.transition(WAITING, RUNNING)
     }
 
-    /// Returns whether it is the connection's turn. If so, all events up to now are handled in this turn. The order of the
-    /// two checks matters: in the other order an event between them would be missed, and nothing would wake the task again.
+    /// Returns whether it is the connection's turn. If so, all events up to now are handled in this
+    /// turn. The order of the two checks matters: in the other order an event between them would be
+    /// missed, and nothing would wake the task again.
     fn is_running(&self) -> bool {
         self.0.load(Ordering::SeqCst) == RUNNING || self.transition(NOTIFIED, RUNNING)
     }
@@ -386,8 +397,8 @@ impl SchedulerHandle {
         self.waker.wake_by_ref();
     }
 
-    /// Polls the connection if it is its turn. Events then wake it through the scheduler. Must not be
-    /// called again after it has returned `Ready`.
+    /// Polls the connection if it is its turn. Events then wake it through the scheduler. Must not
+    /// be called again after it has returned `Ready`.
     fn poll_time_slice<T>(
         &self,
         cx: &mut Context<'_>,
@@ -400,7 +411,8 @@ impl SchedulerHandle {
         let slot = Arc::clone(&self.member);
         let done = in_slot(slot, || turn(&mut Context::from_waker(&self.waker)));
         wakes::wake_if_deferred(&self.waker);
-        // The slot goes first, because an event may give an idle connection its next one at any moment.
+        // The slot goes first, because an event may give an idle connection its next one at any
+        // moment.
         let had_slot = self.member.free_slot();
         if self.member.status.end_time_slice() {
             self.member.scheduler.enter(&self.member);

@@ -1,7 +1,8 @@
 //! The recent refusals by the limits on memory and connections.
 //!
 //! A refused client sees only a closed connection, or an error that it retries. So every refusal
-//! passes through here, which gives it a metric, a warning in the log and a finding of the health report.
+//! passes through here, which gives it a metric, a warning in the log and a finding of the health
+//! report.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

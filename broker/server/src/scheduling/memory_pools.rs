@@ -1,11 +1,15 @@
-//! Memory pools: the memory that each tenant keeps alive, within one budget for the broker (docs/decisions/memory-pools.md).
+//! Memory pools: the memory that each tenant keeps alive, within one budget for the broker
+//! (docs/decisions/memory-pools.md).
 //!
-//! Whatever a client keeps alive holds a [`Reservation`], which is released when it is dropped. One rule decides who gets more: a tenant may
-//! hold as much as is still free (Choudhury and Hahne, "Dynamic queue length thresholds for shared-memory packet switches", 1998). One
-//! tenant therefore gets half of the budget, `n` greedy ones get `1 / (n + 1)` each, and the same amount stays free for the others. When
-//! the budget is short, the largest holder is the first that must wait, or give something up.
+//! Whatever a client keeps alive holds a [`Reservation`], which is released when it is dropped. One
+//! rule decides who gets more: a tenant may hold as much as is still free (Choudhury and Hahne,
+//! "Dynamic queue length thresholds for shared-memory packet switches", 1998). One tenant therefore
+//! gets half of the budget, `n` greedy ones get `1 / (n + 1)` each, and the same amount stays free
+//! for the others. When the budget is short, the largest holder is the first that must wait, or
+//! give something up.
 //!
-//! State that logs keep is charged here too, but has a budget and a rule of its own (`stored_state.rs`).
+//! State that logs keep is charged here too, but has a budget and a rule of its own
+//! (`stored_state.rs`).
 
 mod overcommit;
 mod oversize;
@@ -31,13 +35,16 @@ use super::limit_refusals::LimitRefusals;
 use crate::telemetry::choices::MemoryCategory;
 use crate::telemetry::{Choice, Metrics};
 
-/// The number of queries that a tenant may have in progress. Their memory is unknown until they end, so it cannot be charged.
+/// The number of queries that a tenant may have in progress. Their memory is unknown until they
+/// end, so it cannot be charged.
 const QUERIES_MAX: usize = 8;
 
-/// The number of waiters that a release examines. The others notice free headroom when their connections poll again, within a second.
+/// The number of waiters that a release examines. The others notice free headroom when their
+/// connections poll again, within a second.
 const WAITERS_EXAMINED: usize = 256;
 
-/// A waiter for the overcommit lets one later waiter pass for each time that it needs this many bytes.
+/// A waiter for the overcommit lets one later waiter pass for each time that it needs this many
+/// bytes.
 const BYTES_PER_PLACE: usize = 1 << 20;
 
 /// The largest budget with which no calculation overflows.
@@ -47,7 +54,8 @@ const BUDGET_MAX: usize = usize::MAX / 8;
 #[derive(Debug)]
 pub struct MemoryPools {
     budget: AtomicUsize,
-    /// The sum of all memory pools. One counts for at most half of the budget, so that its excess takes no headroom from the others.
+    /// The sum of all memory pools. One counts for at most half of the budget, so that its excess
+    /// takes no headroom from the others.
     used: AtomicUsize,
     /// The same sum without requests and responses.
     kept: AtomicUsize,
@@ -65,7 +73,8 @@ pub struct MemoryPools {
     metrics: Arc<Metrics>,
 }
 
-/// The memory pool of one tenant. Clones share it, and it is closed when the last clone and the last reservation are gone.
+/// The memory pool of one tenant. Clones share it, and it is closed when the last clone and the
+/// last reservation are gone.
 #[derive(Clone, Debug)]
 pub struct MemoryPool(Arc<PoolState>);
 
@@ -78,7 +87,8 @@ struct PoolState {
     /// The same without requests and responses.
     kept: Subtotal,
     by_category: [AtomicUsize; MemoryCategory::ALL.len()],
-    /// The number in the queue at which its last overcommit ended. None of its reservations has an earlier place.
+    /// The number in the queue at which its last overcommit ended. None of its reservations has an
+    /// earlier place.
     repaid_at: AtomicU64,
     queries: Arc<Semaphore>,
     dead_letter_permit: Arc<Semaphore>,
@@ -170,7 +180,8 @@ impl MemoryPools {
         self.stored.load(Relaxed)
     }
 
-    /// Returns the memory pool of a tenant. This takes a lock of the whole broker, so a connection keeps the result.
+    /// Returns the memory pool of a tenant. This takes a lock of the whole broker, so a connection
+    /// keeps the result.
     pub fn of(self: &Arc<Self>, tenant: &Tenant) -> MemoryPool {
         let mut open = self.open.lock();
         if let Some(balance) = open.get(tenant).and_then(Weak::upgrade) {
@@ -228,8 +239,9 @@ impl Queue {
         self.waiters.values().any(|waiter| waiter.memory_pool.tenant() != memory_pool.tenant())
     }
 
-    /// Gives a free overcommit to the oldest waiter, but a larger one lets some others pass. A tenant goes to the back with all its reservations
-    /// when its overcommit ends, so tenants take turns. Deciding here keeps a newcomer from taking it first.
+    /// Gives a free overcommit to the oldest waiter, but a larger one lets some others pass. A
+    /// tenant goes to the back with all its reservations when its overcommit ends, so tenants take
+    /// turns. Deciding here keeps a newcomer from taking it first.
     fn grant_overcommit(&mut self) {
         let place = |ticket: u64, waiter: &Waiter| {
             let passing = (waiter.more / BYTES_PER_PLACE) as u64;
@@ -261,7 +273,8 @@ impl MemoryPool {
         self.0.by_category[category.index()].load(Relaxed)
     }
 
-    /// Charges memory that exists already, even without headroom. The tenant then waits longer before it gets more.
+    /// Charges memory that exists already, even without headroom. The tenant then waits longer
+    /// before it gets more.
     pub fn reserve(&self, category: MemoryCategory, bytes: usize) -> Reservation {
         let memory_pool = self.clone();
         let mut reservation =
@@ -270,7 +283,8 @@ impl MemoryPool {
         reservation
     }
 
-    /// Charges state that outlives its request, such as a session. Returns `None` if it would take the last of the tenant's headroom.
+    /// Charges state that outlives its request, such as a session. Returns `None` if it would take
+    /// the last of the tenant's headroom.
     pub fn try_keep(&self, category: MemoryCategory, bytes: usize) -> Option<Reservation> {
         self.can_spare(category, bytes).then(|| self.reserve(category, bytes))
     }
@@ -280,28 +294,30 @@ impl MemoryPool {
         self.total().saturating_add(more) <= self.0.memory_pools.free().saturating_sub(more)
     }
 
-    /// Returns how many bytes of records the tenant may fetch. They stop at two thirds of the free memory, so that slow consumers leave
-    /// headroom for the requests of its producers.
+    /// Returns how many bytes of records the tenant may fetch. They stop at two thirds of the free
+    /// memory, so that slow consumers leave headroom for the requests of its producers.
     pub fn headroom_for_records(&self) -> usize {
         (2 * self.0.memory_pools.free()).saturating_sub(self.total().saturating_mul(3)) / 5
     }
 
-    /// Returns whether the tenant may get small responses although it has no headroom. Each connection
-    /// can keep one, so they too need a limit.
+    /// Returns whether the tenant may get small responses although it has no headroom. Each
+    /// connection can keep one, so they too need a limit.
     pub(crate) fn may_get_small_responses(&self) -> bool {
         let memory_pools = &self.0.memory_pools;
         self.held(MemoryCategory::Responses) < memory_pools.budget() / 4 * 3
             && memory_pools.responses.load(Relaxed) < memory_pools.budget() / 2 * 3
     }
 
-    /// Returns whether the tenant may keep this many more bytes beyond a request. Such state gets half of its headroom, so that its requests
-    /// can still pass. No tenant's requests and responses count, so a burst costs nobody a session or a group.
+    /// Returns whether the tenant may keep this many more bytes beyond a request. Such state gets
+    /// half of its headroom, so that its requests can still pass. No tenant's requests and
+    /// responses count, so a burst costs nobody a session or a group.
     pub fn can_keep(&self, more: usize) -> bool {
         let (kept, free) = self.kept_and_free(more);
         kept <= free / 2
     }
 
-    /// Returns the bytes of the tenant's lasting state and those left in the budget, after adding `more` to that state.
+    /// Returns the bytes of the tenant's lasting state and those left in the budget, after adding
+    /// `more` to that state.
     fn kept_and_free(&self, more: usize) -> (usize, usize) {
         let lasting = MemoryCategory::ALL.iter().filter(|category| category.is_lasting());
         let kept = lasting.map(|category| self.held(*category)).fold(more, usize::saturating_add);
@@ -309,8 +325,8 @@ impl MemoryPool {
         (kept, memory_pools.left_by(&memory_pools.kept).saturating_sub(more))
     }
 
-    /// Like [`Self::can_keep`], but a quarter of the holding's size must remain. State that can wait, or is only a cache, then cannot
-    /// keep the tenant's consumers from opening sessions.
+    /// Like [`Self::can_keep`], but a quarter of the holding's size must remain. State that can
+    /// wait, or is only a cache, then cannot keep the tenant's consumers from opening sessions.
     pub(crate) fn can_spare(&self, category: MemoryCategory, more: usize) -> bool {
         self.can_keep(more.saturating_add(self.held(category) / 4))
     }
@@ -415,7 +431,8 @@ impl Reservation {
             && self.memory_pool.0.memory_pools.queue.lock().has_other_tenant(&self.memory_pool)
     }
 
-    /// Returns whether the tenant's other reservations for the same purpose exceed the most that any tenant may hold.
+    /// Returns whether the tenant's other reservations for the same purpose exceed the most that
+    /// any tenant may hold.
     pub(crate) fn is_surplus(&self) -> bool {
         let others = self.memory_pool.held(self.category).saturating_sub(self.bytes);
         others > self.memory_pool.0.memory_pools.budget() / 2
@@ -427,7 +444,8 @@ impl Reservation {
         if bytes != before {
             self.memory_pool.change(self.category, before, bytes);
         }
-        // A partial repayment must not free the overcommit, or the remainders would add up without a limit.
+        // A partial repayment must not free the overcommit, or the remainders would add up without
+        // a limit.
         let is_repaid = self
             .overcommitted_from
             .is_some_and(|from| bytes <= from || self.memory_pool.has_headroom(0));
@@ -439,7 +457,8 @@ impl Reservation {
         }
     }
 
-    /// Changes the size of state that outlives its request. Returns false, and changes nothing, if the tenant cannot keep that much.
+    /// Changes the size of state that outlives its request. Returns false, and changes nothing, if
+    /// the tenant cannot keep that much.
     pub fn try_resize(&mut self, bytes: usize) -> bool {
         let fits = bytes <= self.bytes || self.memory_pool.can_keep(bytes - self.bytes);
         if fits {
@@ -450,8 +469,9 @@ impl Reservation {
 
     /// Changes its size as soon as the tenant has headroom.
     ///
-    /// A request may be larger than that headroom, or need more once it has arrived. So one reservation of the broker at a time
-    /// may overcommit its memory pool, until it has repaid that.
+    /// A request may be larger than that headroom, or need more once it has arrived. So one
+    /// reservation of the broker at a time may overcommit its memory pool, until it has repaid
+    /// that.
     pub fn poll_resize(&mut self, bytes: usize, cx: &mut Context<'_>) -> Poll<()> {
         let more = bytes.saturating_sub(self.bytes);
         if !self.is_overcommitted() {

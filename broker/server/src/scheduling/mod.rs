@@ -1,4 +1,5 @@
-//! Scheduling: shares threads, bandwidth and memory, so that no tenant, slow job or hung disk holds up the others.
+//! Scheduling: shares threads, bandwidth and memory, so that no tenant, slow job or hung disk holds
+//! up the others.
 
 pub(crate) mod blocking;
 mod fair_scheduler;

@@ -1,4 +1,5 @@
-//! A queue in which tenants take turns, so that one with a thousand partitions does not delay one with a single partition.
+//! A queue in which tenants take turns, so that one with a thousand partitions does not delay one
+//! with a single partition.
 
 use std::collections::{BTreeMap, VecDeque};
 

@@ -1,4 +1,5 @@
-//! The slots of the fair scheduler: the places in which connections are served. Taking and freeing one needs no lock.
+//! The slots of the fair scheduler: the places in which connections are served. Taking and freeing
+//! one needs no lock.
 
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::sync::atomic::AtomicU64;
@@ -31,7 +32,8 @@ impl Slots {
         Self((0..count).map(|_| AtomicU64::new(FREE)).collect())
     }
 
-    /// Takes one of the first `among` slots, and returns its index. Callers with different `seed`s begin their searches at different slots.
+    /// Takes one of the first `among` slots, and returns its index. Callers with different `seed`s
+    /// begin their searches at different slots.
     pub(super) fn take(&self, tag: Tag, among: usize, seed: usize) -> Option<usize> {
         let end = among.min(self.0.len());
         let start = seed.checked_rem(end)?;

@@ -1,12 +1,12 @@
-//! Stored state: groups, transactional ids and producers. Logs keep it, so it outlives its reservations
-//! (docs/decisions/abandoned-state.md).
+//! Stored state: groups, transactional ids and producers. Logs keep it, so it outlives its
+//! reservations (docs/decisions/abandoned-state.md).
 //!
-//! Unlike a request, such state is not given back when another tenant needs headroom. So a tenant has a
-//! fixed half of its budget, which one other tenant cannot shrink.
+//! Unlike a request, such state is not given back when another tenant needs headroom. So a tenant
+//! has a fixed half of its budget, which one other tenant cannot shrink.
 //!
-//! Kafka's records name no principal. One memory pool therefore inherits the state that this broker has
-//! loaded or copied. Without it, each restart would give a tenant new headroom, until the broker could
-//! no longer load its logs.
+//! Kafka's records name no principal. One memory pool therefore inherits the state that this broker
+//! has loaded or copied. Without it, each restart would give a tenant new headroom, until the
+//! broker could no longer load its logs.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

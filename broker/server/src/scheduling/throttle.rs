@@ -1,4 +1,5 @@
-//! A throttle: limits usage to a rate. It enforces client quotas, and keeps reassignments from slowing clients down (KIP-73).
+//! A throttle: limits usage to a rate. It enforces client quotas, and keeps reassignments from
+//! slowing clients down (KIP-73).
 
 use std::time::Duration;
 
@@ -11,7 +12,8 @@ const AHEAD: Duration = Duration::from_secs(1);
 /// The time without activity after which a move counts as stalled.
 const STALL: Duration = Duration::from_secs(10);
 
-/// Tells callers how long to pause to stay within a rate. It tracks the excess in bytes, not time, so a rate increase applies at once.
+/// Tells callers how long to pause to stay within a rate. It tracks the excess in bytes, not time,
+/// so a rate increase applies at once.
 #[derive(Debug, Default)]
 pub(crate) struct Throttle(Mutex<Excess>);
 
@@ -51,8 +53,8 @@ impl Throttle {
         excess.left(excess.rate, now) <= 0.0
     }
 
-    /// Admits usage unless it would have to wait for longer than `most`. Returns `Ok` with the delay, or `Err` with the time to wait before
-    /// a retry.
+    /// Admits usage unless it would have to wait for longer than `most`. Returns `Ok` with the
+    /// delay, or `Err` with the time to wait before a retry.
     pub(crate) fn admit(
         &self,
         bytes: usize,
@@ -69,8 +71,9 @@ impl Throttle {
     }
 }
 
-/// The smallest lag that a moving replica has had, in offsets or in bytes. Only progress below it counts against the throttle of moves.
-/// A move therefore copies new records on top of the throttle, and ends however fast producers write.
+/// The smallest lag that a moving replica has had, in offsets or in bytes. Only progress below it
+/// counts against the throttle of moves. A move therefore copies new records on top of the
+/// throttle, and ends however fast producers write.
 #[derive(Debug, Default)]
 pub(crate) struct Backlog {
     least: Mutex<Option<u64>>,
@@ -79,14 +82,16 @@ pub(crate) struct Backlog {
 }
 
 impl Backlog {
-    /// Notes that the move is running, or waiting for the throttle. After a stall for any other reason, the backlog is reset.
+    /// Notes that the move is running, or waiting for the throttle. After a stall for any other
+    /// reason, the backlog is reset.
     pub(crate) fn record_active(&self, now: Instant) {
         if now.since(std::mem::replace(&mut *self.active_at.lock(), now)) > STALL {
             self.reset();
         }
     }
 
-    /// Notes that `lag` is left after `copied` was copied, and returns the part of `copied` that has reduced the backlog.
+    /// Notes that `lag` is left after `copied` was copied, and returns the part of `copied` that
+    /// has reduced the backlog.
     pub(crate) fn reduce(&self, copied: u64, lag: u64) -> u64 {
         let mut least = self.least.lock();
         let before = least.unwrap_or(u64::MAX);
@@ -99,7 +104,8 @@ impl Backlog {
         self.least.lock().map_or(0, |least| lag.saturating_sub(least))
     }
 
-    /// Makes the whole lag count as backlog again. Otherwise, the records that arrive during a pause would be copied at full speed.
+    /// Makes the whole lag count as backlog again. Otherwise, the records that arrive during a
+    /// pause would be copied at full speed.
     pub(crate) fn reset(&self) {
         *self.least.lock() = None;
     }
@@ -112,7 +118,8 @@ pub(crate) struct Throttles {
     pub(crate) sent: Throttle,
     /// The records that it fetches as a follower.
     pub(crate) fetched: Throttle,
-    /// The records that it fetches for the replicas that reassignments add, unless they count as `fetched`.
+    /// The records that it fetches for the replicas that reassignments add, unless they count as
+    /// `fetched`.
     pub(crate) added: Throttle,
 }
 

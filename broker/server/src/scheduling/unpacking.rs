@@ -1,8 +1,8 @@
 //! The memory for decompressing records, which follows the budget for clients.
 //!
-//! A kilobyte can decompress to gigabytes. Even a job that reads piece by piece can hold much of that,
-//! in the window of zstd or in a block of snappy. So the size of a batch and the number of jobs both
-//! have a limit.
+//! A kilobyte can decompress to gigabytes. Even a job that reads piece by piece can hold much of
+//! that, in the window of zstd or in a block of snappy. So the size of a batch and the number of
+//! jobs both have a limit.
 
 use protocol::batch::RecordBatch;
 
@@ -34,7 +34,8 @@ impl DecompressionLimits {
         self.batch_len_max().min(HELD_LEN_MAX)
     }
 
-    /// Returns how many jobs fit into the budget, if each holds a batch of this size and a copy of it.
+    /// Returns how many jobs fit into the budget, if each holds a batch of this size and a copy of
+    /// it.
     pub(crate) fn jobs_max(self, batch_len: usize) -> usize {
         (self.budget / (2 * batch_len)).max(1)
     }

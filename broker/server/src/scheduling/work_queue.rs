@@ -4,7 +4,8 @@ use platform::Workers;
 
 use super::{Tenant, TenantLimiter};
 
-/// Runs jobs on the blocking pool, on at most half of the processors. Tenants take turns, however many jobs each of them has.
+/// Runs jobs on the blocking pool, on at most half of the processors. Tenants take turns, however
+/// many jobs each of them has.
 #[derive(Debug)]
 pub struct WorkQueue {
     limiter: TenantLimiter,
@@ -23,7 +24,8 @@ impl WorkQueue {
         Self::with_shares(workers, width, width)
     }
 
-    /// Creates a queue in which `width` jobs run at once, but only `share` of one tenant. So a tenant's long jobs make no other wait.
+    /// Creates a queue in which `width` jobs run at once, but only `share` of one tenant. So a
+    /// tenant's long jobs make no other wait.
     pub fn with_shares(workers: &Workers, width: usize, share: usize) -> Self {
         Self { limiter: TenantLimiter::new(width, share), workers: workers.clone() }
     }

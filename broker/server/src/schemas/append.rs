@@ -1,4 +1,5 @@
-//! The leader's side of an append. Neither a full disk nor a storage quota prevents it, because the registry has its own limits.
+//! The leader's side of an append. Neither a full disk nor a storage quota prevents it, because the
+//! registry has its own limits.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -25,7 +26,8 @@ const WAIT_MAX: Duration = Duration::from_secs(10);
 /// A version of Produce whose rules the batch must follow.
 const PRODUCE_VERSION: i16 = 9;
 
-/// Appends a batch and waits until it is acknowledged. Returns false if the log does not end at the request's cursor.
+/// Appends a batch and waits until it is acknowledged. Returns false if the log does not end at the
+/// request's cursor.
 pub(crate) async fn serve(broker: &Broker, request: AppendSchemaLog) -> Result<bool, ApiError> {
     if !broker.image().is_registry_topic(TopicName::SCHEMAS) {
         let message = "its leader does not know yet that the brokers have taken it over";
@@ -35,7 +37,8 @@ pub(crate) async fn serve(broker: &Broker, request: AppendSchemaLog) -> Result<b
     append(broker, request.after, batch).await.map_err(leader::refusal)
 }
 
-/// Checks a batch like a producer's, since any client may send one in a cluster without an authorizer.
+/// Checks a batch like a producer's, since any client may send one in a cluster without an
+/// authorizer.
 fn validated(broker: &Broker, bytes: Bytes) -> Result<RecordBatch, ApiError> {
     let rules = Rules {
         produce_version: PRODUCE_VERSION,

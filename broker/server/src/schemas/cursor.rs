@@ -1,4 +1,5 @@
-//! Positions in `_schemas`. Two logs with the same leader epoch at an offset are equal up to there (KIP-101).
+//! Positions in `_schemas`. Two logs with the same leader epoch at an offset are equal up to there
+//! (KIP-101).
 
 use protocol::extension::SchemaCursor;
 use protocol::ids::{LeaderEpoch, Offset};
@@ -11,7 +12,8 @@ pub(super) fn at(partition: &Partition, offset: Offset) -> SchemaCursor {
     SchemaCursor { topic: partition.topic_id().0, offset: offset.get(), epoch: epoch.get() }
 }
 
-/// Returns the offset of a cursor, if the log has the same records before it as the cursor's owner has read.
+/// Returns the offset of a cursor, if the log has the same records before it as the cursor's owner
+/// has read.
 pub(super) fn find(partition: &Partition, cursor: SchemaCursor) -> Option<Offset> {
     let offsets = partition.offsets();
     let offset = Offset(cursor.offset);

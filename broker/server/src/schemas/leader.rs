@@ -20,10 +20,12 @@ use crate::logs::signal::Signal;
 /// The only partition that a registry uses.
 pub(super) const PARTITION: PartitionIndex = PartitionIndex(0);
 
-/// The time limit for a request to another node. It exceeds the time for which the leader waits for its replicas.
+/// The time limit for a request to another node. It exceeds the time for which the leader waits for
+/// its replicas.
 pub(super) const CALL_WAIT_MAX: Duration = Duration::from_secs(15);
 
-/// Returns whether `_schemas` exists. Another broker may just have created it, so only the controller can deny that.
+/// Returns whether `_schemas` exists. Another broker may just have created it, so only the
+/// controller can deny that.
 pub(super) async fn topic_exists(broker: &Broker) -> Result<bool, SchemaLogError> {
     let exists = || broker.image().topic(TopicName::SCHEMAS).is_some();
     if exists() {
@@ -35,7 +37,8 @@ pub(super) async fn topic_exists(broker: &Broker) -> Result<bool, SchemaLogError
     Ok(exists())
 }
 
-/// Sends a request to the leader, or runs `here` if this broker leads. Each task has its own connection.
+/// Sends a request to the leader, or runs `here` if this broker leads. Each task has its own
+/// connection.
 pub(super) async fn call<E: Extension>(
     broker: &Broker,
     task: &'static str,
@@ -77,7 +80,8 @@ pub(super) fn hosted(broker: &Broker) -> Result<Arc<HostedPartition>, ErrorCode>
     broker.partitions.find(&topics, TopicRef::Name(TopicName::SCHEMAS), PARTITION).cloned()
 }
 
-/// Waits until the records before `end` are acknowledged, the replica's role has changed, or the time is up.
+/// Waits until the records before `end` are acknowledged, the replica's role has changed, or the
+/// time is up.
 pub(super) async fn await_acknowledged(
     broker: &Broker,
     hosted: &Arc<HostedPartition>,
@@ -98,7 +102,8 @@ pub(super) async fn await_acknowledged(
     Ok(())
 }
 
-/// A waiter that leaves the partition when its request ends. Otherwise, waiters would add up while a replica is away.
+/// A waiter that leaves the partition when its request ends. Otherwise, waiters would add up while
+/// a replica is away.
 struct Parked<'a> {
     hosted: &'a HostedPartition,
     id: WaiterId,

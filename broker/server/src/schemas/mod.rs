@@ -1,4 +1,5 @@
-//! The broker's part of the schema registry: the log in `_schemas`, and the slot for the crate that serves the API.
+//! The broker's part of the schema registry: the log in `_schemas`, and the slot for the crate that
+//! serves the API.
 
 pub(crate) mod append;
 mod cursor;
@@ -64,7 +65,8 @@ impl Broker {
         &self.schemas.service
     }
 
-    /// Answers a request of the registry's API, or says how to enable the registry (status 503, error code 50005).
+    /// Answers a request of the registry's API, or says how to enable the registry (status 503,
+    /// error code 50005).
     pub async fn call_registry(
         self: &Arc<Self>,
         caller: Caller,
@@ -80,7 +82,8 @@ impl Broker {
         }
     }
 
-    /// Makes one attempt to get the acknowledged records after a cursor from the leader. A missing topic is an empty log.
+    /// Makes one attempt to get the acknowledged records after a cursor from the leader. A missing
+    /// topic is an empty log.
     pub async fn read_schema_log(
         self: &Arc<Self>,
         after: SchemaCursor,
@@ -93,7 +96,8 @@ impl Broker {
         leader::call(self, "schema-reads", &ReadSchemaLog { after }, here).await
     }
 
-    /// Makes one attempt to append a batch, and waits until it is acknowledged. Returns false if the log does not end at the cursor.
+    /// Makes one attempt to append a batch, and waits until it is acknowledged. Returns false if
+    /// the log does not end at the cursor.
     ///
     /// The first call creates the topic, or takes it over. It may then return false.
     pub async fn append_schema_log(

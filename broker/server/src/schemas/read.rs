@@ -1,4 +1,5 @@
-//! The leader's side of a read. It returns only acknowledged records, because the id in any other could be assigned again.
+//! The leader's side of a read. It returns only acknowledged records, because the id in any other
+//! could be assigned again.
 
 use std::io::{self, ErrorKind};
 use std::net::{IpAddr, Ipv4Addr};
@@ -71,7 +72,8 @@ async fn next_part(broker: &Broker, after: SchemaCursor) -> Result<SchemaLogPart
     })
 }
 
-/// Returns the first batches of a range, and the offset after them. That is beyond the start of the range.
+/// Returns the first batches of a range, and the offset after them. That is beyond the start of the
+/// range.
 async fn load(
     broker: &Broker,
     hosted: &Arc<HostedPartition>,
@@ -139,7 +141,8 @@ struct Part {
 }
 
 impl Part {
-    /// Checks the bytes that were read for a range of offsets. The header of a damaged batch may claim any offsets.
+    /// Checks the bytes that were read for a range of offsets. The header of a damaged batch may
+    /// claim any offsets.
     fn of(bytes: Bytes, offsets: Range<Offset>) -> Self {
         let mut next = offsets.start;
         let mut intact_bytes = 0;

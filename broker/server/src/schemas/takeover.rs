@@ -1,4 +1,5 @@
-//! The registry's first change creates `_schemas` or takes it over, and enables the feature that keeps other writers out.
+//! The registry's first change creates `_schemas` or takes it over, and enables the feature that
+//! keeps other writers out.
 
 use engine::controller::{
     ApiError, CreateTopics, FeatureUpdate, UpdateFeatures, why_schemas_unfit,
@@ -18,7 +19,8 @@ use super::leader::{CALL_WAIT_MAX, unanswered, unavailable};
 use crate::Broker;
 use crate::coordinators::share_calls;
 
-/// Makes `_schemas` the brokers' own, unless it is already. Fails if the registry must not write to it.
+/// Makes `_schemas` the brokers' own, unless it is already. Fails if the registry must not write to
+/// it.
 pub(super) async fn ensure(broker: &Broker) -> Result<(), SchemaLogError> {
     if !broker.config().schemas.enable {
         let why = "schema.registry.enable is false; set it to true on the brokers";

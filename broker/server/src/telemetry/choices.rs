@@ -45,13 +45,16 @@ choices! {
         Client = "client",
         /// It was idle for `connections.max.idle.ms`.
         Idle = "idle",
-        /// It sent no complete request within `connection.first.request.timeout.ms` while the broker was close to its connection limit.
+        /// It sent no complete request within `connection.first.request.timeout.ms` while the
+        /// broker was close to its connection limit.
         NoRequest = "unspoken",
-        /// It made no progress for `connection.stall.timeout.ms`, while connection slots were scarce or its tenant had no room.
+        /// It made no progress for `connection.stall.timeout.ms`, while connection slots were
+        /// scarce or its tenant had no room.
         Stalled = "stalled",
         /// The data was not valid in Kafka's protocol, or larger than `socket.request.max.bytes`.
         Malformed = "malformed",
-        /// The request is not supported, or a produce request with `acks=0` failed and closing is the only way to report that.
+        /// The request is not supported, or a produce request with `acks=0` failed and closing is
+        /// the only way to report that.
         Refused = "refused",
         /// The TLS handshake failed.
         Handshake = "handshake",

@@ -1,13 +1,16 @@
 //! Counters and gauges that any thread can update without waiting.
 //!
-//! All operations are relaxed: metrics do not synchronize threads, and readers do not need more than a recent value.
+//! All operations are relaxed: metrics do not synchronize threads, and readers do not need more
+//! than a recent value.
 
 use std::sync::atomic::{AtomicI64, AtomicU64, AtomicUsize, Ordering};
 
-/// The number of shards in a [`Sharded`] counter. It exceeds the usual number of threads that update a counter concurrently.
+/// The number of shards in a [`Sharded`] counter. It exceeds the usual number of threads that
+/// update a counter concurrently.
 const SHARDS: usize = 8;
 
-/// A counter for low-contention use: rare events, or events that few threads count concurrently, such as per-topic events.
+/// A counter for low-contention use: rare events, or events that few threads count concurrently,
+/// such as per-topic events.
 #[derive(Debug, Default)]
 pub struct Counter(AtomicU64);
 
@@ -65,12 +68,13 @@ impl Drop for GaugeGuard<'_> {
     }
 }
 
-/// A counter that every thread updates on every request. Threads rarely share a cache line, so the cost of an update
-/// does not grow with the number of cores.
+/// A counter that every thread updates on every request. Threads rarely share a cache line, so the
+/// cost of an update does not grow with the number of cores.
 #[derive(Debug, Default)]
 pub struct Sharded([Shard; SHARDS]);
 
-/// A shard. Its alignment keeps it on its own pair of cache lines, since processors fetch them in pairs.
+/// A shard. Its alignment keeps it on its own pair of cache lines, since processors fetch them in
+/// pairs.
 #[derive(Debug, Default)]
 #[repr(align(128))]
 struct Shard(AtomicU64);

@@ -1,7 +1,8 @@
 //! Metrics with a label whose values are known at compile time.
 //!
-//! Such a label is an API, an error code or a reason. Its metrics are stored in an array, so an update only needs an
-//! index. For names that come and go, such as topics, use the [`Registry`](super::registry::Registry).
+//! Such a label is an API, an error code or a reason. Its metrics are stored in an array, so an
+//! update only needs an index. For names that come and go, such as topics, use the
+//! [`Registry`](super::registry::Registry).
 
 use std::marker::PhantomData;
 
@@ -28,12 +29,14 @@ pub trait Metric: Default {
         true
     }
 
-    /// Returns the count, for the kinds of metrics that topics and share groups have. All others return 0.
+    /// Returns the count, for the kinds of metrics that topics and share groups have. All others
+    /// return 0.
     fn total(&self) -> u64 {
         0
     }
 
-    /// Adds the counts of another metric. Does nothing for metrics whose sum would be meaningless, such as gauges.
+    /// Adds the counts of another metric. Does nothing for metrics whose sum would be meaningless,
+    /// such as gauges.
     fn absorb(&self, other: &Self);
 }
 

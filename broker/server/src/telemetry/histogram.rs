@@ -1,7 +1,8 @@
 //! A histogram of durations.
 //!
-//! The bounds of the buckets double from 64 microseconds to 67 seconds. The bucket is found by counting the leading zeros of
-//! the microseconds, so recording takes two relaxed adds. Fixed buckets can be summed over brokers, unlike quantiles.
+//! The bounds of the buckets double from 64 microseconds to 67 seconds. The bucket is found by
+//! counting the leading zeros of the microseconds, so recording takes two relaxed adds. Fixed
+//! buckets can be summed over brokers, unlike quantiles.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
@@ -14,7 +15,8 @@ const BUCKETS: usize = 21;
 /// Counts durations in buckets.
 #[derive(Debug, Default)]
 pub struct Histogram {
-    /// The number of durations in each bucket. The last bucket counts the durations that exceed all bounds.
+    /// The number of durations in each bucket. The last bucket counts the durations that exceed all
+    /// bounds.
     counts: [AtomicU64; BUCKETS + 1],
     sum_micros: AtomicU64,
 }
@@ -27,7 +29,8 @@ impl Histogram {
         self.sum_micros.fetch_add(micros, Ordering::Relaxed);
     }
 
-    /// Returns each bucket's upper bound, in seconds, with the number of durations up to that bound. The last bound is infinite.
+    /// Returns each bucket's upper bound, in seconds, with the number of durations up to that
+    /// bound. The last bound is infinite.
     pub fn cumulative(&self) -> Vec<(f64, u64)> {
         let mut total = 0;
         let counts = self.counts.iter().enumerate();
@@ -45,8 +48,8 @@ impl Histogram {
     }
 }
 
-/// Estimates a quantile from cumulative counts. Values between two bounds are interpolated linearly, like in Prometheus'
-/// `histogram_quantile`. Returns NaN if there are no values.
+/// Estimates a quantile from cumulative counts. Values between two bounds are interpolated
+/// linearly, like in Prometheus' `histogram_quantile`. Returns NaN if there are no values.
 pub fn quantile(cumulative: &[(f64, u64)], part: f64) -> f64 {
     let total = cumulative.last().map_or(0, |(_, count)| *count) as f64;
     let rank = part * total;

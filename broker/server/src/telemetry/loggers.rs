@@ -1,8 +1,9 @@
 //! Log levels per module, which can be changed at run time (KIP-412).
 //!
-//! A logger is a module, named like the `target` of its log lines; `root` is the whole program. A logger
-//! without a level of its own inherits its parent's level. Levels set at run time are lost when the process ends, as in Kafka:
-//! operators raise them to investigate a problem, and a restart should reset them.
+//! A logger is a module, named like the `target` of its log lines; `root` is the whole program. A
+//! logger without a level of its own inherits its parent's level. Levels set at run time are lost
+//! when the process ends, as in Kafka: operators raise them to investigate a problem, and a restart
+//! should reset them.
 //!
 //! The levels apply to the whole process, because it has a single log.
 
@@ -54,8 +55,8 @@ pub const LOGGERS: &[&str] = &[
     "storage",
 ];
 
-/// The logger of each module path. Users configure loggers, so their names do not follow the crates.
-/// The first match applies.
+/// The logger of each module path. Users configure loggers, so their names do not follow the
+/// crates. The first match applies.
 const MODULES: &[(&str, &str)] = &[
     ("sapwood_config", "broker::config"),
     ("sapwood_console", "broker::console"),
@@ -158,7 +159,8 @@ pub struct Loggers {
 static PROCESS: OnceLock<Loggers> = OnceLock::new();
 
 impl Loggers {
-    /// Creates loggers with the levels in `base`. After each change, `apply` is called with all levels.
+    /// Creates loggers with the levels in `base`. After each change, `apply` is called with all
+    /// levels.
     pub fn new(base: Targets, apply: impl Fn(Targets) + Send + Sync + 'static) -> Self {
         Self { base, set: Mutex::default(), apply: Box::new(apply) }
     }
@@ -173,7 +175,8 @@ impl Loggers {
         PROCESS.get()
     }
 
-    /// Returns the logger with this name. [`ROOT`] is matched case-insensitively, because older versions of Kafka use upper case.
+    /// Returns the logger with this name. [`ROOT`] is matched case-insensitively, because older
+    /// versions of Kafka use upper case.
     pub fn find(name: &str) -> Option<&'static str> {
         let is_root = name.eq_ignore_ascii_case(ROOT).then_some(ROOT);
         is_root.or_else(|| LOGGERS.iter().copied().find(|logger| *logger == name))

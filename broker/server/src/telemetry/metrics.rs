@@ -23,7 +23,8 @@ use super::traffic::ChangedTopics;
 pub struct Metrics {
     /// The metrics of the whole broker.
     pub totals: Totals,
-    /// The metrics of each topic. A partition gets its topic's handle once from [`Metrics::of_topic`], and keeps it.
+    /// The metrics of each topic. A partition gets its topic's handle once from
+    /// [`Metrics::of_topic`], and keeps it.
     pub topics: Registry<TopicMetrics>,
     changed_topics: ChangedTopics,
     /// `None` until a page has omitted a topic.

@@ -1,18 +1,22 @@
 //! Metrics and log levels.
 //!
-//! Each metric is defined by one row in [`rows`]. The row provides the counter that the code updates, the lines in
-//! `/metrics`, and the entry in `docs/reference/metrics.md`. There are two kinds of rows:
+//! Each metric is defined by one row in [`rows`]. The row provides the counter that the code
+//! updates, the lines in `/metrics`, and the entry in `docs/reference/metrics.md`. There are two
+//! kinds of rows:
 //!
-//! - *Counted* metrics are fields of a struct ([`Metrics`], [`TopicMetrics`], [`ListenerMetrics`]). The code that does the
-//!   work holds the struct and updates the field: one relaxed atomic add, without a lookup or lock. A partition keeps a
-//!   handle to its topic's metrics, and a connection keeps a handle to its listener's metrics.
-//! - *Observed* metrics are declared as constants, not fields. The broker already has their values (the size of a log, the
-//!   number of topics), so it reads them and adds them to the [`Page`] when `/metrics` is requested.
+//! - *Counted* metrics are fields of a struct ([`Metrics`], [`TopicMetrics`], [`ListenerMetrics`]).
+//!   The code that does the work holds the struct and updates the field: one relaxed atomic add,
+//!   without a lookup or lock. A partition keeps a handle to its topic's metrics, and a connection
+//!   keeps a handle to its listener's metrics.
+//! - *Observed* metrics are declared as constants, not fields. The broker already has their values
+//!   (the size of a log, the number of topics), so it reads them and adds them to the [`Page`] when
+//!   `/metrics` is requested.
 //!
-//! Each metric has a native name, `sapwood_…`, in base units. Many also have the names that common dashboards use
-//! ([`Compat`]), so that a dashboard made for Kafka's exporters works immediately.
+//! Each metric has a native name, `sapwood_…`, in base units. Many also have the names that common
+//! dashboards use ([`Compat`]), so that a dashboard made for Kafka's exporters works immediately.
 //!
-//! This module does not read clocks or open sockets: the caller passes durations, and serves the page.
+//! This module does not read clocks or open sockets: the caller passes durations, and serves the
+//! page.
 
 pub mod choices;
 mod counter;

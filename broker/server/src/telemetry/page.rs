@@ -1,21 +1,23 @@
 //! Writes the `/metrics` page, in Prometheus' text format.
 //!
-//! Samples can be added in any order. They are grouped by name, because the format requires all samples of a name under one
-//! `# HELP` and one `# TYPE`. Each sample is written under its native name and under all enabled aliases.
+//! Samples can be added in any order. They are grouped by name, because the format requires all
+//! samples of a name under one `# HELP` and one `# TYPE`. Each sample is written under its native
+//! name and under all enabled aliases.
 
 use std::collections::BTreeMap;
 use std::fmt::Write;
 
 use super::row::{Compat, MetricKind, MetricRow};
 
-/// The label value of a series that stands for everything that is not listed. No topic can have this name.
+/// The label value of a series that stands for everything that is not listed. No topic can have
+/// this name.
 pub const OTHERS: &str = "(others)";
 
 /// The maximum number of series for a name. Further ones are dropped and counted.
 const SERIES_MAX: usize = 100_000;
 
-/// The maximum total size of the series for a name. Further series are dropped. The limit is needed because clients
-/// choose some label values.
+/// The maximum total size of the series for a name. Further series are dropped. The limit is needed
+/// because clients choose some label values.
 const BYTES_MAX: usize = 16 << 20;
 
 #[derive(Debug)]
@@ -52,7 +54,8 @@ impl Page {
         });
     }
 
-    /// Adds a histogram: each bucket's upper bound in seconds with its cumulative count, and the sum of all durations.
+    /// Adds a histogram: each bucket's upper bound in seconds with its cumulative count, and the
+    /// sum of all durations.
     pub fn histogram(
         &mut self,
         row: &'static MetricRow,
@@ -93,12 +96,14 @@ impl Page {
         });
     }
 
-    /// Returns whether these aliases are enabled. Use it to skip metrics that are expensive to calculate.
+    /// Returns whether these aliases are enabled. Use it to skip metrics that are expensive to
+    /// calculate.
     pub fn wants(&self, compat: Compat) -> bool {
         self.compat.contains(&compat)
     }
 
-    /// Adds samples under their aliases only. Use it for totals that users of the native names compute in their queries.
+    /// Adds samples under their aliases only. Use it for totals that users of the native names
+    /// compute in their queries.
     pub(super) fn aliases_only(&mut self, write: impl FnOnce(&mut Self)) {
         self.is_native = false;
         write(self);
@@ -151,7 +156,8 @@ impl Page {
     }
 }
 
-/// Formats labels as `{topic="a",le="0.1"}`, with `extra` last. Returns an empty string if there are none.
+/// Formats labels as `{topic="a",le="0.1"}`, with `extra` last. Returns an empty string if there
+/// are none.
 fn braced(labels: &[(&str, &str)], extra: Option<(&str, &str)>) -> String {
     let mut text = String::new();
     for (name, value) in labels.iter().copied().chain(extra) {

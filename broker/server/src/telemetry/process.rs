@@ -1,7 +1,7 @@
 //! Metrics of the process: memory, CPU time, file descriptors and threads.
 //!
-//! The names are the standard ones of Prometheus client libraries, so that existing dashboards work. The values come from
-//! `/proc`, so these metrics are only available on Linux.
+//! The names are the standard ones of Prometheus client libraries, so that existing dashboards
+//! work. The values come from `/proc`, so these metrics are only available on Linux.
 
 use std::fs;
 
@@ -12,7 +12,8 @@ use super::rows::{
     PROCESS_START, PROCESS_THREADS,
 };
 
-/// The unit of CPU time in `/proc` (`USER_HZ`), which is a hundredth of a second on all supported Linux systems.
+/// The unit of CPU time in `/proc` (`USER_HZ`), which is a hundredth of a second on all supported
+/// Linux systems.
 const TICKS_PER_SECOND: f64 = 100.0;
 
 /// Adds the metrics of this process.
@@ -55,8 +56,8 @@ fn start_seconds(stat: &str, machine: &str) -> Option<f64> {
     Some(field(machine, "btime")? + ticks(stat, 22)?)
 }
 
-/// Returns a field, converted from ticks to seconds. Parsing starts after the second field (the process name), because
-/// that field may contain spaces.
+/// Returns a field, converted from ticks to seconds. Parsing starts after the second field (the
+/// process name), because that field may contain spaces.
 fn ticks(stat: &str, number: usize) -> Option<f64> {
     let (_, rest) = stat.rsplit_once(')')?;
     let ticks: f64 = rest.split_whitespace().nth(number - 3)?.parse().ok()?;

@@ -16,16 +16,18 @@ counted! {
     acknowledged: ByChoice<Acknowledgement, Counter> = "sapwood_share_acknowledged_records_total";
     /// Records whose lock expired before they were acknowledged.
     lock_timeouts: Counter = "sapwood_share_lock_timeouts_total";
-    /// Records that no member has accepted or rejected, and that will not be delivered again, by reason.
+    /// Records that no member has accepted or rejected, and that will not be delivered again, by
+    /// reason.
     abandoned: ByChoice<AbandonReason, Counter> = "sapwood_share_abandoned_records_total";
     /// Records that were written to a dead letter topic.
     dead_letters: Counter = "sapwood_share_dead_letters_total";
-    /// Dead letters that were written without the key, the value and the headers of their record, although their group copies records.
+    /// Dead letters that were written without the key, the value and the headers of their record,
+    /// although their group copies records.
     dead_letters_without_content: Counter = "sapwood_share_dead_letters_without_content_total";
     /// Failed attempts to write to a dead letter topic.
     dead_letter_failures: Counter = "sapwood_share_dead_letter_failures_total";
-    /// Records that ask for a longer delay than `share.delivery.delay.max.ms`, and so become due early. A leader counts a waiting
-    /// record again when it reloads the group's state.
+    /// Records that ask for a longer delay than `share.delivery.delay.max.ms`, and so become due
+    /// early. A leader counts a waiting record again when it reloads the group's state.
     cut_delays: Counter = "sapwood_share_cut_delays_total";
     /// Records whose header `share.delivery.time.header` was ignored, because it is not a number.
     malformed_headers: Counter = "sapwood_share_malformed_time_headers_total";

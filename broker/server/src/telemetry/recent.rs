@@ -1,7 +1,9 @@
-//! Calculates how a value has changed over the last few minutes, for metrics such as rates that cover a recent window.
+//! Calculates how a value has changed over the last few minutes, for metrics such as rates that
+//! cover a recent window.
 //!
-//! Reading such a metric stores a sample of its current value, at most once per `STEP`. Differences are relative to the
-//! oldest sample. The measured code therefore does no extra work, and nothing is stored if the metric is not read.
+//! Reading such a metric stores a sample of its current value, at most once per `STEP`. Differences
+//! are relative to the oldest sample. The measured code therefore does no extra work, and nothing
+//! is stored if the metric is not read.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -18,8 +20,8 @@ const STEP: Duration = Duration::from_secs(30);
 pub struct Recent<T>(Mutex<VecDeque<(Duration, T)>>);
 
 impl<T: Clone + Default> Recent<T> {
-    /// Returns an earlier value and its age, and stores `now` if the last sample is old enough. `at` is the time since
-    /// startup. The value at startup is taken to be `T::default()`.
+    /// Returns an earlier value and its age, and stores `now` if the last sample is old enough.
+    /// `at` is the time since startup. The value at startup is taken to be `T::default()`.
     pub fn since(&self, at: Duration, now: &T) -> (Duration, T) {
         let mut samples = self.0.lock();
         // Keep only one value from before the window.

@@ -1,7 +1,8 @@
 //! The metrics of named things that come and go, such as topics.
 //!
-//! Code that updates the metrics of a topic or listener gets their handle once and keeps it, so that counting needs no lookup.
-//! The counts of a removed name stay in the total, because a counter that decreases looks like a restart.
+//! Code that updates the metrics of a topic or listener gets their handle once and keeps it, so
+//! that counting needs no lookup. The counts of a removed name stay in the total, because a counter
+//! that decreases looks like a restart.
 
 use std::collections::BTreeMap;
 use std::ops::Bound;
@@ -9,15 +10,16 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 
-/// The maximum number of names. Further names share one set of metrics that only counts toward the total, so that a
-/// client that keeps creating topics cannot exhaust the broker's memory.
+/// The maximum number of names. Further names share one set of metrics that only counts toward the
+/// total, so that a client that keeps creating topics cannot exhaust the broker's memory.
 const NAMES_MAX: usize = 20_000;
 
 /// The metrics by name.
 #[derive(Debug, Default)]
 pub struct Registry<T> {
     names: Mutex<BTreeMap<Arc<str>, Arc<T>>>,
-    /// The metrics that only appear in the total: those of removed names, and of names beyond the maximum.
+    /// The metrics that only appear in the total: those of removed names, and of names beyond the
+    /// maximum.
     unnamed: Arc<T>,
 }
 
@@ -48,7 +50,8 @@ impl<T: Default> Registry<T> {
         self.names.lock().get(name).cloned()
     }
 
-    /// Removes a name. Calls `absorb` to add its metrics (the second argument) to the unnamed metrics (the first).
+    /// Removes a name. Calls `absorb` to add its metrics (the second argument) to the unnamed
+    /// metrics (the first).
     pub(super) fn remove(&self, name: &str, absorb: impl FnOnce(&T, &T)) {
         if let Some(handle) = self.names.lock().remove(name) {
             absorb(&self.unnamed, &handle);

@@ -9,7 +9,8 @@ pub enum MetricKind {
     Gauge,
     /// The distribution of durations, in buckets.
     Histogram,
-    /// Quantiles of recent values. Native metrics do not use it, because quantiles cannot be summed over brokers.
+    /// Quantiles of recent values. Native metrics do not use it, because quantiles cannot be summed
+    /// over brokers.
     Summary,
     /// The type is not specified.
     Untyped,
@@ -151,7 +152,8 @@ macro_rules! counted {
                 },)+
             ];
 
-            /// Writes all metrics. `outer` holds the values of the struct's labels, such as the topic name.
+            /// Writes all metrics. `outer` holds the values of the struct's labels, such as the
+            /// topic name.
             pub(in crate::telemetry) fn write(&self, outer: &[&str], page: &mut Page) {
                 let mut rows = Self::ROWS.iter();
                 $(self.$field.write(rows.next().expect("each field has a row"), outer, page);)+

@@ -1,7 +1,7 @@
 //! The definitions of all metrics.
 //!
-//! Names follow Prometheus' conventions: `sapwood_`, the thing that is measured, its base unit, and `_total` for counters.
-//! Aliases are the names that dashboards made for Kafka use.
+//! Names follow Prometheus' conventions: `sapwood_`, the thing that is measured, its base unit, and
+//! `_total` for counters. Aliases are the names that dashboards made for Kafka use.
 
 use protocol::extension::Limit;
 
@@ -31,13 +31,15 @@ counted! {
     bytes_rejected: Counter = "sapwood_topic_bytes_rejected_total", jmx("kafka_server_brokertopicmetrics_bytesrejected_total");
     /// Produce requests, counted once per partition.
     produce_requests: Counter = "sapwood_topic_produce_requests_total", jmx("kafka_server_brokertopicmetrics_totalproducerequests_total");
-    /// Fetch requests from consumers, counted once per partition. Unlike in Kafka, requests from followers and the idle partitions of a fetch session are not counted.
+    /// Fetch requests from consumers, counted once per partition. Unlike in Kafka, requests from
+    /// followers and the idle partitions of a fetch session are not counted.
     fetch_requests: Counter = "sapwood_topic_fetch_requests_total", jmx("kafka_server_brokertopicmetrics_totalfetchrequests_total");
     /// Produce requests that failed, counted once per partition.
     failed_produce_requests: Counter = "sapwood_topic_failed_produce_requests_total", jmx("kafka_server_brokertopicmetrics_failedproducerequests_total");
     /// Fetch requests from consumers that failed, counted once per partition.
     failed_fetch_requests: Counter = "sapwood_topic_failed_fetch_requests_total", jmx("kafka_server_brokertopicmetrics_failedfetchrequests_total");
-    /// Fetch requests from share groups, counted once for each partition with records, acknowledgements or an error.
+    /// Fetch requests from share groups, counted once for each partition with records,
+    /// acknowledgements or an error.
     share_fetch_requests: Counter = "sapwood_topic_share_fetch_requests_total", jmx("kafka_server_brokertopicmetrics_totalsharefetchrequests_total");
     /// Requests with acknowledgements from share groups, counted once per partition.
     share_acknowledge_requests: Counter = "sapwood_topic_share_acknowledge_requests_total", jmx("kafka_server_brokertopicmetrics_totalshareacknowledgementrequests_total");
@@ -59,7 +61,8 @@ counted! {
     connections: Gauge = "sapwood_connections", jmx("kafka_server_socket_server_metrics_connection_count");
     /// Accepted connections.
     connections_accepted: Counter = "sapwood_connections_accepted_total";
-    /// The time at which the listener's certificate expires, in seconds since 1970; 0 if it has none.
+    /// The time at which the listener's certificate expires, in seconds since 1970; 0 if it has
+    /// none.
     certificate_expiry: Gauge = "sapwood_certificate_expiry_timestamp_seconds";
     /// Bytes read from connections.
     bytes_received: Sharded = "sapwood_network_received_bytes_total";
@@ -96,18 +99,21 @@ counted! {
 
     /// Requests received, by API.
     requests: ByApi<Sharded> = "sapwood_requests_total", jmx_as("kafka_network_requestmetrics_requests_total", &["request"]);
-    /// The duration of requests by API, from the last byte received until the response is handed to the socket. Long polls are slow by
-    /// design.
+    /// The duration of requests by API, from the last byte received until the response is handed to
+    /// the socket. Long polls are slow by design.
     request_seconds: ByApi<Histogram> = "sapwood_request_seconds";
     /// Errors in responses, by code. A response counts once for each partition with an error.
     errors: ByError<Counter> = "sapwood_response_errors_total", jmx("kafka_network_requestmetrics_errors_total");
     /// The memory that the memory pools of all tenants hold, by purpose.
     held_bytes: ByChoice<MemoryCategory, Gauge> = "sapwood_memory_pool_bytes";
-    /// Requests and connections that a limit on memory or connections has refused. `sapwood doctor` names the tenant and the remedy.
+    /// Requests and connections that a limit on memory or connections has refused. `sapwood doctor`
+    /// names the tenant and the remedy.
     limit_refusals: ByChoice<Limit, Counter> = "sapwood_limit_refusals_total";
-    /// Idle producer ids that partitions have forgotten before `producer.id.expiration.ms`, because their tenant was short of memory.
+    /// Idle producer ids that partitions have forgotten before `producer.id.expiration.ms`, because
+    /// their tenant was short of memory.
     producers_evicted: Counter = "sapwood_producer_ids_evicted_total";
-    /// The number of times that a connection was paused because its tenant had no room within `client.memory.max.bytes`.
+    /// The number of times that a connection was paused because its tenant had no room within
+    /// `client.memory.max.bytes`.
     reads_paused: Counter = "sapwood_network_reads_paused_total";
     /// Produce requests that are waiting for replicas or for the disk.
     waiting_produces: Gauge = "sapwood_waiting_produce_requests", jmx("kafka_server_delayedoperationpurgatory_produce_purgatorysize");
@@ -115,19 +121,25 @@ counted! {
     waiting_fetches: Gauge = "sapwood_waiting_fetch_requests", jmx("kafka_server_delayedoperationpurgatory_fetch_purgatorysize");
     /// The duration of syncs: writes to the journal, and flushes of log files.
     flush_seconds: Histogram = "sapwood_flush_seconds";
-    /// Failed flushes. Unless the disk is full, a failure takes the log directory offline until the broker is restarted.
+    /// Failed flushes. Unless the disk is full, a failure takes the log directory offline until the
+    /// broker is restarted.
     flush_failures: Counter = "sapwood_flush_failures_total";
-    /// Small appends that needed a sync of their own, usually because the journal was full or the limit of open files was too low.
+    /// Small appends that needed a sync of their own, usually because the journal was full or the
+    /// limit of open files was too low.
     journal_misses: Counter = "sapwood_journal_misses_total";
-    /// The number of times that a fetch has looked at a partition. A fetch session does not look at idle partitions.
+    /// The number of times that a fetch has looked at a partition. A fetch session does not look at
+    /// idle partitions.
     fetch_visits: Sharded = "sapwood_fetch_partition_visits_total";
     /// Attempts to read from the object store that found their piece or index in the cache.
     remote_cache_hits: Counter = "sapwood_remote_cache_hits_total";
-    /// Attempts to read from the object store that had to wait for a load, or found that it had failed.
+    /// Attempts to read from the object store that had to wait for a load, or found that it had
+    /// failed.
     remote_cache_misses: Counter = "sapwood_remote_cache_misses_total";
-    /// The memory of the cache for the object store, including loads in progress. `remote.cache.bytes` limits it.
+    /// The memory of the cache for the object store, including loads in progress.
+    /// `remote.cache.bytes` limits it.
     remote_cache_bytes: Gauge = "sapwood_remote_cache_bytes";
-    /// The remote segments that this broker has uploaded again, because they were missing or damaged in the object store.
+    /// The remote segments that this broker has uploaded again, because they were missing or
+    /// damaged in the object store.
     remote_repaired_segments: Counter = "sapwood_remote_repaired_segments_total";
     /// Reads from memory.
     resident_reads: Sharded = "sapwood_reads_resident_total";
@@ -135,17 +147,22 @@ counted! {
     cold_reads: Counter = "sapwood_reads_cold_total";
     /// Produce requests that were rejected because less than `storage.min.free.bytes` was free.
     disk_full_refusals: Counter = "sapwood_disk_full_refusals_total";
-    /// Produce requests that were rejected because a topic has reached its quota `storage_bytes`, counted once per partition.
+    /// Produce requests that were rejected because a topic has reached its quota `storage_bytes`,
+    /// counted once per partition.
     storage_quota_refusals: Counter = "sapwood_storage_quota_refusals_total";
-    /// Records that this leader has deleted before their retention time, because a replica's disk was under pressure.
+    /// Records that this leader has deleted before their retention time, because a replica's disk
+    /// was under pressure.
     records_deleted_early: Counter = "sapwood_records_deleted_early_total";
-    /// Deleted topics that this broker has purged before `topic.delete.delay.ms`, because live topics needed their room.
+    /// Deleted topics that this broker has purged before `topic.delete.delay.ms`, because live
+    /// topics needed their room.
     topics_purged_early: Counter = "sapwood_topics_purged_early_total";
     /// Segments deleted by retention.
     segments_deleted: Counter = "sapwood_segments_deleted_total";
-    /// Visits to partitions by periodic tasks, such as retention and the cleaner. They skip idle partitions.
+    /// Visits to partitions by periodic tasks, such as retention and the cleaner. They skip idle
+    /// partitions.
     partition_visits: Counter = "sapwood_partition_visits_total";
-    /// Segments that were found damaged on disk. A segment counts again in each round of verification until it is repaired.
+    /// Segments that were found damaged on disk. A segment counts again in each round of
+    /// verification until it is repaired.
     damaged_segments: Counter = "sapwood_damaged_segments_total";
     /// Damaged segments that were restored from another replica.
     repaired_segments: Counter = "sapwood_repaired_segments_total";
@@ -177,17 +194,21 @@ counted! {
     replication_bytes_in: Sharded = "sapwood_replication_bytes_in_total", jmx("kafka_server_brokertopicmetrics_replicationbytesin_total");
     /// Bytes of record batches that this broker sent to followers.
     replication_bytes_out: Sharded = "sapwood_replication_bytes_out_total", jmx("kafka_server_brokertopicmetrics_replicationbytesout_total");
-    /// The part of `sapwood_replication_bytes_in_total` that was copied to replicas that a reassignment is adding.
+    /// The part of `sapwood_replication_bytes_in_total` that was copied to replicas that a
+    /// reassignment is adding.
     reassignment_bytes_in: Counter = "sapwood_reassignment_bytes_in_total", jmx("kafka_server_brokertopicmetrics_reassignmentbytesin_total");
-    /// The part of `sapwood_replication_bytes_out_total` that was sent to replicas that a reassignment is adding.
+    /// The part of `sapwood_replication_bytes_out_total` that was sent to replicas that a
+    /// reassignment is adding.
     reassignment_bytes_out: Counter = "sapwood_reassignment_bytes_out_total", jmx("kafka_server_brokertopicmetrics_reassignmentbytesout_total");
     /// The number of times that a partition led by this broker lost an in-sync replica.
     isr_shrinks: Counter = "sapwood_isr_shrinks_total", jmx("kafka_server_replicamanager_isrshrinks_total");
     /// The number of times that a partition led by this broker gained an in-sync replica.
     isr_expands: Counter = "sapwood_isr_expands_total", jmx("kafka_server_replicamanager_isrexpands_total");
-    /// The number of times that this broker has checked whether the ISR of a partition must change. It does not check idle partitions.
+    /// The number of times that this broker has checked whether the ISR of a partition must change.
+    /// It does not check idle partitions.
     isr_checks: Counter = "sapwood_isr_checks_total";
-    /// Unclean elections that this broker won: it was neither in sync nor an eligible leader replica (KIP-966), so records may be lost.
+    /// Unclean elections that this broker won: it was neither in sync nor an eligible leader
+    /// replica (KIP-966), so records may be lost.
     unclean_elections: Counter = "sapwood_unclean_elections_total", jmx("kafka_controller_controllerstats_uncleanleaderelections_total");
     /// Rebalances of consumer groups: the number of generations that have begun.
     group_rebalances: Counter = "sapwood_group_rebalances_total";
@@ -196,14 +217,17 @@ counted! {
 observed! {
     /// The version of the broker, as a label; always 1.
     BUILD_INFO: Gauge ["version"] = "sapwood_build_info";
-    /// The scheme of this HTTP port, `http` or `https`, as a label; always 1. The alerts use it to link to the runbooks.
+    /// The scheme of this HTTP port, `http` or `https`, as a label; always 1. The alerts use it to
+    /// link to the runbooks.
     HTTP_INFO: Gauge ["scheme"] = "sapwood_http_info";
-    /// Background tasks that were restarted after a panic. The log has the task's name and the cause.
+    /// Background tasks that were restarted after a panic. The log has the task's name and the
+    /// cause.
     TASK_RESTARTS: Counter [] = "sapwood_task_restarts_total";
     /// Series that are missing from this page because a metric had too many.
     DROPPED_SERIES: Gauge [] = "sapwood_dropped_series";
-    /// Items that have no series on this page because of `metrics.partitions.max` or `metrics.group.offsets.max`, by kind:
-    /// `partition`, `topic`, `group`, `offset` (of a group) or `queue` (a share group in a topic).
+    /// Items that have no series on this page because of `metrics.partitions.max` or
+    /// `metrics.group.offsets.max`, by kind: `partition`, `topic`, `group`, `offset` (of a group)
+    /// or `queue` (a share group in a topic).
     OMITTED: Gauge ["kind"] = "sapwood_omitted_items";
     /// The state of the broker: 2 starting or recovering, 3 running, 6 stopping, as in Kafka.
     BROKER_STATE: Gauge [] = "sapwood_broker_state", jmx("kafka_server_kafkaserver_brokerstate");
@@ -212,21 +236,26 @@ observed! {
     PARTITIONS: Gauge [] = "sapwood_partitions", jmx("kafka_server_replicamanager_partitioncount");
     /// Partitions led by this broker.
     LEADERS: Gauge [] = "sapwood_leader_partitions", jmx("kafka_server_replicamanager_leadercount");
-    /// Partitions led by this broker that have fewer in-sync replicas than their replication factor. A reassignment does not raise the
-    /// replication factor until it completes (KIP-352).
+    /// Partitions led by this broker that have fewer in-sync replicas than their replication
+    /// factor. A reassignment does not raise the replication factor until it completes (KIP-352).
     UNDER_REPLICATED: Gauge [] = "sapwood_under_replicated_partitions", jmx("kafka_server_replicamanager_underreplicatedpartitions");
     /// Partitions led by this broker that are being reassigned.
     REASSIGNING: Gauge [] = "sapwood_reassigning_partitions", jmx("kafka_server_replicamanager_reassigningpartitions");
-    /// The largest lag of a follower in the partitions led by this broker, in records. Excludes replicas that a reassignment is adding,
-    /// and followers that have not fetched since the leader was elected or since they fell out of sync.
+    /// The largest lag of a follower in the partitions led by this broker, in records. Excludes
+    /// replicas that a reassignment is adding, and followers that have not fetched since the leader
+    /// was elected or since they fell out of sync.
     FOLLOWER_LAG: Gauge [] = "sapwood_follower_lag_records";
-    /// Partitions led by this broker that have fewer in-sync replicas than `min.insync.replicas` requires.
+    /// Partitions led by this broker that have fewer in-sync replicas than `min.insync.replicas`
+    /// requires.
     UNDER_MIN_ISR: Gauge [] = "sapwood_under_min_isr_partitions", jmx("kafka_server_replicamanager_underminisrpartitioncount");
-    /// Partitions led by this broker that have exactly as many in-sync replicas as `min.insync.replicas` requires.
+    /// Partitions led by this broker that have exactly as many in-sync replicas as
+    /// `min.insync.replicas` requires.
     AT_MIN_ISR: Gauge [] = "sapwood_at_min_isr_partitions", jmx("kafka_server_replicamanager_atminisrpartitioncount");
-    /// 1 if a partition led by this broker has fewer in-sync replicas than `min.insync.replicas` requires, otherwise 0.
+    /// 1 if a partition led by this broker has fewer in-sync replicas than `min.insync.replicas`
+    /// requires, otherwise 0.
     PARTITION_UNDER_MIN_ISR: Gauge ["topic", "partition"] = "sapwood_partition_under_min_isr", jmx("kafka_cluster_partition_underminisr");
-    /// 1 if a partition led by this broker has exactly as many in-sync replicas as `min.insync.replicas` requires, otherwise 0.
+    /// 1 if a partition led by this broker has exactly as many in-sync replicas as
+    /// `min.insync.replicas` requires, otherwise 0.
     PARTITION_AT_MIN_ISR: Gauge ["topic", "partition"] = "sapwood_partition_at_min_isr", jmx("kafka_cluster_partition_atminisr");
     /// The size of a partition's log.
     PARTITION_SIZE: Gauge ["topic", "partition"] = "sapwood_partition_size_bytes", jmx("kafka_log_log_size");
@@ -238,15 +267,16 @@ observed! {
     PARTITION_HIGH_WATERMARK: Gauge ["topic", "partition"] = "sapwood_partition_high_watermark", exporter("kafka_topic_partition_current_offset");
     /// The offset up to which a partition is on disk, in its segments or in the journal.
     PARTITION_FLUSHED: Gauge ["topic", "partition"] = "sapwood_partition_flushed_offset";
-    /// Records of a partition that had been flushed to disk, but were missing when the broker started. Only reported for partitions with
-    /// missing records.
+    /// Records of a partition that had been flushed to disk, but were missing when the broker
+    /// started. Only reported for partitions with missing records.
     PARTITION_LOST: Gauge ["topic", "partition"] = "sapwood_partition_lost_records";
     /// Segments of a partition.
     PARTITION_SEGMENTS: Gauge ["topic", "partition"] = "sapwood_partition_segments", jmx("kafka_log_log_numlogsegments");
-    /// The size of the records that wait for their upload to the object store, in the partitions led by this broker.
+    /// The size of the records that wait for their upload to the object store, in the partitions
+    /// led by this broker.
     REMOTE_COPY_LAG: Gauge [] = "sapwood_remote_copy_lag_bytes", jmx("kafka_server_brokertopicmetrics_remotecopylagbytes");
-    /// The size of the records in the object store, in the partitions led by this broker. Of a topic that is not tiered, it may include
-    /// only the uploads since the last election.
+    /// The size of the records in the object store, in the partitions led by this broker. Of a
+    /// topic that is not tiered, it may include only the uploads since the last election.
     REMOTE_LOG_SIZE: Gauge [] = "sapwood_remote_log_size_bytes", jmx("kafka_server_brokertopicmetrics_remotelogsizebytes");
 
     /// The free space on the file system of a log directory.
@@ -255,32 +285,37 @@ observed! {
     DISK_TOTAL: Gauge ["directory"] = "sapwood_log_dir_total_bytes";
     /// 1 if a log directory is offline, otherwise 0.
     DIR_OFFLINE: Gauge ["directory"] = "sapwood_log_dir_offline", jmx_as("kafka_log_logmanager_logdirectoryoffline", &["logDirectory"]);
-    /// 1 if the disk of a log directory has not completed a write for `broker.session.timeout.ms`, otherwise 0. A single broker
-    /// does not check this.
+    /// 1 if the disk of a log directory has not completed a write for `broker.session.timeout.ms`,
+    /// otherwise 0. A single broker does not check this.
     DIR_HUNG: Gauge ["directory"] = "sapwood_log_dir_hung";
-    /// The share of the last ten seconds or so in which appends to a log directory were waiting for syncs that took more than 20 ms. Near 1,
-    /// the disk limits the producers.
+    /// The share of the last ten seconds or so in which appends to a log directory were waiting for
+    /// syncs that took more than 20 ms. Near 1, the disk limits the producers.
     DIR_SATURATION: Gauge ["directory"] = "sapwood_log_dir_saturation_ratio";
     /// The size of the write-ahead journal of a log directory. It grows as needed, up to 256 MiB.
     DIR_JOURNAL: Gauge ["directory"] = "sapwood_log_dir_journal_bytes";
     /// Log directories that are offline.
     DIRS_OFFLINE: Gauge [] = "sapwood_log_dirs_offline", jmx("kafka_log_logmanager_offlinelogdirectorycount");
 
-    /// The time by which this node's clock is ahead of the other nodes' clocks; negative if it is behind, 0 if there are no other nodes.
+    /// The time by which this node's clock is ahead of the other nodes' clocks; negative if it is
+    /// behind, 0 if there are no other nodes.
     CLOCK_AHEAD: Gauge [] = "sapwood_clock_ahead_seconds";
-    /// 1 if this node has stopped deleting records by age because its clock differs from the others by minutes, otherwise 0.
+    /// 1 if this node has stopped deleting records by age because its clock differs from the others
+    /// by minutes, otherwise 0.
     CLOCK_WRONG: Gauge [] = "sapwood_clock_wrong";
 
-    /// The time since the newest consistent backup was up to date. Only the live broker with the lowest id knows it; the others report 0,
-    /// as do those without an object store.
+    /// The time since the newest consistent backup was up to date. Only the live broker with the
+    /// lowest id knows it; the others report 0, as do those without an object store.
     BACKUP_AGE: Gauge [] = "sapwood_remote_backup_age_seconds";
-    /// Backups of other clusters in the object store. While there is one, this cluster deletes no records there.
+    /// Backups of other clusters in the object store. While there is one, this cluster deletes no
+    /// records there.
     FOREIGN_BACKUPS: Gauge [] = "sapwood_remote_foreign_backups";
-    /// The number of garbage collections in a row that have failed. Only the live broker with the lowest id collects garbage.
+    /// The number of garbage collections in a row that have failed. Only the live broker with the
+    /// lowest id collects garbage.
     FAILED_COLLECTIONS: Gauge [] = "sapwood_remote_failed_garbage_collections";
     /// The number of partitions in the cluster with records that no intact object in the store has.
     DAMAGED_IN_STORE: Gauge [] = "sapwood_remote_damaged_partitions";
-    /// 1 if this broker uploads nothing because it cannot read a backup of its cluster in the object store, otherwise 0.
+    /// 1 if this broker uploads nothing because it cannot read a backup of its cluster in the
+    /// object store, otherwise 0.
     STORE_UNCONFIRMED: Gauge [] = "sapwood_remote_store_unconfirmed";
 
     /// 1 if this node is the active controller, otherwise 0.
@@ -289,8 +324,8 @@ observed! {
     TOPICS: Gauge [] = "sapwood_cluster_topics", jmx("kafka_controller_kafkacontroller_globaltopiccount");
     /// Partitions in the cluster.
     CLUSTER_PARTITIONS: Gauge [] = "sapwood_cluster_partitions", jmx("kafka_controller_kafkacontroller_globalpartitioncount");
-    /// Partitions in the cluster that are unavailable: they have no leader, or this broker leads them but their log is not open or has
-    /// failed.
+    /// Partitions in the cluster that are unavailable: they have no leader, or this broker leads
+    /// them but their log is not open or has failed.
     OFFLINE_PARTITIONS: Gauge [] = "sapwood_cluster_offline_partitions", jmx("kafka_controller_kafkacontroller_offlinepartitionscount");
     /// Partitions in the cluster that are not led by their preferred replica.
     PREFERRED_IMBALANCE: Gauge [] = "sapwood_cluster_preferred_replica_imbalance", jmx("kafka_controller_kafkacontroller_preferredreplicaimbalancecount");
@@ -304,8 +339,8 @@ observed! {
     BROKER_FENCED: Gauge ["id"] = "sapwood_cluster_broker_fenced";
     /// Partitions of a topic. The broker that reports its first partition reports this too.
     TOPIC_PARTITIONS: Gauge ["topic"] = "sapwood_cluster_topic_partitions", exporter("kafka_topic_partitions");
-    /// The ID of the broker that leads a partition; −1 if there is none. The leader reports this metric and the next four, or else the live
-    /// broker with the lowest id.
+    /// The ID of the broker that leads a partition; −1 if there is none. The leader reports this
+    /// metric and the next four, or else the live broker with the lowest id.
     PARTITION_LEADER: Gauge ["topic", "partition"] = "sapwood_partition_leader", exporter("kafka_topic_partition_leader");
     /// 1 if a partition is led by its preferred replica, otherwise 0.
     PARTITION_LEADER_PREFERRED: Gauge ["topic", "partition"] = "sapwood_partition_leader_is_preferred", exporter("kafka_topic_partition_leader_is_preferred");
@@ -320,8 +355,8 @@ observed! {
     RAFT_LEADER: Gauge [] = "sapwood_raft_leader", jmx("kafka_server_raftmetrics_current_leader");
     /// Controllers that vote in the metadata quorum.
     RAFT_VOTERS: Gauge [] = "sapwood_raft_voters";
-    /// Voters that have responded to the active controller in the last two seconds, including itself. Only the active controller
-    /// reports this.
+    /// Voters that have responded to the active controller in the last two seconds, including
+    /// itself. Only the active controller reports this.
     RAFT_RESPONSIVE: Gauge [] = "sapwood_raft_responsive_voters";
     /// The epoch of the metadata quorum.
     RAFT_EPOCH: Gauge [] = "sapwood_raft_epoch", jmx("kafka_server_raftmetrics_current_epoch");
@@ -340,31 +375,39 @@ observed! {
     GROUP_MEMBERS: Gauge ["group"] = "sapwood_group_members", exporter_as("kafka_consumergroup_members", &["consumergroup"]);
     /// The committed offset of a consumer group in a partition.
     GROUP_OFFSET: Gauge ["group", "topic", "partition"] = "sapwood_group_committed_offset", exporter_as("kafka_consumergroup_current_offset", &["consumergroup", "topic", "partition"]);
-    /// The lag of a consumer group in a partition: the number of records from its committed offset to the high watermark, excluding those
-    /// that retention has deleted. For a share group, the number of unfinished records. The group's coordinator reports it, unless the partition's leader does not respond.
+    /// The lag of a consumer group in a partition: the number of records from its committed offset
+    /// to the high watermark, excluding those that retention has deleted. For a share group, the
+    /// number of unfinished records. The group's coordinator reports it, unless the partition's
+    /// leader does not respond.
     GROUP_LAG: Gauge ["group", "topic", "partition"] = "sapwood_group_lag", exporter_as("kafka_consumergroup_lag", &["consumergroup", "topic", "partition"]);
     /// The sum of a consumer group's committed offsets in the partitions of a topic.
     GROUP_OFFSET_SUM: Gauge ["group", "topic"] = "sapwood_group_topic_committed_offset", exporter_as("kafka_consumergroup_current_offset_sum", &["consumergroup", "topic"]);
-    /// The total lag of a consumer group in a topic. Omitted while the lag in one of the partitions is unknown.
+    /// The total lag of a consumer group in a topic. Omitted while the lag in one of the partitions
+    /// is unknown.
     GROUP_LAG_SUM: Gauge ["group", "topic"] = "sapwood_group_topic_lag", exporter_as("kafka_consumergroup_lag_sum", &["consumergroup", "topic"]);
-    /// The age of the oldest record that a consumer group has not committed in a topic, by its timestamp; 0 if there is none. For
-    /// a share group, the age of the oldest unfinished record.
+    /// The age of the oldest record that a consumer group has not committed in a topic, by its
+    /// timestamp; 0 if there is none. For a share group, the age of the oldest unfinished record.
     GROUP_LAG_SECONDS: Gauge ["group", "topic"] = "sapwood_group_lag_seconds";
-    /// The longest time for which one of a group's offsets in a topic has not advanced although records were waiting.
+    /// The longest time for which one of a group's offsets in a topic has not advanced although
+    /// records were waiting.
     GROUP_STALLED: Gauge ["group", "topic"] = "sapwood_group_stalled_seconds";
-    /// The time until a group has read all records of a topic, at the pace of the last minute. Omitted unless its lag is falling.
+    /// The time until a group has read all records of a topic, at the pace of the last minute.
+    /// Omitted unless its lag is falling.
     GROUP_CATCH_UP: Gauge ["group", "topic"] = "sapwood_group_catch_up_seconds";
-    /// The estimated time until retention deletes a record that a group has not committed. Omitted if there is none, or no limit.
+    /// The estimated time until retention deletes a record that a group has not committed. Omitted
+    /// if there is none, or no limit.
     GROUP_EXPIRES: Gauge ["group", "topic"] = "sapwood_group_unread_expires_seconds";
     /// Records that were deleted before a group had committed them.
     GROUP_DELETED_UNREAD: Counter ["group", "topic"] = "sapwood_group_deleted_unread_records_total";
     /// The time since a group last had a member or committed an offset.
     GROUP_IDLE: Gauge ["group"] = "sapwood_group_idle_seconds";
-    /// The problems that the health report finds in pipelines, without its notices. The subject is a client, a topic or a group. It is empty for a
-    /// kind without problems, and `(others)` beyond the first ten. Only the live broker with the lowest id reports this metric.
+    /// The problems that the health report finds in pipelines, without its notices. The subject is
+    /// a client, a topic or a group. It is empty for a kind without problems, and `(others)` beyond
+    /// the first ten. Only the live broker with the lowest id reports this metric.
     PIPELINE_PROBLEMS: Gauge ["kind", "subject"] = "sapwood_pipeline_problems";
 
-    /// The limit of a quota on this broker, in the quota's unit. Only the 500 quotas that are closest to their limits are reported.
+    /// The limit of a quota on this broker, in the quota's unit. Only the 500 quotas that are
+    /// closest to their limits are reported.
     QUOTA_LIMIT: Gauge ["quota", "user", "client_id", "address", "topic"] = "sapwood_quota_limit";
     /// The use of a quota, in the same unit. A rate covers the last 10 to 15 seconds.
     QUOTA_USED: Gauge ["quota", "user", "client_id", "address", "topic"] = "sapwood_quota_used";
@@ -377,23 +420,27 @@ observed! {
 
     /// Transactional IDs coordinated by this broker, by the state of their last transaction.
     TRANSACTIONS: Gauge ["state"] = "sapwood_transactions";
-    /// The time since the last write to the open transaction that blocks `read_committed` consumers of a partition. Only reported for
-    /// partitions with such a transaction.
+    /// The time since the last write to the open transaction that blocks `read_committed` consumers
+    /// of a partition. Only reported for partitions with such a transaction.
     OPEN_TRANSACTION: Gauge ["topic", "partition"] = "sapwood_partition_open_transaction_idle_seconds";
-    /// Partitions led by this broker with a transaction that should have ended long ago. It blocks `read_committed` consumers.
+    /// Partitions led by this broker with a transaction that should have ended long ago. It blocks
+    /// `read_committed` consumers.
     LATE_TRANSACTIONS: Gauge [] = "sapwood_late_transaction_partitions", jmx("kafka_server_replicamanager_partitionswithlatetransactionscount");
 
     /// Topics of a link, by state. Every broker reports the same numbers.
     LINK_TOPICS: Gauge ["link", "state"] = "sapwood_link_topics";
     /// Topics of a link whose copy has stopped permanently. Every broker reports the same number.
     LINK_STOPPED_TOPICS: Gauge ["link"] = "sapwood_link_stopped_topics";
-    /// Current problems of a link on this broker, including partitions that it cannot copy. `sapwood link describe` lists them.
+    /// Current problems of a link on this broker, including partitions that it cannot copy.
+    /// `sapwood link describe` lists them.
     LINK_PROBLEMS: Gauge ["link"] = "sapwood_link_problems";
-    /// The number of offsets by which the copy of a partition was behind the source at the source's latest response. The leader reports
-    /// it until the switch. It does not grow while the source is unreachable.
+    /// The number of offsets by which the copy of a partition was behind the source at the source's
+    /// latest response. The leader reports it until the switch. It does not grow while the source
+    /// is unreachable.
     LINK_LAG: Gauge ["link", "topic", "partition"] = "sapwood_link_lag_records";
 
-    /// Open connections by the name and version of the client software (KIP-511). Clients that do not send these are not included.
+    /// Open connections by the name and version of the client software (KIP-511). Clients that do
+    /// not send these are not included.
     CLIENT_CONNECTIONS: Gauge ["listener", "software", "version"] = "sapwood_client_connections", jmx_as("kafka_server_socket_server_metrics_connections_software", &["listener", "clientSoftwareName", "clientSoftwareVersion"]);
     /// The total time that the threads which serve clients were busy.
     THREADS_BUSY: Counter [] = "sapwood_network_threads_busy_seconds_total";

@@ -1,6 +1,7 @@
 //! Counts connections by the name and version of the client software.
 //!
-//! Clients choose these names, so the number of names is limited, and each is only kept while it has connections.
+//! Clients choose these names, so the number of names is limited, and each is only kept while it
+//! has connections.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -31,7 +31,8 @@ impl Explain {
     }
 }
 
-/// Returns the output pages that describe a key. A key that exists for both brokers and topics has two pages.
+/// Returns the output pages that describe a key. A key that exists for both brokers and topics has
+/// two pages.
 fn find(key: &str) -> Vec<Page> {
     let known = catalogue::find(key);
     let removed = catalogue::REMOVED.iter().filter(|removed| removed.key == key);
@@ -64,7 +65,8 @@ fn page(key: &catalogue::Page) -> Page {
     optional_fact(page, "variable", is_broker.then(|| catalogue::variable(row.key)))
 }
 
-/// Adds a field that is always included in JSON and YAML. The default table format shows it only if it has a value.
+/// Adds a field that is always included in JSON and YAML. The default table format shows it only if
+/// it has a value.
 fn optional_fact(page: Page, key: &'static str, fact: Option<impl Into<Cell>>) -> Page {
     match fact {
         Some(fact) => page.fact(key, fact),

@@ -9,7 +9,8 @@ use std::process::ExitCode;
 /// The commands about configuration keys.
 #[derive(Debug, clap::Subcommand)]
 pub enum ConfigCommand {
-    /// Explain keys: their meaning, type, unit, range and default, how to change them, and whether the broker supports them
+    /// Explain keys: their meaning, type, unit, range and default, how to change them, and whether
+    /// the broker supports them
     Explain(explain::Explain),
     /// List the configuration keys of brokers, topics, groups and client metrics
     #[command(visible_alias = "ls")]

@@ -1,4 +1,5 @@
-//! The Kafka scripts that this binary implements. The name that it is invoked with selects the script.
+//! The Kafka scripts that this binary implements. The name that it is invoked with selects the
+//! script.
 //!
 //! `kafka-topics.sh` is a link to this binary, which checks the name that it was called by, like
 //! busybox. Each crate has its own table of scripts; this module combines them.
@@ -61,8 +62,8 @@ fn script_name(path: &OsStr) -> Option<String> {
     Some(name.strip_suffix(".sh").unwrap_or(name).to_owned())
 }
 
-/// Implements `kafka-run-class.sh CLASS …` by running the script that corresponds to the class. Flags for
-/// the JVM are skipped, as in Kafka's script.
+/// Implements `kafka-run-class.sh CLASS …` by running the script that corresponds to the class.
+/// Flags for the JVM are skipped, as in Kafka's script.
 fn run_class(args: Vec<String>) -> ExitCode {
     const OPTIONS_WITH_ARGUMENT: &[&str] = &["-name"];
     const OPTIONS: &[&str] = &["-loggc", "-daemon"];

@@ -1,7 +1,8 @@
 //! `kafka-server-start`: runs our broker with Kafka's configuration file.
 //!
-//! `-daemon` runs it in the background, as with Kafka's script. Its output goes to `$LOG_DIR/kafkaServer.out`.
-//! `LOG_DIR` defaults to `logs`, next to the script's directory. Unknown keys are only warnings, as in Kafka.
+//! `-daemon` runs it in the background, as with Kafka's script. Its output goes to
+//! `$LOG_DIR/kafkaServer.out`. `LOG_DIR` defaults to `logs`, next to the script's directory.
+//! Unknown keys are only warnings, as in Kafka.
 
 use std::fs::File;
 use std::io;

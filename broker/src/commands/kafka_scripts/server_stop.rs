@@ -1,9 +1,10 @@
 //! `kafka-server-stop`: stops the brokers that run as the current user.
 //!
-//! Kafka's script looks for Java processes with a certain name on their command line. This command looks for processes of
-//! this user that run this binary as a broker, and stops all of them. `--node-id` and `--process-role` select some of
-//! them, by the settings that they were started with. The role must match the entire value of `process.roles`, and is
-//! ignored if a node id is given, as in Kafka's script. `SIGNAL` in the environment selects a signal other than TERM.
+//! Kafka's script looks for Java processes with a certain name on their command line. This command
+//! looks for processes of this user that run this binary as a broker, and stops all of them.
+//! `--node-id` and `--process-role` select some of them, by the settings that they were started
+//! with. The role must match the entire value of `process.roles`, and is ignored if a node id is
+//! given, as in Kafka's script. `SIGNAL` in the environment selects a signal other than TERM.
 
 use std::process::ExitCode;
 
@@ -65,7 +66,8 @@ fn run(args: Vec<String>) -> ExitCode {
     code
 }
 
-/// Returns the signal with this name, with or without `SIG`, or with this number. An empty name means TERM.
+/// Returns the signal with this name, with or without `SIG`, or with this number. An empty name
+/// means TERM.
 fn signal(name: &str) -> Option<Signal> {
     let upper = name.to_ascii_uppercase();
     let bare = match upper.strip_prefix("SIG").unwrap_or(&upper) {
@@ -98,7 +100,8 @@ impl Selection {
         chosen
     }
 
-    /// Returns whether this broker is selected. Returns `false` if its configuration file is missing or invalid.
+    /// Returns whether this broker is selected. Returns `false` if its configuration file is
+    /// missing or invalid.
     fn selects(&self, broker: &Process) -> bool {
         if *self == Self::default() {
             return true;

@@ -62,7 +62,8 @@ impl Api {
         self.send(Method::GET, object, Bytes::new()).await
     }
 
-    /// Applies a JSON merge patch. A patch with `metadata.resourceVersion` fails if the object has changed since that version.
+    /// Applies a JSON merge patch. A patch with `metadata.resourceVersion` fails if the object has
+    /// changed since that version.
     pub(super) async fn patch(&self, object: Object<'_>, patch: &Value) -> Result<(), Failure> {
         self.send(Method::PATCH, object, patch.to_string().into()).await.map(drop)
     }

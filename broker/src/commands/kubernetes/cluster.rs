@@ -1,4 +1,5 @@
-//! The cluster of a Helm release. It is changed only through the commands that an operator would use.
+//! The cluster of a Helm release. It is changed only through the commands that an operator would
+//! use.
 
 use std::io::Write;
 use std::sync::Arc;

@@ -1,7 +1,9 @@
-//! `sapwood kubernetes guard`: decides whether an eviction or the StatefulSet controller may stop a broker's pod.
+//! `sapwood kubernetes guard`: decides whether an eviction or the StatefulSet controller may stop a
+//! broker's pod.
 //!
-//! A broker stays in the ISR for a moment after its stop was allowed, so a second broker could pass the same check. Each permission
-//! is therefore recorded in a Lease, which all guards share, and blocks the other brokers until the cluster has noticed the stop.
+//! A broker stays in the ISR for a moment after its stop was allowed, so a second broker could pass
+//! the same check. Each permission is therefore recorded in a Lease, which all guards share, and
+//! blocks the other brokers until the cluster has noticed the stop.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -17,11 +19,14 @@ use super::api::{Api, Object};
 use super::cluster::{Cluster, has_replicas};
 use super::{node_id, webhook};
 
-/// The time limit for a decision. It is below the webhook's timeout, so that the caller learns the reason.
+/// The time limit for a decision. It is below the webhook's timeout, so that the caller learns the
+/// reason.
 const DECISION_TIMEOUT: Duration = Duration::from_secs(20);
-/// The time within which a pod that was allowed to stop has left the ISR, unless the caller has not stopped it after all.
+/// The time within which a pod that was allowed to stop has left the ISR, unless the caller has not
+/// stopped it after all.
 const LEASE_DURATION: SignedDuration = SignedDuration::from_secs(45);
-/// The one check of `--can-stop` that may fail. The others also apply to a broker that is down, whose controller may still vote.
+/// The one check of `--can-stop` that may fail. The others also apply to a broker that is down,
+/// whose controller may still vote.
 const IS_RUNNING: &str = "the broker is running";
 
 /// The arguments of `sapwood kubernetes guard`.
@@ -72,7 +77,8 @@ impl Guard {
         if !has_started(&pod) {
             return Ok(());
         }
-        // Read the Lease before the cluster, so that the patch fails if another broker was allowed to stop in the meantime.
+        // Read the Lease before the cluster, so that the patch fails if another broker was allowed
+        // to stop in the meantime.
         let lease = api.get(Object::Lease(&self.cluster.name)).await?;
         if let Some(other) = stopping_pod(&api, &lease).await?.filter(|other| *other != name) {
             return Err(unsafe_stop(id, &format!("pod {other} has just been allowed to stop")));

@@ -1,7 +1,9 @@
-//! `sapwood kubernetes`: the commands that the pods of the Helm chart run, because the image has no shell.
+//! `sapwood kubernetes`: the commands that the pods of the Helm chart run, because the image has no
+//! shell.
 //!
-//! A broker's `node.id` is the index of its pod. The StatefulSet and a Lease share one name, and each broker's Service has the name of
-//! its pod. `docs/decisions/kubernetes.md` explains the design.
+//! A broker's `node.id` is the index of its pod. The StatefulSet and a Lease share one name, and
+//! each broker's Service has the name of its pod. `docs/decisions/kubernetes.md` explains the
+//! design.
 
 mod api;
 mod cluster;

@@ -1,4 +1,5 @@
-//! `sapwood kubernetes prepare`: completes a broker's configuration with the facts that are known only once its pod has a node.
+//! `sapwood kubernetes prepare`: completes a broker's configuration with the facts that are known
+//! only once its pod has a node.
 
 use std::fmt::Write;
 use std::fs;
@@ -28,11 +29,12 @@ pub struct Prepare {
     /// Label of the node that becomes broker.rack
     #[arg(long, value_name = "LABEL")]
     rack_label: Option<String>,
-    /// Memory that the pod has requested, of which clients get a quarter unless the template sets client.memory.max.bytes
+    /// Memory that the pod has requested, of which clients get a quarter unless the template sets
+    /// client.memory.max.bytes
     #[arg(long, value_name = "BYTES")]
     memory: Option<u64>,
-    /// Directory with controller.properties and broker.properties, in which %{load-balancer}, %{node-address} and %{node-port} are
-    /// replaced too
+    /// Directory with controller.properties and broker.properties, in which %{load-balancer},
+    /// %{node-address} and %{node-port} are replaced too
     #[arg(long, value_name = "DIR")]
     templates: PathBuf,
     /// File to write

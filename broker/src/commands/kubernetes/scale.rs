@@ -1,6 +1,8 @@
-//! `sapwood kubernetes pre-upgrade` and `post-upgrade`: the hooks that move partitions when the number of brokers changes.
+//! `sapwood kubernetes pre-upgrade` and `post-upgrade`: the hooks that move partitions when the
+//! number of brokers changes.
 //!
-//! Both derive their work from the state of the cluster, so the next upgrade completes the work of an interrupted one.
+//! Both derive their work from the state of the cluster, so the next upgrade completes the work of
+//! an interrupted one.
 
 use std::io;
 
@@ -13,7 +15,8 @@ use super::POLL_INTERVAL;
 use super::api::{Api, Object};
 use super::cluster::{Cluster, has_replicas};
 
-/// The annotation of the StatefulSet with the values that all nodes must agree on, and that a rolling update therefore cannot change.
+/// The annotation of the StatefulSet with the values that all nodes must agree on, and that a
+/// rolling update therefore cannot change.
 const FIXED: &str = "sapwood/fixed-values";
 /// The annotation of the Lease with the number of brokers at the end of the last upgrade.
 const BROKERS: &str = "sapwood/brokers";
@@ -126,7 +129,8 @@ impl PostUpgrade {
     }
 }
 
-/// Returns the reason why a pod cannot run, if Kubernetes gives one. Fails if its broker has refused the configuration of this revision.
+/// Returns the reason why a pod cannot run, if Kubernetes gives one. Fails if its broker has
+/// refused the configuration of this revision.
 fn obstacle(pod: &Value, revision: &Value) -> Result<Option<String>, Failure> {
     let list = |name: &str| pod["status"][name].as_array().into_iter().flatten();
     let name = pod["metadata"]["name"].as_str().unwrap_or_default();

@@ -26,7 +26,8 @@ use tokio::time::timeout;
 use tokio_rustls::TlsAcceptor;
 
 const CONNECTIONS_MAX: usize = 512;
-/// The time for the handshake, and for the head of the request. Anyone can connect, so idle connections must not last.
+/// The time for the handshake, and for the head of the request. Anyone can connect, so idle
+/// connections must not last.
 const HEAD_TIMEOUT: Duration = Duration::from_secs(3);
 /// The maximum size of a review, which contains at most two objects.
 const REVIEW_BYTES_MAX: usize = 3 << 20;
@@ -35,7 +36,8 @@ const CONNECTION_TIMEOUT: Duration = Duration::from_secs(30);
 
 type AnyError = Box<dyn Error + Send + Sync>;
 
-/// Passes the request of each AdmissionReview to `review`, which returns the reason if it refuses the request.
+/// Passes the request of each AdmissionReview to `review`, which returns the reason if it refuses
+/// the request.
 pub(super) async fn serve(
     port: u16,
     tls_dir: &Path,
@@ -49,7 +51,8 @@ pub(super) async fn serve(
     stream::poll_fn(|context| listener.poll_accept(context).map(Some))
         .for_each_concurrent(CONNECTIONS_MAX, |accepted| async move {
             if let Ok((stream, _)) = accepted {
-                // The API server reports a failed call to its own client, and the kubelet's probes close without a handshake.
+                // The API server reports a failed call to its own client, and the kubelet's probes
+                // close without a handshake.
                 let _ = timeout(CONNECTION_TIMEOUT, respond(stream, tls_dir, review)).await;
             }
         })
@@ -76,7 +79,8 @@ async fn respond(
         let mut response = json!({"uid": request["uid"], "allowed": true});
         if let Err(reason) = review(&request).await {
             response["allowed"] = false.into();
-            // With this code, `kubectl drain` and autoscalers try again, as they do for a PodDisruptionBudget.
+            // With this code, `kubectl drain` and autoscalers try again, as they do for a
+            // PodDisruptionBudget.
             let code = StatusCode::TOO_MANY_REQUESTS.as_u16();
             response["status"] =
                 json!({"code": code, "reason": "TooManyRequests", "message": reason});

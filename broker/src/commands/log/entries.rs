@@ -11,7 +11,8 @@ use storage::segment::sparse::Entry;
 pub(super) struct Entries<E> {
     /// The entries, up to the zeros at the end of an index that was not closed.
     pub(super) entries: Vec<E>,
-    /// The zero-based number of the first invalid entry, if there is one. The entries after it are not read.
+    /// The zero-based number of the first invalid entry, if there is one. The entries after it are
+    /// not read.
     pub(super) first_invalid: Option<usize>,
     /// The number of bytes after the last complete entry.
     pub(super) rest: usize,

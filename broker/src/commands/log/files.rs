@@ -94,7 +94,8 @@ pub(super) fn has_journal(log_dir: &Path) -> bool {
     Identity::parse(&identity).is_ok_and(|identity| identity.journal_salt.is_some())
 }
 
-/// Warns once if a path lies in a log dir whose journal has not been replayed since a crash. Only a broker may replay it.
+/// Warns once if a path lies in a log dir whose journal has not been replayed since a crash. Only a
+/// broker may replay it.
 pub(super) fn warn_of_journal(paths: &[PathBuf]) {
     let has_crashed = |dir: &&Path| {
         let is_unlocked = |lock: std::fs::File| lock.try_lock_shared().is_ok();

@@ -1,4 +1,5 @@
-//! `sapwood log`: inspects partitions on disk. It never writes anything, so a broker may be running.
+//! `sapwood log`: inspects partitions on disk. It never writes anything, so a broker may be
+//! running.
 //!
 //! ```text
 //!   Entries   the entries of an index file

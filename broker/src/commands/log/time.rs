@@ -3,7 +3,8 @@
 use protocol::batch::{BatchHeader, TimestampType};
 use protocol::ids::TimestampMs;
 
-/// Formats a timestamp in UTC. Returns `-` for a missing timestamp, and the number of milliseconds for one that is out of range.
+/// Formats a timestamp in UTC. Returns `-` for a missing timestamp, and the number of milliseconds
+/// for one that is out of range.
 pub(super) fn utc(at: TimestampMs) -> String {
     if at == TimestampMs::NONE {
         return "-".into();

@@ -11,7 +11,8 @@ use rcgen::{
 use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject;
 
-/// The validity period of certificates. Nothing renews them by itself, and nothing works once they have expired.
+/// The validity period of certificates. Nothing renews them by itself, and nothing works once they
+/// have expired.
 const YEARS: i32 = 10;
 
 /// The name of every authority that this command creates.
@@ -26,8 +27,9 @@ pub(super) struct Authority {
 }
 
 impl Authority {
-    /// Creates an authority with a new key, or with an existing key in PEM format. The name is always the same, so the
-    /// existing CA certificate also verifies the certificates that this authority signs.
+    /// Creates an authority with a new key, or with an existing key in PEM format. The name is
+    /// always the same, so the existing CA certificate also verifies the certificates that this
+    /// authority signs.
     pub(super) fn new(key: Option<&str>) -> Result<Self, Error> {
         let mut params = params(NAME, &[])?;
         params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
@@ -48,7 +50,8 @@ impl Authority {
         self.issuer.key().serialize_pem()
     }
 
-    /// Returns a key and its certificate for a broker, as PEM. The certificate is also valid for `localhost`, for local tools.
+    /// Returns a key and its certificate for a broker, as PEM. The certificate is also valid for
+    /// `localhost`, for local tools.
     pub(super) fn sign(&self, host: &str) -> Result<String, Error> {
         let mut params = params(host, &[host, "localhost", "127.0.0.1"])?;
         params.use_authority_key_identifier_extension = true;
@@ -70,7 +73,8 @@ impl Authority {
         client::tls::ends(&[self.certificate_in(trusted)?])
     }
 
-    /// Returns these certificates without those of our other authorities. Those that the operator has added stay.
+    /// Returns these certificates without those of our other authorities. Those that the operator
+    /// has added stay.
     pub(super) fn without_predecessors(&self, trusted: &str) -> String {
         let is_predecessor = |section: &str| is_ours(section) && !self.is_in(section);
         let kept = trusted.split_inclusive(PEM_END).filter(|section| !is_predecessor(section));
@@ -83,7 +87,8 @@ impl Authority {
     }
 }
 
-/// Returns whether the first certificate in this PEM text is from an authority that this command has created.
+/// Returns whether the first certificate in this PEM text is from an authority that this command
+/// has created.
 pub(super) fn is_ours(pem: &str) -> bool {
     CertificateDer::from_pem_slice(pem.as_bytes()).is_ok_and(|it| contains(&it, NAME.as_bytes()))
 }

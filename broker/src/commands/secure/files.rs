@@ -29,7 +29,8 @@ pub(super) struct Files {
 }
 
 impl Files {
-    /// Opens the directory, or creates it. `group` is a name or a number; for root, the default is the group of the service.
+    /// Opens the directory, or creates it. `group` is a name or a number; for root, the default is
+    /// the group of the service.
     pub(super) fn open(dir: &Path, group: Option<&str>) -> Result<Self, Failure> {
         let unknown = |name| Failure::usage(format!("group {name:?} not found in /etc/group"));
         let group = match group {
@@ -73,8 +74,8 @@ impl Files {
         })
     }
 
-    /// Writes a file, which may exist. In that case it keeps its owner and permissions. A broker never sees half of it.
-    /// A symbolic link stays, and its target is replaced.
+    /// Writes a file, which may exist. In that case it keeps its owner and permissions. A broker
+    /// never sees half of it. A symbolic link stays, and its target is replaced.
     pub(super) fn replace(&self, name: &str, text: &str, readers: Readers) -> Result<(), Failure> {
         let path = self.dir.join(name);
         let path = fs::canonicalize(&path).unwrap_or(path);

@@ -57,7 +57,8 @@ const COPY_CERTIFICATES: &str = "\
 Copy each HOST.pem over the file on its host, with the same owner and mode.
 The broker loads it within seconds, without a restart.";
 
-/// Returns the instructions after new certificates. `ends` is the expiry of their authority, as the time since 1970.
+/// Returns the instructions after new certificates. `ends` is the expiry of their authority, as the
+/// time since 1970.
 pub(super) fn for_renewal(dir: &Path, hosts: &[String], ends: Option<Duration>) -> String {
     let ends = ends.and_then(|ends| Timestamp::from_second(ends.as_secs().try_into().ok()?).ok());
     let ends = ends.map_or_else(String::new, |ends| {

@@ -96,7 +96,8 @@ impl<'a> ClusterSettings<'a> {
         )
     }
 
-    /// Returns the lines with the roles and addresses of a node. Nodes that were added later are only brokers.
+    /// Returns the lines with the roles and addresses of a node. Nodes that were added later are
+    /// only brokers.
     fn network(&self, host: &str, node: usize) -> String {
         let port = self.port;
         let controllers = self.port + 1;
@@ -116,7 +117,8 @@ impl<'a> ClusterSettings<'a> {
             listeners(all),
             listeners(&in_url(host))
         );
-        // Omit the list of voters for a single controller, so that it does not have to resolve its own host name.
+        // Omit the list of voters for a single controller, so that it does not have to resolve its
+        // own host name.
         if self.hosts.len() > 1 || !is_controller {
             let voter =
                 |(id, host): (usize, &String)| format!("{id}@{}:{controllers}", in_url(host));
@@ -151,7 +153,8 @@ impl<'a> ClusterSettings<'a> {
         )
     }
 
-    /// Returns example settings for clients in various languages. They use a sample user, which the administrator must create.
+    /// Returns example settings for clients in various languages. They use a sample user, which the
+    /// administrator must create.
     pub(super) fn clients(&self) -> String {
         let at = self.bootstrap();
         let mut text = String::from(
@@ -207,7 +210,8 @@ impl<'a> ClusterSettings<'a> {
     }
 }
 
-/// Formats a host for use in `host:port`. An IPv6 address needs brackets, because it contains colons.
+/// Formats a host for use in `host:port`. An IPv6 address needs brackets, because it contains
+/// colons.
 fn in_url(host: &str) -> String {
     if host.contains(':') { format!("[{host}]") } else { host.to_owned() }
 }

@@ -1,4 +1,5 @@
-//! `sapwood server secure`: creates everything that a broker needs to run securely outside a private network.
+//! `sapwood server secure`: creates everything that a broker needs to run securely outside a
+//! private network.
 
 mod authority;
 mod files;
@@ -28,20 +29,24 @@ const ADMIN: &str = "admin.properties";
 /// The subdirectory with the files for Prometheus and Grafana.
 const MONITORING: &str = "monitoring";
 
-/// Create a certificate authority, a certificate for each broker, a first administrator, and a matching configuration
+/// Create a certificate authority, a certificate for each broker, a first administrator, and a
+/// matching configuration
 ///
-/// Brokers with this configuration require a password and TLS, and authorize clients by access control lists. The
-/// directory contains a configuration file HOST.properties for each broker, admin.properties for the administrator's
-/// tools, clients.md with settings for clients in other languages, and monitoring/ with the files for Prometheus and
-/// Grafana. With three or more hosts, topics have three replicas, of which two must be in sync.
+/// Brokers with this configuration require a password and TLS, and authorize clients by access
+/// control lists. The directory contains a configuration file HOST.properties for each broker,
+/// admin.properties for the administrator's tools, clients.md with settings for clients in other
+/// languages, and monitoring/ with the files for Prometheus and Grafana. With three or more hosts,
+/// topics have three replicas, of which two must be in sync.
 ///
-/// To add a broker later, run the command again with the same directory and the new host. It reuses the authority, the
-/// passwords, the ports and the brokers' directory. Only --renew and --replace-authority replace existing files.
+/// To add a broker later, run the command again with the same directory and the new host. It reuses
+/// the authority, the passwords, the ports and the brokers' directory. Only --renew and
+/// --replace-authority replace existing files.
 #[derive(Debug, Args)]
 pub struct Secure {
     /// The directory, which is created if it does not exist
     dir: PathBuf,
-    /// The host name at which clients reach a broker; may be repeated, once for each broker [default: localhost]
+    /// The host name at which clients reach a broker; may be repeated, once for each broker
+    /// [default: localhost]
     #[arg(long = "host", value_name = "HOST")]
     hosts: Vec<String>,
     /// The port for clients; controllers use the next one
@@ -50,16 +55,20 @@ pub struct Secure {
     /// The HTTPS port for the console, the metrics and the health checks
     #[arg(long, value_name = "PORT", default_value_t = HTTP_PORT, value_parser = clap::value_parser!(u16).range(1..))]
     http_port: u16,
-    /// The directory on the brokers' hosts to which you will copy their files, such as /etc/sapwood [default: DIR]
+    /// The directory on the brokers' hosts to which you will copy their files, such as /etc/sapwood
+    /// [default: DIR]
     #[arg(long, value_name = "PATH", value_parser = absolute_path)]
     broker_dir: Option<PathBuf>,
-    /// The group, by name or number, that may read the files of the brokers [default: sapwood, if it exists and you are root]
+    /// The group, by name or number, that may read the files of the brokers [default: sapwood, if
+    /// it exists and you are root]
     #[arg(long, value_name = "GROUP")]
     group: Option<String>,
-    /// Give every broker in DIR, or those of --host, a new key and certificate; running brokers load them without a restart
+    /// Give every broker in DIR, or those of --host, a new key and certificate; running brokers
+    /// load them without a restart
     #[arg(long, conflicts_with_all = ["port", "http_port", "broker_dir"])]
     renew: bool,
-    /// Replace the certificate authority without an outage, in three steps; each prints what to do before the next
+    /// Replace the certificate authority without an outage, in three steps; each prints what to do
+    /// before the next
     #[arg(long, value_name = "STEP", conflicts_with_all = ["renew", "hosts", "port", "http_port", "broker_dir"])]
     replace_authority: Option<Step>,
 }

@@ -1,7 +1,8 @@
 //! The renewal of a cluster's certificates, and the replacement of its authority.
 //!
-//! Brokers reload their files, so nothing restarts. A replacement takes three steps, and the files of each step work with those of the
-//! steps beside it, so they can reach the machines in any order:
+//! Brokers reload their files, so nothing restarts. A replacement takes three steps, and the files
+//! of each step work with those of the steps beside it, so they can reach the machines in any
+//! order:
 //!
 //! | after the step | `ca.pem` trusts | the brokers' certificates are from | the new key is |
 //! |---|---|---|---|
@@ -33,7 +34,8 @@ pub(super) enum Step {
     Retire,
 }
 
-/// Replaces the key and the certificate of these hosts, or of all if there are none. Returns the instructions.
+/// Replaces the key and the certificate of these hosts, or of all if there are none. Returns the
+/// instructions.
 pub(super) fn renew(files: &Files, chosen: &[String]) -> Result<String, Failure> {
     let all = hosts(files)?;
     if let Some(host) = chosen.iter().find(|host| !all.contains(host)) {
@@ -96,7 +98,8 @@ fn retire(files: &Files) -> Result<(), Failure> {
     trust(files, &authority.without_predecessors(&trusted))
 }
 
-/// Returns the authority with this key file, and the text of `ca.pem`. Fails if clients would reject its certificates.
+/// Returns the authority with this key file, and the text of `ca.pem`. Fails if clients would
+/// reject its certificates.
 fn trusted_authority(files: &Files, key: &str) -> Result<(Authority, String), Failure> {
     let authority = files.authority(key)?;
     let trusted = files.read("ca.pem")?;
@@ -117,7 +120,8 @@ fn sign(files: &Files, authority: &Authority, hosts: &[String]) -> Result<(), Fa
     Ok(())
 }
 
-/// Fails if this file exists, and the operator has obtained it elsewhere. Its key may have no other copy.
+/// Fails if this file exists, and the operator has obtained it elsewhere. Its key may have no other
+/// copy.
 fn check_issuer(files: &Files, name: &str) -> Result<(), Failure> {
     if files.dir.join(name).symlink_metadata().is_err() || is_ours(&files.read(name)?) {
         return Ok(());
@@ -136,7 +140,8 @@ fn trust(files: &Files, certificates: &str) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Returns the hosts of the brokers, in order: each `HOST.properties` of a node whose certificate is `HOST.pem`.
+/// Returns the hosts of the brokers, in order: each `HOST.properties` of a node whose certificate
+/// is `HOST.pem`.
 fn hosts(files: &Files) -> Result<Vec<String>, Failure> {
     let nodes = files.properties().into_iter().filter(|file| file.get("node.id").is_some());
     let hosts = nodes.filter_map(|node| {

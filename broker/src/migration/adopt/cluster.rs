@@ -1,4 +1,5 @@
-//! The checks of the cluster as Kafka's metadata describes it: its quorum, this node's log dirs, and features that Sapwood lacks.
+//! The checks of the cluster as Kafka's metadata describes it: its quorum, this node's log dirs,
+//! and features that Sapwood lacks.
 
 use std::path::Path;
 
@@ -16,8 +17,8 @@ use crate::migration::kraft::KafkaMetadata;
 
 /// Returns Kafka's voters. `log` is the directory of its metadata log.
 ///
-/// The log lists the voters of a dynamic quorum (KIP-853), and `quorum-state` those of a static one. The configuration comes last, because
-/// it may have been edited since Kafka ran.
+/// The log lists the voters of a dynamic quorum (KIP-853), and `quorum-state` those of a static
+/// one. The configuration comes last, because it may have been edited since Kafka ran.
 pub(super) fn voters(config: &BrokerConfig, kafka: &KafkaMetadata, log: &Path) -> Vec<NodeId> {
     if !kafka.voters.is_empty() {
         return kafka.voters.keys().copied().collect();
@@ -71,7 +72,8 @@ pub(super) fn check(
     problems
 }
 
-/// Returns the record that disables share groups, if the topic for their state exists with settings under which it would lose records.
+/// Returns the record that disables share groups, if the topic for their state exists with settings
+/// under which it would lose records.
 pub(super) fn disable_share_groups(image: &Image, problems: &mut Vec<Problem>) -> Option<Record> {
     has_foreign_state_topic(image).then(|| {
         let problem = Problem::error(
@@ -84,7 +86,8 @@ pub(super) fn disable_share_groups(image: &Image, problems: &mut Vec<Problem>) -
     })
 }
 
-/// Returns a problem for each log dir that the broker has registered, unless it is present or declared lost.
+/// Returns a problem for each log dir that the broker has registered, unless it is present or
+/// declared lost.
 fn missing_dirs(config: &BrokerConfig, image: &Image, dirs: &Dirs) -> Vec<Problem> {
     let present: Vec<DirectoryId> =
         dirs.logs.iter().filter_map(|dir| dir.identity.directory_id).collect();

@@ -1,4 +1,5 @@
-//! The directories of the Kafka node, and the checks of their identities, owners, locks and free space.
+//! The directories of the Kafka node, and the checks of their identities, owners, locks and free
+//! space.
 
 use std::fs;
 use std::io;
@@ -17,7 +18,8 @@ use storage::dir::{
 use storage::disk::{AnyDisk, AnyFile, Disk, DiskFile, OpenMode};
 use uuid::Uuid;
 
-/// The free space that the metadata log needs at its first start, even if `storage.min.free.bytes` is lower.
+/// The free space that the metadata log needs at its first start, even if `storage.min.free.bytes`
+/// is lower.
 const FREE_BYTES_MIN: u64 = 32 << 20;
 
 /// The directories of the Kafka node that is being adopted.
@@ -173,7 +175,8 @@ fn in_use(path: &Path, why: String) -> Problem {
     Problem::error(format!("{} is in use", path.display()), why, "Stop all nodes of the cluster")
 }
 
-/// Returns the ids of the processes that have opened this file, or a file in this directory, as far as this user can see them.
+/// Returns the ids of the processes that have opened this file, or a file in this directory, as far
+/// as this user can see them.
 fn holders(path: &Path) -> Vec<u32> {
     let (Ok(path), Ok(processes)) = (path.canonicalize(), fs::read_dir("/proc")) else {
         return Vec::new();
@@ -208,8 +211,9 @@ fn check_owner(path: &Path) -> Option<Problem> {
 
 /// Returns a file of another user, with that user's id. Looks `depth` levels below `path`.
 ///
-/// A file that this user can write through its group passes, as on a Kubernetes volume. Root gets no such exception: it can write all
-/// files, but the owner could not write the files that root creates.
+/// A file that this user can write through its group passes, as on a Kubernetes volume. Root gets
+/// no such exception: it can write all files, but the owner could not write the files that root
+/// creates.
 fn foreign_file(path: &Path, depth: u8) -> Option<(PathBuf, u32)> {
     let me = geteuid();
     let info = fs::metadata(path).ok()?;

@@ -1,8 +1,10 @@
-//! `sapwood server adopt`: takes over the data directories of a stopped Apache Kafka node, in place.
+//! `sapwood server adopt`: takes over the data directories of a stopped Apache Kafka node, in
+//! place.
 //!
-//! The command first runs every check, and collects the findings as [`Problem`]s: an error refuses the adoption, a warning needs `--yes`,
-//! and a note describes a change. Only then does it write ([`storage::dir::adopt`]). The next start founds or joins the cluster with the
-//! [`Adopted`] metadata.
+//! The command first runs every check, and collects the findings as [`Problem`]s: an error refuses
+//! the adoption, a warning needs `--yes`, and a note describes a change. Only then does it write
+//! ([`storage::dir::adopt`]). The next start founds or joins the cluster with the [`Adopted`]
+//! metadata.
 
 mod cluster;
 mod dirs;
@@ -30,8 +32,9 @@ use crate::process::start::StartArguments;
 
 /// Take over the data directories of a stopped Apache Kafka node, without copying them
 ///
-/// Supports Kafka 3.3 to 4.4 in KRaft mode. Stop all nodes of the cluster, and run this command on each one, with Kafka's
-/// server.properties and as the user that owns the files. Then start each node with `sapwood server start` and the same file.
+/// Supports Kafka 3.3 to 4.4 in KRaft mode. Stop all nodes of the cluster, and run this command on
+/// each one, with Kafka's server.properties and as the user that owns the files. Then start each
+/// node with `sapwood server start` and the same file.
 ///
 /// Nothing is changed until all checks have passed. If the command is interrupted, run it again.
 #[derive(Debug, clap::Args)]

@@ -1,6 +1,7 @@
 //! The replicas in the node's log dirs, compared with Kafka's metadata.
 //!
-//! Apart from `__consumer_offsets`, only the first batch header and the last time index entry of each segment are read, so that the downtime does not grow with the data.
+//! Apart from `__consumer_offsets`, only the first batch header and the last time index entry of
+//! each segment are read, so that the downtime does not grow with the data.
 
 use std::collections::BTreeSet;
 use std::fmt::Display;
@@ -34,7 +35,8 @@ pub(super) struct Replicas {
     pub(super) bytes: u64,
     /// The number of groups in them.
     pub(super) groups: usize,
-    /// The size of the segments that recovery reads. `None` if every dir with partitions was closed cleanly.
+    /// The size of the segments that recovery reads. `None` if every dir with partitions was closed
+    /// cleanly.
     pub(super) recovery_bytes: Option<u64>,
     old_formats: BTreeSet<TopicName>,
     /// All partitions on the disks, including unassigned ones.
@@ -56,7 +58,8 @@ impl Replicas {
         for dir in &dirs.logs {
             replicas.scan_dir(dir, image, me)?;
         }
-        // A running broker finishes its compactions, and writes the clean shutdown marker when it stops.
+        // A running broker finishes its compactions, and writes the clean shutdown marker when it
+        // stops.
         if dirs.is_in_use {
             replicas.recovery_bytes = None;
             replicas.unfinished_swaps.clear();
@@ -169,7 +172,8 @@ impl Replicas {
         unclean.into_iter().map(|one| one.with_severity(Severity::Warning))
     }
 
-    /// Checks that each partition has a replica that may lead it. The other nodes check their own disks.
+    /// Checks that each partition has a replica that may lead it. The other nodes check their own
+    /// disks.
     fn check_in_sync(&self, image: &Image, me: NodeId) -> impl Iterator<Item = Problem> {
         let mut lost = Vec::new();
         let mut missing = Vec::new();
@@ -215,7 +219,8 @@ impl Replicas {
     }
 }
 
-/// Returns whether the directory at `path` is a replica that the metadata assigns to node `me`, and not one of a deleted topic.
+/// Returns whether the directory at `path` is a replica that the metadata assigns to node `me`, and
+/// not one of a deleted topic.
 fn is_assigned(image: &Image, me: NodeId, id: &TopicPartition, path: &Path) -> bool {
     let Some(topic) = image.topic(&id.topic) else { return false };
     let stored = partition_metadata::read(&AnyDisk::OS, path).ok().flatten();

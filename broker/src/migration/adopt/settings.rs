@@ -1,4 +1,5 @@
-//! The checks of the configuration: the node's own file, and the values that Kafka's metadata stores for topics, brokers and groups.
+//! The checks of the configuration: the node's own file, and the values that Kafka's metadata
+//! stores for topics, brokers and groups.
 
 use std::sync::Arc;
 
@@ -22,7 +23,8 @@ const PLUG_INS: [(&str, &str); 3] = [
     ),
 ];
 
-/// Returns the problems that `check-config` finds in the node's configuration. A plug-in is at least a warning.
+/// Returns the problems that `check-config` finds in the node's configuration. A plug-in is at
+/// least a warning.
 pub(super) fn check_static(report: &Report) -> Vec<Problem> {
     let with_replacement = |problem: &Problem| {
         let key = problem.what.split(['=', ' ']).next();
@@ -38,7 +40,8 @@ pub(super) fn check_static(report: &Report) -> Vec<Problem> {
     report.problems.iter().map(with_replacement).collect()
 }
 
-/// Checks the values in the metadata, and returns the records that remove those that are not adopted.
+/// Checks the values in the metadata, and returns the records that remove those that are not
+/// adopted.
 pub(super) fn check_dynamic(
     image: &Image,
     local_only: &[String],
@@ -65,7 +68,8 @@ pub(super) fn check_dynamic(
     removals
 }
 
-/// Returns the reason why a value is not adopted, if there is one. The text omits the value, which may be a secret.
+/// Returns the reason why a value is not adopted, if there is one. The text omits the value, which
+/// may be a secret.
 fn check_value(
     resource: &ConfigResource,
     key: &str,

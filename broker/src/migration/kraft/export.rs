@@ -1,10 +1,11 @@
 //! Converts an image to the records of a snapshot that Apache Kafka can start from.
 //!
-//! The result has nothing that is specific to a node, because Kafka sends the snapshot of its leader to the others. It has no brokers and
-//! no leaders: all nodes register again, and Kafka elects the leaders from the ISR.
+//! The result has nothing that is specific to a node, because Kafka sends the snapshot of its
+//! leader to the others. It has no brokers and no leaders: all nodes register again, and Kafka
+//! elects the leaders from the ISR.
 //!
-//! Eligible leader replicas stay disabled. With them, Kafka would treat each broker that it does not know yet as crashed, and
-//! remove it from every ISR.
+//! Eligible leader replicas stay disabled. With them, Kafka would treat each broker that it does
+//! not know yet as crashed, and remove it from every ISR.
 
 use std::collections::BTreeSet;
 
@@ -25,7 +26,8 @@ use uuid::Uuid;
 use super::releases::{FEATURES, Release};
 use super::topics::UNASSIGNED;
 
-/// The oldest release that a snapshot can be written for. It is the first that has both users and delegation tokens.
+/// The oldest release that a snapshot can be written for. It is the first that has both users and
+/// delegation tokens.
 pub const OLDEST_TARGET: &str = "3.6";
 /// The level of `metadata.version` of that release: 3.6-IV2.
 const OLDEST_LEVEL: i16 = 14;
@@ -40,8 +42,9 @@ const TWO_PHASE_COMMIT_LEVEL: i16 = 26;
 /// The first level with address ranges in ACLs (KIP-1276): 4.4-IV1.
 const ADDRESS_RANGE_LEVEL: i16 = 32;
 
-/// The topic keys that are newer than [`OLDEST_TARGET`], and the group keys for dead letters, each with the first level whose release has
-/// it. Kafka rejects every change to a configuration that has an unknown key.
+/// The topic keys that are newer than [`OLDEST_TARGET`], and the group keys for dead letters, each
+/// with the first level whose release has it. Kafka rejects every change to a configuration that
+/// has an unknown key.
 const NEWER_KEYS: [(&str, i16); 7] = [
     ("compression.gzip.level", 20),
     ("compression.lz4.level", 20),
@@ -118,7 +121,8 @@ pub enum ExportError {
     /// The cluster has links.
     #[error("the cluster has links. Start it, and end them with `sapwood link finish`")]
     Links,
-    /// An ACL has a range of addresses, which the release would never match. It could then allow what the ACL denies.
+    /// An ACL has a range of addresses, which the release would never match. It could then allow
+    /// what the ACL denies.
     #[error(
         "an ACL of {principal} has the address range {host}, which needs Kafka 4.4. Replace it with single addresses, or use Kafka 4.4"
     )]
@@ -199,7 +203,8 @@ impl Export {
                 self.warnings.insert(UPLOADS_END);
                 None
             }
-            // The cluster id is in `meta.properties`, the features come first, and brokers register again.
+            // The cluster id is in `meta.properties`, the features come first, and brokers register
+            // again.
             Record::Cluster(_)
             | Record::Feature(_)
             | Record::Broker(_)

@@ -12,9 +12,10 @@ use super::releases;
 /// The metadata of a Kafka cluster, as one of its nodes has stored it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct KafkaMetadata {
-    /// The cluster in its stopped state: all brokers are fenced and no partition has a leader, so the first election raises each leader
-    /// epoch. The features are at Sapwood's highest levels, and the configuration is not validated. The cluster id is unset, because Kafka
-    /// stores it only in `meta.properties`.
+    /// The cluster in its stopped state: all brokers are fenced and no partition has a leader, so
+    /// the first election raises each leader epoch. The features are at Sapwood's highest levels,
+    /// and the configuration is not validated. The cluster id is unset, because Kafka stores it
+    /// only in `meta.properties`.
     pub image: Image,
     /// The levels that Kafka had finalized. They include a supported level of `metadata.version`.
     pub features: BTreeMap<String, i16>,

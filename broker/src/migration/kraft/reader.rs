@@ -1,4 +1,5 @@
-//! Reads Kafka's metadata directory: the newest complete snapshot, then the log from its end on. Nothing is written.
+//! Reads Kafka's metadata directory: the newest complete snapshot, then the log from its end on.
+//! Nothing is written.
 
 use std::path::Path;
 
@@ -40,7 +41,8 @@ pub fn read_dir(disk: &AnyDisk, dir: &Path) -> Result<KafkaMetadata, ReadError> 
     Ok(KafkaMetadata { snapshot, end, ..metadata })
 }
 
-/// Reads a single snapshot. The positions in the result are not set, because only the name of the file has them.
+/// Reads a single snapshot. The positions in the result are not set, because only the name of the
+/// file has them.
 pub fn read_snapshot(bytes: Bytes) -> Result<KafkaMetadata, Problem> {
     replay_snapshot(&snapshot_batches(bytes)?)?.finish()
 }
@@ -57,7 +59,8 @@ fn newest_snapshot(
             Err(Problem::NoFooter) => continue,
             Err(problem) => return Err(failed(&path, problem)),
         };
-        // `kafka-storage.sh format` writes the snapshot at offset 0. Its metadata counts only once a leader has appended it to the log.
+        // `kafka-storage.sh format` writes the snapshot at offset 0. Its metadata counts only once
+        // a leader has appended it to the log.
         let is_initial = position.offset == Offset::ZERO;
         batches.retain(|batch| !is_initial || batch.header().is_control());
         let replay = replay_snapshot(&batches).map_err(|problem| failed(&path, problem))?;
@@ -109,7 +112,8 @@ fn replay_segment(
         let last = header.checked_last_offset().and_then(|last| last.get().checked_add(1));
         let overflow = || Problem::Inconsistent("a batch has an invalid offset".into());
         let offset = Offset(last.ok_or_else(overflow)?);
-        // An older epoch belongs to a diverged log: the node stopped after it had fetched a snapshot, and before it dropped that log.
+        // An older epoch belongs to a diverged log: the node stopped after it had fetched a
+        // snapshot, and before it dropped that log.
         if offset <= end.offset || epoch < end.epoch {
             continue;
         }
@@ -122,7 +126,8 @@ fn replay_segment(
     Ok(())
 }
 
-/// Takes the batch at the front of `bytes`, if its checksum matches. Leaves `bytes` unchanged on failure.
+/// Takes the batch at the front of `bytes`, if its checksum matches. Leaves `bytes` unchanged on
+/// failure.
 fn take_intact(bytes: &mut Bytes) -> Result<RecordBatch, BatchError> {
     let mut rest = bytes.clone();
     let batch = RecordBatch::take(&mut rest)?;

@@ -20,13 +20,15 @@ use super::releases;
 use super::security::Security;
 use super::topics::Topics;
 
-/// The states of a migration from ZooKeeper in which KRaft has all metadata: none, and post-migration.
+/// The states of a migration from ZooKeeper in which KRaft has all metadata: none, and
+/// post-migration.
 const NOT_MIGRATING: [i8; 2] = [0, 3];
 
 /// The state after the records so far.
 #[derive(Default)]
 pub(super) struct Replay {
-    /// The records of the open transaction (KIP-868). They are dropped unless its end record follows.
+    /// The records of the open transaction (KIP-868). They are dropped unless its end record
+    /// follows.
     transaction: Option<Vec<(Offset, MetadataRecord)>>,
     features: BTreeMap<String, i16>,
     brokers: BTreeMap<i32, BrokerRecord>,

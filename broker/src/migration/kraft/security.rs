@@ -1,6 +1,7 @@
 //! Kafka's users, access control lists, quotas and delegation tokens while its log is replayed.
 //!
-//! Entries and quotas are converted at the end, so an unsupported one that Kafka has since deleted does not cause an error.
+//! Entries and quotas are converted at the end, so an unsupported one that Kafka has since deleted
+//! does not cause an error.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -111,7 +111,8 @@ fn the_directory_of_a_real_kafka_is_read() {
     assert_eq!(image.producer_ids().next, ProducerId(1000));
 }
 
-/// Returns the name and content of each file that this release of Kafka has written. `testdata/README.md` lists the operations.
+/// Returns the name and content of each file that this release of Kafka has written.
+/// `testdata/README.md` lists the operations.
 fn files_of(release: &str) -> Vec<(String, Vec<u8>)> {
     let dir =
         format!("{}/src/migration/kraft/testdata/kafka-{release}", env!("CARGO_MANIFEST_DIR"));

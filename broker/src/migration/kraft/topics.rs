@@ -1,7 +1,7 @@
 //! Kafka's topics and partitions while its log is replayed.
 //!
-//! Kafka writes the partitions of a topic in any order, and its change records imply the epochs. An image allows neither, so partitions
-//! stay in Kafka's form until the end.
+//! Kafka writes the partitions of a topic in any order, and its change records imply the epochs. An
+//! image allows neither, so partitions stay in Kafka's form until the end.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

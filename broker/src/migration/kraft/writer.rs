@@ -1,4 +1,5 @@
-//! Writes a snapshot in Kafka's format (KIP-630): a header, the voters of a dynamic quorum, the metadata records, and a footer.
+//! Writes a snapshot in Kafka's format (KIP-630): a header, the voters of a dynamic quorum, the
+//! metadata records, and a footer.
 
 use engine::metadata::Endpoint;
 use protocol::batch::{BatchBuilder, BatchOptions};
@@ -14,7 +15,8 @@ const BATCH_BYTES: usize = 1 << 20;
 /// The level of `kraft.version` at which the log names the voters (KIP-853).
 const DYNAMIC_QUORUM: i16 = 1;
 
-/// The first level of `metadata.version` at which partitions name their log dirs (KIP-858): 3.7-IV2.
+/// The first level of `metadata.version` at which partitions name their log dirs (KIP-858):
+/// 3.7-IV2.
 const DIRECTORIES_LEVEL: i16 = 17;
 
 /// The time of all records. It is fixed, so that nodes with the same metadata write the same file.
@@ -65,7 +67,8 @@ impl BatchFile {
         Self { bytes: Vec::new(), next: base, epoch: LeaderEpoch(epoch) }
     }
 
-    /// Appends metadata records for this level of `metadata.version`, in as many batches as they need.
+    /// Appends metadata records for this level of `metadata.version`, in as many batches as they
+    /// need.
     pub(super) fn data(&mut self, records: &[MetadataRecord], level: i16) {
         let mut batch = self.builder(false);
         for record in records {

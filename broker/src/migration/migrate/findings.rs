@@ -147,7 +147,8 @@ fn link(source: &Source) -> Vec<Finding> {
     findings
 }
 
-/// Returns the broker settings that topics rely on. A link does not copy the settings of brokers, so the new cluster's defaults differ.
+/// Returns the broker settings that topics rely on. A link does not copy the settings of brokers,
+/// so the new cluster's defaults differ.
 fn inherited_settings(source: &Source) -> Vec<Finding> {
     let findings = source.inherited.iter().filter_map(|((key, value), names)| {
         let (broker_key, _) = differing_default(key, value)?;
@@ -158,7 +159,8 @@ fn inherited_settings(source: &Source) -> Vec<Finding> {
     findings.collect()
 }
 
-/// Returns the broker settings that clients notice, but that no topic shows. A link does not copy them either.
+/// Returns the broker settings that clients notice, but that no topic shows. A link does not copy
+/// them either.
 fn coordinator_settings(source: &Source) -> Vec<Finding> {
     const PREFIXES: [&str; 10] = [
         "auto.create.",
@@ -200,7 +202,8 @@ fn changed_defaults(source: &Source) -> Vec<Finding> {
     findings.collect()
 }
 
-/// Returns the broker key that provides the default of a topic key, and Sapwood's own default, unless that is `value`.
+/// Returns the broker key that provides the default of a topic key, and Sapwood's own default,
+/// unless that is `value`.
 fn differing_default(key: &str, value: &str) -> Option<(&'static str, String)> {
     let row = TopicConfig::row(key).filter(|topic| topic.row.class == Class::Supported)?;
     let defaults = describe::topic(&Layers::default(), &BTreeMap::<String, String>::new());

@@ -10,7 +10,8 @@ pub(super) enum Method {
 }
 
 impl Method {
-    /// All methods, in order of preference. Adoption comes first, because it needs no new machines and no changes to clients.
+    /// All methods, in order of preference. Adoption comes first, because it needs no new machines
+    /// and no changes to clients.
     pub(super) const ALL: [Self; 2] = [Self::Adopt, Self::Link];
 
     /// The value of `--method`.

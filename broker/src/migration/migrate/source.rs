@@ -1,7 +1,8 @@
 //! The source: the facts about a running Kafka cluster that its migration depends on.
 //!
-//! Only the metadata is required. Old releases and managed services reject some of the other requests, and the user may lack permissions.
-//! Each such failure is recorded, so that the report says what it does not cover.
+//! Only the metadata is required. Old releases and managed services reject some of the other
+//! requests, and the user may lack permissions. Each such failure is recorded, so that the report
+//! says what it does not cover.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -19,7 +20,8 @@ use protocol::{ApiKey, ErrorCode};
 /// The number of topics in a DescribeConfigs request. Brokers reject requests that are too large.
 const TOPICS_PER_REQUEST: usize = 500;
 
-/// Releases of Kafka, newest first, each with an API version that it introduced. No API reports the release itself.
+/// Releases of Kafka, newest first, each with an API version that it introduced. No API reports the
+/// release itself.
 const RELEASES: &[(&str, ApiKey, i16)] = &[
     ("4.1", ApiKey::Fetch, 18),
     ("4.0", ApiKey::Metadata, 13),
@@ -50,7 +52,8 @@ pub(super) struct Source {
     pub(super) broker_settings: BTreeSet<Setting>,
     /// The settings that topics override, each with those topics.
     pub(super) overridden: BTreeMap<Setting, Vec<String>>,
-    /// The settings that topics inherit from a broker setting that is not a default, each with those topics.
+    /// The settings that topics inherit from a broker setting that is not a default, each with
+    /// those topics.
     pub(super) inherited: BTreeMap<Setting, Vec<String>>,
     /// The defaults of this release of Kafka that topics use.
     pub(super) defaults: BTreeSet<Setting>,
@@ -90,7 +93,8 @@ impl Source {
         Ok(source)
     }
 
-    /// Returns the oldest release of Kafka that has the cluster's APIs, or `None` if the cluster is older than 2.1.
+    /// Returns the oldest release of Kafka that has the cluster's APIs, or `None` if the cluster is
+    /// older than 2.1.
     pub(super) fn release(&self) -> Option<&'static str> {
         let known = RELEASES.iter().find(|(_, api, version)| self.supports(*api, *version));
         known.map(|(release, ..)| *release)
@@ -101,7 +105,8 @@ impl Source {
         self.versions.of(api as i16).is_some_and(|range| *range.end() >= version)
     }
 
-    /// Returns the level of `metadata.version`. Only clusters with KRaft have one, from Kafka 3.3 on.
+    /// Returns the level of `metadata.version`. Only clusters with KRaft have one, from Kafka 3.3
+    /// on.
     pub(super) fn metadata_level(&self) -> Option<i16> {
         Some(self.versions.level(METADATA_VERSION)).filter(|level| *level > 0)
     }
@@ -122,7 +127,8 @@ impl Source {
         self.view.topics.values().filter(|topic| !topic.internal).map(|topic| topic.name.as_str())
     }
 
-    /// Returns the topics that have a value for `key`, their own or an inherited one, for which `is_wanted` is true.
+    /// Returns the topics that have a value for `key`, their own or an inherited one, for which
+    /// `is_wanted` is true.
     pub(super) fn topics_with(&self, key: &str, is_wanted: impl Fn(&str) -> bool) -> Vec<String> {
         let all = self.overridden.iter().chain(&self.inherited);
         let matching = all.filter(|((name, value), _)| name == key && is_wanted(value));
@@ -194,7 +200,8 @@ impl Source {
         result.map_err(|error| self.unchecked.push((subject, error))).ok()
     }
 
-    /// Like [`Source::optional`], but returns the number of items. A feature that is disabled has none.
+    /// Like [`Source::optional`], but returns the number of items. A feature that is disabled has
+    /// none.
     fn count<T>(&mut self, subject: &'static str, result: Result<Vec<T>, Error>) -> Option<usize> {
         match result.as_ref().err().and_then(Error::code) {
             Some(ErrorCode::SecurityDisabled | ErrorCode::DelegationTokenAuthDisabled) => Some(0),

@@ -47,7 +47,8 @@ pub(super) fn of(source: &Source, method: Method, endpoints: &Endpoints) -> Vec<
     }
 }
 
-/// Returns the steps that replace the source's schema registry, if it has one. `cluster` has the flags that reach Sapwood.
+/// Returns the steps that replace the source's schema registry, if it has one. `cluster` has the
+/// flags that reach Sapwood.
 fn registry(source: &Source, cluster: &str) -> Vec<Step> {
     if !source.has_schemas() {
         return Vec::new();

@@ -29,7 +29,8 @@ pub(super) struct Choice {
     pub(super) verified: Option<Verified>,
 }
 
-/// A cluster in the store. One that has only announced itself, as an interrupted restore does, is none.
+/// A cluster in the store. One that has only announced itself, as an interrupted restore does, is
+/// none.
 pub(super) struct Cluster {
     pub(super) id: String,
     /// Its backups that are not empty, newest first. There is at least one.
@@ -42,7 +43,8 @@ pub(super) struct ChoiceArgs {
     /// The cluster to restore, if the store has backups of several
     #[arg(long, value_name = "CLUSTER_ID", allow_hyphen_values = true)]
     from: Option<String>,
-    /// Take the newest backup even if it is inconsistent: it may have a part of a transaction, and some partitions may be behind
+    /// Take the newest backup even if it is inconsistent: it may have a part of a transaction, and
+    /// some partitions may be behind
     #[arg(long)]
     latest: bool,
     /// The backup to restore [default: the newest consistent one]
@@ -69,7 +71,8 @@ impl Choice {
 }
 
 impl ChoiceArgs {
-    /// Chooses and reads the backup. It never takes an older one in place of one that is damaged or incomplete.
+    /// Chooses and reads the backup. It never takes an older one in place of one that is damaged or
+    /// incomplete.
     pub(super) async fn choose(
         &self,
         node: &Node,
@@ -181,7 +184,8 @@ impl ChoiceArgs {
         })
     }
 
-    /// Returns the cluster to restore. It never guesses: the more recent one may be a trial, or an old cluster that has returned.
+    /// Returns the cluster to restore. It never guesses: the more recent one may be a trial, or an
+    /// old cluster that has returned.
     fn cluster<'a>(
         &self,
         clusters: &'a [Cluster],

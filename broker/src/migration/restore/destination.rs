@@ -20,7 +20,8 @@ pub(super) struct DestinationArgs {
     /// The id of the new cluster [default: cluster.id, or a random one]
     #[arg(long, value_name = "NEW", value_parser = parse_id, allow_hyphen_values = true)]
     cluster_id: Option<String>,
-    /// All brokers of the new cluster, over which the replicas are spread [default: controller.quorum.voters, or this node]
+    /// All brokers of the new cluster, over which the replicas are spread [default:
+    /// controller.quorum.voters, or this node]
     #[arg(long, value_name = "ID[:RACK]", value_delimiter = ',', value_parser = parse_broker)]
     brokers: Vec<Broker>,
 }
@@ -46,7 +47,8 @@ impl DestinationArgs {
                 brokers => brokers?,
             };
         }
-        // Sorted, so that the order on the command line does not make a node differ from the others.
+        // Sorted, so that the order on the command line does not make a node differ from the
+        // others.
         let mut brokers = BTreeMap::new();
         for (id, rack) in listed {
             if brokers.insert(id, rack).is_some() {
@@ -77,7 +79,8 @@ pub(super) fn broker_list(to: &Destination) -> String {
     Vec::from_iter(to.brokers.iter().map(word)).join(",")
 }
 
-/// Returns the voters. If this one is a broker too, so presumably are the others. Their racks are unknown.
+/// Returns the voters. If this one is a broker too, so presumably are the others. Their racks are
+/// unknown.
 fn default_brokers(config: &BrokerConfig) -> Result<Vec<Broker>, Failure> {
     let roles = &config.node.process_roles;
     let voters = &config.cluster.voters;

@@ -1,7 +1,8 @@
-//! `sapwood server restore`: fills the empty data directories of a node from a backup in the object store.
+//! `sapwood server restore`: fills the empty data directories of a node from a backup in the object
+//! store.
 //!
-//! The command chooses the backup ([`choice`]) and the new cluster ([`destination`]), and reports on both. [`server::restore`] writes
-//! the files.
+//! The command chooses the backup ([`choice`]) and the new cluster ([`destination`]), and reports
+//! on both. [`server::restore`] writes the files.
 
 mod choice;
 mod destination;
@@ -29,11 +30,12 @@ use crate::process::start::StartArguments;
 
 /// Fill the empty data directories of a node from a backup in the object store
 ///
-/// Run it with the configuration that the node is started with, including remote.store.url, and as the user of the broker. A cluster
-/// of one node needs no other option. For several nodes, --dry-run prints the command to run on each. Then start the nodes.
+/// Run it with the configuration that the node is started with, including remote.store.url, and as
+/// the user of the broker. A cluster of one node needs no other option. For several nodes,
+/// --dry-run prints the command to run on each. Then start the nodes.
 ///
-/// The result is a new cluster, and the old one loses nothing. With remote.store.read.only=true, it is a rehearsal, which writes
-/// nothing to the store. If the command is interrupted, run it again.
+/// The result is a new cluster, and the old one loses nothing. With remote.store.read.only=true, it
+/// is a rehearsal, which writes nothing to the store. If the command is interrupted, run it again.
 #[derive(Debug, clap::Args)]
 #[command(
     after_help = "Exit codes: 0 restored, or the backup can be restored; 1 refused or failed; 2 an option is missing or invalid; 3 the \
@@ -42,20 +44,24 @@ use crate::process::start::StartArguments;
 pub struct Restore {
     #[command(flatten)]
     node: StartArguments,
-    /// Only describe the backup, and print the command that restores it; with `-o wide`, list all backups
+    /// Only describe the backup, and print the command that restores it; with `-o wide`, list all
+    /// backups
     #[arg(long)]
     dry_run: bool,
-    /// Like --dry-run, but read every object of the backup, and check its checksum; this needs no data directories
+    /// Like --dry-run, but read every object of the backup, and check its checksum; this needs no
+    /// data directories
     #[arg(long)]
     verify: bool,
     #[command(flatten)]
     choice: ChoiceArgs,
     #[command(flatten)]
     destination: DestinationArgs,
-    /// Restore a backup even if some of its objects are missing or damaged, and give up their records
+    /// Restore a backup even if some of its objects are missing or damaged, and give up their
+    /// records
     #[arg(long)]
     accept_loss: bool,
-    /// Put all records on the disks, also those of tiered topics, so that the new cluster needs no store
+    /// Put all records on the disks, also those of tiered topics, so that the new cluster needs no
+    /// store
     #[arg(long)]
     download: bool,
     #[command(flatten)]
@@ -143,7 +149,8 @@ impl Restore {
         node.superseding_backup(&id).await
     }
 
-    /// Returns the command that makes the same request on any node. It leaves out the overrides, which may be secret or this node's own.
+    /// Returns the command that makes the same request on any node. It leaves out the overrides,
+    /// which may be secret or this node's own.
     fn command(&self, request: &Request) -> String {
         let file = self.node.config.iter().map(|file| ("config", file.display().to_string()));
         let options = file.chain([
@@ -191,7 +198,8 @@ impl Node {
         found.is_some_and(|found| found.as_str() == cluster_id)
     }
 
-    /// Returns the [superseding](restore::superseding) backup of a cluster. A node that belongs to it does not ask the store.
+    /// Returns the [superseding](restore::superseding) backup of a cluster. A node that belongs to
+    /// it does not ask the store.
     async fn superseding_backup(&self, cluster_id: &str) -> Result<Option<BackupName>, Failure> {
         if self.belongs_to(cluster_id) {
             return Ok(None);

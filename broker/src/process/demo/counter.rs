@@ -1,4 +1,5 @@
-//! The counter: a group that counts each event exactly once. It nearly always has an open transaction.
+//! The counter: a group that counts each event exactly once. It nearly always has an open
+//! transaction.
 
 use std::time::Duration;
 

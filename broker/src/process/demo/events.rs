@@ -1,9 +1,11 @@
 //! The log events of the demo's web shop, in the Elastic Common Schema.
 //!
-//! The events of a second depend only on that second and on the host, so the history and the live events fit together. The traffic
-//! rises and falls, and about every ten minutes the database runs out of connections, which all services feel.
+//! The events of a second depend only on that second and on the host, so the history and the live
+//! events fit together. The traffic rises and falls, and about every ten minutes the database runs
+//! out of connections, which all services feel.
 //!
-//! The JSON is formatted as text, because serde_json would take seconds for the history in a build without optimization.
+//! The JSON is formatted as text, because serde_json would take seconds for the history in a build
+//! without optimization.
 
 use std::f64::consts::TAU;
 

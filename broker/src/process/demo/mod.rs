@@ -1,4 +1,5 @@
-//! `sapwood dev --demo`: the pipelines of a small web shop, so that every tool has something to show.
+//! `sapwood dev --demo`: the pipelines of a small web shop, so that every tool has something to
+//! show.
 //!
 //! ```text
 //! five shippers ──► demo-logs ──┬──► demo-indexer   reads in bulks, so it always has some lag
@@ -7,8 +8,9 @@
 //!            └──► demo-emails ──► demo-mailer ──► dlq.demo-emails   a queue, and its dead letters
 //! ```
 //!
-//! All of them are ordinary clients. The demo continues where its last run has ended, and leaves its groups without lag, so neither
-//! its next run nor a broker without it finds a stopped group or lost records.
+//! All of them are ordinary clients. The demo continues where its last run has ended, and leaves
+//! its groups without lag, so neither its next run nor a broker without it finds a stopped group or
+//! lost records.
 
 mod checkout;
 mod counter;
@@ -37,7 +39,8 @@ use self::events::HOSTS;
 use self::shipper::Shipper;
 use self::stage::{Stage, topic};
 
-/// The topic of the log events. Each host has its own partition, in which the events are in the order of their times.
+/// The topic of the log events. Each host has its own partition, in which the events are in the
+/// order of their times.
 pub(super) const LOGS: &str = "demo-logs";
 /// The topic to which the counter writes.
 const COUNTS: &str = "demo-counts";
@@ -114,10 +117,12 @@ async fn run(stage: &Stage) -> Result<(), Error> {
     mark_as_read(stage).await
 }
 
-/// Creates the topics, unless they exist from an earlier run. Fails with [`Error::Invalid`] if one of them is the user's own.
+/// Creates the topics, unless they exist from an earlier run. Fails with [`Error::Invalid`] if one
+/// of them is the user's own.
 async fn create_topics(stage: &Stage) -> Result<(), Error> {
     let cluster = stage.client("demo");
-    // The list of clients would show an error for creating a topic that exists, or for naming one that does not.
+    // The list of clients would show an error for creating a topic that exists, or for naming one
+    // that does not.
     let view = cluster.retrying(|| cluster.refresh(TopicSelection::All)).await?;
     let admin = Admin::new(cluster);
     // All names are checked first, so that a demo that cannot start leaves nothing behind.
@@ -150,7 +155,8 @@ async fn create_topics(stage: &Stage) -> Result<(), Error> {
     Ok(())
 }
 
-/// Recognizes a topic of the demo by its limits. The user may have changed one of them, to see what happens.
+/// Recognizes a topic of the demo by its limits. The user may have changed one of them, to see what
+/// happens.
 async fn check_origin(admin: &Admin, name: &str) -> Result<(), Error> {
     let entries = admin.describe_configs_with_synonyms(&Resource::Topic(name.into())).await?;
     let settings =
@@ -170,7 +176,8 @@ async fn mark_as_read(stage: &Stage) -> Result<(), Error> {
     let commits = log_ends.into_iter().map(|(of, end)| (of, CommittedOffset::at(end))).collect();
     for group in [indexer::GROUP, counter::GROUP] {
         match admin.commit_offsets(group, &commits).await {
-            // The group still has a member, for example that of a demo that was killed. It catches up by reading.
+            // The group still has a member, for example that of a demo that was killed. It catches
+            // up by reading.
             Err(error) if error.code() == Some(ErrorCode::UnknownMemberId) => {}
             committed => committed?,
         }

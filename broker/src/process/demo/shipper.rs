@@ -37,7 +37,8 @@ pub(super) struct Shipper {
 }
 
 impl Shipper {
-    /// Creates the shipper of the host with this index. It continues after the newest event in the host's partition.
+    /// Creates the shipper of the host with this index. It continues after the newest event in the
+    /// host's partition.
     pub(super) async fn resume(stage: &Stage, index: usize) -> Result<Self, Error> {
         let host = &HOSTS[index];
         let cluster = stage.client(&format!("demo-shipper-{}", host.name));

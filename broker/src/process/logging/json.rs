@@ -1,8 +1,10 @@
 //! A log format for programs: one JSON object per line, in the Elastic Common Schema (ECS).
 //!
-//! Every line begins with `@timestamp` (RFC 3339, UTC), `log.level`, `message`, `ecs.version` and `log.logger`. An event's own fields
-//! follow. Their names are chosen all over the code, and one name may hold a number here and text there. Elasticsearch rejects an
-//! event with a field of another type than its index has. So they all go where ECS keeps custom fields: into `labels`, as strings.
+//! Every line begins with `@timestamp` (RFC 3339, UTC), `log.level`, `message`, `ecs.version` and
+//! `log.logger`. An event's own fields follow. Their names are chosen all over the code, and one
+//! name may hold a number here and text there. Elasticsearch rejects an event with a field of
+//! another type than its index has. So they all go where ECS keeps custom fields: into `labels`, as
+//! strings.
 
 use std::fmt::{self, Debug};
 
@@ -42,7 +44,8 @@ where
         let mut line = Line::default();
         line.fields.insert("@timestamp".into(), time.into());
         line.fields.insert("log.level".into(), metadata.level().as_str().into());
-        // Inserted now, so that the message precedes the event's other fields regardless of their order.
+        // Inserted now, so that the message precedes the event's other fields regardless of their
+        // order.
         line.fields.insert("message".into(), "".into());
         line.fields.insert("ecs.version".into(), ECS_VERSION.into());
         line.fields.insert("log.logger".into(), logger_name(metadata.target()).into());

@@ -1,7 +1,8 @@
 //! Logging: the format depends on where the output goes, and each module has its own level.
 //!
-//! On a terminal it is text. Anywhere else (a pipe, a file, the journal) it is JSON, one object per line ([`JsonLines`]), which
-//! log shippers can parse without custom rules. The log is written to standard error, so that the output of commands stays clean.
+//! On a terminal it is text. Anywhere else (a pipe, a file, the journal) it is JSON, one object per
+//! line ([`JsonLines`]), which log shippers can parse without custom rules. The log is written to
+//! standard error, so that the output of commands stays clean.
 
 mod json;
 
@@ -22,8 +23,9 @@ use self::json::JsonLines;
 /// The environment variable that sets the levels: `info`, or `warn,broker::net=debug`.
 pub(super) const VARIABLE: &str = "SAPWOOD_LOG";
 
-/// The log levels of openraft, independent of the broker's. They are restrictive because openraft logs decisions that
-/// the broker also logs, and reports an error when other nodes contact a controller that is stopping.
+/// The log levels of openraft, independent of the broker's. They are restrictive because openraft
+/// logs decisions that the broker also logs, and reports an error when other nodes contact a
+/// controller that is stopping.
 const OPENRAFT: &str = "openraft=error,openraft::raft::raft_inner=off";
 
 /// Returns the default levels, with `broker` as the broker's level.
@@ -65,12 +67,14 @@ pub(super) fn begin(format: LogFormat, usual: &str) {
         .unwrap_or_else(|| usual_levels(usual).parse().expect("the default levels are valid"));
     let (filter, handle) = reload::Layer::new(by_logger(levels.clone()));
     let log = tracing_subscriber::registry().with(filter);
-    // A failed write must not be reported on the same stream: that would panic once the terminal is gone.
+    // A failed write must not be reported on the same stream: that would panic once the terminal is
+    // gone.
     let lines = fmt::layer().with_writer(io::stderr).log_internal_errors(false);
     let done = if format.is_json() {
         log.with(lines.event_format(JsonLines)).try_init()
     } else {
-        // Fields have names that clients choose, which could otherwise forge lines and control the terminal.
+        // Fields have names that clients choose, which could otherwise forge lines and control the
+        // terminal.
         let fields = fmt::format::debug_fn(|out, field, value| {
             let value = printable(format_args!("{value:?}"));
             if field.name() == "message" {

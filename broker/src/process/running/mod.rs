@@ -37,7 +37,8 @@ impl Running {
         let config = settings.broker().clone();
         platform.store =
             store::open(&config).map_err(|error| StartError::Store(error.to_string()))?;
-        // Bind first, so that a second broker with the same port fails before it touches the log dirs.
+        // Bind first, so that a second broker with the same port fails before it touches the log
+        // dirs.
         let bound = bind_all(&config).await?;
         let zookeeper = bind_zookeeper(&config).await?;
         let shutdown = watch::Sender::new(false);
@@ -50,13 +51,15 @@ impl Running {
         let node = OpenedNode::open(platform, settings, endpoints(&for_controllers)).await?;
         console.joining(node.controller(), connector);
         let last = watch::Sender::new(false);
-        // Announce the client listeners, or the controller listeners if the node has no client listeners.
+        // Announce the client listeners, or the controller listeners if the node has no client
+        // listeners.
         let announced = if bound.is_empty() { &for_controllers } else { &bound };
         let address = |bound: &Bound| (bound.listener.name.as_str().to_owned(), bound.at);
         let addresses = announced.iter().map(address).collect();
         serve_controllers(&node, for_controllers, &last);
         let node = node.join(endpoints(&bound)).await?;
-        // Started before clients are served, so that the console includes all requests. Until then, connections wait in the backlog.
+        // Started before clients are served, so that the console includes all requests. Until then,
+        // connections wait in the backlog.
         console.opened(&node.broker, &node.tasks);
         registry::install(&node.broker);
         node.enter().await;

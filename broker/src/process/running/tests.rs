@@ -22,7 +22,8 @@ struct Machine {
 }
 
 impl Machine {
-    /// Returns a controller and a broker that joins it. They use the features that have tasks of their own.
+    /// Returns a controller and a broker that joins it. They use the features that have tasks of
+    /// their own.
     fn pair() -> [Self; 2] {
         let taken = [(); 3].map(|()| TcpListener::bind("127.0.0.1:0").expect("a free port"));
         let [controller, first, second] = taken.map(|it| it.local_addr().expect("an address"));
@@ -46,7 +47,8 @@ impl Machine {
         })
     }
 
-    /// Starts the node. A stopped node closes its controller's port a moment later, so this waits for the ports.
+    /// Starts the node. A stopped node closes its controller's port a moment later, so this waits
+    /// for the ports.
     async fn start(&self) -> Running {
         let began = Instant::now();
         loop {
@@ -68,7 +70,8 @@ impl Machine {
         load(&sources).into_settings().expect("the settings are valid").0
     }
 
-    /// Starts the node once for each vital task that is not in `tested`, and makes that task panic. Returns the node, started again.
+    /// Starts the node once for each vital task that is not in `tested`, and makes that task panic.
+    /// Returns the node, started again.
     async fn fail_vital_tasks(&self, tested: &mut BTreeSet<&'static str>) -> Running {
         loop {
             let running = self.start().await;
@@ -85,7 +88,8 @@ impl Machine {
     }
 }
 
-/// Before, eight of twelve tasks would have died unnoticed, among them the one for retention and checkpoints.
+/// Before, eight of twelve tasks would have died unnoticed, among them the one for retention and
+/// checkpoints.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_task_that_panics_is_restarted_unless_it_is_vital() {
     let [machine, _] = Machine::pair();

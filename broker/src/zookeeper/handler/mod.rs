@@ -1,8 +1,9 @@
 //! The handler: a session on one connection, and its requests.
 //!
-//! Clients rely on two rules for the order of events. An event comes before any response that shows its change, and after the
-//! response that has set its watch. A read therefore collects the pending events under the same lock that it reads under, and
-//! later events wait until its response has been written.
+//! Clients rely on two rules for the order of events. An event comes before any response that shows
+//! its change, and after the response that has set its watch. A read therefore collects the pending
+//! events under the same lock that it reads under, and later events wait until its response has
+//! been written.
 
 mod read;
 mod write;
@@ -51,7 +52,8 @@ pub(super) struct Handler<'a> {
 }
 
 impl<'a> Handler<'a> {
-    /// Opens or resumes a session. This goes through the log, so the broker then has every change that the client has seen elsewhere.
+    /// Opens or resumes a session. This goes through the log, so the broker then has every change
+    /// that the client has seen elsewhere.
     pub(super) async fn attach(
         service: &'a Service,
         peer: &'a Peer,
@@ -95,9 +97,11 @@ impl<'a> Handler<'a> {
         })
     }
 
-    /// Appends the response to a request to the output. After an error, the connection must be closed.
+    /// Appends the response to a request to the output. After an error, the connection must be
+    /// closed.
     pub(super) async fn handle(&mut self, xid: i32, request: Request<'_>) -> Result<(), Failure> {
-        // Pings wait for renewals too, so a client notices that its broker is cut off before the others end its session.
+        // Pings wait for renewals too, so a client notices that its broker is cut off before the
+        // others end its session.
         if self.renewed.elapsed() >= Expiry::renewal_interval(self.timeout) {
             self.renewed = Instant::now();
             self.change(Change::Renew).await?;
@@ -117,7 +121,8 @@ impl<'a> Handler<'a> {
         Ok(())
     }
 
-    /// Appends the pending events to the output. Returns the last transaction whose events have been collected.
+    /// Appends the pending events to the output. Returns the last transaction whose events have
+    /// been collected.
     pub(super) fn collect_events(&mut self) -> Result<i64, Failure> {
         let service = self.service;
         let mut state = service.state();

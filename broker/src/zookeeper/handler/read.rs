@@ -61,7 +61,8 @@ impl Handler<'_> {
         });
     }
 
-    /// Sets the watches that the client had on its last connection, or fires those whose nodes have changed after transaction `zxid`.
+    /// Sets the watches that the client had on its last connection, or fires those whose nodes have
+    /// changed after transaction `zxid`.
     pub(super) fn restore_watches(
         &mut self,
         zxid: i64,
@@ -76,7 +77,8 @@ impl Handler<'_> {
         ];
         for (paths, kind, seen) in lists {
             for spelled in paths.iter().collect::<BTreeSet<_>>() {
-                // A path that is not allowed any more cannot be reported alone, so its watch is dropped.
+                // A path that is not allowed any more cannot be reported alone, so its watch is
+                // dropped.
                 let Ok(path) = self.resolve(spelled, false) else { continue };
                 let watch = Watch { path: path.to_owned(), kind };
                 let mut state = self.service.state();
@@ -92,12 +94,14 @@ impl Handler<'_> {
     }
 }
 
-/// Returns the event that a watch has missed. `seen` is the client's last transaction, or `None` if it knows the node as missing.
+/// Returns the event that a watch has missed. `seen` is the client's last transaction, or `None` if
+/// it knows the node as missing.
 fn missed(state: &State, watch: &Watch, seen: Option<i64>) -> Option<EventKind> {
     let names = path::names(&watch.path);
     let stat = match Area::of(&names) {
         Area::Stored => state.store.stat(&watch.path),
-        // The metadata has no history, so a node counts as changed. The client merely reads it again.
+        // The metadata has no history, so a node counts as changed. The client merely reads it
+        // again.
         Area::Metadata => {
             let changed = Stat { mzxid: i64::MAX, pzxid: i64::MAX, ..Stat::default() };
             state.catalog().contains(&names).then_some(changed)

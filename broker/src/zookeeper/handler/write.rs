@@ -103,7 +103,8 @@ impl Handler<'_> {
         }
     }
 
-    /// Changes a stored node. Returns its path and its statistics, which are empty for a deleted node.
+    /// Changes a stored node. Returns its path and its statistics, which are empty for a deleted
+    /// node.
     async fn change_node(&mut self, change: Change) -> Result<(String, Stat), Failure> {
         let outcome = self.change(change).await;
         self.collect_events()?;

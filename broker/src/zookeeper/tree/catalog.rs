@@ -1,4 +1,5 @@
-//! The catalog: the cluster's metadata, in the nodes and JSON documents in which Kafka kept it in ZooKeeper.
+//! The catalog: the cluster's metadata, in the nodes and JSON documents in which Kafka kept it in
+//! ZooKeeper.
 
 use engine::metadata::{Image, Partition, Topic};
 use protocol::ids::{NodeId, PartitionIndex};
@@ -40,7 +41,8 @@ impl Catalog<'_> {
             }
             ["config"] => View::parent(["changes", "topics"]),
             ["config", "topics", name] => View::leaf(&self.config(self.topic(name)?)),
-            // As in Metadata responses, the controller is a broker that forwards requests to the real one.
+            // As in Metadata responses, the controller is a broker that forwards requests to the
+            // real one.
             ["controller"] => {
                 let id = self.brokers().next()?.get();
                 View::leaf(&json!({"version": 1, "brokerid": id, "timestamp": "0"}))
@@ -96,7 +98,8 @@ impl Catalog<'_> {
         active.filter(|broker| broker.endpoint(self.listener).is_some()).map(|broker| broker.id)
     }
 
-    /// Returns a broker's registration. Kafka 0.8 reads `host` and `port`, and later releases read `endpoints`.
+    /// Returns a broker's registration. Kafka 0.8 reads `host` and `port`, and later releases read
+    /// `endpoints`.
     fn broker(&self, id: NodeId) -> Option<Value> {
         let brokers = self.image.brokers();
         let broker = brokers.get(id).filter(|_| brokers.is_active(id))?;
@@ -122,7 +125,8 @@ impl Catalog<'_> {
         json!({"version": 1, "config": config})
     }
 
-    /// Returns the reassignments in progress with their target replicas, or `None` if there are none.
+    /// Returns the reassignments in progress with their target replicas, or `None` if there are
+    /// none.
     fn reassignments(&self) -> Option<Value> {
         let mut moves = Vec::new();
         for topic in self.topics() {
@@ -171,7 +175,8 @@ fn ids(brokers: &[NodeId]) -> Vec<i32> {
     brokers.iter().map(|id| id.get()).collect()
 }
 
-/// Parses the name of a broker's or a partition's node. Other spellings of the number, such as `01`, are not nodes.
+/// Parses the name of a broker's or a partition's node. Other spellings of the number, such as
+/// `01`, are not nodes.
 pub(crate) fn number(name: &str) -> Option<i32> {
     name.parse::<i32>().ok().filter(|number| *number >= 0 && number.to_string() == name)
 }

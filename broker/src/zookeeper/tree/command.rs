@@ -1,4 +1,5 @@
-//! The commands in the log. Their JSON form is a durable format, which all brokers of a cluster must read in the same way.
+//! The commands in the log. Their JSON form is a durable format, which all brokers of a cluster
+//! must read in the same way.
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
@@ -19,13 +20,16 @@ pub(crate) struct ConnectionId(pub(crate) u64);
 pub(crate) enum Command {
     /// Opens a session for a client at `address`. `secret` is a hash of the session's password.
     Open { connection: ConnectionId, address: String, secret: Data, timeout_ms: u16 },
-    /// Moves a session to a new connection. Changes from its earlier connection are refused from now on.
+    /// Moves a session to a new connection. Changes from its earlier connection are refused from
+    /// now on.
     Resume { session: SessionId, connection: ConnectionId, secret: Data },
     /// Makes a change on behalf of a session.
     Change { session: SessionId, connection: ConnectionId, change: Change },
-    /// Ends a session, unless it has been renewed after transaction `renewed`. Any broker may send it.
+    /// Ends a session, unless it has been renewed after transaction `renewed`. Any broker may send
+    /// it.
     Expire { session: SessionId, renewed: i64 },
-    /// Changes nothing. A broker that has applied it has also applied everything that was committed before it was sent.
+    /// Changes nothing. A broker that has applied it has also applied everything that was committed
+    /// before it was sent.
     Sync,
 }
 

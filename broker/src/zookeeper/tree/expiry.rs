@@ -1,4 +1,5 @@
-//! The expiry of sessions. Every broker times all sessions on its own clock, from the moment when it sees a renewal in the log.
+//! The expiry of sessions. Every broker times all sessions on its own clock, from the moment when
+//! it sees a renewal in the log.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -13,8 +14,9 @@ use super::store::Store;
 pub(crate) struct Expiry(BTreeMap<SessionId, (i64, Instant)>);
 
 impl Expiry {
-    /// Returns the age of the last renewal at which a client's next request renews its session. A session outlives its last renewal
-    /// by this much more than its timeout, so it never ends earlier than one timeout after the client's last request.
+    /// Returns the age of the last renewal at which a client's next request renews its session. A
+    /// session outlives its last renewal by this much more than its timeout, so it never ends
+    /// earlier than one timeout after the client's last request.
     pub(crate) fn renewal_interval(timeout: Duration) -> Duration {
         timeout / 4
     }

@@ -1,7 +1,8 @@
 //! The tree of stored nodes.
 //!
-//! Every node except the root is among the children of its parent. A node's size is charged to the address of the client that last
-//! wrote it, so that one client cannot fill the tree. A change that fails leaves the tree as it was.
+//! Every node except the root is among the children of its parent. A node's size is charged to the
+//! address of the client that last wrote it, so that one client cannot fill the tree. A change that
+//! fails leaves the tree as it was.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -13,9 +14,11 @@ use super::failure::Failure;
 use super::path::split;
 use super::view::View;
 
-/// The maximum size of the tree, without the reserve. A snapshot is at most twice as large as the tree.
+/// The maximum size of the tree, without the reserve. A snapshot is at most twice as large as the
+/// tree.
 const BYTES_MAX: usize = 8 << 20;
-/// The room beyond [`BYTES_MAX`] for addresses that store little, so that consumers can still register after others have filled the tree.
+/// The room beyond [`BYTES_MAX`] for addresses that store little, so that consumers can still
+/// register after others have filled the tree.
 const RESERVE_BYTES: usize = 2 << 20;
 /// The reservation up to which an address may use the reserve.
 const ADDRESS_RESERVE_BYTES: usize = 64 << 10;
@@ -105,7 +108,8 @@ impl Tree {
     ) -> Result<(), Failure> {
         let is_new = !self.nodes.contains_key(path);
         let (parent, _) = split(path).filter(|_| is_new).ok_or(Code::NodeExists)?;
-        // A group that only has offsets already appears to have a node, so clients do not create it.
+        // A group that only has offsets already appears to have a node, so clients do not create
+        // it.
         let is_group = split(parent).is_some_and(|(above, _)| above == CONSUMERS);
         let parent_bytes = match self.nodes.get(parent) {
             Some(node) if node.owner.is_some() => return Err(Code::NoChildrenForEphemerals.into()),
@@ -215,7 +219,8 @@ impl Tree {
         &self.reservations
     }
 
-    /// Checks that an address may be charged `own_growth` more bytes, and that the tree may grow by `growth`.
+    /// Checks that an address may be charged `own_growth` more bytes, and that the tree may grow by
+    /// `growth`.
     fn check_headroom(
         &self,
         address: &str,
@@ -272,7 +277,8 @@ impl Transaction<'_> {
     }
 }
 
-/// Returns the size that a node is charged. The tree, the parent and the session each keep a copy of the path.
+/// Returns the size that a node is charged. The tree, the parent and the session each keep a copy
+/// of the path.
 fn size(path: &str, data: Option<&Data>) -> usize {
     NODE_BYTES + 3 * path.len() + data.map_or(0, |data| data.0.len())
 }

@@ -11,7 +11,8 @@ const BYTES_MAX: usize = 1024;
 pub(super) const METADATA: [&str; 6] =
     ["admin", "brokers", "cluster", "config", "controller", "controller_epoch"];
 
-/// The top-level nodes in which Kafka kept its ACLs and tokens. They cannot be created: a tool would report a change that has no effect.
+/// The top-level nodes in which Kafka kept its ACLs and tokens. They cannot be created: a tool
+/// would report a change that has no effect.
 const SECURITY: [&str; 5] = [
     "delegation_token",
     "kafka-acl",
@@ -75,8 +76,8 @@ pub(crate) fn without_chroot<'a>(path: &'a str, chroot: &str) -> &'a str {
     }
 }
 
-/// Returns the permission that a client needs to read or to change a node. A change of the metadata or of an offset is also
-/// authorized by the Kafka API that makes it.
+/// Returns the permission that a client needs to read or to change a node. A change of the metadata
+/// or of an offset is also authorized by the Kafka API that makes it.
 pub(crate) fn permission(
     names: &[&str],
     is_change: bool,

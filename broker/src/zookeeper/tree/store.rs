@@ -202,7 +202,8 @@ impl Store {
 
     fn close(&mut self, transaction: &mut Transaction<'_>, id: SessionId) {
         for path in self.sessions.remove(&id).into_iter().flat_map(|session| session.ephemerals) {
-            // An ephemeral node exists and has no children, so this can only fail after a forged snapshot.
+            // An ephemeral node exists and has no children, so this can only fail after a forged
+            // snapshot.
             drop(self.tree.delete(transaction, &path, ANY_VERSION));
         }
     }

@@ -7,7 +7,8 @@ use protocol::zookeeper::Stat;
 pub(crate) struct View {
     pub(crate) data: Option<Vec<u8>>,
     pub(crate) children: Vec<String>,
-    /// The versions and times, which are zero for a computed node, except for the times of an offset. [`View::stat`] adds the sizes.
+    /// The versions and times, which are zero for a computed node, except for the times of an
+    /// offset. [`View::stat`] adds the sizes.
     pub(crate) history: Stat,
 }
 

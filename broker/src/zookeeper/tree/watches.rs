@@ -1,4 +1,5 @@
-//! The watches of one broker's connections. A watch fires once, and its event waits here until the connection sends it.
+//! The watches of one broker's connections. A watch fires once, and its event waits here until the
+//! connection sends it.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -7,7 +8,8 @@ use protocol::zookeeper::{Event, EventKind};
 use super::command::ConnectionId;
 use super::failure::Failure;
 
-/// The maximum size of the watches of one connection. It bounds the work of comparing all watches with new metadata.
+/// The maximum size of the watches of one connection. It bounds the work of comparing all watches
+/// with new metadata.
 const CONNECTION_BYTES_MAX: usize = 512 << 10;
 /// The size that a watch is charged besides its paths.
 const WATCH_BYTES: usize = 128;
@@ -41,7 +43,8 @@ struct Watcher {
     /// The watches, each with the path as the client spells it, which may begin with a chroot.
     watches: BTreeMap<Watch, String>,
     bytes: usize,
-    /// The unsent events. There is at most one per watch, because they are sent before the next watch is added.
+    /// The unsent events. There is at most one per watch, because they are sent before the next
+    /// watch is added.
     events: Vec<Event>,
 }
 
@@ -77,7 +80,8 @@ impl Watches {
         self.watchers.get(&connection).map_or(0, |watcher| watcher.bytes)
     }
 
-    /// Fires the watches that an event concerns. Returns the connections that have an event to send.
+    /// Fires the watches that an event concerns. Returns the connections that have an event to
+    /// send.
     pub(crate) fn fire(&mut self, event: &Event) -> BTreeSet<ConnectionId> {
         let kinds: &[WatchKind] = match event.kind {
             EventKind::Created | EventKind::DataChanged => &[WatchKind::Data],

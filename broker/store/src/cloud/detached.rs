@@ -1,4 +1,5 @@
-//! Runs a store's requests on threads of their own. On a network thread, their TLS, copies and checksums would delay producers.
+//! Runs a store's requests on threads of their own. On a network thread, their TLS, copies and
+//! checksums would delay producers.
 
 use std::num::NonZero;
 use std::ops::Range;
@@ -13,7 +14,8 @@ use tokio::task::JoinSet;
 
 use crate::OpenError;
 
-/// The number of threads on a large machine. A small one keeps half of its processors free for clients.
+/// The number of threads on a large machine. A small one keeps half of its processors free for
+/// clients.
 const THREADS_MAX: usize = 4;
 
 /// A store with its own runtime.

@@ -25,7 +25,8 @@ const THREADS_MAX: usize = 16;
 /// The time limit for an operation, including its wait for a thread.
 const TIMEOUT: Duration = Duration::from_secs(120);
 
-/// The size of a page of a listing. Each page reads all names in its directories, so it is larger than a cloud's.
+/// The size of a page of a listing. Each page reads all names in its directories, so it is larger
+/// than a cloud's.
 const PAGE_OBJECTS: usize = 10_000;
 
 /// The prefix of the backups. The first backup precedes all other objects, and one always remains.
@@ -36,7 +37,8 @@ const BACKUPS_PREFIX: &str = "backups/";
 pub(crate) struct Folder {
     tree: Arc<Tree>,
     threads: Threads,
-    /// True if the last listing of the backups had any. The next backup is then not meant to be the first.
+    /// True if the last listing of the backups had any. The next backup is then not meant to be the
+    /// first.
     had_backups: AtomicBool,
 }
 
@@ -106,7 +108,8 @@ impl Store for Folder {
         };
         let listed = self.attempt(Operation::List, prefix, move |tree, prefix| {
             let objects = tree.list(prefix, after.as_deref(), PAGE_OBJECTS)?;
-            // A folder that has objects is mounted. A new cluster must see them, even without a backup.
+            // A folder that has objects is mounted. A new cluster must see them, even without a
+            // backup.
             if objects.is_empty() {
                 check_mounted(tree, prefix)?;
             }

@@ -70,7 +70,8 @@ impl Tree {
         Ok(Some(bytes.into()))
     }
 
-    /// Lists up to `limit` objects below a prefix, sorted by the names in their paths. With `after`, it begins after that key.
+    /// Lists up to `limit` objects below a prefix, sorted by the names in their paths. With
+    /// `after`, it begins after that key.
     pub(super) fn list(
         &self,
         prefix: &str,
@@ -115,7 +116,8 @@ impl Tree {
         }
     }
 
-    /// Returns the `limit` lowest names in a directory, from `first` on. Removes the abandoned files that it meets.
+    /// Returns the `limit` lowest names in a directory, from `first` on. Removes the abandoned
+    /// files that it meets.
     fn first_names(&self, dir: &str, first: &str, limit: usize) -> io::Result<BTreeSet<String>> {
         let mut names = BTreeSet::new();
         let Some(entries) = if_present(fs::read_dir(self.path_of(dir)?))? else { return Ok(names) };
@@ -183,7 +185,8 @@ impl Tree {
         create()
     }
 
-    /// Creates a directory and its parents. It creates the root only once: one that has vanished is probably no longer mounted.
+    /// Creates a directory and its parents. It creates the root only once: one that has vanished is
+    /// probably no longer mounted.
     fn create_dirs(&self, dir: &Path) -> io::Result<()> {
         if !self.has_root.load(Ordering::Relaxed) {
             fs::create_dir_all(&self.root)?;

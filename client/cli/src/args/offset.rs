@@ -7,7 +7,8 @@ use protocol::ids::{Offset, TimestampMs};
 
 use crate::clock;
 
-/// An offset such as `start`, `end`, `100`, `-10`, `+10`, `@1700000000000`, `@2026-01-31T12:00` or `@-1h`.
+/// An offset such as `start`, `end`, `100`, `-10`, `+10`, `@1700000000000`, `@2026-01-31T12:00` or
+/// `@-1h`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum OffsetArg {
     /// The first record that still exists.

@@ -7,8 +7,8 @@ use protocol::ids::Offset;
 
 use super::OffsetArg;
 
-/// A range of the form `BEGIN`, `BEGIN:STOP` or `:STOP`: `5:20`, `start:end`, `@-1h:end`, `@2026-01-31:2026-02-01`,
-/// `:end`. The record at `STOP` is not included.
+/// A range of the form `BEGIN`, `BEGIN:STOP` or `:STOP`: `5:20`, `start:end`, `@-1h:end`,
+/// `@2026-01-31:2026-02-01`, `:end`. The record at `STOP` is not included.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct OffsetRange {
     /// The start; `None` if only the end is given.

@@ -34,7 +34,8 @@ pub struct List {
     /// Only clients that were sent an error, or cannot log in
     #[arg(long)]
     errors: bool,
-    /// Include clients that have neither written nor read records, such as the brokers and admin tools
+    /// Include clients that have neither written nor read records, such as the brokers and admin
+    /// tools
     #[arg(short, long)]
     all: bool,
     #[command(flatten)]
@@ -94,7 +95,8 @@ pub(super) async fn clients(
     Ok(merge_clients(reports.into_iter().map(|(_, client)| client), topic))
 }
 
-/// Forgets the error of an admin command of this tool, since its user has seen it or it was retried.
+/// Forgets the error of an admin command of this tool, since its user has seen it or it was
+/// retried.
 fn forget_own_error(client: &mut ClientActivity) {
     if client.client_id == "sapwood" && client.software.starts_with("sapwood") {
         client.last_error.take_if(|error| {

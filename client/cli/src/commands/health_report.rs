@@ -25,7 +25,8 @@ pub(super) const SEE_HEALTH: &str = "`sapwood cluster health` checks each broker
 
 /// Judges the cluster and its pipelines. A request that fails becomes a finding.
 ///
-/// It costs one request for the metadata of all topics, two small ones, and one to each broker, which responds from its memory.
+/// It costs one request for the metadata of all topics, two small ones, and one to each broker,
+/// which responds from its memory.
 pub(super) async fn health_report(admin: &Admin) -> HealthReport {
     let survey = match timeout(SURVEY_TIMEOUT, Box::pin(Survey::of(admin))).await {
         Ok(Ok(survey)) => survey,

@@ -1,7 +1,8 @@
 //! Sapwood's own commands, with one file or directory each.
 //!
-//! Each command is a struct of arguments with a `run` method, which prints to the given output. On error, it returns a
-//! [`Failure`], which says what failed, why, and how to fix it, and carries one of these exit codes:
+//! Each command is a struct of arguments with a `run` method, which prints to the given output. On
+//! error, it returns a [`Failure`], which says what failed, why, and how to fix it, and carries one
+//! of these exit codes:
 //!
 //! | code | meaning |
 //! |---|---|

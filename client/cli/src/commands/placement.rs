@@ -1,4 +1,5 @@
-//! Surveys a cluster for the planners: its brokers with their free space, and its partitions with their sizes.
+//! Surveys a cluster for the planners: its brokers with their free space, and its partitions with
+//! their sizes.
 
 use std::collections::BTreeMap;
 
@@ -35,7 +36,8 @@ pub(crate) async fn survey(admin: &Admin) -> Result<Survey, Error> {
     Ok(Survey { brokers, replicas, ongoing })
 }
 
-/// Returns the brokers that respond, with only their working log directories filled in. Fails if none responds.
+/// Returns the brokers that respond, with only their working log directories filled in. Fails if
+/// none responds.
 pub(crate) async fn log_dirs(admin: &Admin) -> Result<BTreeMap<NodeId, SurveyedBroker>, Error> {
     let each = admin.log_dirs().await?;
     let is_any_known = each.iter().any(|(_, dirs)| dirs.is_ok());

@@ -69,7 +69,8 @@ pub(super) struct Content {
     /// Client setting, by its name in Java's client or librdkafka; may be given more than once
     #[arg(short = 'X', long = "setting", value_name = "KEY=VALUE", value_parser = key_value)]
     settings: Vec<(String, String)>,
-    /// File in .properties format whose brokers and settings, including secrets, are copied into the profile
+    /// File in .properties format whose brokers and settings, including secrets, are copied into
+    /// the profile
     #[arg(long, value_name = "FILE")]
     command_config: Option<PathBuf>,
 }
@@ -160,7 +161,8 @@ impl Content {
         Ok(())
     }
 
-    /// Adds the brokers and settings of a file. The flags take precedence, even if they use another name for a setting.
+    /// Adds the brokers and settings of a file. The flags take precedence, even if they use another
+    /// name for a setting.
     fn merge(&mut self, path: &Path) -> Result<(), Failure> {
         let mut merged = Settings::default();
         merged.read(path)?;

@@ -16,7 +16,8 @@
 //! | `%i` | number of records printed so far |
 //! | `%%` `%{` `%}` | the characters `%`, `{` and `}` |
 //!
-//! To select an encoding, append `{hex}`, `{base64}` or `{json}` to `%k`, `%v` or `%s`. The escapes are `\n \r \t \\ \0 \xHH`.
+//! To select an encoding, append `{hex}`, `{base64}` or `{json}` to `%k`, `%v` or `%s`. The escapes
+//! are `\n \r \t \\ \0 \xHH`.
 
 mod encoding;
 mod time;
@@ -109,7 +110,8 @@ impl Format {
         self.pieces.iter().try_for_each(|piece| piece.print(record, number, out))
     }
 
-    /// Prints a header in this format. The key and value tokens refer to the header's key and value.
+    /// Prints a header in this format. The key and value tokens refer to the header's key and
+    /// value.
     fn print_header(&self, header: &Header, out: &mut (dyn Write + Send)) -> io::Result<()> {
         for piece in &self.pieces {
             match piece {

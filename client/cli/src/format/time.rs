@@ -48,7 +48,8 @@ impl TimeFormat {
                 let text = jiff::fmt::strtime::format(pattern, known).map_err(io::Error::other)?;
                 out.write_all(text.as_bytes())
             }
-            // Print milliseconds if the format asks for them, or if the timestamp is out of range for a date.
+            // Print milliseconds if the format asks for them, or if the timestamp is out of range
+            // for a date.
             _ => write!(out, "{at}"),
         }
     }

@@ -205,7 +205,8 @@ async fn describe(parsed: &Parsed, client: &LazyAdmin, output: &mut Output) -> R
     Ok(())
 }
 
-/// Returns the value of a numeric option. If the value is missing, returns the `NullPointerException` that Kafka's tool throws.
+/// Returns the value of a numeric option. If the value is missing, returns the
+/// `NullPointerException` that Kafka's tool throws.
 fn long(parsed: &Parsed, option: Opt) -> Result<i64, JavaException> {
     let message = "Cannot invoke \"java.lang.Long.longValue()\" because the return value of \
                    \"joptsimple.OptionSet.valueOf(joptsimple.OptionSpec)\" is null";

@@ -40,7 +40,8 @@ pub fn command_config(path: Option<&str>) -> Result<Properties, JavaException> {
 }
 
 impl LazyAdmin {
-    /// Creates a client from these settings. The bootstrap servers of the command line override those in the file.
+    /// Creates a client from these settings. The bootstrap servers of the command line override
+    /// those in the file.
     pub fn new(bootstrap: Option<&str>, config: &Properties) -> Result<Self, JavaException> {
         Self::to(EndpointType::Brokers, bootstrap, config)
     }
@@ -76,7 +77,8 @@ impl LazyAdmin {
         Ok(Self { admin: Admin::new(Cluster::lazily(options)), api_timeout })
     }
 
-    /// Creates a client from a parsed command line, given the options for the servers and the properties file.
+    /// Creates a client from a parsed command line, given the options for the servers and the
+    /// properties file.
     pub(super) fn of(parsed: &Parsed, servers: Opt, file: Opt) -> Result<Self, JavaException> {
         let config = command_config(parsed.value(file)?.as_deref())?;
         Self::new(parsed.value(servers)?.as_deref(), &config)
@@ -99,8 +101,8 @@ impl LazyAdmin {
         Ok(self.admin.list_groups().await?)
     }
 
-    /// Connects to the cluster, or throws the exception that Kafka's admin client throws after its timeout. `call` is
-    /// the name that Kafka's admin client uses for the next request.
+    /// Connects to the cluster, or throws the exception that Kafka's admin client throws after its
+    /// timeout. `call` is the name that Kafka's admin client uses for the next request.
     pub async fn reach(&self, call: &str, output: &mut Output) -> Result<(), JavaException> {
         let cluster = self.admin.cluster();
         let mut attempts = cluster.attempts(self.api_timeout);
@@ -147,7 +149,8 @@ pub(super) fn unassigned(call: &str) -> JavaException {
     JavaException::kafka("TimeoutException", message)
 }
 
-/// Formats the warning about an unreachable cluster. Kafka's tools log such warnings repeatedly; Sapwood prints only one.
+/// Formats the warning about an unreachable cluster. Kafka's tools log such warnings repeatedly;
+/// Sapwood prints only one.
 fn warning(error: &Error, timeout: Duration) -> String {
     format!("WARN {error}; trying for {} s", timeout.as_secs_f32())
 }

@@ -58,7 +58,8 @@ const DIRECTORY_ID: Arg = Arg::value(
 .required();
 const DRY_RUN: Arg =
     Arg::flag(&["--dry-run"], "True if we should print what would be done, but not do it.");
-/// This flag has no effect: a controller has no registration apart from its membership in the voter set.
+/// This flag has no effect: a controller has no registration apart from its membership in the voter
+/// set.
 const UNREGISTER: Arg = Arg::flag(
     &["--unregister"],
     "If set, also unregister the controller after successfully removing it from the voter set.",

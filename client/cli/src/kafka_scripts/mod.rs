@@ -1,9 +1,11 @@
-//! Kafka's scripts, such as `kafka-topics.sh`. This binary runs them when it is invoked under one of their names.
+//! Kafka's scripts, such as `kafka-topics.sh`. This binary runs them when it is invoked under one
+//! of their names.
 //!
-//! They are compatible with the tools of Apache Kafka [`KAFKA_VERSION`], so that existing callers keep working: the
-//! same options, the same standard output and the same exit codes, but without the startup time of a JVM. Their output is
-//! an interface, so messages are copied verbatim. The descriptions of options are defined with each tool, and the messages of
-//! error codes are in `java/errors.tsv`.
+//! They are compatible with the tools of Apache Kafka [`KAFKA_VERSION`], so that existing callers
+//! keep working: the same options, the same standard output and the same exit codes, but without
+//! the startup time of a JVM. Their output is an interface, so messages are copied verbatim. The
+//! descriptions of options are defined with each tool, and the messages of error codes are in
+//! `java/errors.tsv`.
 //!
 //! ```text
 //! kafka_scripts/
@@ -21,8 +23,8 @@
 //!   zookeeper.rs         finding the brokers for --zookeeper
 //! ```
 //!
-//! A tool prints the same output as Kafka's, even where Sapwood's own commands would say more. Additional messages go
-//! to standard error, like the log of Kafka's tools.
+//! A tool prints the same output as Kafka's, even where Sapwood's own commands would say more.
+//! Additional messages go to standard error, like the log of Kafka's tools.
 
 mod acls;
 pub mod argparse;

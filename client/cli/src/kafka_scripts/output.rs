@@ -7,8 +7,8 @@ use client::untrusted::printable_lines;
 
 use super::JavaException;
 
-/// The output of a tool. As in Java, errors in writing to standard output are ignored, since the reader may have closed it. Tools
-/// that run indefinitely check for these errors.
+/// The output of a tool. As in Java, errors in writing to standard output are ignored, since the
+/// reader may have closed it. Tools that run indefinitely check for these errors.
 #[derive(Debug)]
 pub struct Output {
     out: io::BufWriter<Stdout>,
@@ -31,7 +31,8 @@ impl Output {
         self.has_failed |= write!(self.out, "{}", printable_lines(text)).is_err();
     }
 
-    /// Writes bytes to standard output. Only this method leaves control characters unescaped, so it is the one for records.
+    /// Writes bytes to standard output. Only this method leaves control characters unescaped, so it
+    /// is the one for records.
     pub fn bytes(&mut self, bytes: &[u8]) {
         self.has_failed |= self.out.write_all(bytes).is_err();
     }

@@ -1,6 +1,7 @@
 //! Options that Kafka has removed but old guides still use.
 //!
-//! Kafka's own tools only print `zookeeper is not a recognized option` and a stack trace. Here they still work, with a note.
+//! Kafka's own tools only print `zookeeper is not a recognized option` and a stack trace. Here they
+//! still work, with a note.
 
 use client::untrusted::shell_word;
 
@@ -63,7 +64,8 @@ struct Found<'a> {
 }
 
 impl Tool<'_> {
-    /// Returns the command line in today's form, and prints a note for each change. The error explains why the brokers cannot be found.
+    /// Returns the command line in today's form, and prints a note for each change. The error
+    /// explains why the brokers cannot be found.
     pub(super) fn modernize(&self, args: &[String]) -> Result<Vec<String>, String> {
         let mut args = args.to_vec();
         while let Some(found) = self.first(&args) {

@@ -1,7 +1,8 @@
 //! Converting the properties of Kafka's clients to options of this client.
 //!
-//! This uses the table in [`client::settings`] but accepts only the Java client's property names. Like Kafka's tools, it ignores
-//! keys that have no effect, and reports invalid values with Kafka's messages.
+//! This uses the table in [`client::settings`] but accepts only the Java client's property names.
+//! Like Kafka's tools, it ignores keys that have no effect, and reports invalid values with Kafka's
+//! messages.
 
 use client::consumer::ConsumerOptions;
 use client::producer::{Acks, ProducerOptions};
@@ -22,7 +23,8 @@ pub fn producer_options(config: &Properties) -> Result<ProducerOptions, JavaExce
     let settings = settings(Kind::Producer, config)?;
     let mut options = ProducerOptions::default();
     settings.apply_to_producer(&mut options);
-    // Kafka silently disables idempotence if `acks` is not `all`, but fails if idempotence was enabled explicitly.
+    // Kafka silently disables idempotence if `acks` is not `all`, but fails if idempotence was
+    // enabled explicitly.
     let idempotence = settings.get("enable.idempotence");
     let idempotence = idempotence.is_some_and(|text| text.eq_ignore_ascii_case("true"));
     if idempotence && options.acks != Acks::All {

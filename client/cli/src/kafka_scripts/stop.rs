@@ -3,14 +3,17 @@
 use super::jopt::Parser;
 use super::{JavaException, KAFKA_VERSION, Output};
 
-/// The reason why a tool ends early. In these cases, Kafka's tools call `exit` or throw an exception.
+/// The reason why a tool ends early. In these cases, Kafka's tools call `exit` or throw an
+/// exception.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Stop {
-    /// The command line is invalid or help was requested: prints this message and the help page, with exit code 1.
+    /// The command line is invalid or help was requested: prints this message and the help page,
+    /// with exit code 1.
     Usage(String),
     /// `--version` was given.
     Version,
-    /// The command line contains options that Kafka has removed: prints the command line to use instead.
+    /// The command line contains options that Kafka has removed: prints the command line to use
+    /// instead.
     Instead(String),
     /// The tool has already printed everything, and exits with this code.
     Exit(u8),
@@ -19,7 +22,8 @@ pub enum Stop {
 }
 
 impl Stop {
-    /// Handles the reasons that are common to all tools, and returns the exit code. Exceptions are left to the caller, as `Err`.
+    /// Handles the reasons that are common to all tools, and returns the exit code. Exceptions are
+    /// left to the caller, as `Err`.
     pub fn settle(self, parser: &Parser, output: &mut Output) -> Result<u8, JavaException> {
         match self {
             Self::Usage(message) => {
@@ -40,7 +44,8 @@ impl Stop {
         }
     }
 
-    /// Converts an exception to a usage error, for tools that print its message above the help page.
+    /// Converts an exception to a usage error, for tools that print its message above the help
+    /// page.
     pub fn into_usage(self) -> Self {
         match self {
             Self::JavaException(exception) => Self::Usage(exception.message().to_owned()),
@@ -48,7 +53,8 @@ impl Stop {
         }
     }
 
-    /// Like [`Stop::settle`], but also handles an exception by printing only its message. Returns the exit code.
+    /// Like [`Stop::settle`], but also handles an exception by printing only its message. Returns
+    /// the exit code.
     pub(super) fn end(self, parser: &Parser, output: &mut Output) -> u8 {
         self.settle(parser, output).unwrap_or_else(|exception| output.caught(&exception))
     }

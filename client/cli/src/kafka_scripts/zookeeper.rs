@@ -1,4 +1,5 @@
-//! `--zookeeper`: finds the brokers that are registered in ZooKeeper, or in a broker's ZooKeeper service.
+//! `--zookeeper`: finds the brokers that are registered in ZooKeeper, or in a broker's ZooKeeper
+//! service.
 
 use std::io::{self, ErrorKind, Read, Write};
 use std::net::{TcpStream, ToSocketAddrs};
@@ -28,7 +29,8 @@ struct Registration {
     port: i32,
 }
 
-/// Returns bootstrap servers for a connection string like `zk1:2181,zk2:2181/chroot`, or the error of the last server.
+/// Returns bootstrap servers for a connection string like `zk1:2181,zk2:2181/chroot`, or the error
+/// of the last server.
 pub(super) fn find_brokers(connect: &str) -> io::Result<String> {
     let (servers, chroot) = connect.split_at(connect.find('/').unwrap_or(connect.len()));
     let mut found = Err(io::Error::other("no server is named"));
@@ -38,7 +40,8 @@ pub(super) fn find_brokers(connect: &str) -> io::Result<String> {
             break;
         }
     }
-    // Tutorials name the default ports of one machine. Any other address is not guessed, since it might belong to another cluster.
+    // Tutorials name the default ports of one machine. Any other address is not guessed, since it
+    // might belong to another cluster.
     let host = connect.strip_suffix(&format!(":{ZOOKEEPER_PORT}")).unwrap_or(connect);
     match found {
         Err(error) if error.kind() == ErrorKind::ConnectionRefused && is_loopback(host) => {

@@ -36,7 +36,8 @@ impl Cell {
         Self::new(at.map(TimestampMs::get).into(), known.map(|at| format!("{at:.0}")))
     }
 
-    /// Creates a cell for a duration: milliseconds for programs; hours, minutes and seconds for users.
+    /// Creates a cell for a duration: milliseconds for programs; hours, minutes and seconds for
+    /// users.
     pub fn span(ms: Option<i64>) -> Self {
         const DAY: i64 = 86_400;
         let show = |seconds: i64| match seconds / DAY {
@@ -51,7 +52,8 @@ impl Cell {
         Self::new(value.into().value, Some(shown.into()))
     }
 
-    /// Creates a cell for the value of a setting. A terminal shows it with the unit that `key` implies.
+    /// Creates a cell for the value of a setting. A terminal shows it with the unit that `key`
+    /// implies.
     pub fn setting(key: &str, value: Option<&str>) -> Self {
         Self { on_terminal: value.and_then(|value| units::setting(key, value)), ..value.into() }
     }
@@ -61,7 +63,8 @@ impl Cell {
         Self { on_terminal: Some(text.into()), ..self }
     }
 
-    /// Sets the tone, for a condition that the text does not reveal. States get theirs by themselves.
+    /// Sets the tone, for a condition that the text does not reveal. States get theirs by
+    /// themselves.
     pub fn toned(self, tone: Option<Tone>) -> Self {
         Self { tone, ..self }
     }

@@ -6,8 +6,8 @@ use client::untrusted::printable_lines;
 
 use super::paint::runs;
 
-/// A writer that escapes the control characters in text, except line feeds and tabs. JSON keeps its meaning.
-/// Only the colours of [`paint`](super::paint()) pass.
+/// A writer that escapes the control characters in text, except line feeds and tabs. JSON keeps its
+/// meaning. Only the colours of [`paint`](super::paint()) pass.
 #[derive(Debug)]
 pub(crate) struct Escaping<W>(pub(crate) W);
 

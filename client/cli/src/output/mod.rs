@@ -1,9 +1,10 @@
 //! The output of commands: tables for users; JSON, YAML and CSV for programs; names for pipes.
 //!
-//! A command fills a [`Listing`] (rows with fixed columns) or [`Page`]s (facts about one item, with listings), regardless
-//! of the output format. A fact is a key-value pair. The keys of columns and facts are the field names in JSON, YAML and CSV, and must not
-//! change. In a pipe, headings are the same words in capitals, and tables must not change either. On a terminal, `screen` fits
-//! them to the width, and adds units and colours.
+//! A command fills a [`Listing`] (rows with fixed columns) or [`Page`]s (facts about one item, with
+//! listings), regardless of the output format. A fact is a key-value pair. The keys of columns and
+//! facts are the field names in JSON, YAML and CSV, and must not change. In a pipe, headings are
+//! the same words in capitals, and tables must not change either. On a terminal, `screen` fits them
+//! to the width, and adds units and colours.
 
 mod abbreviations;
 mod cell;
@@ -101,7 +102,8 @@ impl OutputArgs {
         }
     }
 
-    /// Prints the page of a singleton, such as the cluster. JSON and YAML show an object instead of a list.
+    /// Prints the page of a singleton, such as the cluster. JSON and YAML show an object instead of
+    /// a list.
     pub fn print_page(self, out: &mut (dyn Write + Send), page: &Page) -> io::Result<()> {
         match self.format {
             OutputFormat::Json => json(out, &page.as_json()),
@@ -146,7 +148,8 @@ fn write_csv(out: &mut (dyn Write + Send), csv: csv::Writer<Vec<u8>>) -> io::Res
     out.flush()
 }
 
-/// Returns a key without its `_ms` suffix, for use as a heading. Durations show their unit in the cell instead.
+/// Returns a key without its `_ms` suffix, for use as a heading. Durations show their unit in the
+/// cell instead.
 fn plain(key: &'static str) -> &'static str {
     key.strip_suffix("_ms").unwrap_or(key)
 }

@@ -9,7 +9,8 @@ use super::cell::Cell;
 use super::listing::Listing;
 use super::plain;
 
-/// A description of one item: key-value pairs (facts), followed by listings of its parts. The first fact is the item's name.
+/// A description of one item: key-value pairs (facts), followed by listings of its parts. The first
+/// fact is the item's name.
 #[derive(Clone, Debug, Default)]
 pub struct Page {
     facts: Vec<Fact>,
@@ -98,7 +99,8 @@ pub(super) fn print_all(
     Ok(())
 }
 
-/// Prints the first listing of each page, with the name of the page in each row. Without listings, prints the facts.
+/// Prints the first listing of each page, with the name of the page in each row. Without listings,
+/// prints the facts.
 pub(super) fn print_csv(
     out: &mut (dyn Write + Send),
     pages: &[Page],

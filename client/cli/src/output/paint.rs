@@ -45,8 +45,8 @@ impl Tone {
 
 /// Returns the text in a tone, or unchanged if standard output has no colours.
 ///
-/// Pad or shorten the text first, because the result has invisible characters. [`wrap`](super::wrap)
-/// and [`text_width`](super::text_width) know them.
+/// Pad or shorten the text first, because the result has invisible characters.
+/// [`wrap`](super::wrap) and [`text_width`](super::text_width) know them.
 pub fn paint(tone: Tone, text: &str) -> String {
     if is_output_colored() && !text.is_empty() { painted(tone, text) } else { text.to_owned() }
 }

@@ -138,7 +138,8 @@ impl Screen {
     }
 }
 
-/// Returns a line of a report, wrapped if it goes to a terminal. Further lines begin with `indent` spaces.
+/// Returns a line of a report, wrapped if it goes to a terminal. Further lines begin with `indent`
+/// spaces.
 pub fn fitted(line: &str, indent: usize) -> String {
     width().map_or_else(|| line.to_owned(), |width| wrap(line, width, indent))
 }

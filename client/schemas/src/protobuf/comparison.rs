@@ -1,7 +1,8 @@
 //! Decides whether a reader's file can read a writer's data, by Confluent's rules.
 //!
-//! Messages are matched by their names without the package, and fields by their numbers. Enums never
-//! conflict. A chain of imported types can be too long for recursion, so pairs wait in a list.
+//! Messages are matched by their names without the package, and fields by their numbers. Enums
+//! never conflict. A chain of imported types can be too long for recursion, so pairs wait in a
+//! list.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -229,7 +230,8 @@ fn surviving_oneofs(reader: &MessageDescriptor, writer: &MessageDescriptor) -> B
     reader.oneofs().chain(with_fields).map(|oneof| oneof.name().to_owned()).collect()
 }
 
-/// Like Confluent, compares labels only if both fields are numbers, and both have one in their text.
+/// Like Confluent, compares labels only if both fields are numbers, and both have one in their
+/// text.
 fn compare_labels(reader: &FieldDescriptor, writer: &FieldDescriptor) -> Option<Mismatch> {
     let [read, written] =
         [reader, writer].map(|it| label(it.field_descriptor_proto(), it.parent_file().syntax()));

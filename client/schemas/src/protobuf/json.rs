@@ -1,8 +1,8 @@
 //! Turns a message into plain JSON.
 //!
 //! This is Protobuf's JSON mapping with the schema's field names, with numbers for 64-bit integers,
-//! and with the defaults of fields that have no presence. The library's own conversion has no limits,
-//! orders maps at random, and fails on an `Any` of an unknown type.
+//! and with the defaults of fields that have no presence. The library's own conversion has no
+//! limits, orders maps at random, and fails on an `Any` of an unknown type.
 
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
@@ -52,7 +52,8 @@ impl Converter {
         if descriptor.full_name() == "google.protobuf.Any" {
             return self.any(message, depth);
         }
-        // A value without its special form, such as a date after the year 9999, is shown by its fields.
+        // A value without its special form, such as a date after the year 9999, is shown by its
+        // fields.
         let options = SerializeOptions::new().stringify_64_bit_integers(false);
         if is_special(&descriptor)
             && let Ok(json) =

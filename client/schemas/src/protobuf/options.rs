@@ -104,7 +104,8 @@ fn has_name(option: &UninterpretedOption, name: &str) -> bool {
     matches!(option.name.as_slice(), [part] if !part.is_extension && part.name_part == name)
 }
 
-/// Borrows the uninterpreted options of a definition. Each kind of definition has its own type for them.
+/// Borrows the uninterpreted options of a definition. Each kind of definition has its own type for
+/// them.
 macro_rules! list {
     ($definition:expr) => {
         $definition.options.as_mut().map(|options| &mut options.uninterpreted_option)

@@ -2,7 +2,8 @@
 
 use crate::model::Invalid;
 
-/// The maximum number of parts in a dotted name. Each part of an option's name is a level of nesting.
+/// The maximum number of parts in a dotted name. Each part of an option's name is a level of
+/// nesting.
 pub(super) const NAME_PARTS_MAX: usize = 32;
 const DEPTH_MAX: usize = 40;
 /// A field has five tokens, and the libraries need about 3 kB for it.

@@ -28,7 +28,8 @@ pub(super) fn decode(file: &FileDescriptor, mut payload: &[u8]) -> Result<Json, 
     json::decode(message, payload)
 }
 
-/// Returns the bytes after the schema's id. `name` is that of a message, with or without its package.
+/// Returns the bytes after the schema's id. `name` is that of a message, with or without its
+/// package.
 pub(super) fn encode(
     file: &FileDescriptor,
     value: &Json,

@@ -1,7 +1,7 @@
 //! Assignors: the group leader uses one to assign partitions to members.
 //!
-//! They are pure functions of the members and partition counts. The range and round-robin assignors follow Kafka's
-//! algorithms. The sticky assignor may produce a different assignment than Kafka's.
+//! They are pure functions of the members and partition counts. The range and round-robin assignors
+//! follow Kafka's algorithms. The sticky assignor may produce a different assignment than Kafka's.
 
 mod range;
 mod round_robin;
@@ -14,11 +14,13 @@ use protocol::ids::{PartitionIndex, TopicName, TopicPartition};
 /// An assignment strategy.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Assignor {
-    /// Assigns consecutive partitions of each topic to each member, so partition 3 of two topics goes to the same member.
+    /// Assigns consecutive partitions of each topic to each member, so partition 3 of two topics
+    /// goes to the same member.
     Range,
     /// Assigns all partitions in turn.
     RoundRobin,
-    /// Balances the partitions with as few moves as possible, while members continue to consume (KIP-429).
+    /// Balances the partitions with as few moves as possible, while members continue to consume
+    /// (KIP-429).
     CooperativeSticky,
 }
 
@@ -43,7 +45,8 @@ impl Assignor {
         matches!(self, Self::CooperativeSticky)
     }
 
-    /// Assigns the partitions of the topics, given their partition counts. Every member gets an entry.
+    /// Assigns the partitions of the topics, given their partition counts. Every member gets an
+    /// entry.
     pub fn assign(
         self,
         members: &[Member],
@@ -78,7 +81,8 @@ pub struct Member {
 }
 
 impl Member {
-    /// Sorts static members first, by their instance ids, so that a restart does not change the order.
+    /// Sorts static members first, by their instance ids, so that a restart does not change the
+    /// order.
     fn rank(&self) -> (bool, &str) {
         match &self.instance {
             Some(instance) => (false, instance),

@@ -1,14 +1,17 @@
-//! The cooperative sticky assignor, which balances partitions with as few moves as possible, in two rebalances.
+//! The cooperative sticky assignor, which balances partitions with as few moves as possible, in two
+//! rebalances.
 //!
-//! 1. Each member keeps the partitions that it owns and still subscribes to. If two members claim a partition, the one
-//!    with the newer generation keeps it. With equal generations it counts as unowned, since neither claim is certain.
+//! 1. Each member keeps the partitions that it owns and still subscribes to. If two members claim a
+//!    partition, the one with the newer generation keeps it. With equal generations it counts as
+//!    unowned, since neither claim is certain.
 //! 2. Unowned partitions go to the member with the fewest partitions.
-//! 3. A partition moves to another subscriber of its topic if that member has at least two fewer partitions than the current one.
-//!    This repeats until no such move is left.
-//! 4. A partition that moves away from a live owner stays unassigned for now (KIP-429): the owner revokes it and the group
-//!    rebalances again, so no partition is ever consumed by two members.
+//! 3. A partition moves to another subscriber of its topic if that member has at least two fewer
+//!    partitions than the current one. This repeats until no such move is left.
+//! 4. A partition that moves away from a live owner stays unassigned for now (KIP-429): the owner
+//!    revokes it and the group rebalances again, so no partition is ever consumed by two members.
 //!
-//! Only the group leader computes the assignment, so the result need not match that of other implementations.
+//! Only the group leader computes the assignment, so the result need not match that of other
+//! implementations.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -86,14 +89,15 @@ impl<'a> Plan<'a> {
         self.shares[to].insert(partition.clone());
     }
 
-    /// Returns the member with the fewest partitions among those that subscribe to the topic. In a tie, the first one wins.
+    /// Returns the member with the fewest partitions among those that subscribe to the topic. In a
+    /// tie, the first one wins.
     fn least_loaded(&self, topic: &TopicName) -> Option<usize> {
         let wanting = (0..self.members.len()).filter(|place| self.members[*place].wants(topic));
         wanting.min_by_key(|place| self.shares[*place].len())
     }
 
-    /// Moves partitions from the most loaded members to the least loaded until no move improves the balance. Each move
-    /// lowers the sum of the squared loads, so this terminates.
+    /// Moves partitions from the most loaded members to the least loaded until no move improves the
+    /// balance. Each move lowers the sum of the squared loads, so this terminates.
     fn level(&mut self) {
         while let Some((from, to, partition)) = self.best_move() {
             self.shares[from].remove(&partition);

@@ -1,8 +1,9 @@
 //! The sender: the task that sends the batches that are due.
 //!
-//! It keeps a connection to each leader, requests the producer's identity, refreshes the metadata, and reports the
-//! outcome of each batch to its queue. It never waits for one broker while it could send to another: pending connections,
-//! producer id requests and responses are all polled together in one set of futures.
+//! It keeps a connection to each leader, requests the producer's identity, refreshes the metadata,
+//! and reports the outcome of each batch to its queue. It never waits for one broker while it could
+//! send to another: pending connections, producer id requests and responses are all polled together
+//! in one set of futures.
 
 mod registration;
 
@@ -133,7 +134,8 @@ impl Sender {
             }
             for (node, batches) in plan.sends {
                 self.send(Sent { node, batches, view: Arc::clone(&view) }).await;
-                // Let the request be written now, so that the broker works on it while the next one is prepared.
+                // Let the request be written now, so that the broker works on it while the next one
+                // is prepared.
                 tokio::task::yield_now().await;
             }
         }
@@ -142,7 +144,8 @@ impl Sender {
     fn plan(&mut self, view: &ClusterView) -> Plan {
         let missing = RefCell::new(BTreeSet::new());
         let is_free = |node| match self.peers.get(&node) {
-            // Do not replace a connection while it has batches in flight, so that later batches cannot overtake them.
+            // Do not replace a connection while it has batches in flight, so that later batches
+            // cannot overtake them.
             Some(Peer { connection: Some(connection), in_flight, .. })
                 if !connection.is_spent() || *in_flight > 0 && connection.ended().is_none() =>
             {
@@ -304,7 +307,8 @@ impl Sender {
         let now = Instant::now();
         let sequence_error = batch.stamp.is_some() && is_sequence_error(&error);
         let lost_track = sequence_error && queue.has_lost_track(&batch);
-        // Do not retry if the transaction is aborting, or if a retry would need a new epoch, which would end the transaction.
+        // Do not retry if the transaction is aborting, or if a retry would need a new epoch, which
+        // would end the transaction.
         let is_over = transaction.as_ref().is_some_and(|transaction| {
             lost_track
                 || transaction.is_aborting()
@@ -359,8 +363,8 @@ impl Sender {
         }
     }
 
-    /// Refreshes the metadata after a pause, unless a refresh is in progress. `lost` are topics with records but no
-    /// leader, which may be missing from the view.
+    /// Refreshes the metadata after a pause, unless a refresh is in progress. `lost` are topics
+    /// with records but no leader, which may be missing from the view.
     fn refresh(&mut self, pause: Duration, lost: Vec<TopicName>) {
         if std::mem::replace(&mut self.refreshing, true) {
             return;

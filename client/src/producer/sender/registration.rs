@@ -1,4 +1,5 @@
-//! Requesting a producer id and adding partitions to the transaction, which the sender must do before it can send records.
+//! Requesting a producer id and adding partitions to the transaction, which the sender must do
+//! before it can send records.
 
 use std::sync::Arc;
 
@@ -47,7 +48,8 @@ impl Sender {
         }));
     }
 
-    /// Adds partitions to the transaction, unless a request to add partitions is already in progress.
+    /// Adds partitions to the transaction, unless a request to add partitions is already in
+    /// progress.
     pub(super) fn add_partitions(&mut self, partitions: Vec<TopicPartition>) {
         let identity = {
             let state = self.shared.state.lock();
@@ -63,7 +65,8 @@ impl Sender {
         }));
     }
 
-    /// Handles the coordinator's response. It is ignored if the transaction has been aborted, which changes the identity.
+    /// Handles the coordinator's response. It is ignored if the transaction has been aborted, which
+    /// changes the identity.
     pub(in crate::producer) fn partitions_added(
         &mut self,
         by: Identity,

@@ -1,4 +1,5 @@
-//! Transactions, which write records to many partitions and commit a group's offsets atomically (KIP-98).
+//! Transactions, which write records to many partitions and commit a group's offsets atomically
+//! (KIP-98).
 //!
 //! ```no_run
 //! # async fn example(producer: sapwood_client::producer::Producer, debit: sapwood_client::producer::Record,
@@ -16,7 +17,8 @@
 //! # }
 //! ```
 //!
-//! The application's calls talk to the coordinator, while the sender writes the records. They share one [`Transaction`].
+//! The application's calls talk to the coordinator, while the sender writes the records. They share
+//! one [`Transaction`].
 
 mod requests;
 mod state;
@@ -38,7 +40,8 @@ use state::{Session, TransactionVersion};
 pub(super) use state::Transaction;
 
 impl Producer {
-    /// Must be called once, before any transaction. Fences the previous producer with this `transactional.id`, and aborts its transaction.
+    /// Must be called once, before any transaction. Fences the previous producer with this
+    /// `transactional.id`, and aborts its transaction.
     ///
     /// Errors: [`Error::Invalid`] without a `transactional_id` in the options, or if called again.
     #[boxed]
@@ -53,14 +56,15 @@ impl Producer {
 
     /// Begins a transaction, which includes all records that are sent until it ends.
     ///
-    /// Errors: [`Error::Invalid`] before [`Producer::init_transactions`] or within another transaction; PRODUCER_FENCED
-    /// if another producer has taken over the id.
+    /// Errors: [`Error::Invalid`] before [`Producer::init_transactions`] or within another
+    /// transaction; PRODUCER_FENCED if another producer has taken over the id.
     pub fn begin_transaction(&self) -> Result<(), Error> {
         self.transaction(Transaction::begin)
     }
 
-    /// Adds offsets of a group to the transaction. Each is the offset of the next record to read, as with
-    /// [`Consumer::commit_offsets`](crate::consumer::Consumer::commit_offsets). The member must still belong to the group (KIP-447).
+    /// Adds offsets of a group to the transaction. Each is the offset of the next record to read,
+    /// as with [`Consumer::commit_offsets`](crate::consumer::Consumer::commit_offsets). The member
+    /// must still belong to the group (KIP-447).
     ///
     /// Errors: after any error that is not retriable, the transaction can only be aborted.
     #[boxed]
@@ -80,10 +84,12 @@ impl Producer {
         sent
     }
 
-    /// Stops accepting records, waits until the transaction's records are written, and commits the transaction.
+    /// Stops accepting records, waits until the transaction's records are written, and commits the
+    /// transaction.
     ///
-    /// Errors: after a retriable error the outcome is unknown, and this method must be called again. After any other error, such as
-    /// a record that was not written, the transaction can only be aborted. After PRODUCER_FENCED, the producer is unusable.
+    /// Errors: after a retriable error the outcome is unknown, and this method must be called
+    /// again. After any other error, such as a record that was not written, the transaction can
+    /// only be aborted. After PRODUCER_FENCED, the producer is unusable.
     #[boxed]
     pub async fn commit_transaction(&self) -> Result<(), Error> {
         self.transaction(Transaction::close)?;
@@ -95,7 +101,8 @@ impl Producer {
 
     /// Aborts the transaction. Records that have not been sent yet are dropped.
     ///
-    /// Errors: like [`Producer::commit_transaction`]. This method can be called again after a retriable error.
+    /// Errors: like [`Producer::commit_transaction`]. This method can be called again after a
+    /// retriable error.
     #[boxed]
     pub async fn abort_transaction(&self) -> Result<(), Error> {
         let (session, unsent) = self.shared.state.lock().abort()?;
@@ -107,16 +114,18 @@ impl Producer {
         let ended = match coordinator.end(session, false).await {
             Ok(next) if next.version == TransactionVersion::Two => Ok(next),
             Err(error) if error.is_retriable() || is_fatal(&error) => Err(error),
-            // This epoch's sequences have gaps, so request a new epoch. That also ends a transaction in an unexpected state (KIP-360).
+            // This epoch's sequences have gaps, so request a new epoch. That also ends a
+            // transaction in an unexpected state (KIP-360).
             Ok(_) | Err(_) => coordinator.init(Some(session.identity)).await,
         };
         self.transaction(|transaction| transaction.ended(ended))
     }
 
-    /// Ends the producer's epoch, which aborts its transaction unless the commit has reached the coordinator (KIP-360).
+    /// Ends the producer's epoch, which aborts its transaction unless the commit has reached the
+    /// coordinator (KIP-360).
     ///
-    /// Unlike [`Producer::abort_transaction`], it does not wait for the requests in flight. It does not affect a producer
-    /// that has taken over the `transactional.id`.
+    /// Unlike [`Producer::abort_transaction`], it does not wait for the requests in flight. It does
+    /// not affect a producer that has taken over the `transactional.id`.
     #[boxed]
     pub(crate) async fn fence_own_epoch(self) -> Result<(), Error> {
         let identity = self.transaction(|transaction| Ok(transaction.identity()))?;
@@ -157,8 +166,8 @@ impl Shared {
 }
 
 impl State {
-    /// Abandons a batch that was sent. `certain` means that no broker wrote it. Marks the transaction as failed under the same lock, so
-    /// that a concurrent commit cannot miss the loss.
+    /// Abandons a batch that was sent. `certain` means that no broker wrote it. Marks the
+    /// transaction as failed under the same lock, so that a concurrent commit cannot miss the loss.
     pub(super) fn fail_batch(&mut self, batch: &Batch, certain: bool, error: &Error) {
         self.batches.queue(&batch.partition).fail_batch(batch, certain);
         self.record_failure(error);
@@ -184,7 +193,8 @@ impl State {
         }
     }
 
-    /// Ends the transaction and removes its unsent batches under one lock, so that the sender cannot send them in the next one.
+    /// Ends the transaction and removes its unsent batches under one lock, so that the sender
+    /// cannot send them in the next one.
     fn abort(&mut self) -> Result<(Option<Session>, Vec<Batch>), Error> {
         let session = self.transaction()?.abort()?;
         Ok((session, self.batches.abandon(|_| true)))
@@ -201,7 +211,8 @@ fn aborted() -> Error {
     Error::refused("write a record", ErrorCode::TransactionAbortable, why)
 }
 
-/// Returns whether another producer has taken over the transactional id, or this producer is not authorized to use it.
+/// Returns whether another producer has taken over the transactional id, or this producer is not
+/// authorized to use it.
 fn is_fatal(error: &Error) -> bool {
     matches!(
         error.code(),

@@ -38,7 +38,8 @@ const OFFSET_COMMIT_V1_MAX: i16 = 4;
 const ADD_PARTITIONS_CLIENT_MAX: i16 = 3;
 
 impl Coordinator<'_> {
-    /// Requests a producer id and epoch. With `before`, requests the next epoch, which fails if this producer has been fenced.
+    /// Requests a producer id and epoch. With `before`, requests the next epoch, which fails if
+    /// this producer has been fenced.
     pub(super) async fn init(&self, before: Option<Identity>) -> Result<Session, Error> {
         let request = &identity::request(Some(self.id), self.timeout, before);
         self.on_coordinator(|connection| async move {

@@ -6,8 +6,9 @@
 //!                                  └────────────── cannot commit ──────────┘       any ──fenced──► Lost
 //! ```
 //!
-//! The protocol has two versions (KIP-890). In the first, a producer registers partitions with the coordinator before it writes to
-//! them, and keeps its epoch. In the second, the partition leaders register them, and each transaction has its own epoch.
+//! The protocol has two versions (KIP-890). In the first, a producer registers partitions with the
+//! coordinator before it writes to them, and keeps its epoch. In the second, the partition leaders
+//! register them, and each transaction has its own epoch.
 //!
 //! The logic is pure: one call returns the request to make, and another takes the response.
 
@@ -28,7 +29,8 @@ pub(super) enum TransactionVersion {
 }
 
 impl TransactionVersion {
-    /// Returns the highest API version that a request may use. `v1_max` is the limit under transaction version 1.
+    /// Returns the highest API version that a request may use. `v1_max` is the limit under
+    /// transaction version 1.
     pub(super) const fn limit(self, v1_max: i16) -> i16 {
         match self {
             Self::One => v1_max,
@@ -108,7 +110,8 @@ impl Transaction {
         }
     }
 
-    /// Notes that a request is about to register the transaction with the coordinator. Returns the identity for the request.
+    /// Notes that a request is about to register the transaction with the coordinator. Returns the
+    /// identity for the request.
     pub(super) fn touch(&mut self) -> Result<Session, Error> {
         self.takes_records()?;
         self.is_touched = true;
@@ -120,7 +123,8 @@ impl Transaction {
         self.is_touched = true;
     }
 
-    /// Stops accepting records before a commit. A later record would end up in the next transaction, or in a hanging one.
+    /// Stops accepting records before a commit. A later record would end up in the next
+    /// transaction, or in a hanging one.
     pub(super) fn close(&mut self) -> Result<(), Error> {
         match &mut self.phase {
             Phase::Open(failure) => {
@@ -132,7 +136,8 @@ impl Transaction {
         }
     }
 
-    /// Starts a commit. Returns the identity for the request, or `None` if the transaction is empty.
+    /// Starts a commit. Returns the identity for the request, or `None` if the transaction is
+    /// empty.
     pub(super) fn commit(&mut self) -> Result<Option<Session>, Error> {
         match &self.phase {
             Phase::Closed(None) | Phase::Ending { commits: true } => Ok(self.end(true)),
@@ -141,7 +146,8 @@ impl Transaction {
         }
     }
 
-    /// Starts an abort. Returns the identity for the request, or `None` if the transaction is empty.
+    /// Starts an abort. Returns the identity for the request, or `None` if the transaction is
+    /// empty.
     pub(super) fn abort(&mut self) -> Result<Option<Session>, Error> {
         match self.phase {
             Phase::Open(_) | Phase::Closed(_) | Phase::Ending { commits: false } => {
@@ -183,13 +189,15 @@ impl Transaction {
         Err(error)
     }
 
-    /// Notes that part of the transaction is lost, so that it cannot be committed. Only the first error is kept.
+    /// Notes that part of the transaction is lost, so that it cannot be committed. Only the first
+    /// error is kept.
     pub(super) fn record_failure(&mut self, error: &Error) {
         let (Phase::Open(failure) | Phase::Closed(failure)) = &mut self.phase else { return };
         if is_fatal(error) && error.code() != Some(ErrorCode::InvalidProducerEpoch) {
             self.phase = Phase::Lost(error.clone());
         } else {
-            // INVALID_PRODUCER_EPOCH is not fatal here: a timeout also changes the epoch, and the producer can then abort and continue.
+            // INVALID_PRODUCER_EPOCH is not fatal here: a timeout also changes the epoch, and the
+            // producer can then abort and continue.
             failure.get_or_insert_with(|| non_retriable(error));
         }
     }
@@ -201,7 +209,8 @@ impl Transaction {
 
     /// Returns the highest Produce version that the transaction version allows.
     pub(in crate::producer) fn produce_version_max(&self) -> i16 {
-        /// The last version for `transaction.version` 1. Later ones add the partition to the transaction.
+        /// The last version for `transaction.version` 1. Later ones add the partition to the
+        /// transaction.
         const PRODUCE_V1_MAX: i16 = 11;
         self.session.map_or(PRODUCE_V1_MAX, |session| session.version.limit(PRODUCE_V1_MAX))
     }
@@ -230,8 +239,8 @@ impl Transaction {
     }
 }
 
-/// Converts an error into one that is not retriable, since the transaction can only be aborted. A caller that got a
-/// retriable error, such as a timeout, would retry the commit forever.
+/// Converts an error into one that is not retriable, since the transaction can only be aborted. A
+/// caller that got a retriable error, such as a timeout, would retry the commit forever.
 fn non_retriable(error: &Error) -> Error {
     if error.is_retriable() {
         let why = error.to_string();

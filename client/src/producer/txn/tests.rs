@@ -12,7 +12,8 @@ use crate::cluster::{Cluster, ClusterOptions};
 use crate::producer::sender::Sender;
 use crate::producer::{Identity, ProducerOptions, Record};
 
-/// Creates a producer state with an open transaction and one record. No sender is running, so the record stays queued.
+/// Creates a producer state with an open transaction and one record. No sender is running, so the
+/// record stays queued.
 fn shared() -> Arc<Shared> {
     let cluster = Cluster::lazily(ClusterOptions::new(Vec::new()));
     let transactional_id = Some("bank".into());
@@ -49,7 +50,8 @@ impl State {
     }
 }
 
-/// Regression test: if the lock was released between removing a batch and recording its error, a commit saw neither.
+/// Regression test: if the lock was released between removing a batch and recording its error, a
+/// commit saw neither.
 #[test]
 fn a_lost_record_fails_the_commit() {
     let lost = Error::refused("write", ErrorCode::MessageTooLarge, None);
@@ -65,7 +67,8 @@ fn a_lost_record_fails_the_commit() {
     assert_eq!(state.commit(), Err(lost));
 }
 
-/// Regression test: if the lock was released between the abort and removing the record, the record was sent in the next transaction.
+/// Regression test: if the lock was released between the abort and removing the record, the record
+/// was sent in the next transaction.
 #[test]
 fn an_aborted_transaction_leaves_no_records_for_the_next() {
     let shared = shared();
@@ -75,7 +78,8 @@ fn an_aborted_transaction_leaves_no_records_for_the_next() {
     assert!(state.batches.is_idle());
 }
 
-/// A late response could make the next transaction write to an unregistered partition, or fail with an error from the old epoch.
+/// A late response could make the next transaction write to an unregistered partition, or fail with
+/// an error from the old epoch.
 #[test]
 fn late_responses_for_an_aborted_transaction_do_not_affect_the_next() {
     let shared = shared();

@@ -19,7 +19,8 @@ pub struct Budget {
 }
 
 impl Budget {
-    /// Returns a budget that suffices to decompress a batch of this size, and to write as many bytes again.
+    /// Returns a budget that suffices to decompress a batch of this size, and to write as many
+    /// bytes again.
     pub const fn for_batches_up_to(batch_len_max: usize) -> Self {
         Self { batch_len_max, left: 2 * batch_len_max }
     }
@@ -42,7 +43,8 @@ impl Budget {
 /// The result of a conversion.
 #[derive(Debug)]
 pub struct Converted {
-    /// The message set. It is empty if the batches have no record for this consumer, for example only transaction markers.
+    /// The message set. It is empty if the batches have no record for this consumer, for example
+    /// only transaction markers.
     pub messages: Vec<u8>,
     /// The number of records in the message set.
     pub count: u64,
@@ -50,10 +52,12 @@ pub struct Converted {
     pub next: Offset,
 }
 
-/// Converts the records from offset `from` on. Stops when the message set has reached `bytes_max`, or when `budget` is spent, but
-/// converts at least one record unless the budget is zero from the start.
+/// Converts the records from offset `from` on. Stops when the message set has reached `bytes_max`,
+/// or when `budget` is spent, but converts at least one record unless the budget is zero from the
+/// start.
 ///
-/// A damaged batch is an error only if no record precedes it. Otherwise, the consumer's next fetch reports it.
+/// A damaged batch is an error only if no record precedes it. Otherwise, the consumer's next fetch
+/// reports it.
 pub fn from_batches(
     stored: Bytes,
     (format, from, bytes_max): (Format, Offset, usize),
@@ -84,7 +88,8 @@ struct Conversion<'a> {
 }
 
 impl Conversion<'_> {
-    /// Appends the records of a batch. Returns the offset after the batch, or `None` if some records did not fit.
+    /// Appends the records of a batch. Returns the offset after the batch, or `None` if some
+    /// records did not fit.
     fn append(&mut self, batch: &RecordBatch) -> Result<Option<Offset>, BatchError> {
         // The messages get new checksums, so the consumer could not detect damage.
         batch.verify_crc()?;
@@ -136,7 +141,8 @@ impl Conversion<'_> {
         Ok(is_complete.then(|| header.next_offset()))
     }
 
-    /// Appends a wrapper. `last` has the offset of the last inner message, and the highest timestamp.
+    /// Appends a wrapper. `last` has the offset of the last inner message, and the highest
+    /// timestamp.
     fn wrap(
         &mut self,
         codec: Compression,

@@ -21,7 +21,8 @@ pub enum Format {
 }
 
 impl Format {
-    /// Returns the newest format that a consumer with this version of Fetch can read; `None` if it can read batches.
+    /// Returns the newest format that a consumer with this version of Fetch can read; `None` if it
+    /// can read batches.
     pub const fn of_fetch(version: i16) -> Option<Self> {
         match version {
             ..=1 => Some(Self::V0),
@@ -69,8 +70,8 @@ impl Format {
 
 const LZ4_MAGIC_LEN: usize = 4;
 
-/// Sets the checksum of an lz4 frame's header, computed from byte `start` on. The correct checksum excludes the frame's magic number,
-/// but clients of format 0 include it (KIP-57).
+/// Sets the checksum of an lz4 frame's header, computed from byte `start` on. The correct checksum
+/// excludes the frame's magic number, but clients of format 0 include it (KIP-57).
 fn set_lz4_checksum(frame: &mut [u8], start: usize) {
     let has_content_size = frame.get(LZ4_MAGIC_LEN).is_some_and(|flags| flags & 0b1000 != 0);
     let end = LZ4_MAGIC_LEN + 2 + if has_content_size { 8 } else { 0 };
@@ -93,7 +94,8 @@ pub(super) struct Message<'a> {
 }
 
 impl<'a> Message<'a> {
-    /// Takes a message from the front of `rest`, and checks its CRC. The error describes the damage.
+    /// Takes a message from the front of `rest`, and checks its CRC. The error describes the
+    /// damage.
     pub(super) fn take(rest: &mut &'a [u8]) -> Result<Self, &'static str> {
         let format = Format::of_first(rest).ok_or("it is truncated, or has another format")?;
         let offset = rest.get_i64();

@@ -1,6 +1,6 @@
-//! Message sets: the record formats 0 and 1, which clients before Kafka 0.11 use. Logs only contain batches, so a message set is
-//! converted when it is produced (`to_batch`) or copied from another cluster ([`fetched_to_batches`]), and created when it is fetched
-//! ([`from_batches`]).
+//! Message sets: the record formats 0 and 1, which clients before Kafka 0.11 use. Logs only contain
+//! batches, so a message set is converted when it is produced (`to_batch`) or copied from another
+//! cluster ([`fetched_to_batches`]), and created when it is fetched ([`from_batches`]).
 //!
 //! A message set is a sequence of messages:
 //!
@@ -14,8 +14,9 @@
 //! key, value  4 bytes for the length (−1: null), and the data
 //! ```
 //!
-//! A compressed message is a *wrapper*: its value is a compressed message set, and its offset is that of its last inner message. Inner
-//! offsets are absolute in format 0, and relative to the first inner message in format 1 (KIP-31).
+//! A compressed message is a *wrapper*: its value is a compressed message set, and its offset is
+//! that of its last inner message. Inner offsets are absolute in format 0, and relative to the
+//! first inner message in format 1 (KIP-31).
 
 mod down;
 mod message;
@@ -30,13 +31,16 @@ pub(super) use up::to_batch;
 /// The first version of Produce that requires batches.
 pub const PRODUCE_BATCHES_SINCE: i16 = 3;
 
-/// The maximum uncompressed size of the records that are converted at once. A conversion holds them in memory.
+/// The maximum uncompressed size of the records that are converted at once. A conversion holds them
+/// in memory.
 pub const UNPACKED_LEN_MAX: usize = 64 << 20;
 
-/// The uncompressed size up to which a conversion is ordinary. A broker keeps larger ones from delaying these.
+/// The uncompressed size up to which a conversion is ordinary. A broker keeps larger ones from
+/// delaying these.
 pub const SMALL_LEN_MAX: usize = 8 << 20;
 
-/// The minimum number of bytes that a compressed batch or message counts as. Setting up a codec takes time, however little data follows.
+/// The minimum number of bytes that a compressed batch or message counts as. Setting up a codec
+/// takes time, however little data follows.
 const PACKED_COST_MIN: usize = 16 << 10;
 
 /// Returns whether the data begins with an intact message.

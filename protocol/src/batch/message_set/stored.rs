@@ -1,7 +1,7 @@
 //! Converts the messages in another broker's log to batches with the same offsets.
 //!
-//! Each wrapper, and each message outside a wrapper, becomes one batch. The batches therefore do not depend on where a fetch began or
-//! ended, and all brokers that copy a log get the same ones.
+//! Each wrapper, and each message outside a wrapper, becomes one batch. The batches therefore do
+//! not depend on where a fetch began or ended, and all brokers that copy a log get the same ones.
 
 use bytes::Bytes;
 
@@ -14,12 +14,12 @@ use crate::batch::{
 };
 use crate::ids::Offset;
 
-/// Returns the beginning of a fetched record set as batches. If it begins with batches, they are returned unchanged, up to the first
-/// message. If it begins with messages, their records from offset `from` on are converted, up to the first batch. Converted batches
-/// have no leader epoch.
+/// Returns the beginning of a fetched record set as batches. If it begins with batches, they are
+/// returned unchanged, up to the first message. If it begins with messages, their records from
+/// offset `from` on are converted, up to the first batch. Converted batches have no leader epoch.
 ///
-/// The conversion stops once it has decompressed [`UNPACKED_LEN_MAX`] bytes. A damaged message is an error only if no record precedes
-/// it. In each case, the next fetch returns the rest.
+/// The conversion stops once it has decompressed [`UNPACKED_LEN_MAX`] bytes. A damaged message is
+/// an error only if no record precedes it. In each case, the next fetch returns the rest.
 pub fn fetched_to_batches(fetched: &Bytes, from: Offset) -> Result<Bytes, Rejected> {
     if Format::of_first(fetched).is_none() {
         let mut rest = fetched.clone();
@@ -40,7 +40,8 @@ pub fn fetched_to_batches(fetched: &Bytes, from: Offset) -> Result<Bytes, Reject
     Ok(out.into())
 }
 
-/// A broker cuts off a fetch response at the requested size. A negative length counts as whole, so that it is reported as damage.
+/// A broker cuts off a fetch response at the requested size. A negative length counts as whole, so
+/// that it is reported as damage.
 fn begins_with_whole_message(rest: &[u8]) -> bool {
     let length = rest.get(..LOG_OVERHEAD).and_then(<[u8]>::last_chunk).copied();
     let length = length.and_then(|length| usize::try_from(i32::from_be_bytes(length)).ok());
@@ -58,7 +59,8 @@ fn convert(outer: &Message<'_>, from: Offset, out: &mut Vec<u8>) -> Result<usize
     }
     let inner = unpack(outer, UNPACKED_LEN_MAX)?;
     let inner = inner.ok_or_else(|| unpacks_to_more(UNPACKED_LEN_MAX))?;
-    // Relative offsets need not begin at 0 after compaction, so only the last one relates them to the wrapper's offset.
+    // Relative offsets need not begin at 0 after compaction, so only the last one relates them to
+    // the wrapper's offset.
     let mut shift = 0;
     if outer.format == Format::V1 {
         for_each_inner(&inner, |message| {

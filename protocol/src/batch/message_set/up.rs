@@ -9,8 +9,9 @@ use crate::batch::validate::{Rejected, Rules, check_size, invalid, rejected, unp
 use crate::batch::{BatchBuilder, BatchOptions, Compression, CompressionError, TimestampType};
 use crate::ids::Offset;
 
-/// Converts a message set to one batch, which the caller validates like any other. Other data is returned unchanged. As in Kafka, the
-/// producer's offsets are ignored. Also returns the part of [`Rules::unpacked_len_max`] that the conversion has used.
+/// Converts a message set to one batch, which the caller validates like any other. Other data is
+/// returned unchanged. As in Kafka, the producer's offsets are ignored. Also returns the part of
+/// [`Rules::unpacked_len_max`] that the conversion has used.
 pub(in crate::batch) fn to_batch(
     records: Bytes,
     rules: &Rules,
@@ -33,7 +34,8 @@ pub(in crate::batch) fn to_batch(
         }
     }
     let Conversion { mut builder, mut options, left, .. } = batch;
-    // Validation rejects zstd in old requests, but applies it afterwards if it is the topic's codec.
+    // Validation rejects zstd in old requests, but applies it afterwards if it is the topic's
+    // codec.
     if let Some(of_topic) = rules.compression.filter(|(codec, _)| *codec != Compression::Zstd) {
         (options.compression, options.compression_level) = of_topic;
     }

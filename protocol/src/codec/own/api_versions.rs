@@ -1,5 +1,5 @@
-//! ApiVersions 5: the request has the cluster and node that the client expects to be connected to (KIP-1242). The response
-//! is the same as in version 4.
+//! ApiVersions 5: the request has the cluster and node that the client expects to be connected to
+//! (KIP-1242). The response is the same as in version 4.
 
 use bytes::Bytes;
 

@@ -1,4 +1,5 @@
-//! DeleteGroups 3: the response has an error message for each group (KIP-1331). The request is the same as in version 2.
+//! DeleteGroups 3: the response has an error message for each group (KIP-1331). The request is the
+//! same as in version 2.
 
 use bytes::Bytes;
 

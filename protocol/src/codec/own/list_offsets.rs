@@ -1,9 +1,11 @@
-//! ListOffsets 11 has the format of version 10 and an additional special timestamp (−6, KIP-1023). ListOffsets 0 was dropped
-//! in Kafka 4.0, but programs like Burrow and old versions of Metricbeat still send it. Its request specifies a maximum number of offsets,
-//! and its response has a list of offsets instead of a single offset and its timestamp.
+//! ListOffsets 11 has the format of version 10 and an additional special timestamp (−6, KIP-1023).
+//! ListOffsets 0 was dropped in Kafka 4.0, but programs like Burrow and old versions of Metricbeat
+//! still send it. Its request specifies a maximum number of offsets, and its response has a list of
+//! offsets instead of a single offset and its timestamp.
 //!
-//! The crate's structs do not support version 0. So a partition's response is represented as a sequence of
-//! [`ListOffsetsPartitionResponse`]s, one for each offset, and [`offsets_max`] returns the requested number of offsets.
+//! The crate's structs do not support version 0. So a partition's response is represented as a
+//! sequence of [`ListOffsetsPartitionResponse`]s, one for each offset, and [`offsets_max`] returns
+//! the requested number of offsets.
 
 use bytes::Bytes;
 
@@ -19,7 +21,8 @@ use crate::messages::{ListOffsetsRequest, ListOffsetsResponse, TopicName};
 /// The last version that the crate's codec supports.
 const LAYOUT: i16 = 10;
 
-/// Returns the maximum number of offsets that a version 0 request asks for. It is kept in `current_leader_epoch`, which version 0 lacks.
+/// Returns the maximum number of offsets that a version 0 request asks for. It is kept in
+/// `current_leader_epoch`, which version 0 lacks.
 pub fn offsets_max(partition: &ListOffsetsPartition) -> usize {
     usize::try_from(partition.current_leader_epoch).unwrap_or(0)
 }
@@ -125,7 +128,8 @@ fn read_topic_response(body: &mut Reader) -> Result<ListOffsetsTopicResponse, Fi
 mod tests {
     use super::*;
 
-    /// A request as early librdkafka and sarama versions send it: topic `t`, partition 3, the latest offset, at most two offsets.
+    /// A request as early librdkafka and sarama versions send it: topic `t`, partition 3, the
+    /// latest offset, at most two offsets.
     const REQUEST: &[u8] = &[
         0xff, 0xff, 0xff, 0xff, 0, 0, 0, 1, 0, 1, b't', 0, 0, 0, 1, 0, 0, 0, 3, 0xff, 0xff, 0xff,
         0xff, 0xff, 0xff, 0xff, 0xff, 0, 0, 0, 2,

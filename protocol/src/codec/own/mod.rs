@@ -1,7 +1,9 @@
-//! Bodies in versions that the codec of the `kafka-protocol` crate ("the crate" in these modules) does not support.
+//! Bodies in versions that the codec of the `kafka-protocol` crate ("the crate" in these modules)
+//! does not support.
 //!
-//! Most bodies use the crate's structs, and its codec in the versions that it supports. For later versions, and one
-//! earlier version, the fields are encoded here in the order of Kafka's message definitions.
+//! Most bodies use the crate's structs, and its codec in the versions that it supports. For later
+//! versions, and one earlier version, the fields are encoded here in the order of Kafka's message
+//! definitions.
 
 mod api_versions;
 mod delete_groups;

@@ -10,7 +10,8 @@ use crate::messages::offset_commit_request::{
 };
 use crate::messages::{GroupId, OffsetCommitRequest, OffsetCommitResponse};
 
-/// The last version of the request that the crate's codec supports. It supports all versions of the response.
+/// The last version of the request that the crate's codec supports. It supports all versions of the
+/// response.
 const LAST_BY_CRATE: i16 = 9;
 
 impl Wire for OffsetCommitRequest {

@@ -10,7 +10,8 @@ use crate::messages::offset_fetch_request::{
 };
 use crate::messages::{GroupId, OffsetFetchRequest, OffsetFetchResponse};
 
-/// The last version of the request that the crate's codec supports. It supports all versions of the response.
+/// The last version of the request that the crate's codec supports. It supports all versions of the
+/// response.
 const LAST_BY_CRATE: i16 = 9;
 
 impl Wire for OffsetFetchRequest {

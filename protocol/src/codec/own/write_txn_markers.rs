@@ -1,5 +1,5 @@
-//! WriteTxnMarkers 2: each marker carries the `transaction.version` level under which the transaction ends (KIP-1228). The
-//! response is the same as in version 1.
+//! WriteTxnMarkers 2: each marker carries the `transaction.version` level under which the
+//! transaction ends (KIP-1228). The response is the same as in version 1.
 
 use bytes::Bytes;
 

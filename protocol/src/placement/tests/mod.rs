@@ -13,7 +13,8 @@ use crate::traffic::Traffic;
 
 const MB: u64 = 1 << 20;
 
-/// Returns open brokers, numbered from 1. Each character names the rack of one broker, and `-` stands for no rack.
+/// Returns open brokers, numbered from 1. Each character names the rack of one broker, and `-`
+/// stands for no rack.
 fn brokers(racks: &str) -> Vec<Broker> {
     let broker = |(id, rack): (i32, char)| {
         let rack = (rack != '-').then(|| rack.to_string().into());
@@ -37,7 +38,8 @@ fn topic(replicas: &[&[i32]]) -> Vec<Partition> {
     (0..).zip(replicas).map(|(index, one)| partition(0, index, ids(one), 10 * MB)).collect()
 }
 
-/// Returns topics with partitions of these sizes, as the controller would create them on these brokers.
+/// Returns topics with partitions of these sizes, as the controller would create them on these
+/// brokers.
 fn created(brokers: &[Broker], factor: usize, topics: &[Vec<u64>]) -> Vec<Partition> {
     let of_topic = |(topic, sizes): (usize, &Vec<u64>)| {
         let placed = (0..).zip(place(brokers, topic, sizes.len(), factor)).zip(sizes.clone());
@@ -138,7 +140,8 @@ fn the_only_broker_with_a_rack_gets_no_more_than_its_share() {
     assert_eq!(each(&planner, |load| load.replicas), [6; 4]);
 }
 
-/// Regression test: a broker that was down led the fewest partitions, so the planner made it the preferred leader of more partitions.
+/// Regression test: a broker that was down led the fewest partitions, so the planner made it the
+/// preferred leader of more partitions.
 #[test]
 fn a_partition_with_a_replica_on_a_dead_broker_stays_as_it_is() {
     assert_eq!(balanced(brokers("--"), topic(&[&[1, 9][..]; 4])).moves(), []);

@@ -11,7 +11,8 @@ fn applied(planner: &Planner, mut partitions: Vec<Partition>) -> Vec<Partition> 
     partitions
 }
 
-/// Returns a topic of 16 equal partitions on four brokers. Those that broker 1 leads have this traffic.
+/// Returns a topic of 16 equal partitions on four brokers. Those that broker 1 leads have this
+/// traffic.
 fn skewed(factor: usize, bytes_in: u64, bytes_out: u64) -> Vec<Partition> {
     let mut partitions = created(&brokers("----"), factor, &[vec![100 * MB; 16]]);
     for hot in partitions.iter_mut().filter(|one| one.replicas[0] == NodeId(1)) {

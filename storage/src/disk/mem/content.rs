@@ -1,7 +1,9 @@
-//! The content of a simulated file: the pages that readers see, and the pages that would be left after a power cut.
+//! The content of a simulated file: the pages that readers see, and the pages that would be left
+//! after a power cut.
 //!
-//! A page that was never written is all zeros and takes no memory, even if it is allocated. The visible and the durable content share each
-//! page until it is written, so the cost of a sync or a power cut depends only on what was written since the last one.
+//! A page that was never written is all zeros and takes no memory, even if it is allocated. The
+//! visible and the durable content share each page until it is written, so the cost of a sync or a
+//! power cut depends only on what was written since the last one.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -26,12 +28,14 @@ struct Pages(BTreeMap<usize, Arc<Page>>);
 pub struct Saved(Arc<Pages>);
 
 impl Saved {
-    /// Returns whether the file's durable content is unchanged since the snapshot `earlier` was taken.
+    /// Returns whether the file's durable content is unchanged since the snapshot `earlier` was
+    /// taken.
     pub fn is_unchanged_since(&self, earlier: &Self) -> bool {
         Arc::ptr_eq(&self.0, &earlier.0)
     }
 
-    /// Returns the bytes up to the last page that was ever written. Any space after it is only allocated.
+    /// Returns the bytes up to the last page that was ever written. Any space after it is only
+    /// allocated.
     pub fn to_bytes(&self) -> Vec<u8> {
         let end = self.0.0.last_key_value().map_or(0, |(last, _)| (last + 1) * PAGE);
         let mut bytes = vec![0; end];
@@ -46,14 +50,16 @@ pub(super) struct Content {
     /// The content that readers see.
     now: Pages,
     len: usize,
-    /// The content that survives any power cut. It is shared with each [`Saved`], so a later sync makes a copy.
+    /// The content that survives any power cut. It is shared with each [`Saved`], so a later sync
+    /// makes a copy.
     durable: Arc<Pages>,
     durable_len: usize,
     /// The lengths that were set since the last sync, each with its change number.
     set_lens: Vec<(u64, usize)>,
     /// Pages that may differ between `now` and `durable`, and that the next sync saves.
     dirty: BTreeSet<usize>,
-    /// Pages that may differ although a failed sync marked them clean. No page is in both `dirty` and `lost`.
+    /// Pages that may differ although a failed sync marked them clean. No page is in both `dirty`
+    /// and `lost`.
     lost: BTreeSet<usize>,
     modified: TimestampMs,
 }
@@ -176,7 +182,8 @@ impl Content {
         Saved(Arc::clone(&self.durable))
     }
 
-    /// Marks the pages clean, as the kernel does after a failed sync: later syncs have nothing to write.
+    /// Marks the pages clean, as the kernel does after a failed sync: later syncs have nothing to
+    /// write.
     pub(super) fn fail_sync(&mut self) {
         self.lost.append(&mut self.dirty);
     }
@@ -189,8 +196,8 @@ impl Content {
         self.now.cut(self.len);
     }
 
-    /// Simulates a power cut: keeps a random part of the unsynced data, and discards the rest. Lengths that were set at or before change
-    /// number `journaled` survive.
+    /// Simulates a power cut: keeps a random part of the unsynced data, and discards the rest.
+    /// Lengths that were set at or before change number `journaled` survive.
     pub(super) fn crash(&mut self, journaled: u64, random: &mut SplitMix64) {
         let set = self.set_lens.iter().rfind(|(change, _)| *change <= journaled);
         let least = set.map_or(self.durable_len, |(_, len)| *len);

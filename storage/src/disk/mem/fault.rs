@@ -7,13 +7,15 @@ pub enum Fault {
     Write,
     /// A read fails with EIO.
     Read,
-    /// A file's sync fails with EIO. The unsynced data is lost in the next power cut, even if later syncs succeed.
+    /// A file's sync fails with EIO. The unsynced data is lost in the next power cut, even if later
+    /// syncs succeed.
     Sync,
     /// A directory's sync fails with EIO.
     SyncDir,
     /// An allocation of space fails with ENOSPC.
     Allocate,
-    /// Creating or renaming a file fails with ENOSPC, because the directory has no room for another name.
+    /// Creating or renaming a file fails with ENOSPC, because the directory has no room for another
+    /// name.
     Name,
     /// Opening a file or syncing a directory fails with EMFILE, because no descriptor is free.
     Open,

@@ -197,7 +197,8 @@ impl Drop for MemFile {
     }
 }
 
-/// A simulated memory map of a [`MemFile`]. It asserts that callers follow the rules for a memory map, and copies the data.
+/// A simulated memory map of a [`MemFile`]. It asserts that callers follow the rules for a memory
+/// map, and copies the data.
 #[derive(Debug)]
 pub struct MemMap {
     file: MemFile,

@@ -1,24 +1,29 @@
 //! A simulated disk: tracks synced and unsynced data separately, and fails on demand.
 //!
-//! It guarantees only the contract in [`super`]. A power cut ([`MemDisk::crash`]) keeps a random subset of the unsynced sectors, and a
-//! random prefix of the name changes in each directory. Each file has either its old or its new length, but a length that was set before a
-//! surviving name change always survives. All randomness comes from a seed, so every run can be repeated.
+//! It guarantees only the contract in [`super`]. A power cut ([`MemDisk::crash`]) keeps a random
+//! subset of the unsynced sectors, and a random prefix of the name changes in each directory. Each
+//! file has either its old or its new length, but a length that was set before a surviving name
+//! change always survives. All randomness comes from a seed, so every run can be repeated.
 //!
-//! Faults are not random: the test decides which operation fails and when ([`Fault`], [`MemDisk::inject`]), after how many changes the
-//! power is cut ([`MemDisk::cut_power_after`]), and how much space there is ([`MemDisk::set_capacity`]).
+//! Faults are not random: the test decides which operation fails and when ([`Fault`],
+//! [`MemDisk::inject`]), after how many changes the power is cut ([`MemDisk::cut_power_after`]),
+//! and how much space there is ([`MemDisk::set_capacity`]).
 //!
 //! # Slow and hanging disks
 //!
-//! The simulation has no clock: each call completes at once, and the disk adds up the time that a device would have needed
-//! ([`MemDisk::set_latency`]). Code that runs blocking work in virtual time takes the sum when the work is done ([`MemDisk::take_waited`]),
-//! and lets that much time pass before it reports the result. A hanging disk is one with a latency of hours. If the power is cut during
-//! that time, the work is durable but was never reported; if the power is cut before the call, the work was never done.
+//! The simulation has no clock: each call completes at once, and the disk adds up the time that a
+//! device would have needed ([`MemDisk::set_latency`]). Code that runs blocking work in virtual
+//! time takes the sum when the work is done ([`MemDisk::take_waited`]), and lets that much time
+//! pass before it reports the result. A hanging disk is one with a latency of hours. If the power
+//! is cut during that time, the work is durable but was never reported; if the power is cut before
+//! the call, the work was never done.
 //!
 //! # Memory and time
 //!
-//! Only written pages take memory, not allocated ones. The cost of a sync, a power cut or an eviction depends on what was written since the
-//! last one. A removed file's memory is freed once the file is closed and its directory has been synced: until then, a power cut may
-//! restore the file.
+//! Only written pages take memory, not allocated ones. The cost of a sync, a power cut or an
+//! eviction depends on what was written since the last one. A removed file's memory is freed once
+//! the file is closed and its directory has been synced: until then, a power cut may restore the
+//! file.
 
 mod content;
 mod fault;
@@ -48,11 +53,13 @@ pub use fault::{Fault, Work};
 pub use file::{MemFile, MemMap};
 pub use volume::FolderCopy;
 
-/// A simulated disk. Clones share the same disk, and stay valid for as long as the original handle does.
+/// A simulated disk. Clones share the same disk, and stay valid for as long as the original handle
+/// does.
 #[derive(Clone, Debug, Default)]
 pub struct MemDisk {
     world: Arc<Mutex<World>>,
-    /// The disk's life (the period between two crashes) in which this handle is valid. `None` if it survives power cuts.
+    /// The disk's life (the period between two crashes) in which this handle is valid. `None` if it
+    /// survives power cuts.
     life: Option<u64>,
 }
 
@@ -93,15 +100,17 @@ impl MemDisk {
         Self::default()
     }
 
-    /// Returns a handle for a process that runs until the next power cut. After [`MemDisk::crash`], every operation through it, its clones
-    /// and the files that they opened fails, so that leftover tasks of a dead process cannot touch the disk of the next one.
+    /// Returns a handle for a process that runs until the next power cut. After [`MemDisk::crash`],
+    /// every operation through it, its clones and the files that they opened fails, so that
+    /// leftover tasks of a dead process cannot touch the disk of the next one.
     #[must_use]
     pub fn this_life(&self) -> Self {
         let life = self.life.unwrap_or_else(|| self.world().life);
         Self { world: self.world.clone(), life: Some(life) }
     }
 
-    /// Makes the `nth` operation of this kind from now on fail, once. If `nth` is 1, the next operation fails.
+    /// Makes the `nth` operation of this kind from now on fail, once. If `nth` is 1, the next
+    /// operation fails.
     pub fn inject(&self, fault: Fault, nth: u64) {
         self.world().faults.push((fault, nth));
     }
@@ -111,7 +120,8 @@ impl MemDisk {
         self.world().faults.clear();
     }
 
-    /// Cuts the power after this number of changes: every later operation fails until [`MemDisk::crash`] or [`MemDisk::kill`].
+    /// Cuts the power after this number of changes: every later operation fails until
+    /// [`MemDisk::crash`] or [`MemDisk::kill`].
     pub fn cut_power_after(&self, changes: u64) {
         self.world().changes_left = Some(changes);
     }
@@ -126,8 +136,9 @@ impl MemDisk {
         self.world().bytes_read
     }
 
-    /// Simulates a power cut and a restart: the seed determines which unsynced data survives. Open files and the handles of
-    /// [`MemDisk::this_life`] become invalid, and pending faults and latencies are cleared.
+    /// Simulates a power cut and a restart: the seed determines which unsynced data survives. Open
+    /// files and the handles of [`MemDisk::this_life`] become invalid, and pending faults and
+    /// latencies are cleared.
     pub fn crash(&self, seed: u64) {
         let mut world = self.world();
         world.tree.crash(&mut SplitMix64(seed));
@@ -138,15 +149,16 @@ impl MemDisk {
         (world.read_latency, world.sync_latency, world.waited) = Default::default();
     }
 
-    /// Simulates the end of the process: files stay as they are, synced or not. Open files and the handles of [`MemDisk::this_life`] become
-    /// invalid, as after a power cut.
+    /// Simulates the end of the process: files stay as they are, synced or not. Open files and the
+    /// handles of [`MemDisk::this_life`] become invalid, as after a power cut.
     pub fn kill(&self) {
         let mut world = self.world();
         world.life += 1;
         world.changes_left = None;
     }
 
-    /// Replaces the disk with an empty one, without limits or faults. Open files and the handles of [`MemDisk::this_life`] become invalid.
+    /// Replaces the disk with an empty one, without limits or faults. Open files and the handles of
+    /// [`MemDisk::this_life`] become invalid.
     pub fn replace(&self) {
         let mut world = self.world();
         let life = world.life + 1;
@@ -166,7 +178,8 @@ impl MemDisk {
         self.world().tree.bytes(Path::new(""))
     }
 
-    /// Returns the files of a directory, and the part of their content, that are certain to survive a power cut. More may survive.
+    /// Returns the files of a directory, and the part of their content, that are certain to survive
+    /// a power cut. More may survive.
     pub fn saved_files(&self, dir: &Path) -> Vec<(String, Saved)> {
         self.world().tree.saved_files(dir)
     }

@@ -1,7 +1,8 @@
 //! The names on a simulated disk: those that are visible, and those that a power cut would leave.
 //!
-//! Names and open handles keep their files alive. A file's memory is freed when its last handle is closed and no name is left, not even one
-//! that a power cut could restore. A removed name can be restored until its directory is synced.
+//! Names and open handles keep their files alive. A file's memory is freed when its last handle is
+//! closed and no name is left, not even one that a power cut could restore. A removed name can be
+//! restored until its directory is synced.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -20,7 +21,8 @@ pub(super) struct Inode {
     pub(super) content: Content,
     /// The disk's eviction count at the time when the file's pages were last read into memory.
     pub(super) warm_since: u64,
-    /// The value of the disk's `life` counter (power cuts and process exits) when the file was locked, or `None` if it is unlocked.
+    /// The value of the disk's `life` counter (power cuts and process exits) when the file was
+    /// locked, or `None` if it is unlocked.
     pub(super) locked_in: Option<u64>,
     /// The index of its [volume](super::volume).
     pub(super) volume: Option<usize>,
@@ -70,7 +72,8 @@ impl Folder {
         }
     }
 
-    /// Keeps a random prefix of the unsynced steps: file systems journal names in order. Returns the last change that is kept.
+    /// Keeps a random prefix of the unsynced steps: file systems journal names in order. Returns
+    /// the last change that is kept.
     fn crash(&mut self, random: &mut SplitMix64) -> u64 {
         if self.pending.is_empty() {
             return 0;
@@ -161,7 +164,8 @@ impl Tree {
         Ok(())
     }
 
-    /// Returns the files whose names are certain to survive a power cut. There are none if the directory itself might not survive.
+    /// Returns the files whose names are certain to survive a power cut. There are none if the
+    /// directory itself might not survive.
     pub(super) fn saved_files(&self, dir: &Path) -> Vec<(String, Saved)> {
         let files = self.saved_entries(dir).into_iter().filter_map(|(name, node)| match node {
             Node::File(inode) => Some((name, lock(&inode).content.saved())),
@@ -192,8 +196,8 @@ impl Tree {
         self.folder(folder).ok().map(|folder| copy(&lock(&folder)))
     }
 
-    /// Replaces a directory with a copy of `content`, or removes it. This is durable, together with all earlier changes in the parent
-    /// directory.
+    /// Replaces a directory with a copy of `content`, or removes it. This is durable, together with
+    /// all earlier changes in the parent directory.
     pub(super) fn restore(&self, folder: &Path, content: Option<&Copied>) {
         let Ok((above, name)) = self.parent(folder) else { return };
         let node = content.map(|content| Node::Folder(copy(&lock(content))));
@@ -283,7 +287,8 @@ fn copy(folder: &Folder) -> Copied {
     Arc::new(Mutex::new(Folder { durable: now.clone(), now, pending: Vec::new() }))
 }
 
-/// Calls `visit` for a directory, and then recursively, in name order, for the subdirectories that exist after that call.
+/// Calls `visit` for a directory, and then recursively, in name order, for the subdirectories that
+/// exist after that call.
 fn each_folder(folder: &Mutex<Folder>, visit: &mut impl FnMut(&mut Folder)) {
     let mut folder = lock(folder);
     visit(&mut folder);

@@ -35,19 +35,21 @@ impl MemDisk {
         world.mounted(at).capacity = capacity;
     }
 
-    /// Limits the number of files and directories that can still be created, on all devices together.
+    /// Limits the number of files and directories that can still be created, on all devices
+    /// together.
     pub fn set_free_inodes(&self, free: Option<u64>) {
         let mut world = self.world();
         world.inodes = free.map(|free| world.tree.inodes() + free);
     }
 
-    /// Breaks or repairs the device mounted at `at`. While it is broken, allocations, name changes and syncs fail with EIO, and the data
-    /// that they should have saved is lost.
+    /// Breaks or repairs the device mounted at `at`. While it is broken, allocations, name changes
+    /// and syncs fail with EIO, and the data that they should have saved is lost.
     pub fn set_broken(&self, at: &Path, is_broken: bool) {
         self.world().mounted(at).is_broken = is_broken;
     }
 
-    /// Makes every sync hang on the device mounted at `at`, or on the root device. See [`MemDisk::take_hang`].
+    /// Makes every sync hang on the device mounted at `at`, or on the root device. See
+    /// [`MemDisk::take_hang`].
     pub fn hang(&self, at: Option<&Path>) {
         let mut world = self.world();
         world.hung = Some(at.and_then(|at| world.volume_of(at)));
@@ -80,7 +82,8 @@ impl MemDisk {
         self.world().tree.copy(folder).map(FolderCopy)
     }
 
-    /// Durably replaces a directory with a copy, or removes it. Call this only while no process runs.
+    /// Durably replaces a directory with a copy, or removes it. Call this only while no process
+    /// runs.
     pub fn restore(&self, folder: &Path, copy: Option<&FolderCopy>) {
         self.world().tree.restore(folder, copy.map(|copy| &copy.0));
     }

@@ -27,7 +27,8 @@ impl System for Linux {
                 Ok(0) => break,
                 Ok(read) => done += read,
                 Err(Errno::INTR) => {}
-                // Either the data is not in memory, or the file system cannot tell. Treat both cases the same.
+                // Either the data is not in memory, or the file system cannot tell. Treat both
+                // cases the same.
                 Err(Errno::AGAIN | Errno::OPNOTSUPP) => return Ok(None),
                 Err(error) => return Err(error.into()),
             }
@@ -46,7 +47,8 @@ impl System for Linux {
 
     #[expect(unsafe_code, reason = "rustix has no sync_file_range")]
     fn start_writeback(&self, file: &File) {
-        // SAFETY: the descriptor is open for as long as `file` is borrowed, and the call takes no pointer.
+        // SAFETY: the descriptor is open for as long as `file` is borrowed, and the call takes no
+        // pointer.
         unsafe { libc::sync_file_range(file.as_raw_fd(), 0, 0, libc::SYNC_FILE_RANGE_WRITE) };
     }
 
@@ -63,16 +65,20 @@ impl System for Linux {
     }
 }
 
-/// Takes a record lock on the whole file until it is closed. Returns `false` if another process has one.
+/// Takes a record lock on the whole file until it is closed. Returns `false` if another process has
+/// one.
 ///
-/// The lock belongs to the open file, whereas Java's belongs to the process. The two kinds exclude each other.
+/// The lock belongs to the open file, whereas Java's belongs to the process. The two kinds exclude
+/// each other.
 #[expect(unsafe_code, reason = "std has no record locks")]
 fn try_record_lock(file: &File) -> io::Result<bool> {
-    // SAFETY: zeros are valid for this plain struct; they select the whole file, however long it grows, and no process ID.
+    // SAFETY: zeros are valid for this plain struct; they select the whole file, however long it
+    // grows, and no process ID.
     let mut lock: libc::flock = unsafe { std::mem::zeroed() };
     lock.l_type = libc::F_WRLCK as libc::c_short;
     lock.l_whence = libc::SEEK_SET as libc::c_short;
-    // SAFETY: the descriptor is open for as long as `file` is borrowed, and `lock` outlives the call.
+    // SAFETY: the descriptor is open for as long as `file` is borrowed, and `lock` outlives the
+    // call.
     let result = unsafe { libc::fcntl(file.as_raw_fd(), libc::F_OFD_SETLK, &raw const lock) };
     if result >= 0 {
         return Ok(true);

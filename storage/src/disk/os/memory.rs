@@ -1,13 +1,15 @@
 //! Detects memory pressure: checks whether the page cache can still grow.
 //!
-//! While the machine has unused memory and the container is below its limit, a page that is read from a device displaces no other page.
+//! While the machine has unused memory and the container is below its limit, a page that is read
+//! from a device displaces no other page.
 
 use std::fs;
 use std::path::Path;
 
 use rustix::system;
 
-/// Memory is short if less than `1 / FREE_PART` of it is free. The system reserves about 1% for itself.
+/// Memory is short if less than `1 / FREE_PART` of it is free. The system reserves about 1% for
+/// itself.
 const FREE_PART: u64 = 16;
 
 /// Returns whether data that is read from now on displaces other data in the page cache.
@@ -21,7 +23,8 @@ fn is_short_of(free: u64, total: u64) -> bool {
     free < total / FREE_PART
 }
 
-/// Returns the memory usage and limit of the process's control group, including the page cache, or `None` if there is no limit.
+/// Returns the memory usage and limit of the process's control group, including the page cache, or
+/// `None` if there is no limit.
 fn container() -> Option<(u64, u64)> {
     let groups = fs::read_to_string("/proc/self/cgroup").ok()?;
     groups.lines().find_map(|line| {

@@ -57,7 +57,8 @@ fn disk_with(files: impl Iterator<Item = (PathBuf, Vec<u8>)>) -> MemDisk {
     disk
 }
 
-/// Returns a machine and two of its moments. The later one follows a power cut in a third of the cases, and a restart in another.
+/// Returns a machine and two of its moments. The later one follows a power cut in a third of the
+/// cases, and a restart in another.
 fn history(seed: u64) -> (Machine, Moment, Moment) {
     let mut machine = Machine { topics: Some([0; LOGS]), ..Machine::new(seed) };
     let mut process = machine.restart("new");
@@ -105,7 +106,8 @@ fn a_log_that_has_lost_its_id_is_complete_or_suspect() {
 
 #[test]
 fn mixed_copies_get_no_entry_that_was_written_for_other_bytes() {
-    // Here the rest of a torn batch follows the restored one, and was once taken for a later format.
+    // Here the rest of a torn batch follows the restored one, and was once taken for a later
+    // format.
     let torn = (95, 9_569);
     let histories = seeds().flat_map(|seed| (0..100).map(move |it| (seed, seed * 100 + it)));
     for (seed, number) in histories.chain([torn]) {
@@ -113,7 +115,8 @@ fn mixed_copies_get_no_entry_that_was_written_for_other_bytes() {
         let case = |what: &str| format!("\nseed {seed}: history {number}, {what}");
         let expected = start_on(&mut machine, disk_with(later.only(|_| true)), &case("no mix"));
 
-        // A copy over an earlier one keeps the ids and the files of the journal that have gone since.
+        // A copy over an earlier one keeps the ids and the files of the journal that have gone
+        // since.
         let leftovers = earlier.only(|path| is_id(path) || is_journal(path));
         // If only the earlier copy has a journal, the broker advises to name it in meta.properties.
         let has_journal = later.files.keys().any(|path| path.extension() == Some("salt".as_ref()));

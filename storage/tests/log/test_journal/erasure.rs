@@ -20,7 +20,8 @@ fn files(machine: &Machine) -> Vec<Vec<u8>> {
         .collect()
 }
 
-/// Returns whether the journal has a piece of a long value. The values of [`Machine::append`] consist of sevens.
+/// Returns whether the journal has a piece of a long value. The values of [`Machine::append`]
+/// consist of sevens.
 fn has_value_of(machine: &Machine, bytes: usize) -> bool {
     files(machine).iter().any(|file| file.split(|byte| *byte != 7).any(|run| run.len() >= bytes))
 }

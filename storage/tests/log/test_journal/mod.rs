@@ -1,4 +1,5 @@
-//! The journal: logs that share it are written, truncated, compacted and recreated, and the power fails at every step.
+//! The journal: logs that share it are written, truncated, compacted and recreated, and the power
+//! fails at every step.
 
 mod copies;
 mod erasure;
@@ -141,7 +142,8 @@ impl Machine {
         Ok(())
     }
 
-    /// Appends a record to each log, and returns the number of logs for which the journal has made it durable.
+    /// Appends a record to each log, and returns the number of logs for which the journal has made
+    /// it durable.
     fn round(&mut self, process: &mut Process) -> Result<usize> {
         for at in 0..LOGS {
             let bytes = 1 + self.below(500);
@@ -200,7 +202,8 @@ impl Machine {
         (0..steps).try_for_each(|_| self.step(process))
     }
 
-    /// Starts a process, and checks that its logs have all acknowledged records, and no removed ones.
+    /// Starts a process, and checks that its logs have all acknowledged records, and no removed
+    /// ones.
     fn restart(&mut self, case: &str) -> Process {
         let process = self.start().unwrap_or_else(|error| panic!("{case}: {error}"));
         for (at, log) in process.logs.iter().enumerate() {
@@ -359,7 +362,8 @@ fn a_file_that_is_removed_while_the_journal_runs_returns() {
     }
 }
 
-/// Records without a timestamp are as old as their file. The replay writes to it, perhaps while the clock is behind.
+/// Records without a timestamp are as old as their file. The replay writes to it, perhaps while the
+/// clock is behind.
 #[test]
 fn a_replay_never_sets_the_time_of_a_segment_back() {
     for (written, expected) in [(9_000, 9_000), (-9_000, 0)] {

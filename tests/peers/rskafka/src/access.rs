@@ -1,4 +1,5 @@
-//! Connects to a secured broker, using the environment variables described in `tests/peers/python/common.py`.
+//! Connects to a secured broker, using the environment variables described in
+//! `tests/peers/python/common.py`.
 
 use rskafka::BackoffConfig;
 use rskafka::client::{Client, ClientBuilder, Credentials, SaslConfig};

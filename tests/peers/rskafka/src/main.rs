@@ -1,4 +1,5 @@
-//! rskafka: a minimal client in pure Rust. It has no consumer groups and reads partitions by offset.
+//! rskafka: a minimal client in pure Rust. It has no consumer groups and reads partitions by
+//! offset.
 
 use rskafka::client::partition::{Compression, OffsetAt, UnknownTopicHandling};
 use rskafka::client::Client;

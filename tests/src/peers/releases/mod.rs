@@ -1,10 +1,14 @@
-//! Many releases of each client library, which all run the same few steps. The results are the tables of `docs/clients/tested-releases.md`.
+//! Many releases of each client library, which all run the same few steps. The results are the
+//! tables of `docs/clients/tested-releases.md`.
 //!
-//! The programs are under `tests/peers/releases/`. Their arguments are the address of a plaintext listener, the address of a listener on
-//! which `ada` logs in with SCRAM-SHA-256 and the password `secret`, and a list of jobs. A job is `TOPIC/STEP`, and its topic is named
-//! after the release. A program prints `ok JOB` for each job that has succeeded. The test then checks the broker's state by itself.
+//! The programs are under `tests/peers/releases/`. Their arguments are the address of a plaintext
+//! listener, the address of a listener on which `ada` logs in with SCRAM-SHA-256 and the password
+//! `secret`, and a list of jobs. A job is `TOPIC/STEP`, and its topic is named after the release. A
+//! program prints `ok JOB` for each job that has succeeded. The test then checks the broker's state
+//! by itself.
 //!
-//! The records of a topic are the numbers from 0 to 99, in one partition. A group has the name of the topic that it reads.
+//! The records of a topic are the numbers from 0 to 99, in one partition. A group has the name of
+//! the topic that it reads.
 
 mod page;
 mod programs;
@@ -36,7 +40,8 @@ pub struct Releases {
 }
 
 impl Releases {
-    /// Runs every step of every release against the broker under test, and then checks that the page shows these results.
+    /// Runs every step of every release against the broker under test, and then checks that the
+    /// page shows these results.
     pub fn check(&self) -> Result<()> {
         let mut address = String::new();
         let mut broker = Broker::start_with(|properties| address = allow_ada(properties))?;

@@ -1,4 +1,5 @@
-//! The tables of `docs/clients/tested-releases.md`. Each lies between two comments with the name of its library.
+//! The tables of `docs/clients/tested-releases.md`. Each lies between two comments with the name of
+//! its library.
 
 use super::{Releases, Step};
 use crate::process::workspace;
@@ -11,7 +12,8 @@ const PAGE: &str = "docs/clients/tested-releases.md";
 /// Tests run in parallel, and each may rewrite the page.
 static EDITING: Mutex<()> = Mutex::new(());
 
-/// Checks the table of a library whose steps have all succeeded. Rewrites it if `SAPWOOD_REGENERATE` is set.
+/// Checks the table of a library whose steps have all succeeded. Rewrites it if
+/// `SAPWOOD_REGENERATE` is set.
 pub(super) fn check(releases: &Releases) -> Result<()> {
     let _editing = EDITING.lock();
     let path = workspace().join(PAGE);

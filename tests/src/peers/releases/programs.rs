@@ -48,7 +48,8 @@ impl Program {
     }
 }
 
-/// The steps use no compression, so the releases need only a logger. SCRAM in 0.10.2 also needs JAXB, which Java 8 included.
+/// The steps use no compression, so the releases need only a logger. SCRAM in 0.10.2 also needs
+/// JAXB, which Java 8 included.
 fn java(versions: &[&str]) -> Result<Command> {
     let artifact = |version| format!("org.apache.kafka:kafka-clients:{version}");
     let artifacts: Vec<String> = versions.iter().map(artifact).collect();
@@ -104,7 +105,8 @@ fn python(name: &str, package: &str, script: &str, version: &str) -> Result<Comm
     Ok(python)
 }
 
-/// Builds `main.go` with the library's `client.go`, and with the files of the steps that this release has.
+/// Builds `main.go` with the library's `client.go`, and with the files of the steps that this
+/// release has.
 fn go(name: &str, module: &str, releases: &Releases, version: &str) -> Result<Command> {
     let has_old_path = module == SARAMA && !is_at_least(version, "1.40");
     let path = if has_old_path { "github.com/Shopify/sarama" } else { module };

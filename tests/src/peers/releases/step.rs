@@ -19,7 +19,8 @@ pub enum Step {
     Consume,
     /// Reads the numbers without a group.
     Stream,
-    /// Aborts a record and commits the numbers in `TOPIC.transaction`. Then consumes that topic with `read_committed`.
+    /// Aborts a record and commits the numbers in `TOPIC.transaction`. Then consumes that topic
+    /// with `read_committed`.
     Transaction,
     /// Logs in, and then produces to and consumes from `TOPIC.scram`.
     Scram,
@@ -78,7 +79,8 @@ fn has_numbers(bootstrap: &str, topic: &str) -> Result<()> {
     Ok(())
 }
 
-/// Transaction markers and aborted records have offsets too, so the committed offset can be above the number of records.
+/// Transaction markers and aborted records have offsets too, so the committed offset can be above
+/// the number of records.
 fn has_committed(bootstrap: &str, group: &str) -> Result<()> {
     let described = describe(bootstrap, "group", group)?;
     let mut partitions = described["partitions"].as_array().into_iter().flatten();

@@ -1,4 +1,5 @@
-//! The disk of a host: a small ext4 file system in memory, which a test can fill, freeze, or subject to a power cut.
+//! The disk of a host: a small ext4 file system in memory, which a test can fill, freeze, or
+//! subject to a power cut.
 
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
@@ -81,7 +82,8 @@ impl Disk {
         Ok(())
     }
 
-    /// Cuts the power: unsynced data is lost, and processes that use the disk get errors until they end.
+    /// Cuts the power: unsynced data is lost, and processes that use the disk get errors until they
+    /// end.
     pub fn cut_power(&mut self) -> Result<()> {
         self.go_on()?;
         self.place.run(|| shut_down(&self.path))

@@ -1,9 +1,11 @@
-//! The keeper: a process that holds the resources of a laboratory, and removes them when the test ends, however it ends.
+//! The keeper: a process that holds the resources of a laboratory, and removes them when the test
+//! ends, however it ends.
 //!
-//! The keeper is the first process in a PID namespace, so the kernel kills all processes in the namespace when it ends. Networks are freed
-//! with their last process, mounts with their namespace, loop devices with their mounts, and the disk images are in memory. Only a
-//! directory remains, which the keeper removes. The test holds a pipe open, and the keeper knows that the test has ended when that pipe
-//! closes.
+//! The keeper is the first process in a PID namespace, so the kernel kills all processes in the
+//! namespace when it ends. Networks are freed with their last process, mounts with their namespace,
+//! loop devices with their mounts, and the disk images are in memory. Only a directory remains,
+//! which the keeper removes. The test holds a pipe open, and the keeper knows that the test has
+//! ended when that pipe closes.
 
 use std::io::{BufRead, BufReader};
 use std::path::{Path, PathBuf};
@@ -17,8 +19,9 @@ use crate::process::wait;
 
 const END_MAX: Duration = Duration::from_secs(20);
 
-/// The keeper's script. It unfreezes disks first: processes that write to a frozen disk cannot be killed, and the disk would stay frozen.
-/// It hides the host's DNS servers, which are out of reach: Java would wait for each of them.
+/// The keeper's script. It unfreezes disks first: processes that write to a frozen disk cannot be
+/// killed, and the disk would stay frozen. It hides the host's DNS servers, which are out of reach:
+/// Java would wait for each of them.
 const SCRIPT: &str = r#"
 mount --bind /dev/null /etc/resolv.conf 2>/dev/null
 mkdir "$1/images" && mount -t tmpfs images "$1/images" && echo ready || exit
@@ -56,7 +59,8 @@ impl Keeper {
         Ok(Self { process, dir, place })
     }
 
-    /// The laboratory's directory. File systems that are mounted there are visible only inside the laboratory.
+    /// The laboratory's directory. File systems that are mounted there are visible only inside the
+    /// laboratory.
     pub(crate) fn dir(&self) -> &Path {
         &self.dir
     }
@@ -69,7 +73,8 @@ impl Keeper {
 impl Drop for Keeper {
     fn drop(&mut self) {
         drop(self.process.stdin.take());
-        // The keeper ends after all processes in its namespace. The test has already reaped those that it started.
+        // The keeper ends after all processes in its namespace. The test has already reaped those
+        // that it started.
         let ended = || self.process.try_wait().ok().flatten();
         if let Err(late) = wait::until("the keeper to exit", END_MAX, ended) {
             eprintln!("{}: {late}", self.dir.display());

@@ -69,7 +69,8 @@ impl Machine {
         self.place.run(act)
     }
 
-    /// Kills the broker with SIGKILL. Unfreezes its disk first, because a frozen disk would block the kill.
+    /// Kills the broker with SIGKILL. Unfreezes its disk first, because a frozen disk would block
+    /// the kill.
     pub fn kill(&mut self) -> Result<()> {
         self.disk.go_on()?;
         self.broker.kill();
@@ -81,7 +82,8 @@ impl Machine {
         self.place.run(|| self.broker.restart())
     }
 
-    /// Like [`Machine::restart`], but does not wait: a broker that cannot reach a controller never becomes ready.
+    /// Like [`Machine::restart`], but does not wait: a broker that cannot reach a controller never
+    /// becomes ready.
     pub fn restart_alone(&mut self) -> Result<()> {
         self.place.run(|| self.broker.restart_alone())
     }

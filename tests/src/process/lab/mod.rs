@@ -6,8 +6,9 @@
 //!                      └── broker 3 ── disk 3
 //! ```
 //!
-//! Each machine is a network namespace with a link to the router, and a small ext4 file system in memory. All of it is invisible from
-//! outside, and is removed when the test ends (`keeper`). It needs root, loop devices, and the tools `ip` and `unshare`.
+//! Each machine is a network namespace with a link to the router, and a small ext4 file system in
+//! memory. All of it is invisible from outside, and is removed when the test ends (`keeper`). It
+//! needs root, loop devices, and the tools `ip` and `unshare`.
 
 mod disk;
 mod keeper;
@@ -64,8 +65,8 @@ impl Lab {
         Ok(lab)
     }
 
-    /// Like [`Lab::start`], with the brokers that `launch` starts, such as Apache Kafka's. It does not
-    /// wait until they serve, and [`Lab::machines`] is empty.
+    /// Like [`Lab::start`], with the brokers that `launch` starts, such as Apache Kafka's. It does
+    /// not wait until they serve, and [`Lab::machines`] is empty.
     pub fn start_other(
         count: u8,
         change: fn(Host, &mut Properties),

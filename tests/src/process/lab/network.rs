@@ -1,7 +1,8 @@
 //! The network of a laboratory: a router with a virtual link to each host.
 //!
-//! A cut connection loses packets silently, as when a cable breaks: the router drops what one host sends to another. A cut affects one
-//! direction only, and neither end is told that a connection has ended.
+//! A cut connection loses packets silently, as when a cable breaks: the router drops what one host
+//! sends to another. A cut affects one direction only, and neither end is told that a connection
+//! has ended.
 
 use std::collections::BTreeSet;
 use std::net::{IpAddr, Ipv4Addr};

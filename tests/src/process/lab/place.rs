@@ -1,6 +1,7 @@
 //! A place: a set of namespaces with its own network, mounts and processes, invisible from outside.
 //!
-//! Namespaces belong to threads. So a new thread enters them, runs a function there, and ends. The processes that it starts remain.
+//! Namespaces belong to threads. So a new thread enters them, runs a function there, and ends. The
+//! processes that it starts remain.
 
 use std::fs::File;
 use std::io;
@@ -21,7 +22,8 @@ pub struct Place {
 }
 
 impl Place {
-    /// The place in which the children of the process `pid` run. That process must already have started a child.
+    /// The place in which the children of the process `pid` run. That process must already have
+    /// started a child.
     pub(super) fn of_children(pid: u32) -> Result<Self> {
         let open = |kind: &str| {
             let path = format!("/proc/{pid}/ns/{kind}");
@@ -63,7 +65,8 @@ impl Place {
 
     #[cfg(target_os = "linux")]
     fn enter(&self) -> io::Result<()> {
-        // By default, threads share their working directory. A thread that shares it cannot enter another mount namespace.
+        // By default, threads share their working directory. A thread that shares it cannot enter
+        // another mount namespace.
         unshare(libc::CLONE_FS)?;
         set(&self.mounts, libc::CLONE_NEWNS)?;
         set(&self.network, libc::CLONE_NEWNET)?;
@@ -92,7 +95,8 @@ fn unshare(what: libc::c_int) -> io::Result<()> {
 #[cfg(target_os = "linux")]
 #[expect(unsafe_code, reason = "namespaces have no safe wrapper in std")]
 fn set(namespace: &File, kind: libc::c_int) -> io::Result<()> {
-    // SAFETY: setns(2) touches no memory of ours; the descriptor is open for the duration of the call.
+    // SAFETY: setns(2) touches no memory of ours; the descriptor is open for the duration of the
+    // call.
     done(unsafe { libc::setns(namespace.as_raw_fd(), kind) })
 }
 

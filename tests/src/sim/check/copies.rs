@@ -9,8 +9,8 @@ use protocol::ids::{LeaderEpoch, Offset, TopicPartition};
 use super::{Evidence, Violation};
 use crate::sim::history::Event;
 
-/// Identifies a record of a partition. After a power cut another record may have the offset of a lost one, but not in the same leader
-/// epoch.
+/// Identifies a record of a partition. After a power cut another record may have the offset of a
+/// lost one, but not in the same leader epoch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(in crate::sim) struct Place {
     pub(in crate::sim) epoch: LeaderEpoch,

@@ -35,13 +35,14 @@ fn check_group(evidence: &Evidence<'_>, group: &Group) -> Vec<Violation> {
 
 /// A commit, from the request to the response.
 struct Commit<'a> {
-    /// The position of the request in the history. Unlike the time, it also orders the events of one instant.
+    /// The position of the request in the history. Unlike the time, it also orders the events of
+    /// one instant.
     position: usize,
     requested_at: Duration,
     /// The latest time at which it could have taken effect.
     settled: Duration,
-    /// The latest time at which a stalled request could arrive after its retry. As in Kafka, the coordinator still accepts the request if
-    /// the generation has not changed.
+    /// The latest time at which a stalled request could arrive after its retry. As in Kafka, the
+    /// coordinator still accepts the request if the generation has not changed.
     repeated: Duration,
     is_accepted: bool,
     generation: i32,
@@ -87,8 +88,9 @@ fn commits<'a>(evidence: &'a Evidence<'_>, group: &Group) -> Vec<Commit<'a>> {
     commits
 }
 
-/// Returns the time of the last event that revealed a deletion of the group. A group is deleted if all sessions expire before any commit.
-/// The next group with the same name then starts at generation 1.
+/// Returns the time of the last event that revealed a deletion of the group. A group is deleted if
+/// all sessions expire before any commit. The next group with the same name then starts at
+/// generation 1.
 fn recreated(evidence: &Evidence<'_>, group: &Group) -> Duration {
     let mut generations = BTreeMap::new();
     let mut at = Duration::ZERO;
@@ -105,7 +107,8 @@ fn recreated(evidence: &Evidence<'_>, group: &Group) -> Duration {
                 else {
                     continue;
                 };
-                // The new group may reach the same generation. Within one generation, a classic member never gains a partition.
+                // The new group may reach the same generation. Within one generation, a classic
+                // member never gains a partition.
                 let has_gained = group.generations == Generations::Shared
                     && partitions.iter().any(|one| !owned.contains(one));
                 if before > generation || before == generation && has_gained {
@@ -140,7 +143,8 @@ fn two_owners(evidence: &Evidence<'_>, group: &Group) -> Vec<Violation> {
     violations
 }
 
-/// Finds commits of members that had missed a rebalance. They must be rejected, because the partitions may have new owners.
+/// Finds commits of members that had missed a rebalance. They must be rejected, because the
+/// partitions may have new owners.
 fn late_commits(evidence: &Evidence<'_>, group: &Group, commits: &[Commit<'_>]) -> Vec<Violation> {
     let since = recreated(evidence, group);
     let generations = evidence.events.iter().filter_map(|timed| match &timed.event {
@@ -170,7 +174,8 @@ fn late_commits(evidence: &Evidence<'_>, group: &Group, commits: &[Commit<'_>]) 
     late.collect()
 }
 
-/// Finds commits for partitions of other members. In the consumer protocol, a partition gets a new owner once the old one gives it up.
+/// Finds commits for partitions of other members. In the consumer protocol, a partition gets a new
+/// owner once the old one gives it up.
 fn commits_for_others(
     evidence: &Evidence<'_>,
     group: &Group,
@@ -189,7 +194,8 @@ fn commits_for_others(
                 }
                 _ => None,
             });
-            // The highest epoch wins, because a fenced member may receive a delayed assignment after its successor has started.
+            // The highest epoch wins, because a fenced member may receive a delayed assignment
+            // after its successor has started.
             let owner = claims.max_by_key(|(rank, _)| *rank).map(|(_, member)| member);
             if let Some(owner) = owner.filter(|owner| *owner != commit.member) {
                 let found = format!(
@@ -204,8 +210,9 @@ fn commits_for_others(
     violations
 }
 
-/// Finds two owners without comparing generations. A member owns a partition from its assignment until its last accepted commit under
-/// that assignment, so no commit of another member may be accepted in between.
+/// Finds two owners without comparing generations. A member owns a partition from its assignment
+/// until its last accepted commit under that assignment, so no commit of another member may be
+/// accepted in between.
 fn interleaved_commits(evidence: &Evidence<'_>, commits: &[Commit<'_>]) -> Vec<Violation> {
     let accepted = || commits.iter().filter(|commit| commit.is_accepted);
     let interleaved = accepted().filter_map(|commit| {
@@ -231,8 +238,9 @@ fn interleaved_commits(evidence: &Evidence<'_>, commits: &[Commit<'_>]) -> Vec<V
     interleaved.collect()
 }
 
-/// Finds fetched offsets that are older than the last commit known to have taken effect. In a cluster, a former coordinator that is cut off
-/// from the other nodes returns stale offsets until it learns of its successor, as in Kafka. It cannot commit anything.
+/// Finds fetched offsets that are older than the last commit known to have taken effect. In a
+/// cluster, a former coordinator that is cut off from the other nodes returns stale offsets until
+/// it learns of its successor, as in Kafka. It cannot commit anything.
 fn commits_that_went_back(
     evidence: &Evidence<'_>,
     group: &Group,

@@ -1,6 +1,8 @@
-//! The check: compares the final logs with the history of the run, to verify the guarantees (promises) given to clients.
+//! The check: compares the final logs with the history of the run, to verify the guarantees
+//! (promises) given to clients.
 //!
-//! It is a pure function, so `tests.rs` can test it with made-up histories that have one fault each.
+//! It is a pure function, so `tests.rs` can test it with made-up histories that have one fault
+//! each.
 
 mod copies;
 mod groups;
@@ -36,7 +38,8 @@ impl fmt::Display for Violation {
     }
 }
 
-/// The records of a partition at the end, by offset. `None` stands for a record that no writer has sent.
+/// The records of a partition at the end, by offset. `None` stands for a record that no writer has
+/// sent.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Content {
     pub(super) records: BTreeMap<Offset, Option<Mark>>,
@@ -58,7 +61,8 @@ pub(super) enum Generations {
     Shared,
     /// Each member has its own epoch, as in the consumer protocol (KIP-848).
     PerMember,
-    /// They cannot be compared: the group moves between two clusters, and each cluster counts on its own.
+    /// They cannot be compared: the group moves between two clusters, and each cluster counts on
+    /// its own.
     PerCluster,
 }
 
@@ -69,7 +73,8 @@ pub(super) struct Evidence<'a> {
     pub(super) promises: BTreeMap<u32, Promise>,
     pub(super) events: &'a [Timed],
     pub(super) logs: BTreeMap<TopicPartition, Content>,
-    /// The records of the `events` topic and their copies, each in log order. Empty if the run has no copiers.
+    /// The records of the `events` topic and their copies, each in log order. Empty if the run has
+    /// no copiers.
     pub(super) copies: Vec<Copied>,
     /// All copies in committed transactions.
     pub(super) committed: BTreeMap<TopicPartition, Content>,

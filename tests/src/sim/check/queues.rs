@@ -1,6 +1,7 @@
-//! Queues: a share group skips no record, and delivers none again once its acceptance or rejection was confirmed (KIP-932). A rejected
-//! record reaches the dead letter topic. With key order, no record overtakes another one with its key. No response has more
-//! records than its request has asked for.
+//! Queues: a share group skips no record, and delivers none again once its acceptance or rejection
+//! was confirmed (KIP-932). A rejected record reaches the dead letter topic. With key order, no
+//! record overtakes another one with its key. No response has more records than its request has
+//! asked for.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -44,7 +45,8 @@ pub(in crate::sim) fn check_sizes(world: &World, polled: &[Delivery], asked: i32
 }
 
 impl Ledger {
-    /// Notes a delivery. A request from before the confirmation may have been answered before it, too.
+    /// Notes a delivery. A request from before the confirmation may have been answered before it,
+    /// too.
     pub(in crate::sim) fn deliver(&self, world: &World, record: &Record, requested_at: Instant) {
         let of = &record.partition;
         let place = Place::of(record);

@@ -1,4 +1,5 @@
-//! Reading: no reader skips a record, and each eventually reads everything in the log. A careful group reads each record only once.
+//! Reading: no reader skips a record, and each eventually reads everything in the log. A careful
+//! group reads each record only once.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,7 +11,8 @@ use crate::sim::plan::Conduct;
 
 const PROMISE: &str = "no reader skips a record";
 
-/// The records of a partition that a reader has read. If the log was truncated, the new records replace the lost ones.
+/// The records of a partition that a reader has read. If the log was truncated, the new records
+/// replace the lost ones.
 type Seen = BTreeMap<Offset, Option<Mark>>;
 
 pub(super) fn check(evidence: &Evidence<'_>) -> Vec<Violation> {
@@ -60,7 +62,8 @@ fn check_reader(evidence: &Evidence<'_>, who: u32) -> Vec<Violation> {
     violations
 }
 
-/// Checks that every record was read by a member of the group, and only once if the members are careful.
+/// Checks that every record was read by a member of the group, and only once if the members are
+/// careful.
 fn check_group(evidence: &Evidence<'_>, group: &Group) -> Vec<Violation> {
     let mut seen = BTreeSet::new();
     let mut violations = Vec::new();

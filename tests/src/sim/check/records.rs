@@ -39,7 +39,8 @@ pub(super) fn check(evidence: &Evidence<'_>) -> Vec<Violation> {
     violations
 }
 
-/// Returns the acknowledged records that must not be lost. A record written with acks=1 may be lost in a power cut.
+/// Returns the acknowledged records that must not be lost. A record written with acks=1 may be lost
+/// in a power cut.
 fn acknowledged<'a>(evidence: &'a Evidence<'_>) -> Vec<Acknowledged<'a>> {
     let is_loss = |event: &Event| matches!(event, Event::UnsyncedLost(_));
     let last_loss = evidence.events.iter().rposition(|timed| is_loss(&timed.event));
@@ -102,7 +103,8 @@ fn copies(evidence: &Evidence<'_>) -> Vec<Violation> {
     violations
 }
 
-/// Finds acknowledged records that are not in send order. If a retry without idempotence duplicated a record, its first copy counts.
+/// Finds acknowledged records that are not in send order. If a retry without idempotence duplicated
+/// a record, its first copy counts.
 fn disorder(evidence: &Evidence<'_>, acknowledged: &BTreeSet<Mark>) -> Vec<Violation> {
     let mut violations = Vec::new();
     for (partition, content) in &evidence.logs {

@@ -1,5 +1,5 @@
-//! Tests of the check itself: one correct history, and one faulty history for each kind of fault. Correct histories that resemble a fault
-//! must pass.
+//! Tests of the check itself: one correct history, and one faulty history for each kind of fault.
+//! Correct histories that resemble a fault must pass.
 
 use std::time::Duration;
 
@@ -310,7 +310,8 @@ fn a_subscriber_may_not_commit_for_another_members_partition() {
     assert_eq!(own.broken(), [""; 0]);
 }
 
-/// Previously, the check missed an assignment that arrived in the same instant as the commit (seed 9651 of the clusters).
+/// Previously, the check missed an assignment that arrived in the same instant as the commit (seed
+/// 9651 of the clusters).
 #[test]
 fn a_subscriber_may_commit_as_soon_as_it_gets_a_partition() {
     let [one, other] = SUBSCRIBERS;

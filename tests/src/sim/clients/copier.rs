@@ -1,4 +1,5 @@
-//! A copier: a group member that copies records to another topic. It writes each batch and commits its offsets in one transaction.
+//! A copier: a group member that copies records to another topic. It writes each batch and commits
+//! its offsets in one transaction.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -26,14 +27,16 @@ struct Copier {
     consumer: Consumer,
     producer: Producer,
     rng: SmallRng,
-    /// Records that the copier read before it left the group. It tries to copy them later, like a thread paused during a rebalance.
+    /// Records that the copier read before it left the group. It tries to copy them later, like a
+    /// thread paused during a rebalance.
     stale: Option<(Vec<consumer::Record>, GroupMetadata)>,
 }
 
 /// True if a copier can continue.
 type Alive = bool;
 
-/// Copies until `done` is true. Sometimes the copier dies, and comes back with the same `transactional.id`.
+/// Copies until `done` is true. Sometimes the copier dies, and comes back with the same
+/// `transactional.id`.
 pub(in crate::sim) async fn copy(world: World, id: u32, mut done: watch::Receiver<bool>) {
     for life in 0.. {
         let mut copier = Copier::begin(&world, id, life);
@@ -50,7 +53,8 @@ pub(in crate::sim) async fn copy(world: World, id: u32, mut done: watch::Receive
             is_alive = copier.turn(&world, id).await;
             sleep(Duration::from_millis(copier.rng.random_range(0..400))).await;
         }
-        // A copier that cannot continue leaves the group. A healthy copier either leaves it or disappears without notice.
+        // A copier that cannot continue leaves the group. A healthy copier either leaves it or
+        // disappears without notice.
         if !is_alive || copier.rng.random() {
             let _ = copier.consumer.close().await;
         }
@@ -108,7 +112,8 @@ impl Copier {
         is_alive
     }
 
-    /// Tries to copy the stale records. The group coordinator must reject their offset commit (KIP-447).
+    /// Tries to copy the stale records. The group coordinator must reject their offset commit
+    /// (KIP-447).
     async fn copy_stale(&mut self) -> Alive {
         let Some((polled, group)) = self.stale.take() else { return true };
         self.transact(&polled, &group).await.is_ok() || self.abort().await

@@ -16,7 +16,8 @@ use crate::sim::world::World;
 /// The group of all members.
 pub(in crate::sim) const GROUP: &str = "workers";
 
-/// An interval of automatic commits that outlasts a run. The consumer then makes them only before it gives up partitions.
+/// An interval of automatic commits that outlasts a run. The consumer then makes them only before
+/// it gives up partitions.
 const ONLY_ON_REVOCATION: Duration = Duration::from_secs(24 * 60 * 60);
 
 /// The state of a member.
@@ -27,7 +28,8 @@ pub(in crate::sim) struct Member {
     consumer: Consumer,
     rng: SmallRng,
     conduct: Conduct,
-    /// The identity and the number of partitions when the assignment was last recorded in the history.
+    /// The identity and the number of partitions when the assignment was last recorded in the
+    /// history.
     known: Option<(GroupMetadata, usize)>,
     /// True if records were read since the last commit.
     owes: bool,
@@ -53,7 +55,8 @@ impl Member {
         Self { world: world.clone(), id, consumer, rng, conduct, known: None, owes: false }
     }
 
-    /// Consumes as a group member until `done` is true. Sometimes the member dies or leaves, and rejoins as a new member.
+    /// Consumes as a group member until `done` is true. Sometimes the member dies or leaves, and
+    /// rejoins as a new member.
     pub(in crate::sim) async fn work(
         world: World,
         id: u32,

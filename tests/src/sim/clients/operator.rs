@@ -1,5 +1,6 @@
-//! An operator in a hurry: reassigns many partitions at once, changes its mind before that is done, deletes records, and elects leaders,
-//! while nodes come and go. None of this may lose a record that the operator did not delete.
+//! An operator in a hurry: reassigns many partitions at once, changes its mind before that is done,
+//! deletes records, and elects leaders, while nodes come and go. None of this may lose a record
+//! that the operator did not delete.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -16,10 +17,12 @@ use crate::sim::plan::{JOURNAL, OperatorPlan};
 use crate::sim::world::World;
 
 const ID: u32 = 75;
-/// The time limit for the final reassignments. The same limit applies to everything else that must finish after the last fault.
+/// The time limit for the final reassignments. The same limit applies to everything else that must
+/// finish after the last fault.
 const TIMEOUT: Duration = Duration::from_secs(400);
 
-/// The delay between the last fault and the operator's unclean elections. Slow disks have worked off their backlog by then.
+/// The delay between the last fault and the operator's unclean elections. Slow disks have worked
+/// off their backlog by then.
 const UNLED: Duration = Duration::from_secs(20);
 
 /// An action of the operator.
@@ -104,8 +107,8 @@ pub(in crate::sim) async fn operate(
     operator.check_trimmed().await;
 }
 
-/// Keeps electing leaders for the partitions that have no in-sync or eligible replica left, as the documentation advises operators to do.
-/// Runs after the last fault.
+/// Keeps electing leaders for the partitions that have no in-sync or eligible replica left, as the
+/// documentation advises operators to do. Runs after the last fault.
 pub(in crate::sim) async fn elect_uncleanly(world: World) {
     let admin = Admin::new(world.cluster(ID + 1));
     loop {
@@ -295,7 +298,8 @@ impl Operator {
         }
     }
 
-    /// Describes the first partition whose ISR lacks a broker, and the state of all brokers, as the controller sees them.
+    /// Describes the first partition whose ISR lacks a broker, and the state of all brokers, as the
+    /// controller sees them.
     fn without_replicas(&self) -> String {
         let image = self.world.metadata.image();
         let found = self.partitions.iter().find_map(|of| {

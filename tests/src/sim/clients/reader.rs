@@ -33,7 +33,8 @@ impl Reader {
             reset: Some(OffsetAt::Start),
             auto_commit: None,
             view_age_max: Duration::from_secs(30),
-            // A slow reader still has records of the previous leader in its buffer when it switches to the next one.
+            // A slow reader still has records of the previous leader in its buffer when it switches
+            // to the next one.
             poll_records_max: if world.seed.is_multiple_of(3) { 2 } else { 500 },
             ..ConsumerOptions::default()
         };
@@ -52,8 +53,9 @@ impl Reader {
         }
     }
 
-    /// Reads until it has seen the records in `last`. Returns false if that takes longer than `max_wait`. Checking the consumer's position
-    /// would not be enough, because the log may have lost the records before that position.
+    /// Reads until it has seen the records in `last`. Returns false if that takes longer than
+    /// `max_wait`. Checking the consumer's position would not be enough, because the log may have
+    /// lost the records before that position.
     pub(in crate::sim) async fn read_to(
         &mut self,
         last: &[(TopicPartition, Place)],
@@ -72,7 +74,8 @@ impl Reader {
     async fn poll(&mut self) {
         let polled = self.consumer.poll(Duration::from_millis(500)).await;
         let records = polled.unwrap_or_else(|error| {
-            // The consumer handles retriable errors itself. This one is fatal, but the reader continues anyway.
+            // The consumer handles retriable errors itself. This one is fatal, but the reader
+            // continues anyway.
             self.world.broken(format!("reader {} failed: {error}", self.id));
             Vec::new()
         });

@@ -1,5 +1,6 @@
-//! A subscriber: a group member with the consumer protocol (KIP-848), which gets its assignment from the coordinator in heartbeat
-//! responses. Our client library only supports the classic protocol, so this module sends the heartbeats and commits itself.
+//! A subscriber: a group member with the consumer protocol (KIP-848), which gets its assignment
+//! from the coordinator in heartbeat responses. Our client library only supports the classic
+//! protocol, so this module sends the heartbeats and commits itself.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -43,11 +44,13 @@ struct Subscriber {
     /// The member epoch, or 0 while the subscriber is not in the group.
     epoch: i32,
     reads: Vec<TopicPartition>,
-    /// The offset after the last record of each partition, and its leader epoch, which lets the next reader detect truncation (KIP-320).
+    /// The offset after the last record of each partition, and its leader epoch, which lets the
+    /// next reader detect truncation (KIP-320).
     positions: BTreeMap<TopicPartition, (Offset, LeaderEpoch)>,
 }
 
-/// Consumes as a group member until `done` is true. Sometimes the member dies or leaves, and rejoins as a new member.
+/// Consumes as a group member until `done` is true. Sometimes the member dies or leaves, and
+/// rejoins as a new member.
 pub(in crate::sim) async fn subscribe(
     world: World,
     id: u32,

@@ -1,4 +1,5 @@
-//! A tenant: creates a topic, uses it, deletes it, and creates it again under the same name. Every other topic is undeleted first.
+//! A tenant: creates a topic, uses it, deletes it, and creates it again under the same name. Every
+//! other topic is undeleted first.
 
 use std::time::Duration;
 
@@ -21,7 +22,8 @@ const RECORDS: u32 = 5;
 /// The time limit for creating, using and deleting the topic once. No fault lasts longer.
 const TIMEOUT: Duration = Duration::from_secs(300);
 
-/// Runs until the deadline. Each topic must have only its own records, and none of an earlier topic with the same name.
+/// Runs until the deadline. Each topic must have only its own records, and none of an earlier topic
+/// with the same name.
 pub(in crate::sim) async fn churn_topics(world: World, until: Instant) {
     for round in 0.. {
         if Instant::now() >= until {
@@ -39,7 +41,8 @@ pub(in crate::sim) async fn churn_topics(world: World, until: Instant) {
     }
 }
 
-/// Returns whether the name can be reused. An unanswered request may still be in flight, and could affect the next topic of that name.
+/// Returns whether the name can be reused. An unanswered request may still be in flight, and could
+/// affect the next topic of that name.
 async fn run_round(world: &World, admin: &Admin, round: u32) -> Result<bool, Error> {
     let created_at_once =
         persist(&[ErrorCode::TopicAlreadyExists], || create(admin.clone())).await?;
@@ -64,7 +67,8 @@ async fn run_round(world: &World, admin: &Admin, round: u32) -> Result<bool, Err
     Ok(created_at_once && deleted_at_once)
 }
 
-/// Checks that the topic returns with its records and its offsets. Returns whether each request was answered.
+/// Checks that the topic returns with its records and its offsets. Returns whether each request was
+/// answered.
 async fn delete_and_undelete(
     world: &World,
     admin: &Admin,
@@ -123,8 +127,8 @@ async fn delete(admin: Admin) -> Result<(), Error> {
     deleted.into_iter().try_for_each(|(_, deleted)| deleted)
 }
 
-/// Repeats a step until it succeeds. The codes in `done` mean that an earlier attempt succeeded and only its response was lost.
-/// Returns whether one attempt was enough.
+/// Repeats a step until it succeeds. The codes in `done` mean that an earlier attempt succeeded and
+/// only its response was lost. Returns whether one attempt was enough.
 async fn persist<F>(done: &[ErrorCode], step: impl Fn() -> F) -> Result<bool, Error>
 where
     F: Future<Output = Result<(), Error>>,
@@ -144,8 +148,8 @@ where
     Ok(is_first)
 }
 
-/// Returns whether the error is temporary. `INVALID_REPLICATION_FACTOR` counts as temporary: Kafka also returns it while all brokers are
-/// fenced, for example after they have all lost power.
+/// Returns whether the error is temporary. `INVALID_REPLICATION_FACTOR` counts as temporary: Kafka
+/// also returns it while all brokers are fenced, for example after they have all lost power.
 fn is_passing(error: &Error) -> bool {
     error.is_retriable() || error.code() == Some(ErrorCode::InvalidReplicationFactor)
 }

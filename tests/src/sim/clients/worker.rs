@@ -1,5 +1,5 @@
-//! A worker: a member of a share group that reads the `events` topic. It accepts most records, but also releases, rejects, renews and
-//! forgets some. Sometimes it dies with records in its hands.
+//! A worker: a member of a share group that reads the `events` topic. It accepts most records, but
+//! also releases, rejects, renews and forgets some. Sometimes it dies with records in its hands.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -1,4 +1,5 @@
-//! The laws of a link, in addition to the [promises](crate::sim::check) that every cluster gives to its clients.
+//! The laws of a link, in addition to the [promises](crate::sim::check) that every cluster gives to
+//! its clients.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -29,7 +30,8 @@ const INSPECTOR: u32 = 61;
 
 /// Checks two laws while the run lasts, and never returns:
 ///
-/// - The cluster in which new records originate has every acknowledged record on its disks, whichever cluster has acknowledged it.
+/// - The cluster in which new records originate has every acknowledged record on its disks,
+///   whichever cluster has acknowledged it.
 /// - No committed offset is beyond the end of the log in the same cluster.
 pub(super) async fn watch(pair: &Pair) {
     let mut sides = [&pair.source, &pair.here].map(|world| (world, Commits::default()));
@@ -50,7 +52,8 @@ pub(super) async fn watch(pair: &Pair) {
 #[derive(Default)]
 struct Commits {
     logs: BTreeMap<TopicPartition, SavedLogs>,
-    /// The highest known end of each partition. A power cut may shorten a log after a valid commit, and so may the truncation of a copy.
+    /// The highest known end of each partition. A power cut may shorten a log after a valid commit,
+    /// and so may the truncation of a copy.
     ends: BTreeMap<TopicPartition, Offset>,
     /// The number of times that this cluster had lost unsynced data at the previous check.
     losses: usize,
@@ -86,8 +89,8 @@ impl Commits {
     }
 }
 
-/// Returns whether a record that was sent before this cluster's last loss is still unacknowledged. A consumer may have read it, and may
-/// commit its offset before the producer has sent it again.
+/// Returns whether a record that was sent before this cluster's last loss is still unacknowledged.
+/// A consumer may have read it, and may commit its offset before the producer has sent it again.
 fn awaits_retries(world: &World) -> bool {
     let mut in_flight = BTreeSet::new();
     let mut at_loss = BTreeSet::new();
@@ -104,7 +107,8 @@ fn awaits_retries(world: &World) -> bool {
     !at_loss.is_disjoint(&in_flight)
 }
 
-/// Finds the records of moving clients that have failed. The faults are shorter than the delivery timeout, so none may fail.
+/// Finds the records of moving clients that have failed. The faults are shorter than the delivery
+/// timeout, so none may fail.
 pub(super) fn failed_writes(evidence: &Evidence<'_>) -> Vec<Violation> {
     let failed = evidence.events.iter().filter_map(|timed| match &timed.event {
         Event::GivenUp { mark, why } if evidence.promises.contains_key(&mark.writer) => {
@@ -118,8 +122,9 @@ pub(super) fn failed_writes(evidence: &Evidence<'_>) -> Vec<Violation> {
     failed.collect()
 }
 
-/// Waits until consumers find the source's records at the same offsets here, and returns those of `events`. Reports a violation on
-/// timeout. The copy of the journal may have stopped instead, but only if the source has lost records.
+/// Waits until consumers find the source's records at the same offsets here, and returns those of
+/// `events`. Reports a violation on timeout. The copy of the journal may have stopped instead, but
+/// only if the source has lost records.
 pub(super) async fn converge(pair: &Pair, counts: &mut FaultCounts) -> Logs {
     let Pair { source, here, .. } = pair;
     let limit = Instant::now() + TIMEOUT;

@@ -79,7 +79,8 @@ pub(super) struct Migration {
 }
 
 impl Migration {
-    /// Creates the topics at the source, and the link. Reports a violation and returns `None` if that fails.
+    /// Creates the topics at the source, and the link. Reports a violation and returns `None` if
+    /// that fails.
     pub(super) async fn begin(pair: &Pair, plan: &Plan) -> Option<Self> {
         let Pair { source, here, .. } = pair;
         let admin = Admin::new(here.cluster(OPERATOR));
@@ -117,7 +118,8 @@ impl Migration {
         })
     }
 
-    /// Moves the clients, and checks the result once the faults have ended (`calm`). Returns the logs here, and the counts of the changes.
+    /// Moves the clients, and checks the result once the faults have ended (`calm`). Returns the
+    /// logs here, and the counts of the changes.
     pub(super) async fn run(mut self, calm: &Notify) -> (Found, FaultCounts) {
         let here = self.pair.here.clone();
         let until = Instant::now() + self.plan.length;
@@ -198,7 +200,8 @@ impl Migration {
         sleep(Duration::from_secs(3)).await;
     }
 
-    /// Starts the members of each group whose ids are at these places, and the transactional copier.
+    /// Starts the members of each group whose ids are at these places, and the transactional
+    /// copier.
     fn begin_members(
         &self,
         side: &World,

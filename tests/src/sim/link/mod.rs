@@ -1,9 +1,10 @@
 //! A link under faults: one simulated cluster copies another and switches, while both of them fail.
 //!
-//! The clients of `events` move from the source to the new cluster, which is called "here" ([`migration`]). The `journal` is only copied,
-//! so the source may lose its records. Delays and silence on the shared network make the source respond late. At the end, the source
-//! gains a writer. Some runs have no faults, and their groups must read no record twice. [`laws`] has the checks that only apply to
-//! links.
+//! The clients of `events` move from the source to the new cluster, which is called "here"
+//! ([`migration`]). The `journal` is only copied, so the source may lose its records. Delays and
+//! silence on the shared network make the source respond late. At the end, the source gains a
+//! writer. Some runs have no faults, and their groups must read no record twice. [`laws`] has the
+//! checks that only apply to links.
 
 pub(super) mod careless;
 mod laws;
@@ -33,7 +34,8 @@ use super::world::World;
 struct Pair {
     source: World,
     here: World,
-    /// The acknowledged records of the moving clients. The cluster in which new records originate must have all of them on its disks.
+    /// The acknowledged records of the moving clients. The cluster in which new records originate
+    /// must have all of them on its disks.
     promised: Durability,
 }
 

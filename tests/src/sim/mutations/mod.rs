@@ -25,9 +25,11 @@ pub enum By {
     Cluster,
     /// The replicas of one partition and the controller, with messages in any order.
     Replicas,
-    /// Logs that share a journal, with a power cut at every step (`storage/tests/log/test_journal/mod.rs`).
+    /// Logs that share a journal, with a power cut at every step
+    /// (`storage/tests/log/test_journal/mod.rs`).
     Journal,
-    /// Copies of such logs that mix older and newer files (`storage/tests/log/test_journal/copies.rs`).
+    /// Copies of such logs that mix older and newer files
+    /// (`storage/tests/log/test_journal/copies.rs`).
     Copies,
     /// Links with a careless operator.
     Careless,
@@ -55,7 +57,8 @@ pub enum By {
     DamagedObjects,
 }
 
-/// A mutation: an expression or statement in the production code, and the faulty version that replaces it.
+/// A mutation: an expression or statement in the production code, and the faulty version that
+/// replaces it.
 #[derive(Clone, Copy, Debug)]
 pub struct Mutation {
     /// The description of the fault.
@@ -76,7 +79,8 @@ impl Mutation {
         self.place.replace(['«', '»'], "")
     }
 
-    /// Returns the text with the fault built in. The fault is active if [`SWITCH`] is set to `number`.
+    /// Returns the text with the fault built in. The fault is active if [`SWITCH`] is set to
+    /// `number`.
     pub fn switched(&self, number: usize) -> String {
         let is_asked_for = format!(
             "{{ static IS: std::sync::LazyLock<bool> = std::sync::LazyLock::new(|| \

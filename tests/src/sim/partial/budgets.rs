@@ -1,4 +1,5 @@
-//! Budgets bound topics and disks while leaders change, planners take over and clocks jump. No record goes before its promise ends.
+//! Budgets bound topics and disks while leaders change, planners take over and clocks jump. No
+//! record goes before its promise ends.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -73,7 +74,8 @@ async fn skewed_topic(stage: &mut Stage) -> Result<()> {
         } else if number % 10 == 0 {
             let kept =
                 kept(stage, &sent).await?.values().map(BTreeMap::len).sum::<usize>() * RECORD_BYTES;
-            // The size of a segment that has lost its first records is an estimate, and batches have headers.
+            // The size of a segment that has lost its first records is an estimate, and batches
+            // have headers.
             ensure!(
                 kept * 100 >= BUDGET.min(number * RECORD_BYTES) * 99,
                 "the topic has only {kept} bytes after {number} records"

@@ -1,5 +1,6 @@
-//! The damage matrix: each kind of file × each kind of damage × leader or follower × the moment. No cell may lose an acknowledged
-//! record, and each must end with three equal replicas (Alagappan et al., FAST 2018).
+//! The damage matrix: each kind of file × each kind of damage × leader or follower × the moment. No
+//! cell may lose an acknowledged record, and each must end with three equal replicas (Alagappan et
+//! al., FAST 2018).
 
 use std::collections::BTreeMap;
 use std::io::IoSlice;
@@ -128,7 +129,8 @@ pub(super) async fn run(stage: &mut Stage, case: usize) -> Result<()> {
     let mut aborter = Aborter { is_used: content == Content::Transactions, open: None };
     let older = fill(stage, &of, leads, &mut aborter).await?;
 
-    // A clean shutdown removes the journal, so it is damaged first. Only a power cut makes it matter.
+    // A clean shutdown removes the journal, so it is damaged first. Only a power cut makes it
+    // matter.
     let is_journal = matches!(file, File::Journal | File::Other(JOURNAL_ID));
     let is_early = is_journal && moment == Moment::CleanRestart;
     if is_early {
@@ -211,7 +213,8 @@ fn damage(
     let files = files(stage, of)?;
     let path = choose(&files, file, &mut stage.rng).context("there is no such file")?;
     let content = harmed(files[path].clone(), older.get(path), harm, &mut stage.rng);
-    // A broker refuses a log dir whose checkpoint seems to come from a later release. The operator then removes that file.
+    // A broker refuses a log dir whose checkpoint seems to come from a later release. The operator
+    // then removes that file.
     let is_checkpoint = path.to_string_lossy().ends_with("offset-checkpoint");
     let seems_later = |content: &[u8]| {
         matches!(content, [b'1'..=b'9', ..]) && !content.starts_with(appendable::HEAD.as_bytes())
@@ -223,7 +226,8 @@ fn damage(
     Ok(shrinks)
 }
 
-/// Writes several segments in several epochs. Returns the first version of each of the victim's files.
+/// Writes several segments in several epochs. Returns the first version of each of the victim's
+/// files.
 async fn fill(
     stage: &mut Stage,
     of: &TopicPartition,

@@ -1,4 +1,5 @@
-//! Full disks: consumers drain the backlog, and the documented commands free space on every replica within ten seconds.
+//! Full disks: consumers drain the backlog, and the documented commands free space on every replica
+//! within ten seconds.
 
 use std::time::Duration;
 

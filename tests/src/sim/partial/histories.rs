@@ -84,7 +84,8 @@ async fn lost_page_cache(stage: &mut Stage, topic: NewTopic) -> Result<()> {
     flush_when_idle(stage, &of).await
 }
 
-/// Checks that a new `flush.ms` also applies to the records that a topic with `write.caching` already has.
+/// Checks that a new `flush.ms` also applies to the records that a topic with `write.caching`
+/// already has.
 async fn flush_when_idle(stage: &mut Stage, of: &TopicPartition) -> Result<()> {
     stage.write(of, (5, 100), TIMEOUT).await?;
     let last = stage.read(of).await?.pop_last().map(|(offset, _)| offset);

@@ -1,6 +1,8 @@
-//! A benchmark in simulated time: one broker with 1.2 million remote segments, in a store that takes 100 ms for a request and fails one in a hundred.
+//! A benchmark in simulated time: one broker with 1.2 million remote segments, in a store that
+//! takes 100 ms for a request and fails one in a hundred.
 //!
-//! The cluster is restored from a backup that was extended with those remote segments. The figures are in the statistics of the remote segment.
+//! The cluster is restored from a backup that was extended with those remote segments. The figures
+//! are in the statistics of the remote segment.
 
 use std::fs;
 use std::time::Duration;
@@ -37,7 +39,8 @@ const NODE: NodeId = NodeId(1);
 const COLLECTIONS: u32 = 3;
 const GC_INTERVAL: Duration = Duration::from_secs(400);
 
-/// Backups have their default interval. Garbage collections are more frequent, but each scrubs its default share.
+/// Backups have their default interval. Garbage collections are more frequent, but each scrubs its
+/// default share.
 const SETTINGS: &[&str] = &[
     "remote.store.url=file:///bucket",
     "remote.gc.interval.ms=400000",
@@ -95,7 +98,8 @@ pub(super) async fn run(stage: &mut Stage) -> Result<()> {
     Ok(())
 }
 
-/// Gives the newest backup a long history in each partition of `logs`, and writes its remote segments. Returns its name.
+/// Gives the newest backup a long history in each partition of `logs`, and writes its remote
+/// segments. Returns its name.
 fn extend_backup(stage: &Stage) -> Result<BackupName> {
     let bucket = &stage.world.bucket;
     let (key, content) = bucket.objects(BACKUPS_PREFIX).pop().context("there is no backup")?;
@@ -166,7 +170,8 @@ async fn read_old_offset(stage: &Stage) -> Result<Duration> {
     Ok(began.elapsed())
 }
 
-/// Writes records until several garbage collections in a row have each deleted new garbage. Returns the peak of the memory.
+/// Writes records until several garbage collections in a row have each deleted new garbage. Returns
+/// the peak of the memory.
 async fn await_collections(stage: &mut Stage) -> Result<u32> {
     let live = TopicPartition { topic: topic("live"), partition: PartitionIndex(0) };
     let mut peak = 0;
@@ -215,7 +220,8 @@ fn longest_pause_of_backups(stage: &Stage) -> Duration {
 
 /// Returns the memory of this process, without its code.
 fn resident_megabytes() -> Result<u32> {
-    // The allocator keeps freed memory for a second of real time, which is minutes of simulated time.
+    // The allocator keeps freed memory for a second of real time, which is minutes of simulated
+    // time.
     mi_collect(true);
     let status = fs::read_to_string("/proc/self/status")?;
     let line =

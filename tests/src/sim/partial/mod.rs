@@ -1,7 +1,9 @@
-//! Partial failures: faults that do not end, and damage that no error announces (docs/decisions/partial-failures.md).
+//! Partial failures: faults that do not end, and damage that no error announces
+//! (docs/decisions/partial-failures.md).
 //!
-//! The other simulations heal every fault before they require progress. These require it while the fault lasts, like the liveness mode
-//! of TigerBeetle's simulator. Unless they have a store, their brokers use the default timeouts and intervals.
+//! The other simulations heal every fault before they require progress. These require it while the
+//! fault lasts, like the liveness mode of TigerBeetle's simulator. Unless they have a store, their
+//! brokers use the default timeouts and intervals.
 
 mod backups;
 mod budgets;
@@ -50,7 +52,8 @@ pub enum PartialFailure {
     Losses,
     /// Old records are in an object store, which fails along with the nodes.
     Tiers,
-    /// A tiered topic meets disk pressure, a budget, a share group, or a crash at one step of an upload.
+    /// A tiered topic meets disk pressure, a budget, a share group, or a crash at one step of an
+    /// upload.
     TieredFeatures,
     /// Backups are taken under faults, and a second cluster is restored from one.
     Backups,

@@ -1,7 +1,9 @@
-//! The store loses, empties and corrupts objects, and fails pages of its listings (docs/decisions/damaged-objects.md).
+//! The store loses, empties and corrupts objects, and fails pages of its listings
+//! (docs/decisions/damaged-objects.md).
 //!
 //! 1. No record is lost while one intact copy exists, on a disk or in the store.
-//! 2. Once a garbage collection has passed, a backup is shown as good if and only if all its objects are intact.
+//! 2. Once a garbage collection has passed, a backup is shown as good if and only if all its
+//!    objects are intact.
 //! 3. Such a backup restores exactly.
 
 use std::collections::BTreeMap;
@@ -118,7 +120,8 @@ async fn strike(stage: &mut Stage, harm: Harm, partitions: &[TopicPartition]) ->
     await_good_backup(stage, partitions).await
 }
 
-/// Damages up to three objects. Returns the content of those that had the only copy of their records.
+/// Damages up to three objects. Returns the content of those that had the only copy of their
+/// records.
 fn damage_objects(
     stage: &mut Stage,
     harm: Harm,
@@ -174,7 +177,8 @@ fn damage_object(stage: &mut Stage, harm: Harm, key: String, content: &Bytes) {
     });
 }
 
-/// Damages runs whose only other copy is on a follower that has missed their offload, and checks that it repairs them when it returns.
+/// Damages runs whose only other copy is on a follower that has missed their offload, and checks
+/// that it repairs them when it returns.
 async fn strike_while_a_follower_is_down(
     stage: &mut Stage,
     harm: Harm,
@@ -184,7 +188,8 @@ async fn strike_while_a_follower_is_down(
     let count = stage.rng.random_range(20..40);
     stage.write(tiered, (count, RECORD_BYTES), TIMEOUT).await?;
     stage.converge(tiered).await?;
-    // A follower uses only the records that it knows to be committed, so its high watermark must reach the disk.
+    // A follower uses only the records that it knows to be committed, so its high watermark must
+    // reach the disk.
     sleep(Duration::from_secs(15)).await;
     let (kept_from, kept_to) = local_offsets(stage, tiered).context("no leader")?;
     let known = stage.partition(tiered);
@@ -206,7 +211,8 @@ async fn strike_while_a_follower_is_down(
     {
         let remote_segment =
             RemoteSegmentName::parse(&key).context("an invalid key")?.remote_segment;
-        // Without the name, only the epoch of the uploader shows that the follower has the same records.
+        // Without the name, only the epoch of the uploader shows that the follower has the same
+        // records.
         let is_comparable = !matches!(harm, Harm::Lose)
             || remote_segment.epoch_range.epoch == remote_segment.last_epoch;
         if is_comparable && kept_from <= remote_segment.first && remote_segment.end <= kept_to {
@@ -221,7 +227,8 @@ async fn strike_while_a_follower_is_down(
     for (key, content) in candidates {
         damage_object(stage, harm, key, &content);
     }
-    // The follower finds only the damage that a listing shows. An object that is cut within its index still has a possible length.
+    // The follower finds only the damage that a listing shows. An object that is cut within its
+    // index still has a possible length.
     if matches!(harm, Harm::FlipBit | Harm::Truncate) || stage.rng.random() {
         Box::pin(await_truth(stage)).await?;
     } else if stage.rng.random() {
@@ -256,7 +263,8 @@ async fn set_local_retention(stage: &Stage, of: &TopicPartition, ms: &str) -> Re
     Ok(stage.admin().alter_configs(&Resource::Topic(of.topic.to_string()), &change, false).await?)
 }
 
-/// Returns the backups that the cluster shows as good, and those that it shows as damaged, oldest first.
+/// Returns the backups that the cluster shows as good, and those that it shows as damaged, oldest
+/// first.
 async fn shown(stage: &Stage) -> Result<[Vec<BackupName>; 2]> {
     let mut good = Vec::new();
     let mut damaged = Vec::new();

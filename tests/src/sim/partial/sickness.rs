@@ -1,5 +1,6 @@
-//! A sick node: within two session timeouts, every partition with two healthy replicas takes `acks=all` writes, and every group
-//! commits. Partitions without a replica on that node keep their leaders.
+//! A sick node: within two session timeouts, every partition with two healthy replicas takes
+//! `acks=all` writes, and every group commits. Partitions without a replica on that node keep their
+//! leaders.
 
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::time::Duration;
@@ -73,7 +74,8 @@ pub(super) async fn run(stage: &mut Stage, case: usize) -> Result<()> {
     stage.avoided = Some(sick);
     sleep(2 * SESSION).await;
     if is_active && matches!(sickness, Sickness::HungMetadata) {
-        // The broker serves until it is fenced, so a write would not reveal a failover that is still to come.
+        // The broker serves until it is fenced, so a write would not reveal a failover that is
+        // still to come.
         ensure!(stage.partition(&all[0]).leader != Some(sick), "the failover is late");
     }
     assert_serving(stage, &all, PROMPTLY).await?;

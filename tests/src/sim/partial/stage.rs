@@ -1,4 +1,5 @@
-//! The stage of a partial failure: a cluster, its clients, and the records that it has acknowledged.
+//! The stage of a partial failure: a cluster, its clients, and the records that it has
+//! acknowledged.
 
 use std::collections::BTreeMap;
 use std::fmt::Debug;
@@ -243,7 +244,8 @@ impl Stage {
         Ok(())
     }
 
-    /// Waits until all replicas are in sync, and have the same batches from the first acknowledged record on.
+    /// Waits until all replicas are in sync, and have the same batches from the first acknowledged
+    /// record on.
     pub(super) async fn converge(&self, of: &TopicPartition) -> Result<()> {
         let first = self.acknowledged[of].keys().next().copied().unwrap_or_default();
         let log = |id: &NodeId| replicas::read(&self.world, *id, of).split_off(&first);

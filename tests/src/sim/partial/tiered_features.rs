@@ -1,5 +1,5 @@
-//! A tiered topic meets the broker's other features, one at a time. The cases that need neither a full disk nor much time are in
-//! `tests/tests/extended/tiers`.
+//! A tiered topic meets the broker's other features, one at a time. The cases that need neither a
+//! full disk nor much time are in `tests/tests/extended/tiers`.
 
 use std::time::Duration;
 
@@ -25,7 +25,8 @@ pub(super) enum Case {
     Pressure(&'static [i32]),
     /// All disks are under pressure, and the store has taken no record.
     PressureWithoutStore,
-    /// All disks are under pressure, and the topic has only an active segment, whose remote segments are old and lack its last record.
+    /// All disks are under pressure, and the topic has only an active segment, whose remote
+    /// segments are old and lack its last record.
     PressureOnActiveSegment,
     /// A remote segment vanishes from the store while its records are local.
     LostRemoteSegment,

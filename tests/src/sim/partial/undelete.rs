@@ -1,4 +1,5 @@
-//! A deleted topic returns with its id, its records, its log start, its settings and its offsets, whatever happens in between.
+//! A deleted topic returns with its id, its records, its log start, its settings and its offsets,
+//! whatever happens in between.
 
 use std::path::PathBuf;
 use std::time::Duration;

@@ -1,4 +1,5 @@
-//! The controller of the simulated replicas. Its decisions are committed at once, and brokers learn of them later.
+//! The controller of the simulated replicas. Its decisions are committed at once, and brokers learn
+//! of them later.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -35,7 +36,8 @@ impl Control {
         self.now
     }
 
-    /// Advances the time. Broker sessions never expire here: a separate simulation step fences brokers instead.
+    /// Advances the time. Broker sessions never expire here: a separate simulation step fences
+    /// brokers instead.
     pub(super) fn pass(&mut self, time: Duration) {
         self.now = self.now.after(time);
     }

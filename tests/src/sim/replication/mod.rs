@@ -1,11 +1,13 @@
-//! The simulation of replication: the replicas of one partition and the controller, with messages that arrive in any order.
+//! The simulation of replication: the replicas of one partition and the controller, with messages
+//! that arrive in any order.
 //!
-//! Some bugs need a certain order of half a dozen messages and crashes, which a whole cluster hardly ever produces. Here the partitions,
-//! their logs, the controller and the reconciler's planner are the production code, but there are no sockets, no timers and no Raft. A step
-//! is a function call, so a run takes milliseconds.
+//! Some bugs need a certain order of half a dozen messages and crashes, which a whole cluster
+//! hardly ever produces. Here the partitions, their logs, the controller and the reconciler's
+//! planner are the production code, but there are no sockets, no timers and no Raft. A step is a
+//! function call, so a run takes milliseconds.
 //!
-//! After every step, each in-sync or eligible replica must have synced every record that a leader has acknowledged, and no
-//! replica may use an unacknowledged record to compact its log.
+//! After every step, each in-sync or eligible replica must have synced every record that a leader
+//! has acknowledged, and no replica may use an unacknowledged record to compact its log.
 
 mod control;
 mod node;
@@ -87,8 +89,8 @@ impl World {
         world
     }
 
-    /// Takes random steps. Each seed weights the steps differently, because some bugs appear only if fetches are rare and crashes are
-    /// frequent.
+    /// Takes random steps. Each seed weights the steps differently, because some bugs appear only
+    /// if fetches are rare and crashes are frequent.
     fn run_randomly(&mut self) -> Result<(), String> {
         let weights = STEPS.iter().map(|step| step.weight(&mut self.rng));
         let habits = WeightedIndex::new(weights).expect("some steps always have a weight");
@@ -101,7 +103,8 @@ impl World {
         Ok(())
     }
 
-    /// Lets everything run without faults, until all replicas are in sync and have the same records.
+    /// Lets everything run without faults, until all replicas are in sync and have the same
+    /// records.
     fn heal(&mut self) -> Result<(), String> {
         let ids: Vec<NodeId> = self.nodes.keys().copied().collect();
         for _ in 0..HEALING_ROUNDS {
@@ -109,7 +112,8 @@ impl World {
             for id in &ids {
                 HEALING.iter().try_for_each(|step| self.take(step, *id))?;
             }
-            // No in-sync or eligible replica remains if a leader loses its disk while it is proposing to shrink the ISR to itself.
+            // No in-sync or eligible replica remains if a leader loses its disk while it is
+            // proposing to shrink the ISR to itself.
             if self.control.counted_on().is_empty() || self.has_converged() {
                 return Ok(());
             }

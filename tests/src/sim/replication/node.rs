@@ -1,4 +1,5 @@
-//! A broker among the simulated replicas: its disk, its replica, and the in-memory state of its process.
+//! A broker among the simulated replicas: its disk, its replica, and the in-memory state of its
+//! process.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -28,7 +29,8 @@ const IDLE: Role = Role::Idle { epoch: LeaderEpoch::NONE };
 pub(super) struct Node {
     id: NodeId,
     disk: MemDisk,
-    /// The replica, if the disk has one. After a crash it is recovered at once, so that it can be checked while the broker is down.
+    /// The replica, if the disk has one. After a crash it is recovered at once, so that it can be
+    /// checked while the broker is down.
     pub(super) replica: Option<Replica>,
     role: Role,
     /// The running process.
@@ -142,7 +144,8 @@ impl Node {
         leader.map_or(Offset::ZERO, Replica::acknowledged)
     }
 
-    /// Returns the numbers of the records that this broker has acknowledged, beginning at an offset.
+    /// Returns the numbers of the records that this broker has acknowledged, beginning at an
+    /// offset.
     pub(super) fn acknowledged_records(&self, from: Offset) -> Vec<u64> {
         self.records(from, self.acknowledged())
     }

@@ -82,7 +82,8 @@ pub(super) const HEALING: &[Step] =
     &[START, BEAT, LEARN, TIME_OUT, FETCH, PROPOSE, DELIVER, DELIVER, DELIVER, DELIVER, FLUSH];
 
 impl Step {
-    /// Draws the relative frequency for one run. Each of the rarest steps, mostly faults, is left out of half of the runs.
+    /// Draws the relative frequency for one run. Each of the rarest steps, mostly faults, is left
+    /// out of half of the runs.
     pub(super) fn weight(&self, rng: &mut SmallRng) -> u32 {
         let is_left_out = self.usual == 1 && rng.random();
         if is_left_out { 0 } else { self.usual * [1, 2, 4][rng.random_range(0..3)] }
@@ -161,8 +162,8 @@ impl World {
         Some(format!("broker {id}"))
     }
 
-    /// Gives up the leadership if the broker's metadata names a successor. If that one lacks records,
-    /// this is a handover whose time limit has passed.
+    /// Gives up the leadership if the broker's metadata names a successor. If that one lacks
+    /// records, this is a handover whose time limit has passed.
     fn hand_over(&mut self, id: NodeId) -> Option<()> {
         let (process, replica) = self.nodes.get_mut(&id)?.serving()?;
         let known = self.control.images[process.image].partition(TOPIC, PARTITION)?;
@@ -369,7 +370,8 @@ impl World {
         Some(format!("broker {id}"))
     }
 
-    /// Destroys a disk, but only if another replica is complete, and no reassignment that might delete that replica is in progress.
+    /// Destroys a disk, but only if another replica is complete, and no reassignment that might
+    /// delete that replica is in progress.
     fn lose_disk(&mut self, id: NodeId) -> Option<String> {
         let is_whole = |other: &NodeId| *other != id && !self.nodes[other].has_unreported_loss;
         let survives = self.control.counted_on().iter().any(is_whole);
@@ -396,8 +398,8 @@ impl World {
         Some(format!("{:?}", self.control.partition().leader))
     }
 
-    /// Reassigns the partition, or cancels the reassignment. Does nothing while a disk loss is unreported: no cluster could survive a
-    /// reassignment to that disk.
+    /// Reassigns the partition, or cancels the reassignment. Does nothing while a disk loss is
+    /// unreported: no cluster could survive a reassignment to that disk.
     fn reassign(&mut self) -> Option<String> {
         self.nodes.values().all(|node| !node.has_unreported_loss).then_some(())?;
         let mut target: Vec<NodeId> = self.nodes.keys().copied().collect();

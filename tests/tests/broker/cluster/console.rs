@@ -80,7 +80,8 @@ async fn a_user_sees_who_changed_a_topic_but_no_topic_or_group_that_is_hidden() 
     assert!(allowed.content.flatten().is_some());
 }
 
-/// Regression: the usual limit of four megabytes applied, so the lag of very many groups was unknown.
+/// Regression: the usual limit of four megabytes applied, so the lag of very many groups was
+/// unknown.
 #[test]
 fn a_coordinator_may_ask_for_the_tails_of_a_million_offsets() {
     let broker = Sapwood::start().expect("a broker");

@@ -181,7 +181,8 @@ fn a_dead_controller_is_a_warning_while_the_others_have_a_majority() {
     await_rows(&[row], || health(&at).into_iter().take(1).collect());
 }
 
-/// Previously, all brokers were up and nothing said that the partition would wait for an operator forever.
+/// Previously, all brokers were up and nothing said that the partition would wait for an operator
+/// forever.
 #[test]
 #[ignore = "slow: the controllers have to replace a voter"]
 fn the_loss_of_an_only_replica_is_named_with_its_remedy() {
@@ -228,7 +229,8 @@ async fn a_broker_that_advertises_an_unreachable_address_does_not_lead() {
     await_rows(&[&cause], || health(&at).into_iter().take(1).collect());
 }
 
-/// Previously, `acks=all` failed although the broker could fetch, and its `acks=1` records were discarded when the other one returned.
+/// Previously, `acks=all` failed although the broker could fetch, and its `acks=1` records were
+/// discarded when the other one returned.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: waits for a session timeout"]
 async fn an_unreachable_broker_fills_the_isr_and_acknowledges_nothing_that_only_it_has() {

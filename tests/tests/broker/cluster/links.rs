@@ -1,4 +1,5 @@
-//! Links whose source is another Sapwood cluster. The tests with Apache Kafka as the source are in `clients/link`.
+//! Links whose source is another Sapwood cluster. The tests with Apache Kafka as the source are in
+//! `clients/link`.
 
 use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, SocketAddr};
@@ -206,7 +207,8 @@ async fn an_update_changes_the_rate_and_the_topics_of_a_link() {
     assert_eq!(content(&here, &topic).await, content(&source, &topic).await);
 }
 
-/// Regression test: a broker went on with its block of producer ids from before the link, once the link had ended.
+/// Regression test: a broker went on with its block of producer ids from before the link, once the
+/// link had ended.
 #[tokio::test]
 #[ignore = "slow: starts two brokers for one rare case"]
 async fn a_new_producer_is_not_mistaken_for_one_in_a_copied_log() {

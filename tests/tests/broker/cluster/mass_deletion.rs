@@ -42,7 +42,8 @@ fn create(broker: &Sapwood, names: &[TopicName]) {
     }
 }
 
-/// The number of directories of the old topics, including those that were renamed for deletion, but not those in the trash.
+/// The number of directories of the old topics, including those that were renamed for deletion, but
+/// not those in the trash.
 fn directories(broker: &Sapwood) -> usize {
     let entries = std::fs::read_dir(broker.properties().log_dir()).expect("the log dir").flatten();
     let names = entries.map(|entry| entry.file_name().to_string_lossy().into_owned());

@@ -58,8 +58,9 @@ fn an_isolated_broker_reports_that_it_is_isolated() {
     succeeds_in_time(&cluster, &["cluster", "health"]);
 }
 
-/// Previously, each request's timeout began when the previous one was answered. A client with five requests in flight was blocked for
-/// minutes, and so was the metadata request behind them, which would have named the new leader.
+/// Previously, each request's timeout began when the previous one was answered. A client with five
+/// requests in flight was blocked for minutes, and so was the metadata request behind them, which
+/// would have named the new leader.
 #[test]
 fn pipelined_produce_requests_time_out_together() {
     let cluster = Cluster::start(3).expect("three brokers");
@@ -136,7 +137,8 @@ fn a_damaged_segment_is_restored_from_another_replica() {
     for broker in leader_and_follower {
         let dir = cluster.brokers[broker - 1].properties().log_dir();
         let path = dir.join("old-0/00000000000000000000.log");
-        // Compare only the data: the file may end with preallocated space, which is released meanwhile.
+        // Compare only the data: the file may end with preallocated space, which is released
+        // meanwhile.
         let data = || fs::read(&path).map(|bytes| bytes[..900_000].to_vec()).ok();
         let whole = data().expect("the first segment is full");
         let file = fs::OpenOptions::new().write(true).open(&path).expect("the segment exists");

@@ -17,7 +17,8 @@ const ROUNDS: usize = 15;
 /// The number of records written at a time.
 const BATCH: usize = 5_000;
 
-/// Writes batches until it is told to stop, and returns their number. Every record must be acknowledged.
+/// Writes batches until it is told to stop, and returns their number. Every record must be
+/// acknowledged.
 async fn write_until(stop: watch::Receiver<bool>, client: TestClient, topic: TopicName) -> usize {
     let mut batches = 0;
     while !*stop.borrow() {
@@ -40,7 +41,8 @@ async fn settle_on(replicas: [i32; 2], client: &TestClient, topic: &TopicName) -
     began.elapsed()
 }
 
-/// Prints how long undisturbed reassignments take. To compare releases, run it with `SAPWOOD_BINARY` set to another build.
+/// Prints how long undisturbed reassignments take. To compare releases, run it with
+/// `SAPWOOD_BINARY` set to another build.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "soak tier"]
 async fn a_thousand_partitions_lose_nothing_while_reassignments_are_cancelled_and_restarted() {

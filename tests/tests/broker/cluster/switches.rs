@@ -1,4 +1,5 @@
-//! Switches links whose source is another Sapwood cluster. Those from Apache Kafka are in `clients/link`.
+//! Switches links whose source is another Sapwood cluster. Those from Apache Kafka are in
+//! `clients/link`.
 
 mod fence;
 mod queues;

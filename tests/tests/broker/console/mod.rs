@@ -12,8 +12,8 @@ use client::producer::Record;
 use sapwood_tests::fixtures::{log_viewer, visitor};
 use sapwood_tests::process::{Sapwood, free_port, http, wait};
 
-/// Health checks used to wait in the backlog until the silent connections timed out. The test shows that the health check did not wait: a
-/// silent connection is still open after it.
+/// Health checks used to wait in the backlog until the silent connections timed out. The test shows
+/// that the health check did not wait: a silent connection is still open after it.
 #[test]
 fn silent_connections_do_not_delay_health_checks() {
     let address = SocketAddr::from(([127, 0, 0, 1], free_port()));
@@ -31,7 +31,8 @@ fn silent_connections_do_not_delay_health_checks() {
     assert!(response.starts_with("HTTP/1.0 200"), "{response}");
 }
 
-/// The port closed the oldest connection of the address with the most, even if that was the only one in use.
+/// The port closed the oldest connection of the address with the most, even if that was the only
+/// one in use.
 #[tokio::test]
 async fn silent_connections_do_not_end_a_live_view() {
     let (_broker, client, topic, visitor) = log_viewer::start(1).await;

@@ -8,7 +8,8 @@ use sapwood_tests::fixtures::log_viewer::{numbers, start};
 
 use super::visitor::{Visitor, assert_fails, between, escape, text};
 
-/// Follows a search through all its pages. Returns the numbers in the values, and the number of pages that were cut short.
+/// Follows a search through all its pages. Returns the numbers in the values, and the number of
+/// pages that were cut short.
 pub(super) fn search(visitor: &Visitor, query: &str) -> (Vec<i32>, usize) {
     let mut found = Vec::new();
     let mut cut_short = 0;

@@ -1,4 +1,5 @@
-//! The log viewer: searches that stream through a topic, their histogram, time ranges, marks, and filters by a click.
+//! The log viewer: searches that stream through a topic, their histogram, time ranges, marks, and
+//! filters by a click.
 
 use client::producer::Record;
 use protocol::ids::{PartitionIndex, TimestampMs, TopicName};

@@ -1,4 +1,5 @@
-//! Moves of replicas between the log dirs of a broker: under load, with crashes, and with invalid requests.
+//! Moves of replicas between the log dirs of a broker: under load, with crashes, and with invalid
+//! requests.
 
 use std::fs;
 use std::path::Path;

@@ -1,4 +1,5 @@
-//! Starting after a clean shutdown, after a crash, with a torn tail, and on a directory that belongs to another cluster or node.
+//! Starting after a clean shutdown, after a crash, with a torn tail, and on a directory that
+//! belongs to another cluster or node.
 
 use client::admin::NewTopic;
 use client::producer::Record;
@@ -67,7 +68,8 @@ fn a_broker_refuses_to_start_without_a_log_dir_but_finds_it_at_another_path() {
     broker.stop().expect("a clean shutdown");
 }
 
-/// Previously, the broker looked for the metadata in the wrong directory, found no topics, and set all partitions aside as strays.
+/// Previously, the broker looked for the metadata in the wrong directory, found no topics, and set
+/// all partitions aside as strays.
 #[tokio::test]
 async fn log_dirs_can_be_reordered_but_a_broker_refuses_to_start_without_its_metadata() {
     let dir = tempfile::tempdir().expect("a directory");
@@ -126,8 +128,9 @@ async fn a_partition_that_could_not_be_opened_is_not_reported_as_unknown() {
     assert_eq!(answer("never", 0).await, ErrorCode::UnknownTopicOrPartition.code());
 }
 
-/// A consumer at the end of an idle partition sends OffsetForLeaderEpoch after a restart. Previously, it mistook an "unknown" answer for
-/// log truncation, and reset its position to the end, skipping new records.
+/// A consumer at the end of an idle partition sends OffsetForLeaderEpoch after a restart.
+/// Previously, it mistook an "unknown" answer for log truncation, and reset its position to the
+/// end, skipping new records.
 #[tokio::test]
 async fn an_epoch_without_records_ends_at_the_log_end_offset() {
     const LATEST: i64 = -1;

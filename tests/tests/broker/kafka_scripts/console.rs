@@ -1,4 +1,5 @@
-//! Tests how the console tools, and our equivalent commands, behave when they end before their work is done.
+//! Tests how the console tools, and our equivalent commands, behave when they end before their work
+//! is done.
 
 use sapwood_tests::process::{Child, Sapwood, binary, wait};
 use std::fs::File;
@@ -74,7 +75,8 @@ impl Shell {
 
 #[test]
 fn records_that_could_not_be_printed_are_not_committed() {
-    // Previously, the console consumer read the whole topic although its output was full, and never ended. Both tools committed everything.
+    // Previously, the console consumer read the whole topic although its output was full, and never
+    // ended. Both tools committed everything.
     let shell = Shell::new();
     shell.ran("sapwood topic create t -p 1");
     shell.ran("seq 5 | sapwood topic produce t");
@@ -102,14 +104,16 @@ fn a_consumer_exits_when_its_output_is_closed_even_without_new_records() {
     ] {
         let output =
             shell.ran(&format!("sh -c '{{ timeout 50 {line}; echo code $? >&2; }} | head -n 2'"));
-        // `head` closes its input before it flushes its output, so the two may come in either order.
+        // `head` closes its input before it flushes its output, so the two may come in either
+        // order.
         assert!(output.contains("1\n2\n") && output.contains("code 0\n"), "{line}: {output}");
     }
 }
 
 #[test]
 fn records_after_one_that_cannot_be_deserialized_are_not_committed() {
-    // Previously, the other records of the same poll were committed too, although they had not been printed.
+    // Previously, the other records of the same poll were committed too, although they had not been
+    // printed.
     let shell = Shell::new();
     shell.ran("sapwood topic create t -p 1");
     shell.ran("printf '%s\\n' four no four four | sapwood topic produce t");
@@ -143,7 +147,8 @@ fn a_producer_stopped_by_a_signal_sends_its_unfinished_batches() {
     ] {
         shell.ran(&format!("sapwood topic create {topic} -p 1"));
         let (mut producer, mut input) = shell.start_with_input(line);
-        // The second record does not fit into the first batch, so that batch is sent. The second batch would linger for a minute.
+        // The second record does not fit into the first batch, so that batch is sent. The second
+        // batch would linger for a minute.
         let record = "x".repeat(10_000);
         write!(input, "{record}\n{record}\n").expect("write to the pipe");
         wait::until("the first record", LIMIT, || (shell.records(topic) == 1).then_some(()))
@@ -155,7 +160,8 @@ fn a_producer_stopped_by_a_signal_sends_its_unfinished_batches() {
 
 #[test]
 fn a_failed_write_is_reported_without_waiting_for_more_input() {
-    // Previously, the console producer checked a record's result only after 50,000 more records, and `topic produce` after one more.
+    // Previously, the console producer checked a record's result only after 50,000 more records,
+    // and `topic produce` after one more.
     let shell = Shell::new();
     shell.ran("sapwood topic create t -p 1 -c max.message.bytes=1000");
     for (line, expected) in [

@@ -12,8 +12,9 @@ use super::{output_of, sapwood};
 const NEW_NODE: &str = "log.dirs=new\nlisteners=PLAINTEXT://:9092,CONTROLLER://:9093\n\
                         controller.listener.names=CONTROLLER\ncontroller.quorum.voters=1@localhost:9093\n";
 
-/// Runs command lines that must succeed, and checks a part of their standard output and standard error. `{a}` stands for the
-/// address of the broker, and `{c}` for that of its controller. Standard input has one line.
+/// Runs command lines that must succeed, and checks a part of their standard output and standard
+/// error. `{a}` stands for the address of the broker, and `{c}` for that of its controller.
+/// Standard input has one line.
 fn check(lines: &[(&str, &str, &str)]) {
     let broker = Sapwood::start().expect("a broker");
     let dir = TempDir::new().expect("a directory");

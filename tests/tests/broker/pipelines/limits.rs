@@ -9,7 +9,8 @@ use sapwood_tests::test_client::partition;
 
 use super::{LIMIT, Pipeline, assert_has, name};
 
-/// A boot with a wrong clock, a copy or a restore gives files other times. Before, that made fresh records expire.
+/// A boot with a wrong clock, a copy or a restore gives files other times. Before, that made fresh
+/// records expire.
 #[tokio::test]
 async fn the_time_of_a_file_makes_no_record_expire() {
     let mut pipeline = Pipeline::start();
@@ -120,7 +121,8 @@ async fn a_tenant_cannot_escape_its_quotas_by_creating_topics() {
     assert_has(&pipeline.run("cluster export"), "storage_bytes");
 }
 
-/// Before, deleted segments stayed for `file.delete.delay.ms`, and a segment of one record kept megabytes preallocated.
+/// Before, deleted segments stayed for `file.delete.delay.ms`, and a segment of one record kept
+/// megabytes preallocated.
 #[tokio::test]
 async fn spare_space_is_freed_when_it_exceeds_the_storage_quota() {
     let pipeline = Pipeline::start();

@@ -125,7 +125,8 @@ async fn an_undeleted_topic_keeps_old_records_for_its_owner_but_obeys_its_size()
     pipeline.client().write([expired]).await.expect("a record");
     pipeline.run("topic alter large -c retention.bytes=0 -y");
     pipeline.await_empty("large");
-    // A deletion requests another pass, which must not stand in for the one that the change requests.
+    // A deletion requests another pass, which must not stand in for the one that the change
+    // requests.
     tokio::time::sleep(Duration::from_secs(3)).await;
     assert_eq!(pipeline.run("topic consume old -e"), "x\n");
     pipeline.run("topic alter old -c retention.ms=2h -y");

@@ -1,4 +1,5 @@
-//! The facts behind the verdict. A test in the system tier waits until the rules find problems in them.
+//! The facts behind the verdict. A test in the system tier waits until the rules find problems in
+//! them.
 
 use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpStream};
@@ -201,7 +202,8 @@ async fn members_that_never_commit_have_a_backlog_in_both_protocols() {
             .with_subscribed_topic_regex(None)
             .with_subscribed_topic_names(Some(topics)),
     );
-    // Only a record that arrives after the coordinator has seen the members gives them something to commit.
+    // Only a record that arrives after the coordinator has seen the members gives them something to
+    // commit.
     let mut written = 7;
     for group in ["classic", "modern"] {
         let lag = format!("group lag {group}");

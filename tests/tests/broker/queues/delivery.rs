@@ -138,7 +138,8 @@ async fn a_poison_record_costs_only_itself() {
     assert_eq!(accepted, 39);
 }
 
-/// Regression: each partition added its own last delivery to a response, so one crash ended them all.
+/// Regression: each partition added its own last delivery to a response, so one crash ended them
+/// all.
 #[tokio::test]
 async fn the_last_delivery_of_a_record_is_alone_in_its_response() {
     const PARTITIONS: i32 = 4;

@@ -1,4 +1,5 @@
-//! Dead letters lose no content silently, a long job keeps its connection, and skipped records leave a trace.
+//! Dead letters lose no content silently, a long job keeps its connection, and skipped records
+//! leave a trace.
 
 use protocol::batch::{Compression, Header};
 use sapwood_tests::process::http;
@@ -118,7 +119,8 @@ async fn the_dead_letter_topic_must_be_allowed_and_may_be_created() {
     );
 }
 
-/// Regression: the size of a letter was counted uncompressed, and a letter that seemed too large lost its content.
+/// Regression: the size of a letter was counted uncompressed, and a letter that seemed too large
+/// lost its content.
 #[tokio::test]
 async fn a_record_that_its_topic_took_compressed_arrives_whole() {
     let queue = Queue::start(&[NAME, COPY]).await;
@@ -210,7 +212,8 @@ async fn letters_wait_when_their_group_no_longer_names_a_topic() {
     assert_eq!(queue.dead_letters(1).await[0].value.as_deref(), Some(&b"job"[..]));
 }
 
-/// Regression: `connections.max.idle.ms` ended the session of a member that was busy with a job, and the job ran again.
+/// Regression: `connections.max.idle.ms` ended the session of a member that was busy with a job,
+/// and the job ran again.
 #[tokio::test]
 async fn a_connection_is_not_idle_while_its_member_holds_a_record() {
     let queue = Queue::start_with(&[], |it| _ = it.set("connections.max.idle.ms", "2000")).await;

@@ -43,7 +43,8 @@ fn await_text(broker: &Sapwood, words: &str, text: &str) {
     await_output(broker, words, |output| output.contains(text));
 }
 
-/// Starts a source with records, and a user for the link that may only read. Returns it with the flags of the link.
+/// Starts a source with records, and a user for the link that may only read. Returns it with the
+/// flags of the link.
 fn secured_source() -> (Sapwood, String) {
     let source = Sapwood::start_with(Properties::enable_scram_and_acls).expect("a source");
     for command in [

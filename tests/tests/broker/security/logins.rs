@@ -174,7 +174,8 @@ fn a_deleted_user_loses_every_login_session_and_delegation_token() {
     assert!(!is_served(&mut open) && !WAYS.iter().any(|way| secured.accepts(*way, "old")));
 }
 
-/// Asserts that guesses take their delays one after the other, even on separate connections. A slow machine only takes longer.
+/// Asserts that guesses take their delays one after the other, even on separate connections. A slow
+/// machine only takes longer.
 fn assert_delayed(way: &str, accepts: impl Fn(&str) -> bool + Sync) {
     const GUESSES: u32 = 5;
     let began = wait::now();

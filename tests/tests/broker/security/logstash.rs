@@ -39,7 +39,8 @@ fn every_recipe_keeps_all_fields_and_waits_for_the_disk() {
     }
 }
 
-/// Returns the flags for a block. The plugin gives its other options to the Java client, with dots for the underscores.
+/// Returns the flags for a block. The plugin gives its other options to the Java client, with dots
+/// for the underscores.
 fn flags(block: &Options) -> String {
     let own = ["codec", "topic_id", "topics", "group_id", "consumer_threads", "bootstrap_servers"];
     let settings = block.iter().filter(|(name, _)| !own.contains(&name.as_str()));
@@ -80,7 +81,8 @@ fn the_recipes_carry_an_event_with_and_without_security() {
     laptop.shell(&format!("sapwood profile create admin --command-config {admin}"));
     laptop.shell(script("topic create"));
     laptop.shell(script("acl create"));
-    // Each user gets a known password in place of the generated one. The administrator's profile must not help them.
+    // Each user gets a known password in place of the generated one. The administrator's profile
+    // must not help them.
     let login = |user| format!("sapwood user passwd {user} --password {user}-secret\n");
     laptop.shell(&["shipper", "indexer"].map(login).concat());
     let empty = dir.path().join("empty");

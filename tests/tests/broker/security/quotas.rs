@@ -17,7 +17,8 @@ fn takes(command: &mut Command) -> Duration {
     began.elapsed()
 }
 
-/// The test checks only that throttled clients take a minimum time, so it also passes on slow machines.
+/// The test checks only that throttled clients take a minimum time, so it also passes on slow
+/// machines.
 #[test]
 fn produce_and_fetch_quotas_limit_a_client() {
     let broker = Sapwood::start().expect("a broker");
@@ -98,7 +99,8 @@ fn topics_connections_and_mutations_can_have_quotas_too() {
     assert!(produce.stdin(input).status().expect("sapwood runs").success());
     assert!(began.elapsed() >= Duration::from_secs(2), "{:?}", began.elapsed());
 
-    // Ten partitions cost twenty seconds of this quota, and the burst allowance covers eleven. So requests are refused for nine seconds.
+    // Ten partitions cost twenty seconds of this quota, and the burst allowance covers eleven. So
+    // requests are refused for nine seconds.
     done(&["topic", "create", "wide", "--partitions", "10"]);
     let refused = sapwood(&["topic", "create", "one-more"]);
     assert!(refused.err.contains("controller_mutation_rate"), "{refused:?}");

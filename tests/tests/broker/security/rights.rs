@@ -50,7 +50,8 @@ fn a_member_of_the_consumer_protocol_sees_only_authorized_topics() {
     assert_eq!(response.collect::<Vec<_>>(), [("hers", 0, 1), ("all", refused, 0)]);
 }
 
-/// Previously, the response listed only the first topic and marked it as forbidden, so the client blamed a topic that was allowed.
+/// Previously, the response listed only the first topic and marked it as forbidden, so the client
+/// blamed a topic that was allowed.
 #[test]
 fn the_unauthorized_topics_of_a_transaction_are_named() {
     let (_broker, open, address) = start();
@@ -156,7 +157,8 @@ fn the_console_and_metrics_require_describe_on_the_cluster() {
         assert_eq!(found, [401, 200, 401, 401], "{path}");
     }
     assert_eq!(status("/topics/secret", "ada:known"), 403);
-    // A user who may read all topics but one must not reach the denied topic by spelling the path differently.
+    // A user who may read all topics but one must not reach the denied topic by spelling the path
+    // differently.
     operator(&open, &["acl", "create", "--allow", "ada", "--operation", "read", "--topic", "*"]);
     operator(
         &open,

@@ -69,7 +69,8 @@ impl Instance {
         response.expect("the coordinator responds")
     }
 
-    /// Sends a heartbeat that must succeed, and takes the tasks of the response. Returns its statuses.
+    /// Sends a heartbeat that must succeed, and takes the tasks of the response. Returns its
+    /// statuses.
     pub(super) fn beat(&mut self) -> Vec<Status> {
         let response = self.send();
         assert_eq!(response.error_code, 0, "{response:?}");
@@ -120,7 +121,8 @@ impl Instance {
     }
 }
 
-/// Lets the instances send heartbeats in turn until their group is stable. No active task may ever have two owners.
+/// Lets the instances send heartbeats in turn until their group is stable. No active task may ever
+/// have two owners.
 #[expect(clippy::needless_pass_by_value, reason = "callers list the instances in place")]
 pub(super) fn settle<const N: usize>(all: [&mut Instance; N]) {
     for turn in 0..4 * N {

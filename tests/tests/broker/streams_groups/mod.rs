@@ -244,7 +244,8 @@ fn a_malformed_topology_is_refused_and_leaves_no_trace() {
     );
 }
 
-/// Regression: the coordinator compared such lists pairwise, for so long that the broker reported a failed disk.
+/// Regression: the coordinator compared such lists pairwise, for so long that the broker reported a
+/// failed disk.
 #[test]
 fn a_topology_that_would_keep_the_coordinator_busy_is_refused() {
     let broker = start(|_| ());

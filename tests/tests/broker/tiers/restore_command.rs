@@ -1,4 +1,5 @@
-//! The choices and the output of `sapwood server restore`, and of the chart's `sapwood kubernetes restore`.
+//! The choices and the output of `sapwood server restore`, and of the chart's
+//! `sapwood kubernetes restore`.
 
 use std::fs;
 

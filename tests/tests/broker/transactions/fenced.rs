@@ -1,4 +1,5 @@
-//! Late requests of a transaction: none of them may commit, abort or damage the next transaction (KIP-890, KAFKA-17754).
+//! Late requests of a transaction: none of them may commit, abort or damage the next transaction
+//! (KIP-890, KAFKA-17754).
 
 use std::time::Duration;
 
@@ -53,8 +54,9 @@ fn a_producer_can_continue_after_its_transaction_timed_out() {
     bank.end(next, true).expect("the commit succeeds");
 }
 
-/// In transaction version 1, only the coordinator can tell a late record from the start of the next transaction. Previously, a late record
-/// began a transaction that never ended, which blocked `read_committed` consumers (KAFKA-14402).
+/// In transaction version 1, only the coordinator can tell a late record from the start of the next
+/// transaction. Previously, a late record began a transaction that never ended, which blocked
+/// `read_committed` consumers (KAFKA-14402).
 #[test]
 fn a_late_record_does_not_begin_a_transaction() {
     let broker = Sapwood::start().expect("a broker");
@@ -83,8 +85,9 @@ fn the_first_committed_offsets_can_be_transactional() {
     bank.end(first, true).expect("the commit succeeds");
 }
 
-/// A partition leader may add a partition whose topic the coordinator does not know yet. If the coordinator accepted it, it would consider
-/// the topic deleted at the end of the transaction, and write no marker there.
+/// A partition leader may add a partition whose topic the coordinator does not know yet. If the
+/// coordinator accepted it, it would consider the topic deleted at the end of the transaction, and
+/// write no marker there.
 #[test]
 fn a_partition_unknown_to_the_coordinator_cannot_be_added_to_a_transaction() {
     let broker = Sapwood::start().expect("a broker");

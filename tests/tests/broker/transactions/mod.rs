@@ -100,8 +100,8 @@ async fn our_producer_also_supports_the_first_transaction_version() {
     aborts_commits_and_is_fenced(1).await;
 }
 
-/// If the producer accepted a record after the commit had stopped waiting for records, that record would end up in the next transaction, or
-/// in one that never ends.
+/// If the producer accepted a record after the commit had stopped waiting for records, that record
+/// would end up in the next transaction, or in one that never ends.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn records_sent_during_a_commit_are_part_of_the_transaction() {
     let broker = Sapwood::start().expect("a broker");

@@ -1,4 +1,5 @@
-//! Rejected writes in a transaction: batches that follow a rejected one, and records from other clients.
+//! Rejected writes in a transaction: batches that follow a rejected one, and records from other
+//! clients.
 
 use protocol::ErrorCode;
 use protocol::messages::InitProducerIdRequest;
@@ -6,8 +7,8 @@ use sapwood_tests::process::{CmdOutput, Sapwood};
 use sapwood_tests::raw_client::RawClient;
 use sapwood_tests::raw_producer::{self, RawProducer};
 
-/// Previously, the second of two batches in flight was stored after the first had been refused, and every retry of the first was then
-/// rejected as out of order.
+/// Previously, the second of two batches in flight was stored after the first had been refused, and
+/// every retry of the first was then rejected as out of order.
 #[test]
 fn batches_after_a_rejected_one_are_not_stored_before_it() {
     let broker = Sapwood::start().expect("a broker");
@@ -18,7 +19,8 @@ fn batches_after_a_rejected_one_are_not_stored_before_it() {
     let mut client = RawClient::connect(broker.address());
     let anybody = InitProducerIdRequest::default().with_transactional_id(None);
     let last = client.call(4, &anybody).producer_id.0;
-    // Producer ids are assigned in order, so the transactional producer will get one of these. No coordinator knows them yet.
+    // Producer ids are assigned in order, so the transactional producer will get one of these. No
+    // coordinator knows them yet.
     let next = last + 1..last + 100;
     for id in next.clone() {
         let first = raw_producer::record("bank", "money", (id, 0), 0);
@@ -33,7 +35,8 @@ fn batches_after_a_rejected_one_are_not_stored_before_it() {
     assert_eq!(bank.write(teller, 1), ErrorCode::None);
 }
 
-/// Consumers can see the producer ids and sequence numbers of a topic. That must not let them write into a transaction.
+/// Consumers can see the producer ids and sequence numbers of a topic. That must not let them write
+/// into a transaction.
 #[test]
 fn writing_to_a_transaction_requires_its_transactional_id() {
     let broker = Sapwood::start().expect("a broker");

@@ -1,4 +1,5 @@
-//! The Helm chart without running brokers: its values, the configurations and objects that it renders, and the placement of its pods.
+//! The Helm chart without running brokers: its values, the configurations and objects that it
+//! renders, and the placement of its pods.
 
 use std::fs;
 use std::process::Command;
@@ -318,7 +319,8 @@ fn the_custom_resources_of_the_chart_match_their_schemas() {
 #[ignore = "slow: it runs Kubernetes, and needs root"]
 fn the_scheduler_spreads_the_brokers_over_nodes_and_zones() {
     let node = Kubernetes::start().expect("Kubernetes");
-    // The nodes have no kubelet. Zone a has the most nodes, and the only node of zone d keeps its taint.
+    // The nodes have no kubelet. Zone a has the most nodes, and the only node of zone d keeps its
+    // taint.
     node.shell(
         r#"for name in a1 a2 a3 a4 b1 b2 c1 c2 d1; do
                echo "{apiVersion: v1, kind: Node, status: {allocatable: {cpu: 8, memory: 32Gi, pods: 99}}, metadata: {name: $name,

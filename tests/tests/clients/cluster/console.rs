@@ -1,4 +1,5 @@
-//! The console of a cluster: every broker that responds names the cause of a problem first, in a real browser.
+//! The console of a cluster: every broker that responds names the cause of a problem first, in a
+//! real browser.
 
 use std::io::{BufRead, BufReader, Write};
 use std::process::{Child, ChildStdout, Stdio};
@@ -28,7 +29,8 @@ impl Browser {
         Self { output: BufReader::new(node.stdout.take().expect("its output")), node, views }
     }
 
-    /// Checks that a page has no faults, and that its visible text matches a pattern. `name` is the name of its screenshot.
+    /// Checks that a page has no faults, and that its visible text matches a pattern. `name` is the
+    /// name of its screenshot.
     fn sees(&mut self, name: &str, watched: &Watched, (id, path): (usize, &str), pattern: &str) {
         watched.shows(id, path, pattern);
         for view in self.views {

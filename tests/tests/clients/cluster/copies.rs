@@ -1,4 +1,5 @@
-//! Producers without idempotence (librdkafka's default): if a batch is appended but gets an error, the retry stores it a second time.
+//! Producers without idempotence (librdkafka's default): if a batch is appended but gets an error,
+//! the retry stores it a second time.
 
 use sapwood_tests::fixtures::cluster::short_timeouts;
 use sapwood_tests::peers::Endurance;
@@ -11,8 +12,8 @@ const IN_FLIGHT_MAX: usize = 500;
 /// Several times the session timeout of brokers.
 const OUTAGE: Duration = Duration::from_secs(12);
 
-/// Previously, the surviving leader appended each batch, returned an error a second later, and then received the retry. After a minute, the
-/// log had 58,644 copies of 3,848 records.
+/// Previously, the surviving leader appended each batch, returned an error a second later, and then
+/// received the retry. After a minute, the log had 58,644 copies of 3,848 records.
 #[test]
 fn retries_are_not_appended_while_most_replicas_are_down() {
     let mut cluster = Cluster::start_with(3, short_timeouts).expect("three brokers");

@@ -1,4 +1,5 @@
-//! Clusters of three broker processes that die and are restarted, while librdkafka writes and reads.
+//! Clusters of three broker processes that die and are restarted, while librdkafka writes and
+//! reads.
 
 mod chart;
 mod console;
@@ -15,7 +16,8 @@ use sapwood_tests::peers::Endurance;
 use sapwood_tests::process::{Cluster, CmdOutput, signal, wait};
 use std::time::Duration;
 
-/// Half the client's socket timeout, so that a missing response fails the test instead of looking like a short stall.
+/// Half the client's socket timeout, so that a missing response fails the test instead of looking
+/// like a short stall.
 const TIMEOUT: Duration = Duration::from_secs(30);
 
 #[test]
@@ -142,7 +144,8 @@ fn a_leader_that_was_frozen_does_not_continue_as_leader() {
     // The first broker is usually the active controller too.
     let first = cluster.brokers[0].pid();
     signal::freeze(first);
-    // Wait for more records than were in flight, which shows that the other brokers have taken over.
+    // Wait for more records than were in flight, which shows that the other brokers have taken
+    // over.
     let others = endurance.await_more(200, &mut shipping);
     signal::thaw(first);
     others.expect("the other brokers serve");

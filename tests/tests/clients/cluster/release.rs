@@ -1,4 +1,5 @@
-//! `sapwood server release`, and `kafka-dump-log --cluster-metadata-decoder`, which shows its result.
+//! `sapwood server release`, and `kafka-dump-log --cluster-metadata-decoder`, which shows its
+//! result.
 
 use std::fs;
 use std::os::unix::process::CommandExt;
@@ -112,8 +113,9 @@ fn a_node_is_not_released_without_one_of_its_log_dirs() {
     refuses(&broker, "4.4", "second is not in log.dirs");
 }
 
-/// Creates a topic while the first broker is down, so that its metadata is outdated. Then stops and releases all nodes. Returns the topic,
-/// and the nodes with their snapshots, sorted by the names of the snapshots.
+/// Creates a topic while the first broker is down, so that its metadata is outdated. Then stops and
+/// releases all nodes. Returns the topic, and the nodes with their snapshots, sorted by the names
+/// of the snapshots.
 async fn release_cluster(
     cluster: &mut Cluster,
     kafka: &str,

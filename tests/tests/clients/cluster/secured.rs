@@ -110,7 +110,8 @@ fn a_cluster_can_be_secured_one_broker_at_a_time() {
     let rights = ["--producer", "--consumer", "--topic", "moved", "--group", "*"];
     let granted = run_cli(&cluster, &[&["acl", "create", "--allow", "ada"], &rights[..]].concat());
     assert_eq!(granted.code, Some(0), "{granted:?}");
-    // All clients now use the new listener. Replace the certificate while connections are open, and change the brokers' SASL mechanism.
+    // All clients now use the new listener. Replace the certificate while connections are open, and
+    // change the brokers' SASL mechanism.
     open.finish(&mut still_open).expect("the client saw no faults");
     authority.sign("broker", &hosts).expect("another certificate");
     change(&mut cluster, &mut [(&moved, &mut has_moved)], |properties| {

@@ -16,7 +16,8 @@ struct Client {
     name: &'static str,
     endurance: Endurance,
     shipping: Child,
-    /// The longest waits for fifty more acknowledged records: one after a stop, and one after a kill.
+    /// The longest waits for fifty more acknowledged records: one after a stop, and one after a
+    /// kill.
     slowest: [Duration; 2],
 }
 

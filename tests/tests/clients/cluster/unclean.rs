@@ -1,4 +1,5 @@
-//! An unclean election: an operator gives up records that only a dead broker has, and a consumer reads what is written in their place.
+//! An unclean election: an operator gives up records that only a dead broker has, and a consumer
+//! reads what is written in their place.
 
 use sapwood_tests::fixtures::cluster::{run_cli, succeeds_in_time};
 use sapwood_tests::peers::Endurance;

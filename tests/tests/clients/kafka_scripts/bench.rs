@@ -1,4 +1,5 @@
-//! The test bench: runs each file of command lines (rows) against one broker, once with Kafka's tools and once with ours.
+//! The test bench: runs each file of command lines (rows) against one broker, once with Kafka's
+//! tools and once with ours.
 
 use super::normal;
 use super::row::{Row, row};
@@ -47,7 +48,8 @@ impl Bench {
                 .set("super.users", "User:ANONYMOUS");
         })?;
         let bench = Self { broker, kafka: KafkaTools::start()?.into(), shims, dir };
-        // The first group creates the offsets topic. Create it now, or it would exist only for the second set of tools.
+        // The first group creates the offsets topic. Create it now, or it would exist only for the
+        // second set of tools.
         bench.sapwood(&words("topic create warm -p 1"), "")?;
         let arguments = "{b} --reset-offsets --group warm --topic warm --to-earliest --execute";
         bench.kafka.borrow_mut().run(GROUPS, &bench.filled(&words(arguments)))?;
@@ -138,7 +140,8 @@ impl Bench {
         Command::new(self.shims.join(format!("{name}.sh")))
     }
 
-    /// Starts one of our consumers as a group member, and waits for its first record, which shows that it has been assigned partitions.
+    /// Starts one of our consumers as a group member, and waits for its first record, which shows
+    /// that it has been assigned partitions.
     fn member(&self, words: &[String]) -> Result<Child> {
         let (name, arguments) = words.split_first().context("the command is empty")?;
         let log = tempfile::NamedTempFile::new_in(self.dir.path())?.into_temp_path().keep()?;
@@ -211,7 +214,8 @@ impl Bench {
         text.replace("{ac}", &self.controller())
     }
 
-    /// The address of the broker's controller. If only the broker's address is known, returns an address that nothing listens on.
+    /// The address of the broker's controller. If only the broker's address is known, returns an
+    /// address that nothing listens on.
     fn controller(&self) -> String {
         self.broker.controller().unwrap_or("127.0.0.1:1").to_owned()
     }

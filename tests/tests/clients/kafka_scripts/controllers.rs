@@ -44,7 +44,8 @@ fn each_controller_describes_the_cluster_and_forwards_changes_to_the_active_one(
     assert!(!voters(&stage, &bootstrap).contains("\"id\": 103"));
 }
 
-/// Kafka's controllers announce a new address with UpdateRaftVoter (KIP-853). Our controllers lack that API, and use a different mechanism.
+/// Kafka's controllers announce a new address with UpdateRaftVoter (KIP-853). Our controllers lack
+/// that API, and use a different mechanism.
 #[test]
 fn a_controller_can_restart_with_another_address() {
     let mut cluster = Cluster::of_one().expect("a broker");

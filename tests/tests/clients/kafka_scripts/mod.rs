@@ -1,7 +1,9 @@
-//! Our versions of Kafka's scripts must match Apache Kafka's own tools: the same output, line by line, and the same exit code.
+//! Our versions of Kafka's scripts must match Apache Kafka's own tools: the same output, line by
+//! line, and the same exit code.
 //!
-//! The command lines are data, one per row: `tests/scripts/kafka-tools/*.txt`. Each file is run twice against one broker, with Kafka's
-//! tools and with ours, using the same topic and group names. Everything that the file created is deleted between the runs. Rows can be:
+//! The command lines are data, one per row: `tests/scripts/kafka-tools/*.txt`. Each file is run
+//! twice against one broker, with Kafka's tools and with ours, using the same topic and group
+//! names. Everything that the file created is deleted between the runs. Rows can be:
 //!
 //! ```text
 //! # a comment
@@ -15,8 +17,9 @@
 //!                                {ac} for those of the broker's controller
 //! ```
 //!
-//! Standard error is compared too, except for log lines and stack traces. [`normal::of`] normalizes what differs between runs.
-//! `SAPWOOD_TEST_BROKER=kafka` runs both sets of tools against Apache Kafka. `SAPWOOD_TEST_ONLY` selects one file.
+//! Standard error is compared too, except for log lines and stack traces. [`normal::of`] normalizes
+//! what differs between runs. `SAPWOOD_TEST_BROKER=kafka` runs both sets of tools against Apache
+//! Kafka. `SAPWOOD_TEST_ONLY` selects one file.
 
 mod bench;
 mod controllers;

@@ -37,7 +37,8 @@ fn partitions_are_reassigned_and_their_preferred_leaders_elected() {
     stage.await_move("back.json");
     stage.both(REASSIGN, "--verify --reassignment-json-file {dir}/back.json");
 
-    // Changing the order of replicas copies nothing, and the leader stays the same until there is an election.
+    // Changing the order of replicas copies nothing, and the leader stays the same until there is
+    // an election.
     let led_by = |stage: &Stage, id: i32| {
         let output = stage.ours("kafka-topics", "--describe --topic a");
         output.contains(&format!("Leader: {id}\t"))

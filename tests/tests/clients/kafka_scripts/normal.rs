@@ -44,7 +44,8 @@ pub(super) fn of(ran: &ToolOutput) -> ToolOutput {
     ToolOutput { code: ran.code, out: in_order(out), err: in_order(err.join("\n")) }
 }
 
-/// Sorts the lines of output about ACLs: Kafka keeps entries and operations in sets, whose order differs between runs.
+/// Sorts the lines of output about ACLs: Kafka keeps entries and operations in sets, whose order
+/// differs between runs.
 fn in_order(text: String) -> String {
     if !text.contains("(principal=") && !text.contains("--allow-principal <") {
         return text;

@@ -31,7 +31,8 @@ impl Stage {
         fs::write(self.dir.path().join(name), text).expect("write a file");
     }
 
-    /// Splits a line into arguments. Adds the addresses of all brokers, unless the line names a server.
+    /// Splits a line into arguments. Adds the addresses of all brokers, unless the line names a
+    /// server.
     fn arguments(&self, line: &str) -> Vec<String> {
         let line = line.replace("{dir}", &self.dir.path().display().to_string());
         let mut words = words(&line);

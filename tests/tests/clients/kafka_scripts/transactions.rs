@@ -1,4 +1,5 @@
-//! Open transactions: Kafka's own tool and our script describe them in the same way, and can end them.
+//! Open transactions: Kafka's own tool and our script describe them in the same way, and can end
+//! them.
 
 use super::stage::Stage;
 use protocol::ErrorCode;

@@ -1,10 +1,12 @@
-//! The output and the errors of `sapwood link`. Another Sapwood broker is the source, because it starts much faster than Kafka.
+//! The output and the errors of `sapwood link`. Another Sapwood broker is the source, because it
+//! starts much faster than Kafka.
 
 use sapwood_tests::process::{Sapwood, run_sapwood, workspace, write_numbers};
 
 use super::migration::{await_output, json, output};
 
-/// Starts a source with two topics, and a broker with the link `kafka`, which has copied one of them.
+/// Starts a source with two topics, and a broker with the link `kafka`, which has copied one of
+/// them.
 fn linked() -> ([Sapwood; 2], String) {
     let brokers = [(); 2].map(|()| {
         let started = Sapwood::start_with(|properties| {

@@ -1,4 +1,5 @@
-//! Copying from Apache Kafka: the copy follows every change at the source, and survives unclean elections on both sides.
+//! Copying from Apache Kafka: the copy follows every change at the source, and survives unclean
+//! elections on both sides.
 
 use sapwood_tests::peers::{KafkaCluster, Library};
 use sapwood_tests::process::{Cluster, run_sapwood, wait, write_numbers};
@@ -93,7 +94,8 @@ fn follow_settings(migration: &Migration) {
     assert!(format!("{refused:#}").contains(&migration.source), "{refused:#}");
 }
 
-/// Recreates a topic at the source. Its copy keeps the old records until it is deleted, and then starts again.
+/// Recreates a topic at the source. Its copy keeps the old records until it is deleted, and then
+/// starts again.
 fn keep_a_recreated_topic(migration: &Migration) {
     let target = &migration.target;
     let read = "topic consume payments -o start -e -q";

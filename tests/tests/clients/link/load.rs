@@ -1,4 +1,5 @@
-//! A migration from Apache Kafka under heavy load. Run it with `--nocapture` to see its measurements.
+//! A migration from Apache Kafka under heavy load. Run it with `--nocapture` to see its
+//! measurements.
 
 use std::process::Command;
 

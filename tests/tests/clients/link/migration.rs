@@ -22,7 +22,8 @@ pub(super) struct Migration {
 }
 
 impl Migration {
-    /// Starts this many brokers of Kafka and three of Sapwood, and links a topic with three partitions.
+    /// Starts this many brokers of Kafka and three of Sapwood, and links a topic with three
+    /// partitions.
     pub(super) fn start(release: &str, brokers: usize) -> Self {
         let kafka = KafkaCluster::start(release, brokers).expect("Apache Kafka");
         let migration = Self::between(kafka, Cluster::start(3).expect("Sapwood"));
@@ -106,7 +107,8 @@ pub(super) fn json(bootstrap: &str, words: &str) -> Option<Value> {
     Some(serde_json::from_str(&printed).expect("JSON"))
 }
 
-/// Waits until every partition of the topic has this many in-sync replicas, and returns the leader of the first partition.
+/// Waits until every partition of the topic has this many in-sync replicas, and returns the leader
+/// of the first partition.
 pub(super) fn await_leader(bootstrap: &str, in_sync: usize) -> usize {
     let leader = wait::until_slowly(&format!("{in_sync} in-sync replicas"), LIMIT, || {
         let topic = json(bootstrap, &format!("topic describe {TOPIC} --timeout 5s"))?;

@@ -1,4 +1,5 @@
-//! Copying the message formats 0 and 1 from Kafka 2.8. kcat reads both clusters, since it has its own decoder for every format.
+//! Copying the message formats 0 and 1 from Kafka 2.8. kcat reads both clusters, since it has its
+//! own decoder for every format.
 
 use std::ops::Range;
 
@@ -70,7 +71,8 @@ fn write_mixed(migration: &Migration) {
     raise_format(migration, MIXED, 0..4, &[9, 10, 11]);
 }
 
-/// Leaves 11 records in each partition. Compaction removes records from the start, the middle and the end of the first wrapper.
+/// Leaves 11 records in each partition. Compaction removes records from the start, the middle and
+/// the end of the first wrapper.
 fn write_compacted(migration: &Migration) {
     for (topic, format, timestamps) in COMPACTED {
         migration.on_source(&format!(
@@ -117,7 +119,8 @@ fn write(
     })
 }
 
-/// Waits until both clusters have this many records, with the same offsets, timestamps, keys and values.
+/// Waits until both clusters have this many records, with the same offsets, timestamps, keys and
+/// values.
 fn await_same(migration: &Migration, topic: &str, count: usize) {
     let mut last = None;
     let same = wait::until_slowly(&format!("the same records in {topic}"), LIMIT, || {

@@ -1,4 +1,5 @@
-//! A whole migration from each release of Apache Kafka, under load, while leaders die on both sides.
+//! A whole migration from each release of Apache Kafka, under load, while leaders die on both
+//! sides.
 
 use sapwood_tests::peers::Library;
 use sapwood_tests::process::wait;
@@ -38,7 +39,8 @@ fn kafka_4_3_moves_in_while_leaders_die() {
     move_in("4.3.1", "adopt");
 }
 
-/// Kills a leader of each cluster while the link copies, and one here after the switch. `recommended` is the method that `sapwood migrate` must choose.
+/// Kills a leader of each cluster while the link copies, and one here after the switch.
+/// `recommended` is the method that `sapwood migrate` must choose.
 fn move_in(release: &str, recommended: &str) {
     let mut migration = Migration::start(release, 2);
     assert_recommends(&migration.source, &release[..3], recommended);
@@ -91,7 +93,8 @@ fn kill_sapwood_leader(migration: &mut Migration, services: &mut Services) {
     await_leader(&migration.target, 3);
 }
 
-/// Lets the services work for a while. Checks meanwhile that the copied offsets of their group are not beyond the copied records.
+/// Lets the services work for a while. Checks meanwhile that the copied offsets of their group are
+/// not beyond the copied records.
 fn work(migration: &Migration, services: &mut Services) {
     let link = json(&migration.target, "link describe kafka").expect("the link");
     for _ in 0..3 {

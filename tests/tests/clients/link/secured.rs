@@ -1,4 +1,5 @@
-//! A source with TLS, users and ACLs. The link has only the permissions that `docs/migrating/moving-in.md` lists.
+//! A source with TLS, users and ACLs. The link has only the permissions that
+//! `docs/migrating/moving-in.md` lists.
 
 use sapwood_tests::authority::{Authority, text};
 use sapwood_tests::peers::{Copiers, KafkaCluster, apache};

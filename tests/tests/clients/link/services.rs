@@ -1,4 +1,5 @@
-//! The services that use the topic during a migration, and the checks of the records that they wrote and read.
+//! The services that use the topic during a migration, and the checks of the records that they
+//! wrote and read.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -43,7 +44,8 @@ impl Services {
         }
     }
 
-    /// Waits until the running services have joined their groups in the cluster at `bootstrap`, and every group is stable there.
+    /// Waits until the running services have joined their groups in the cluster at `bootstrap`, and
+    /// every group is stable there.
     pub(super) fn await_members(&self, bootstrap: &str) {
         let groups: Vec<&str> = self.running.iter().map(|it| it.library().group()).collect();
         for group in BTreeSet::from_iter(&groups) {
@@ -87,7 +89,8 @@ impl Services {
         }
     }
 
-    /// Checks that the topic has exactly the acknowledged records, each once. The services must have stopped.
+    /// Checks that the topic has exactly the acknowledged records, each once. The services must
+    /// have stopped.
     pub(super) fn assert_stored_once(&self, bootstrap: &str) {
         let acknowledged = self.acknowledged();
         // The high watermark may pass the last records a moment after they were acknowledged.

@@ -112,7 +112,8 @@ fn add(properties: &mut Properties, protocol: &str) -> String {
     address
 }
 
-/// All ways to connect for a client that supports these mechanisms. The last mechanism is also used without TLS.
+/// All ways to connect for a client that supports these mechanisms. The last mechanism is also used
+/// without TLS.
 pub(super) fn ways(mechanisms: &[&'static str]) -> Vec<Way> {
     let logins = mechanisms.iter().map(|&each| Way { protocol: "SASL_SSL", mechanism: Some(each) });
     let last = mechanisms.last().copied();
@@ -121,7 +122,8 @@ pub(super) fn ways(mechanisms: &[&'static str]) -> Vec<Way> {
     logins.chain(open).chain([certificate]).collect()
 }
 
-/// Runs the scenario once for each way to connect. Also checks the errors that the peer reports for a wrong password and a forbidden topic.
+/// Runs the scenario once for each way to connect. Also checks the errors that the peer reports for
+/// a wrong password and a forbidden topic.
 pub(super) fn logs_in(peer: &Peer, scenario: &str, mechanisms: &[&'static str], words: &Refusals) {
     let secured = Secured::start();
     connects(mechanisms, words, |way, password, prefix| {
@@ -154,7 +156,8 @@ pub(super) fn connects(
         if way.protocol == "SASL_SSL" {
             expect(way, "a wrong password", Some(words.stranger), "it is not", "logs");
         } else {
-            // Authorization does not depend on the mechanism: check it with one SASL login and with the certificate.
+            // Authorization does not depend on the mechanism: check it with one SASL login and with
+            // the certificate.
             expect(way, "a topic that is not hers", Some(words.forbidden), PASSWORD, "secret");
         }
     }

@@ -37,7 +37,8 @@ fn only_tls_1_2_and_1_3_are_accepted() {
     }
 }
 
-/// `sslyze` looks for weak versions, ciphers and curves, and for known attacks, and compares the results with Mozilla's recommendation.
+/// `sslyze` looks for weak versions, ciphers and curves, and for known attacks, and compares the
+/// results with Mozilla's recommendation.
 #[test]
 fn sslyze_finds_no_weakness() {
     let scanner = python_packages("sslyze", &["sslyze==6.3.1"]).expect("sslyze");
@@ -54,7 +55,8 @@ fn sslyze_finds_no_weakness() {
     assert!(faults.is_empty() && verdict.contains(": "), "{output}");
 }
 
-/// Connects with TLS 1.2 and this cipher only. Returns the type of the response record, and the description if it is an alert.
+/// Connects with TLS 1.2 and this cipher only. Returns the type of the response record, and the
+/// description if it is an alert.
 ///
 /// The hello message is written by hand because current OpenSSL versions lack the weakest ciphers.
 fn answer(secured: &Secured, cipher: u16) -> (u8, u8) {

@@ -13,7 +13,8 @@ use tokio::net::TcpSocket;
 
 use super::{Fixture, LIMIT, fetch, produce, zeros};
 
-/// Encodes a message of format 0 with a valid checksum. `fields` follow the attributes, and may be malformed.
+/// Encodes a message of format 0 with a valid checksum. `fields` follow the attributes, and may be
+/// malformed.
 fn sealed(attributes: u8, fields: &[u8]) -> Vec<u8> {
     let body = [&[0, attributes][..], fields].concat();
     let shift = |crc: u32, _| (crc >> 1) ^ if crc & 1 == 1 { 0xedb8_8320 } else { 0 };
@@ -84,7 +85,8 @@ fn an_invalid_message_set_fails_only_its_own_partition() {
     assert_eq!(response.responses[0].partitions[0].high_watermark, 0);
 }
 
-/// The attack decompresses to 32 GB. Regression: all old clients waited in the same queue as such a request.
+/// The attack decompresses to 32 GB. Regression: all old clients waited in the same queue as such a
+/// request.
 #[test]
 fn bombs_do_not_delay_other_old_clients() {
     const BOMBS: usize = 500;
@@ -108,7 +110,8 @@ fn bombs_do_not_delay_other_old_clients() {
     it.broker.kill();
 }
 
-/// Regression: each of these connections kept 8 MiB, without a limit for all of them. Later, the limit stalled other consumers.
+/// Regression: each of these connections kept 8 MiB, without a limit for all of them. Later, the
+/// limit stalled other consumers.
 #[tokio::test]
 async fn consumers_that_never_read_hold_limited_memory_and_do_not_stall_other_addresses() {
     const HELD: &str = "sapwood_memory_pool_bytes{category=\"responses\"}";

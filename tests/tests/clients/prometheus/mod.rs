@@ -1,4 +1,5 @@
-//! Debian's Prometheus with live brokers, and with the committed rules, runbooks and Grafana dashboard.
+//! Debian's Prometheus with live brokers, and with the committed rules, runbooks and Grafana
+//! dashboard.
 
 mod situations;
 mod targets;
@@ -18,8 +19,9 @@ use std::fs;
 use std::process::Command;
 use tempfile::TempDir;
 
-/// Metrics that the JMX exporter exports for Kafka with Strimzi's rules, in the form that dashboards use. Metrics that our broker lacks are
-/// listed in docs/reference/metrics.md, with the reasons.
+/// Metrics that the JMX exporter exports for Kafka with Strimzi's rules, in the form that
+/// dashboards use. Metrics that our broker lacks are listed in docs/reference/metrics.md, with the
+/// reasons.
 const JMX: &[&str] = &[
     "kafka_server_brokertopicmetrics_messagesin_total",
     "kafka_server_brokertopicmetrics_bytesin_total",
@@ -99,7 +101,8 @@ const EXPORTER: &[&str] = &[
     "kafka_consumergroup_members{consumergroup=\"readers\"}",
 ];
 
-/// The expected promtool warnings. They concern names that we cannot change, because existing dashboards use them.
+/// The expected promtool warnings. They concern names that we cannot change, because existing
+/// dashboards use them.
 const NOT_OURS: &[&str] = &[
     "kafka_consumergroup_current_offset_sum non-histogram and non-summary metrics should not have \"_sum\" suffix",
     "kafka_consumergroup_lag_sum non-histogram and non-summary metrics should not have \"_sum\" suffix",
@@ -130,7 +133,8 @@ fn with_all_chosen(query: &str) -> String {
     variables.iter().fold(query, |query, variable| query.replace(variable, ".*"))
 }
 
-/// Returns a query for each dashboard variable: `label_values(METRIC, LABEL)` becomes `count by (LABEL) (METRIC)`.
+/// Returns a query for each dashboard variable: `label_values(METRIC, LABEL)` becomes
+/// `count by (LABEL) (METRIC)`.
 fn variables(dashboard: &Value) -> Vec<String> {
     let list = dashboard["templating"]["list"].as_array().expect("variables").iter();
     let queries = list.filter_map(|variable| variable["query"]["query"].as_str());

@@ -1,4 +1,5 @@
-//! Prometheus scrapes a cluster of three brokers. In each situation, exactly the expected alerts are active.
+//! Prometheus scrapes a cluster of three brokers. In each situation, exactly the expected alerts
+//! are active.
 
 use super::{dashboard, expressions};
 use protocol::ids::{NodeId, TopicName};
@@ -59,7 +60,8 @@ impl Monitored {
         wait::until(words, LIMIT, || run().ok()).unwrap_or_else(|_| panic!("{:?}", run()));
     }
 
-    /// Waits until the samples of a metric add up to a value that `is_expected` accepts, and returns that value.
+    /// Waits until the samples of a metric add up to a value that `is_expected` accepts, and
+    /// returns that value.
     fn await_sum(&self, metric: &str, is_expected: impl Fn(f64) -> bool) -> f64 {
         let pages = || self.http.iter().map(|http| Samples::of(*http).expect("the page"));
         let of_page = |page: Samples| page.of_metric(metric).map(|(_, value)| value).sum::<f64>();
@@ -68,7 +70,8 @@ impl Monitored {
             .unwrap_or_else(|late| panic!("{late:?}: {}", sum()))
     }
 
-    /// Begins to move a partition of 4 MB from broker 1 to broker 2, so slowly that the move does not end.
+    /// Begins to move a partition of 4 MB from broker 1 to broker 2, so slowly that the move does
+    /// not end.
     async fn begin_slow_move(&self) {
         self.run("cluster config set follower.replication.throttled.rate=1000");
         let settings = "-c follower.replication.throttled.replicas=* -c min.insync.replicas=1";
@@ -89,8 +92,8 @@ impl Monitored {
     }
 }
 
-/// Regression test: replication counted as bytes sent to consumers, a move as an under-replicated partition, and its end as an unclean
-/// election.
+/// Regression test: replication counted as bytes sent to consumers, a move as an under-replicated
+/// partition, and its end as an unclean election.
 #[tokio::test]
 async fn replication_and_reassignments_have_their_own_metrics() {
     let brokers = Monitored::start();
@@ -211,7 +214,8 @@ fn a_stuck_group_raises_one_alert_even_if_its_partitions_are_on_other_brokers() 
     prometheus.assert_alerts("sum(sapwood_group_committed_offset) == 6000", &[]);
 }
 
-/// Regression test: the metric kept the expiry of the previous certificate until a client connected to the listener.
+/// Regression test: the metric kept the expiry of the previous certificate until a client connected
+/// to the listener.
 #[test]
 #[ignore = "slow: Prometheus has to scrape each situation several times"]
 fn an_expiring_certificate_raises_one_alert_until_it_is_renewed() {

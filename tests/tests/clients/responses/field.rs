@@ -1,4 +1,5 @@
-//! A field of a decoded response, parsed from its debug text so that one comparison serves all messages.
+//! A field of a decoded response, parsed from its debug text so that one comparison serves all
+//! messages.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Debug;

@@ -25,8 +25,8 @@ impl fmt::Display for Difference {
     }
 }
 
-/// An API, its versions, and patterns for the case, the field, Sapwood's value and Kafka's value. In a pattern, `*` matches any text,
-/// and `{a,b}` matches either word.
+/// An API, its versions, and patterns for the case, the field, Sapwood's value and Kafka's value.
+/// In a pattern, `*` matches any text, and `{a,b}` matches either word.
 type Row = (ApiKey, RangeInclusive<i16>, [&'static str; 4]);
 
 /// The reasons, each with the differences that it explains.

@@ -1,7 +1,9 @@
-//! Sends the same requests to Sapwood and to Apache Kafka, in every version of every API, and compares the responses field by field.
+//! Sends the same requests to Sapwood and to Apache Kafka, in every version of every API, and
+//! compares the responses field by field.
 //!
-//! One script runs against each broker and records the responses. Every difference must be in the table of [`known`], and every row of
-//! that table must occur. Kafka 3.9 is the reference for the versions that Kafka 4.0 has dropped.
+//! One script runs against each broker and records the responses. Every difference must be in the
+//! table of [`known`], and every row of that table must occur. Kafka 3.9 is the reference for the
+//! versions that Kafka 4.0 has dropped.
 
 /// Creates a message with these fields, and defaults for the others.
 macro_rules! new {

@@ -1,4 +1,5 @@
-//! Responses that Kafka changes for old versions, in situations that the script cannot create on its single broker.
+//! Responses that Kafka changes for old versions, in situations that the script cannot create on
+//! its single broker.
 
 use std::net::{Ipv4Addr, SocketAddr};
 
@@ -12,7 +13,8 @@ use super::groups::group;
 use super::session::{text, topic};
 use super::topics::creation;
 
-/// Clients of version 0 look up each replica in the list of brokers, and the Scala client fails if one is missing.
+/// Clients of version 0 look up each replica in the list of brokers, and the Scala client fails if
+/// one is missing.
 #[test]
 fn metadata_accounts_for_brokers_that_it_does_not_list() {
     use ErrorCode::{LeaderNotAvailable, ListenerNotFound, ReplicaNotAvailable};

@@ -111,7 +111,8 @@ fn read(session: &mut Session, records: Topic) {
     }
 }
 
-/// Returns the length of the complete messages. Kafka pads a converted message set with a partial message, which consumers ignore.
+/// Returns the length of the complete messages. Kafka pads a converted message set with a partial
+/// message, which consumers ignore.
 fn without_padding(set: &[u8]) -> usize {
     let size = set.get(8..12).map(|size| size.try_into().expect("four bytes"));
     let end = size.map(|size| 12 + u32::from_be_bytes(size) as usize);

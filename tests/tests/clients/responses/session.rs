@@ -90,7 +90,8 @@ impl Session {
         }
     }
 
-    /// Sends a request and records the response. The case `""` is the successful one; a named case may fail.
+    /// Sends a request and records the response. The case `""` is the successful one; a named case
+    /// may fail.
     pub(crate) fn check<R>(&mut self, case: &'static str, version: i16, request: &R) -> R::Response
     where
         R: RequestBody<Response: Debug>,
@@ -139,9 +140,11 @@ impl Session {
         answered.unwrap_or_else(|late| panic!("{} {:?} {version}: {late}", self.broker, R::KEY))
     }
 
-    /// Waits until the broker has applied all earlier changes of the metadata. Kafka responds before that.
+    /// Waits until the broker has applied all earlier changes of the metadata. Kafka responds
+    /// before that.
     ///
-    /// A quota serves as a barrier. Kafka shows a change while it still applies the others of its batch, so it takes two.
+    /// A quota serves as a barrier. Kafka shows a change while it still applies the others of its
+    /// batch, so it takes two.
     pub(crate) fn settle(&mut self) {
         for _ in 0..2 {
             self.barriers += 1;

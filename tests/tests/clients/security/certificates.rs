@@ -37,7 +37,8 @@ impl OpenSsl {
         self.0.path().join(name)
     }
 
-    /// Returns a file with the key and a certificate for it. Without an extension, the certificate has X.509 version 1.
+    /// Returns a file with the key and a certificate for it. Without an extension, the certificate
+    /// has X.509 version 1.
     fn sign(&self, subject: &str, extension: Option<&str>) -> PathBuf {
         self.run(&format!("req -new -key key.pem -subj {subject} -out request"));
         let sign = "-in request -CA ca.pem -CAkey ca.key -out certificate.pem";
@@ -52,7 +53,8 @@ impl OpenSsl {
         self.with_certificate("key.pem")
     }
 
-    /// Since OpenSSL 3.2, an X.509 version 1 certificate has to be requested explicitly, with `-x509v1`.
+    /// Since OpenSSL 3.2, an X.509 version 1 certificate has to be requested explicitly, with
+    /// `-x509v1`.
     fn has_option_for_version_1() -> bool {
         let help =
             CmdOutput::by(Command::new("openssl").args(["req", "-help"])).expect("openssl runs");
@@ -67,7 +69,8 @@ impl OpenSsl {
     }
 }
 
-/// Runs `check-config` for a broker with a TLS listener. If the check fails, starting the broker must fail for the same reason.
+/// Runs `check-config` for a broker with a TLS listener. If the check fails, starting the broker
+/// must fail for the same reason.
 fn check(key_store: &Path, change: impl FnOnce(&mut Properties)) -> CmdOutput {
     let dir = TempDir::new().expect("a directory");
     let mut properties = Properties::alone(dir.path());
@@ -174,7 +177,8 @@ fn the_principal_of_a_certificate_is_the_same_as_in_kafka() {
     }
 }
 
-/// The Java client used to mistake the TLS alert for the length of a response, and ran out of memory.
+/// The Java client used to mistake the TLS alert for the length of a response, and ran out of
+/// memory.
 #[test]
 fn plain_text_on_a_tls_listener_gets_no_alert() {
     let (_broker, address) = start_with_tls(&Authority::new("ours").expect("an authority"), |_| {});

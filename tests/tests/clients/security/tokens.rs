@@ -1,4 +1,5 @@
-//! Authentication with tokens instead of passwords: OAuth tokens (OAUTHBEARER), and the cluster's delegation tokens (KIP-48).
+//! Authentication with tokens instead of passwords: OAuth tokens (OAUTHBEARER), and the cluster's
+//! delegation tokens (KIP-48).
 
 use std::os::unix::process::CommandExt;
 

@@ -76,7 +76,8 @@ fn brokers_log_in_as_a_user_of_their_cluster() {
     let jaas = format!("{MODULE} username=\"broker\" password=\"theirs\";");
     let cluster = Cluster::start_with(3, |_, properties| {
         add_logins(properties);
-        // Brokers authenticate as this super user, and so may write the records that they replicate.
+        // Brokers authenticate as this super user, and so may write the records that they
+        // replicate.
         properties.set("authorizer.class.name", AUTHORIZER);
         properties.set("super.users", "User:broker;User:ANONYMOUS");
         properties.set("listener.name.sasl_plaintext.scram-sha-512.sasl.jaas.config", &jaas);

@@ -1,6 +1,8 @@
-//! Slow jobs, for workers with librdkafka and Spring Kafka that ask for one at a time. See `tests/peers/python/job_worker.py`.
+//! Slow jobs, for workers with librdkafka and Spring Kafka that ask for one at a time. See
+//! `tests/peers/python/job_worker.py`.
 //!
-//! Locks and sessions last longer than a test waits, so no job runs again because one of them has expired.
+//! Locks and sessions last longer than a test waits, so no job runs again because one of them has
+//! expired.
 
 use std::collections::BTreeSet;
 use std::time::Duration;

@@ -1,4 +1,5 @@
-//! Share groups with the Java client, librdkafka and franz-go. Each scenario runs with all three at once, on one cluster.
+//! Share groups with the Java client, librdkafka and franz-go. Each scenario runs with all three at
+//! once, on one cluster.
 //!
 //! The tests check order, and that nothing is early. They only print how fast the clients were.
 
@@ -56,7 +57,8 @@ fn earlier_java_clients_accept_and_release_records() {
     ["4.1.2", "4.2.2", "4.3.1"].into_iter().for_each(sends_whole_batches);
 }
 
-/// The second delivery has one record of the batch. The broker would have to open the batch to send less than all of it.
+/// The second delivery has one record of the batch. The broker would have to open the batch to send
+/// less than all of it.
 fn sends_whole_batches(java: &'static str) {
     let mut stage = Stage::new(1, "");
     stage.java = java;

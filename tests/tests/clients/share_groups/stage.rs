@@ -1,4 +1,5 @@
-//! A cluster with a queue for each client: a topic with one partition, and a share group of the same name.
+//! A cluster with a queue for each client: a topic with one partition, and a share group of the
+//! same name.
 
 use std::net::SocketAddr;
 use std::process::Command;
@@ -56,7 +57,8 @@ impl Stage {
         Self::start(brokers, settings, false)
     }
 
-    /// Like [`Self::new`], but the workers log in as a user who may only read their topic in their group.
+    /// Like [`Self::new`], but the workers log in as a user who may only read their topic in their
+    /// group.
     pub(super) fn secured(brokers: usize, settings: &str) -> Self {
         let stage = Self::start(brokers, settings, true);
         let run = |words: &str| run_sapwood(&stage.cluster.bootstrap(), words).expect(words);
@@ -152,7 +154,8 @@ impl Stage {
         std::fs::read_to_string(self.dir.path().join(queue)).expect("the output of the workers")
     }
 
-    /// Waits until the deliveries of a queue meet a condition, and returns them in the order of their times.
+    /// Waits until the deliveries of a queue meet a condition, and returns them in the order of
+    /// their times.
     pub(super) fn until(&self, queue: &str, is_met: impl Fn(&[Got]) -> bool) -> Vec<Got> {
         let parse = |line: &str| {
             let mut words = line.strip_prefix("got ")?.split(' ');

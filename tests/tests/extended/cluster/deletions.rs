@@ -1,4 +1,5 @@
-//! DeleteRecords in a cluster: deleted records must stay deleted, even if the leader dies afterwards.
+//! DeleteRecords in a cluster: deleted records must stay deleted, even if the leader dies
+//! afterwards.
 
 use protocol::StrBytes;
 use protocol::messages::delete_records_request::{DeleteRecordsPartition, DeleteRecordsTopic};
@@ -12,7 +13,8 @@ use std::time::Duration;
 const LIMIT: Duration = Duration::from_secs(30);
 const TIMED_OUT: i16 = 7;
 
-/// Starts brokers without retention, which runs after each deletion, and would delete these records of 1970.
+/// Starts brokers without retention, which runs after each deletion, and would delete these records
+/// of 1970.
 fn three_brokers() -> Cluster {
     let started = Cluster::start_with(3, |id, properties| {
         short_timeouts(id, properties);
@@ -59,7 +61,8 @@ fn write(leader: &Sapwood, count: usize) {
     }
 }
 
-/// Previously, the response was sent as soon as the leader had deleted the records, and the next leader still had them.
+/// Previously, the response was sent as soon as the leader had deleted the records, and the next
+/// leader still had them.
 #[test]
 fn deleted_records_do_not_reappear_with_a_new_leader() {
     let mut cluster = three_brokers();
@@ -105,7 +108,8 @@ fn a_deletion_waits_for_a_silent_replica_until_it_leaves_the_isr() {
     assert_eq!(done, (0, 6), "one replica remains in sync");
 }
 
-/// Below `min.insync.replicas`, a replica that leaves the ISR may still be elected, and would bring the records back.
+/// Below `min.insync.replicas`, a replica that leaves the ISR may still be elected, and would bring
+/// the records back.
 #[test]
 fn a_deletion_is_not_confirmed_while_an_eligible_replica_has_the_records() {
     let mut cluster = three_brokers();

@@ -57,7 +57,8 @@ async fn the_number_of_fetchers_changes_at_run_time() {
     assert_eq!(count(&client, &topic, PARTITIONS).await, 300);
 }
 
-/// A leader answers at once if a session has no partitions. Previously, the follower then fetched again at once.
+/// A leader answers at once if a session has no partitions. Previously, the follower then fetched
+/// again at once.
 #[tokio::test]
 async fn a_fetcher_whose_partitions_are_all_paused_does_not_spin() {
     let (cluster, client, topic) = start(&[1]).await;

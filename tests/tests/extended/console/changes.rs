@@ -1,4 +1,5 @@
-//! The pages and forms of a cluster, used through a broker that has neither the partitions nor the coordinators.
+//! The pages and forms of a cluster, used through a broker that has neither the partitions nor the
+//! coordinators.
 
 use client::admin::{Committed, CommittedOffset, NewTopic};
 use client::producer::Record;
@@ -10,7 +11,8 @@ use sapwood_tests::test_client::{TestClient, partition};
 
 use super::visitor::{Visitor, assert_fails, between, cluster};
 
-/// Creates `orders` with 10 records on broker 2 and 10 on broker 3. The group `py` has read 4 of each.
+/// Creates `orders` with 10 records on broker 2 and 10 on broker 3. The group `py` has read 4 of
+/// each.
 async fn orders(client: &TestClient) -> TopicName {
     let assignment = vec![vec![NodeId(2)], vec![NodeId(3)]];
     let topic = NewTopic { assignment, ..NewTopic::new("orders") };

@@ -1,4 +1,5 @@
-//! The HTTP port without a login is never more open than the listeners, and its pages treat names as data.
+//! The HTTP port without a login is never more open than the listeners, and its pages treat names
+//! as data.
 
 use sapwood_tests::fixtures::logins::add_logins;
 use sapwood_tests::process::{Properties, Sapwood};

@@ -10,7 +10,8 @@ use sapwood_tests::test_client::TestClient;
 
 use super::visitor::{LIMIT, Visitor};
 
-/// Waits until the console's holdings, which include the request for them, are above or below a megabyte.
+/// Waits until the console's holdings, which include the request for them, are above or below a
+/// megabyte.
 fn await_memory_usage(visitor: &Visitor, are_large: bool) {
     let is_met = || {
         let samples = Samples::parse(&visitor.get("/metrics").body).expect("the metrics");
@@ -72,7 +73,8 @@ async fn start_with_large_record(budget: usize) -> (Sapwood, Visitor) {
     (broker, visitor)
 }
 
-/// Streams were admitted while they were small, and then grew without a limit. A record that could not be read was "not found".
+/// Streams were admitted while they were small, and then grew without a limit. A record that could
+/// not be read was "not found".
 #[tokio::test]
 async fn a_record_beyond_the_tenants_share_is_refused_and_never_called_missing() {
     let (_broker, visitor) = start_with_large_record(16 << 20).await;

@@ -1,4 +1,5 @@
-//! The console, the command line and the metrics show share groups and streams groups, and explain why a queue does not advance.
+//! The console, the command line and the metrics show share groups and streams groups, and explain
+//! why a queue does not advance.
 
 use std::time::Duration;
 
@@ -28,7 +29,8 @@ fn prints(bootstrap: &str, words: &str, wanted: &str) -> String {
     printed
 }
 
-/// Writes records with the keys a, a, b and c, and lets a member take the three that key order permits.
+/// Writes records with the keys a, a, b and c, and lets a member take the three that key order
+/// permits.
 async fn take_jobs(client: &TestClient) -> (ShareConsumer, Vec<Delivery>) {
     let jobs = TopicName::new("jobs").expect("a name");
     let records = ["a", "a", "b", "c"]

@@ -79,7 +79,8 @@ impl Secured {
         assert_eq!(output.code, Some(0), "{output:?}");
     }
 
-    /// Waits for a line in the audit log, given as its principal, address, operation, name and result.
+    /// Waits for a line in the audit log, given as its principal, address, operation, name and
+    /// result.
     fn audited(&self, wanted: &str) {
         let log = || fs::read_to_string(self.dir.path().join("audit.log")).unwrap_or_default();
         let is_wanted = |line: Value| {
@@ -240,7 +241,8 @@ fn only_a_super_user_can_switch_a_connection_to_another_user_and_only_once() {
     let mut ada = RawClient::log_in(secured.sasl, "ada", "hers");
     assert!(!impersonates(&mut ada, "User:broker") && is_denied(&mut ada));
     secured.audited("User:ada 127.0.0.1 IMPERSONATE User:broker from 10.1.2.3 false");
-    // The anonymous principal is a super user here, and a client has that principal until it logs in.
+    // The anonymous principal is a super user here, and a client has that principal until it logs
+    // in.
     assert!(!impersonates(&mut RawClient::connect(secured.sasl), "User:broker"));
 
     let mut root = RawClient::log_in(secured.sasl, "broker", "theirs");

@@ -1,4 +1,5 @@
-//! The console of a cluster from `sapwood server secure`, whose brokers use TLS and passwords among themselves.
+//! The console of a cluster from `sapwood server secure`, whose brokers use TLS and passwords among
+//! themselves.
 
 use std::thread;
 

@@ -28,7 +28,8 @@ async fn the_trash_of_a_tenant_counts_against_its_quotas() {
     wait::until_slowly("the log", LIMIT, is_logged).expect("both are logged");
 }
 
-/// Regression: for half a second, a deleted topic counted both as live and as trash, and was purged.
+/// Regression: for half a second, a deleted topic counted both as live and as trash, and was
+/// purged.
 #[tokio::test]
 async fn a_deleted_topic_that_fits_its_quota_is_kept_whenever_it_is_deleted() {
     let pipeline = Pipeline::start();

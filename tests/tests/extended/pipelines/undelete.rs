@@ -25,7 +25,8 @@ fn a_broker_that_has_missed_an_undelete_leads_after_the_next_one() {
     assert_eq!(run("topic consume logs -e").lines().count(), 3);
 }
 
-/// Before, the broker could not tell a purged topic from lost metadata, and set its copy aside for good.
+/// Before, the broker could not tell a purged topic from lost metadata, and set its copy aside for
+/// good.
 #[test]
 fn a_broker_that_has_missed_a_purge_erases_its_copy() {
     let mut cluster = Cluster::start_with(3, |_, _| ()).expect("three brokers");
@@ -47,7 +48,8 @@ fn a_broker_that_has_missed_a_purge_erases_its_copy() {
     wait::until("the copy to go", LIMIT, is_gone).expect("no file remains");
 }
 
-/// Regression test: a replica left the ISR while it opened its log, so the shortened one had no peer to compare with.
+/// Regression test: a replica left the ISR while it opened its log, so the shortened one had no
+/// peer to compare with.
 #[test]
 fn a_copy_that_was_shortened_in_the_trash_does_not_lead() {
     let mut cluster = Cluster::start(3).expect("three brokers");

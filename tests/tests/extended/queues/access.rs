@@ -74,7 +74,8 @@ fn send_ahead<R: RequestBody>(
     }
 }
 
-/// Regression test: a fetch was only authorized when it arrived, and its client chooses how long it waits.
+/// Regression test: a fetch was only authorized when it arrived, and its client chooses how long it
+/// waits.
 #[tokio::test]
 async fn a_waiting_fetch_gets_no_record_that_is_written_after_a_revocation() {
     for revocation in ["acl create --deny ada --operation read --topic jobs", "user delete ada -y"]
@@ -204,8 +205,8 @@ async fn await_refusal(queue: &Queue, reason: &str) {
     assert_eq!(queue.progress().await, (Some(0), Some(1)), "the record waits");
 }
 
-/// Regression test: the settings were only authorized when they were made, so two concurrent requests both passed. Here they pass
-/// because the group has no topics yet.
+/// Regression test: the settings were only authorized when they were made, so two concurrent
+/// requests both passed. Here they pass because the group has no topics yet.
 #[tokio::test]
 async fn a_record_is_copied_only_if_the_author_of_the_settings_may_read_it() {
     let (queue, mut ada) = guarded(|_| {}).await;
@@ -228,7 +229,8 @@ async fn a_record_is_copied_only_if_the_author_of_the_settings_may_read_it() {
     assert_eq!(queue.dead_letters(1).await[0].value.as_deref(), Some(&b"job"[..]));
 }
 
-/// Regression test: a tool that sent back the settings that it had read gave them the permissions of its operator.
+/// Regression test: a tool that sent back the settings that it had read gave them the permissions
+/// of its operator.
 #[tokio::test]
 async fn writing_an_unchanged_value_does_not_take_its_grant_over() {
     let (queue, mut ada) = guarded(|_| {}).await;
@@ -251,7 +253,8 @@ async fn writing_an_unchanged_value_does_not_take_its_grant_over() {
     assert_eq!(queue.dead_letters(1).await[0].value.as_deref(), Some(&b"job"[..]));
 }
 
-/// Regression test: such a request was refused for a duplicate key, so the legacy AlterConfigs could not take a grant over.
+/// Regression test: such a request was refused for a duplicate key, so the legacy AlterConfigs
+/// could not take a grant over.
 #[tokio::test]
 async fn one_request_can_repeat_a_setting_and_take_its_grant_over() {
     let (queue, mut ada) = guarded(|_| {}).await;
@@ -272,7 +275,8 @@ async fn one_request_can_repeat_a_setting_and_take_its_grant_over() {
     assert_eq!(queue.dead_letters(1).await[0].value.as_deref(), Some(&b"job"[..]));
 }
 
-/// Regression test: a link set them with its own login, so letters that the source had denied were written after the switch.
+/// Regression test: a link set them with its own login, so letters that the source had denied were
+/// written after the switch.
 #[tokio::test]
 async fn a_link_does_not_lend_its_permissions_to_the_settings_of_dead_letters() {
     let source = Queue::start(&[
@@ -297,7 +301,8 @@ async fn a_link_does_not_lend_its_permissions_to_the_settings_of_dead_letters() 
     assert_ne!(value("errors.deadletterqueue.copy.record.enable").await.as_deref(), Some("true"));
 }
 
-/// Each request is checked against the settings without the other one. The test repeats them until both have passed.
+/// Each request is checked against the settings without the other one. The test repeats them until
+/// both have passed.
 #[tokio::test]
 async fn two_requests_at_once_do_not_reveal_the_records_of_a_group() {
     const NAME: &str = "errors.deadletterqueue.topic.name";
@@ -345,7 +350,8 @@ async fn dead_letters_wait_while_their_permission_is_revoked_even_across_a_crash
     assert_eq!(queue.dead_letters(1).await.len(), 1);
 }
 
-/// Regression test: all dead letters shared one connection, which the quota of the first topic paused for five minutes.
+/// Regression test: all dead letters shared one connection, which the quota of the first topic
+/// paused for five minutes.
 #[tokio::test]
 async fn the_quota_of_one_dead_letter_topic_does_not_delay_another() {
     let copy = ("errors.deadletterqueue.copy.record.enable", "true");
@@ -371,7 +377,8 @@ async fn the_quota_of_one_dead_letter_topic_does_not_delay_another() {
     assert_eq!(failures.unwrap_or(0.0), 0.0, "no write has timed out on a paused connection");
 }
 
-/// Regression test: the letters of one group used up the quota of the brokers' user, which paused the letters of all groups.
+/// Regression test: the letters of one group used up the quota of the brokers' user, which paused
+/// the letters of all groups.
 #[tokio::test]
 async fn a_default_quota_for_users_does_not_pause_dead_letters() {
     let queue = Queue::start(&[("errors.deadletterqueue.copy.record.enable", "true")]).await;

@@ -31,7 +31,8 @@ async fn many_waiting_records_between_due_ones_stop_nothing_and_survive_a_crash(
     assert_eq!(queue.describe().await.waiting, 90_000);
 }
 
-/// Regression: each expired record split a range, and the leader dropped a window with too many ranges, along with its locks.
+/// Regression: each expired record split a range, and the leader dropped a window with too many
+/// ranges, along with its locks.
 #[tokio::test]
 async fn many_records_that_expire_between_waiting_ones_leave_the_locks_alone() {
     let settings =

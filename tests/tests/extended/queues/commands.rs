@@ -59,7 +59,8 @@ impl OperatedQueue {
         assert!(output.code == Some(code) && output.err.contains(why), "{words}: {output:?}");
     }
 
-    /// Replays, and returns the numbers of replayed, skipped, failed and remaining letters, and the whole report.
+    /// Replays, and returns the numbers of replayed, skipped, failed and remaining letters, and the
+    /// whole report.
     #[track_caller]
     fn replay(&self, options: &str) -> ([i64; 4], Value) {
         let output = self.try_run(format!("queue replay workers -o json {options}").trim_end());
@@ -91,7 +92,8 @@ impl OperatedQueue {
         read.expect("the jobs").into_values().flatten().collect()
     }
 
-    /// Posts 3,000 letters, and starts a replay that a quota slows down. Returns when it has committed some.
+    /// Posts 3,000 letters, and starts a replay that a quota slows down. Returns when it has
+    /// committed some.
     async fn begin_slow_replay(&self) -> Child {
         let padded =
             |number: i64| letter(GROUP, TOPIC, 0, number).header("noise", noise(number, 100));
@@ -320,7 +322,8 @@ async fn a_replay_stops_at_a_failure_and_continues_there_after_the_cure() {
     assert_eq!(queue.jobs(1).await.len(), 6);
 }
 
-/// Regression: a job behind an open transaction counted as gone, and a letter behind one was not counted at all.
+/// Regression: a job behind an open transaction counted as gone, and a letter behind one was not
+/// counted at all.
 #[tokio::test]
 async fn an_open_transaction_ends_a_replay_without_a_loss() {
     let queue = OperatedQueue::created("", |_| {}).await;
@@ -375,7 +378,8 @@ async fn a_replay_advances_under_a_low_quota() {
     assert_eq!(queue.replay("").0, [0; 4]);
 }
 
-/// Regression: the transaction timed out after 30 seconds, whatever `--timeout` said. An hour is more than brokers allow.
+/// Regression: the transaction timed out after 30 seconds, whatever `--timeout` said. An hour is
+/// more than brokers allow.
 #[tokio::test]
 #[ignore = "slow: it outlasts a transaction"]
 async fn a_longer_timeout_lets_a_large_job_pass_a_low_quota() {
@@ -387,7 +391,8 @@ async fn a_longer_timeout_lets_a_large_job_pass_a_low_quota() {
     assert_eq!(queue.replay("").0, [0; 4]);
 }
 
-/// Makes a letter without content, and lets `reuse` free the offset of its job. A replay must not take the next record there.
+/// Makes a letter without content, and lets `reuse` free the offset of its job. A replay must not
+/// take the next record there.
 async fn assert_no_mistaken_replay(reuse: impl FnOnce(&mut OperatedQueue)) {
     let mut queue = OperatedQueue::created(WITHOUT_CONTENT, |_| {}).await;
     queue.write(1);
@@ -453,7 +458,8 @@ async fn a_signal_aborts_the_transaction_of_its_own_replay_only() {
     let queue = OperatedQueue::created("", |_| {}).await;
     queue.post([letter(GROUP, TOPIC, 0, 0).header("noise", noise(0, 900_000))]).await;
     let transaction = || queue.try_run("txn describe workers.replay -o json").out;
-    // A quota stalls each replay after it has written the job. The timeout tells their transactions apart.
+    // A quota stalls each replay after it has written the job. The timeout tells their transactions
+    // apart.
     let [first, mut second] = [840_000, 900_000].map(|ms| {
         queue.run(&format!("quota set --client slow-{ms} --produce 1kB"));
         let words = format!("queue replay workers -X client.id=slow-{ms} --timeout {ms}ms");
@@ -517,7 +523,8 @@ async fn a_replay_names_a_letter_before_it_skips_it() {
     }
 }
 
-/// Regression: the replay committed its position in the new topic, so the next one passed the first letters there.
+/// Regression: the replay committed its position in the new topic, so the next one passed the first
+/// letters there.
 #[tokio::test]
 async fn a_replay_stops_if_its_dead_letter_topic_is_recreated() {
     let queue = OperatedQueue::created("", |_| {}).await;

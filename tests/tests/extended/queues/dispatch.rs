@@ -5,7 +5,8 @@ use protocol::ids::PartitionIndex;
 
 use super::*;
 
-/// Returns a fetch as librdkafka sends it: of the first partitions, in the mode that allows whole batches.
+/// Returns a fetch as librdkafka sends it: of the first partitions, in the mode that allows whole
+/// batches.
 fn plain_request(
     worker: &mut Worker,
     partitions: i32,

@@ -166,7 +166,8 @@ async fn lost_state_and_lost_records_cause_no_record_to_be_skipped() {
     }
 }
 
-/// Creates the topic with this layout, writes records with the values 0, 1, 2 and so on, and returns a member that starts at the first.
+/// Creates the topic with this layout, writes records with the values 0, 1, 2 and so on, and
+/// returns a member that starts at the first.
 async fn fill(cluster: &Cluster, layout: &str, count: usize) -> (TestClient, ShareConsumer) {
     let run = |words: &str| run_sapwood(&cluster.bootstrap(), words).expect(words);
     run(&format!("topic create {TOPIC} {layout}"));

@@ -1,4 +1,5 @@
-//! Planned changes of leader. Previously, each of them dropped the locks, so another worker got a record that was being worked on.
+//! Planned changes of leader. Previously, each of them dropped the locks, so another worker got a
+//! record that was being worked on.
 
 use client::cluster::TopicSelection;
 use protocol::ids::NodeId;
@@ -90,7 +91,8 @@ impl Scene {
         replicas::until(&client, &name(TOPIC), |leader, _| leader == Some(NodeId(2))).await;
     }
 
-    /// Waits until broker 2 leads, and checks the first records that it delivers. Its high watermark may be behind at first.
+    /// Waits until broker 2 leads, and checks the first records that it delivers. Its high
+    /// watermark may be behind at first.
     async fn assert_after_the_move(&self, expected: &[(i64, i16)]) {
         self.await_move().await;
         let mut bob = self.bob_at(2);

@@ -6,7 +6,8 @@ use super::*;
 
 const BUDGET: usize = 16 << 20;
 
-/// Starts a broker with a small budget and one record, and returns a member that is logged in as `ada`.
+/// Starts a broker with a small budget and one record, and returns a member that is logged in as
+/// `ada`.
 async fn start(settings: &[(&str, &str)]) -> (Queue, Worker) {
     let mut address = String::new();
     let queue = Queue::start_with(settings, |properties| {
@@ -87,7 +88,8 @@ async fn a_window_stops_growing_when_its_tenant_has_no_room() {
     wait::until_async("the limit", LIMIT, is_stopped).await.expect("it is reached");
 }
 
-/// Regression test: dead letters kept their records in memory while they waited for a quota, and no account was charged.
+/// Regression test: dead letters kept their records in memory while they waited for a quota, and no
+/// account was charged.
 #[tokio::test]
 async fn a_tenant_pays_for_a_dead_letter_that_waits_for_its_topic() {
     let queue = Queue::start(&[("errors.deadletterqueue.copy.record.enable", "true")]).await;

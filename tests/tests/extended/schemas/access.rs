@@ -11,7 +11,8 @@ use serde_json::{Value, json};
 
 use super::{Api, LIMIT, enable, record, run};
 
-/// Starts a broker on which `ada` may write to `orders`, and `eve` to `own`. Also returns the address for their logins.
+/// Starts a broker on which `ada` may write to `orders`, and `eve` to `own`. Also returns the
+/// address for their logins.
 fn start() -> (Sapwood, String, [Api; 2]) {
     let mut logins = String::new();
     let broker = Sapwood::start_with(|properties| {
@@ -101,7 +102,8 @@ fn proto(body: &str, import: Option<(&str, i64)>) -> Value {
     json!({"schemaType": "PROTOBUF", "schema": text + body, "references": references})
 }
 
-/// The requests are those of Confluent's serializers, which register each import under its file name.
+/// The requests are those of Confluent's serializers, which register each import under its file
+/// name.
 #[tokio::test]
 async fn imported_files_need_no_acl_and_stay_hidden_from_others() {
     const FILE: &str = "otel/common.proto";

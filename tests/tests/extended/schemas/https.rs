@@ -52,7 +52,8 @@ impl Secured {
         http_client(config).no_proxy().build().expect("a client")
     }
 
-    /// Registers a schema for `orders`, and one for another topic. Returns the statuses, or 0 without a response.
+    /// Registers a schema for `orders`, and one for another topic. Returns the statuses, or 0
+    /// without a response.
     async fn statuses(
         &self,
         key_store: Option<&Path>,

@@ -64,7 +64,8 @@ impl Api {
         Self(format!("http://{login}{address}"))
     }
 
-    /// Sends a request such as `GET /subjects`. An error is the registry's code, or 0 without a response.
+    /// Sends a request such as `GET /subjects`. An error is the registry's code, or 0 without a
+    /// response.
     async fn send(&self, request: &str, body: Option<&Value>) -> Result<Value, i32> {
         let (method, target) = request.split_once(' ').expect("a method and a path");
         let registry = Registry::at_url(&self.0).expect("a URL");

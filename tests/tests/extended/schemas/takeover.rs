@@ -61,7 +61,8 @@ fn start_with_version(value: &Value) -> (Sapwood, Api) {
     (broker, api)
 }
 
-/// Karapace's backups and the output of `kafka-console-consumer.sh` spell a missing or empty value as JSON.
+/// Karapace's backups and the output of `kafka-console-consumer.sh` spell a missing or empty value
+/// as JSON.
 #[tokio::test]
 async fn a_deletion_from_a_restored_backup_is_readable() {
     let (broker, api) = start_with_version(&json!({"id": 7, "schema": r#""int""#}));
@@ -74,7 +75,8 @@ async fn a_deletion_from_a_restored_backup_is_readable() {
     assert_eq!(api.ask("GET /config/NAME").await, Err(40408));
 }
 
-/// Confluent's registry records the guid, in Base64, if it has encrypted the metadata on which the guid depends.
+/// Confluent's registry records the guid, in Base64, if it has encrypted the metadata on which the
+/// guid depends.
 #[tokio::test]
 async fn a_schema_keeps_the_guid_that_another_registry_has_recorded() {
     let value = json!({"id": 7, "md5": "AAECAwQFBgcICQoLDA0ODw==", "schema": r#""int""#});

@@ -71,7 +71,8 @@ quotas:
       connection_creation_rate: 5
 "#;
 
-/// Runs commands with these client settings, in a directory of its own. `$PASSWORD` is `first`, and the file `password` has `second`.
+/// Runs commands with these client settings, in a directory of its own. `$PASSWORD` is `first`, and
+/// the file `password` has `second`.
 struct Operator {
     settings: Vec<String>,
     dir: TempDir,

@@ -23,7 +23,8 @@ fn await_denial(audit_log: &Path, principal: &str) {
     assert_eq!(denial.expect("the denial is logged")["allowed"], false);
 }
 
-/// Previously, any connection could submit any change of the metadata, such as an ACL that allows everything.
+/// Previously, any connection could submit any change of the metadata, such as an ACL that allows
+/// everything.
 #[test]
 fn an_anonymous_connection_gets_no_response_to_an_internal_message() {
     let dir = tempfile::tempdir().expect("a directory");

@@ -1,4 +1,5 @@
-//! Sapwood's own requests: their permissions, their limits, and their names in metrics and the audit log.
+//! Sapwood's own requests: their permissions, their limits, and their names in metrics and the
+//! audit log.
 
 use std::fs;
 use std::net::{Ipv4Addr, SocketAddr};
@@ -28,7 +29,8 @@ macro_rules! probes {
 }
 protocol::with_extensions!(probes);
 
-/// A broker with the topic `logs` in its trash, and connections of a super user and of a user without permissions.
+/// A broker with the topic `logs` in its trash, and connections of a super user and of a user
+/// without permissions.
 struct Secured {
     broker: Sapwood,
     http: SocketAddr,
@@ -58,7 +60,8 @@ impl Secured {
         Self { root: RawClient::connect(broker.address()), eve, http, broker }
     }
 
-    /// Waits for two lines about this API and the topic `logs` in the audit log, and returns their principals, operations and results.
+    /// Waits for two lines about this API and the topic `logs` in the audit log, and returns their
+    /// principals, operations and results.
     fn two_attempts(&self, api: &str) -> Vec<Value> {
         let file = self.broker.properties().dir().join("audit.log");
         let attempts = wait::until("the audit log", LIMIT, || {

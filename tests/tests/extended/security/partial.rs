@@ -16,7 +16,8 @@ use tempfile::TempDir;
 const SOON: Duration = Duration::from_secs(20);
 const DENIED: i16 = ErrorCode::TopicAuthorizationFailed.code();
 
-/// A broker with the topics `logs` and `secret`. The users `ada` and `bob` may do everything with `logs` and with all groups.
+/// A broker with the topics `logs` and `secret`. The users `ada` and `bob` may do everything with
+/// `logs` and with all groups.
 struct Stage {
     broker: Sapwood,
     guarded: SocketAddr,
@@ -155,7 +156,8 @@ fn a_fetch_is_audited_once_for_each_topic_and_a_repeated_denial_is_logged_once()
     assert!(!log.contains("guessed"), "{log}");
 }
 
-/// Previously, fetching all of a group's offsets revealed the names of topics that the user was not allowed to describe.
+/// Previously, fetching all of a group's offsets revealed the names of topics that the user was not
+/// allowed to describe.
 #[test]
 fn the_offsets_of_a_group_do_not_reveal_its_other_topics() {
     let stage = Stage::set();
@@ -192,7 +194,8 @@ fn the_offsets_of_a_group_do_not_reveal_its_other_topics() {
     }
 }
 
-/// Previously, the cursor of a page revealed that a denied topic exists, and how many partitions it has.
+/// Previously, the cursor of a page revealed that a denied topic exists, and how many partitions it
+/// has.
 #[test]
 fn a_denied_topic_does_not_count_towards_a_page() {
     let stage = Stage::set();
@@ -227,7 +230,8 @@ fn creating_a_topic_and_seeing_its_configuration_need_their_own_permissions() {
     assert_eq!(described.topics[0].error_code, DENIED, "ada may not create it");
 }
 
-/// Old versions cannot encode a string of more than 32,767 bytes. Previously, the broker closed the connection if a response needed one.
+/// Old versions cannot encode a string of more than 32,767 bytes. Previously, the broker closed the
+/// connection if a response needed one.
 #[test]
 fn long_names_do_not_break_the_responses_of_old_versions() {
     let stage = Stage::set();

@@ -65,12 +65,14 @@ fn certificates_and_their_authority_are_replaced_one_host_at_a_time() {
         let certificate = read("127.0.0.22.pem");
         secure(&format!("--{step}"));
         assert!(trusted != read("ca.pem") || certificate != read("127.0.0.22.pem"), "{step}");
-        // A restart makes the only host with the new files connect to the others anew. The client has the old files too.
+        // A restart makes the only host with the new files connect to the others anew. The client
+        // has the old files too.
         deliver(folder, HOSTS[0]);
         brokers[0].stop().expect("it stops");
         brokers[0].restart().expect(step);
         await_health(&trusted);
-        // The others never restart. A client that trusts only their certificates shows that they have loaded them.
+        // The others never restart. A client that trusts only their certificates shows that they
+        // have loaded them.
         for host in HOSTS {
             deliver(folder, host);
         }

@@ -1,4 +1,5 @@
-//! A truststore admits the peers that Java's does. The expectations were compared with the trust manager of Java 17.
+//! A truststore admits the peers that Java's does. The expectations were compared with the trust
+//! manager of Java 17.
 
 use sapwood_tests::admission::{Matrix, Peer, Store};
 use sapwood_tests::authority::text;

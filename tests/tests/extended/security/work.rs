@@ -20,7 +20,8 @@ const RECORDS: i64 = 100_000;
 /// A request that causes expensive work.
 type Job<'a> = &'a dyn Fn(&mut RawClient);
 
-/// Returns a request with one compressed batch of this many empty records, of which only the last is new.
+/// Returns a request with one compressed batch of this many empty records, of which only the last
+/// is new.
 fn batch_of(topic: &'static str, count: i64) -> ProduceRequest {
     let mut batch = BatchBuilder::new(BatchOptions {
         compression: Compression::Lz4,
@@ -36,7 +37,8 @@ fn batch_of(topic: &'static str, count: i64) -> ProduceRequest {
     request
 }
 
-/// Starts a broker with a large batch in the topic `large`, and returns it with the address for logins.
+/// Starts a broker with a large batch in the topic `large`, and returns it with the address for
+/// logins.
 fn start() -> (Sapwood, String) {
     let mut sasl = String::new();
     let broker = Sapwood::start_with(|properties| sasl = add_logins(properties)).expect("a broker");

@@ -91,12 +91,14 @@ fn has_value(keys: &Keys, key: &str) -> bool {
     keys.get(key.as_bytes()) == Some(&true)
 }
 
-/// Reads the store as a restore does. Returns `None` unless its remote segments are one sequence from the start of the log.
+/// Reads the store as a restore does. Returns `None` unless its remote segments are one sequence
+/// from the start of the log.
 fn replay(folder: &Folder) -> Option<(Vec<RemoteSegment>, Keys)> {
     let mut names = folder.remote_segment_names();
     let mut keys = Keys::new();
     let mut end = Offset::ZERO;
-    // A failed upload may leave its object, and the cleaner may run before the next attempt. The smaller remote segment counts.
+    // A failed upload may leave its object, and the cleaner may run before the next attempt. The
+    // smaller remote segment counts.
     names.sort_by_key(|name| {
         (name.remote_segment.first, name.remote_segment.end, name.remote_segment.bytes)
     });
@@ -205,7 +207,8 @@ async fn the_value_of_a_deleted_key_leaves_the_store_after_the_compaction_lag() 
     let folder = Folder::create();
     let tiered = start(&folder).await;
     let log = &tiered.log;
-    // The obsolete value is less than half of the remote segments, so their size does not trigger a full copy.
+    // The obsolete value is less than half of the remote segments, so their size does not trigger a
+    // full copy.
     put_remote_segment(log, "kept").await;
     put_remote_segment(log, "also kept").await;
     await_store(&folder, |_, keys| has_value(keys, "also kept"));

@@ -16,8 +16,8 @@ use sapwood_tests::test_client::partition;
 use super::log::Log;
 use super::{END, HISTORY, LIMIT, Tiered};
 
-/// Checks that a fetch fails with an error that consumers retry. The Java consumer throws on others, such as `REQUEST_TIMED_OUT`, and
-/// skips records after `OFFSET_OUT_OF_RANGE`.
+/// Checks that a fetch fails with an error that consumers retry. The Java consumer throws on
+/// others, such as `REQUEST_TIMED_OUT`, and skips records after `OFFSET_OUT_OF_RANGE`.
 #[track_caller]
 fn assert_unavailable(log: &Log, offset: i64) {
     let retried = [

@@ -1,5 +1,5 @@
-//! Tiered topics meet the scrubber, moves between disks, quotas, links and the tools. The simulation `tiered_features` has the cases that
-//! need a full disk or much time.
+//! Tiered topics meet the scrubber, moves between disks, quotas, links and the tools. The
+//! simulation `tiered_features` has the cases that need a full disk or much time.
 
 use std::ops::Range;
 use std::path::Path;

@@ -95,12 +95,14 @@ impl Log {
     pub(super) fn create_with_history(&self, arguments: &str) {
         self.create(&format!("{arguments} -c remote.storage.enable=true"));
         self.write(0..HISTORY);
-        // An earlier limit would make uploads urgent, and so the sizes of remote segments a matter of chance.
+        // An earlier limit would make uploads urgent, and so the sizes of remote segments a matter
+        // of chance.
         self.run("topic alter logs -c local.retention.ms=1h");
         self.await_offset(EARLIEST_LOCAL, HISTORY);
     }
 
-    /// Returns the timestamp of a record. The history began three hours ago, with a record each second. Later records are recent.
+    /// Returns the timestamp of a record. The history began three hours ago, with a record each
+    /// second. Later records are recent.
     pub(super) fn time_of(&self, offset: i64) -> i64 {
         match offset {
             ..HISTORY => self.began_ms - 180 * MINUTE_MS + offset * 1_000,

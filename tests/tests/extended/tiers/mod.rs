@@ -51,7 +51,8 @@ impl Tiered {
         Self { log: Log::at(broker.address()), broker, http }
     }
 
-    /// Starts a second cluster in a store that has backups. It is created without the store, since it would refuse that.
+    /// Starts a second cluster in a store that has backups. It is created without the store, since
+    /// it would refuse that.
     fn beside(folder: &Folder) -> Self {
         let mut tiered =
             Self::start_with(folder, |properties| _ = properties.remove("remote.store.url"));
@@ -80,7 +81,8 @@ impl Tiered {
         samples.get(&format!("sapwood_remote_{name}")).expect(name) as u64
     }
 
-    /// Waits until the broker has had several chances to collect garbage. Each takes at most five listings, with its backup.
+    /// Waits until the broker has had several chances to collect garbage. Each takes at most five
+    /// listings, with its backup.
     fn await_collections(&self) {
         let wanted = self.metric("list_requests_total") + 20;
         let have_passed = || (self.metric("list_requests_total") >= wanted).then_some(());

@@ -91,7 +91,8 @@ async fn read_committed_skips_aborted_transactions_that_span_runs_and_stops_at_o
     log.await_offset(EARLIEST_PENDING_UPLOAD, OPEN);
     let is_remote = || (log.offset(EARLIEST_LOCAL) >= MARKERS_END).then_some(());
     wait::until("the ended transactions to leave the disk", LIMIT, is_remote).expect("in time");
-    // The first remote segment has a record of the aborted transaction, but not its marker. The one with offset 600 has neither.
+    // The first remote segment has a record of the aborted transaction, but not its marker. The one
+    // with offset 600 has neither.
     for (offset, aborted) in [(0, vec![0]), (600, Vec::new())] {
         let (code, fetched) = log.fetch(offset);
         let firsts = fetched.aborted_transactions.iter().flatten().map(|it| it.first_offset);

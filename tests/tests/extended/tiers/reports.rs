@@ -37,7 +37,8 @@ fn await_finding(log: &Log, check: &str, verdict: &str, detail: &str) {
     assert!(found.is_ok(), "{:?}", findings(log, check));
 }
 
-/// Waits until the leader has noticed records that wait for their upload, and returns the page of `topic describe`.
+/// Waits until the leader has noticed records that wait for their upload, and returns the page of
+/// `topic describe`.
 fn await_lag(log: &Log) -> Value {
     let described = || Some(json(log, "topic describe logs")[0].clone());
     let has_lag = |topic: &Value| topic["upload_lag_bytes"].as_i64() > Some(0);

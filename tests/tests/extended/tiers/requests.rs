@@ -100,7 +100,8 @@ async fn a_backup_costs_two_puts_for_any_number_of_partitions_and_an_idle_cluste
         let backups = backup_generation - before;
         assert!(backups < 50 && (backups == 0) == (partitions == 0), "{backups} backups");
 
-        // Each interval lists the backups. A backup writes an incremental segment and itself, lists the incremental segments, and lets an older one expire.
+        // Each interval lists the backups. A backup writes an incremental segment and itself, lists
+        // the incremental segments, and lets an older one expire.
         let now = requests(&tiered);
         let intervals = began.elapsed().as_millis() as u64 / INTERVAL_MS + 2;
         assert_at_most([2 * backups, 0, backups + intervals, backups], now, &mut counted);

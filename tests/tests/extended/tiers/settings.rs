@@ -67,7 +67,8 @@ fn a_cache_that_is_too_small_for_reads_is_refused() {
     assert!(format!("{error:#}").contains("remote.cache.bytes"), "{error:#}");
 }
 
-/// Clients do not see the feature. But once it is enabled, level 0 is a downgrade, and so an upgrade to it is refused.
+/// Clients do not see the feature. But once it is enabled, level 0 is a downgrade, and so an
+/// upgrade to it is refused.
 async fn is_feature_enabled(log: &Log) -> bool {
     let changes = [FeatureChange { name: REMOTE_VERSION.into(), level: 0 }];
     log.client().admin().update_features(&changes, UpgradeType::Upgrade, true).await.is_err()

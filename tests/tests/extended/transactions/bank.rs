@@ -1,4 +1,5 @@
-//! A bank: tellers move coins between accounts while brokers are killed. A transfer changes two partitions in one transaction.
+//! A bank: tellers move coins between accounts while brokers are killed. A transfer changes two
+//! partitions in one transaction.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -44,7 +45,8 @@ impl Bank {
 async fn teller(number: u64, client: TestClient, ledger: TopicName, bank: Arc<Bank>) {
     let mut rng = StdRng::seed_from_u64(number);
     let mut transfers = 0;
-    // A commit is acknowledged before all its markers are written. The markers must exist by the time the next transaction commits.
+    // A commit is acknowledged before all its markers are written. The markers must exist by the
+    // time the next transaction commits.
     let mut promised = None;
     while bank.is_open() {
         let options = ProducerOptions {
@@ -106,8 +108,9 @@ fn text(bytes: Option<&[u8]>) -> String {
     String::from_utf8_lossy(bytes.unwrap_or_default()).into_owned()
 }
 
-/// Reads the ledger while it is being written, and must not see a transfer before its commit was requested. This rules out cycles of
-/// transactions in which each one has read what another one wrote.
+/// Reads the ledger while it is being written, and must not see a transfer before its commit was
+/// requested. This rules out cycles of transactions in which each one has read what another one
+/// wrote.
 async fn watch(client: TestClient, ledger: TopicName, bank: Arc<Bank>) -> usize {
     let reset = Some(OffsetAt::Start);
     let isolation = Isolation::ReadCommitted;

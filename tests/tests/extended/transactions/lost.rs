@@ -1,4 +1,5 @@
-//! Transactions in a cluster that has lost a broker: they end soon, and those that cannot end do not block others.
+//! Transactions in a cluster that has lost a broker: they end soon, and those that cannot end do
+//! not block others.
 
 use std::sync::OnceLock;
 use std::time::Duration;
@@ -15,7 +16,8 @@ const TIMEOUT: Duration = Duration::from_secs(5);
 /// Transactional ids in different partitions of `__transaction_state`.
 const IDS: [&str; 4] = ["a", "b", "c", "d"];
 
-/// A producer whose coordinator is on one broker, and whose topic is led by another. Brokers are counted from 1.
+/// A producer whose coordinator is on one broker, and whose topic is led by another. Brokers are
+/// counted from 1.
 fn producer(
     cluster: &Cluster,
     coordinator: usize,
@@ -42,7 +44,8 @@ fn short_timeouts(_: usize, properties: &mut Properties) {
     properties.set("broker.session.timeout.ms", "3000").set("broker.heartbeat.interval.ms", "500");
 }
 
-/// Previously, the coordinator waited a minute for the old leader's response, and blocked all `read_committed` consumers.
+/// Previously, the coordinator waited a minute for the old leader's response, and blocked all
+/// `read_committed` consumers.
 #[test]
 fn a_transaction_completes_soon_after_a_leader_has_frozen() {
     let cluster = Cluster::start_with(3, short_timeouts).expect("three brokers");
@@ -60,7 +63,8 @@ fn a_transaction_completes_soon_after_a_leader_has_frozen() {
     await_commit(&mut bank);
 }
 
-/// Previously, markers for another broker waited behind a request to add a partition, which itself waited for other markers.
+/// Previously, markers for another broker waited behind a request to add a partition, which itself
+/// waited for other markers.
 #[test]
 fn markers_do_not_wait_for_those_of_other_transactions() {
     let mut cluster = Cluster::start(3).expect("three brokers");
@@ -96,7 +100,8 @@ fn markers_do_not_wait_for_those_of_other_transactions() {
     assert!(began.elapsed() < 3 * TIMEOUT, "they must wait in parallel: {:?}", began.elapsed());
 }
 
-/// Previously, a leader had one connection to a coordinator for the partitions that all tenants added to their transactions.
+/// Previously, a leader had one connection to a coordinator for the partitions that all tenants
+/// added to their transactions.
 #[test]
 fn a_write_does_not_wait_for_the_transaction_of_another_tenant() {
     let logins = OnceLock::new();
@@ -132,7 +137,8 @@ fn a_write_does_not_wait_for_the_transaction_of_another_tenant() {
     let teller = stuck.end(teller, true).expect("the outcome is decided");
 
     std::thread::scope(|scope| {
-        // Broker 1 asks broker 2 to add the partition, first for the anonymous tenant and then for the user.
+        // Broker 1 asks broker 2 to add the partition, first for the anonymous tenant and then for
+        // the user.
         let waiting = scope.spawn(|| stuck.write(teller, 0));
         wait::pause(Duration::from_millis(500));
         let record = raw_producer::record(id, "one", hers, 0);

@@ -1,4 +1,5 @@
-//! Balancing: throttled moves that can be paused and cancelled, cordons, new disks, and `cluster.balance=auto`.
+//! Balancing: throttled moves that can be paused and cancelled, cordons, new disks, and
+//! `cluster.balance=auto`.
 
 use std::time::Duration;
 
@@ -215,7 +216,8 @@ fn a_new_disk_fills_up_automatically() {
     does(&cluster, "bench consume -t full --verify");
 }
 
-/// Writes 3 MB to the topic `busy`. Then runs a command that moves it at 300 kB/s, and writes faster than that until the move has ended.
+/// Writes 3 MB to the topic `busy`. Then runs a command that moves it at 300 kB/s, and writes
+/// faster than that until the move has ended.
 fn outpace_the_throttle(cluster: &Cluster, command: &str) {
     does(cluster, "topic create busy --replica-assignment 1");
     does(cluster, "bench produce -t busy --no-create -s 1000 -n 3000");
@@ -229,7 +231,8 @@ fn outpace_the_throttle(cluster: &Cluster, command: &str) {
     assert!(began.elapsed() >= Duration::from_secs(4), "the backlog is throttled");
 }
 
-/// Regression test: new records counted against the throttle, so the new replica fell further and further behind.
+/// Regression test: new records counted against the throttle, so the new replica fell further and
+/// further behind.
 #[test]
 #[ignore = "slow: writes during a throttled move"]
 fn a_reassignment_ends_although_producers_write_faster_than_the_throttle() {

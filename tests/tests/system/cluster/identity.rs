@@ -1,4 +1,5 @@
-//! Nodes whose disks do not match their cluster: one restored from an old backup, and three that used to be separate clusters.
+//! Nodes whose disks do not match their cluster: one restored from an old backup, and three that
+//! used to be separate clusters.
 
 use sapwood_tests::fixtures::backup::copy;
 use sapwood_tests::fixtures::cluster::{quorum, succeeds_in_time};
@@ -33,7 +34,8 @@ fn the_loss_of_a_separate_metadata_log_dir_can_be_accepted() {
     })
     .expect("a broker");
     for _ in 0..2 {
-        // In the second round, the setting names the previous dir, and does not cover its replacement.
+        // In the second round, the setting names the previous dir, and does not cover its
+        // replacement.
         broker.stop().expect("a clean shutdown");
         accept_loss_of(&metadata_dir(broker.properties()), &mut broker);
     }
@@ -47,7 +49,8 @@ fn the_loss_of_a_separate_metadata_log_dir_can_be_accepted() {
     assert!(refuses(&mut broker).contains("but that log dir is present"));
 }
 
-/// Removes a directory of a stopped broker, and starts the broker with the setting that its error message suggests.
+/// Removes a directory of a stopped broker, and starts the broker with the setting that its error
+/// message suggests.
 pub(super) fn accept_loss_of(dir: &Path, broker: &mut Sapwood) {
     fs::remove_dir_all(dir).expect("remove the disk's data");
     let output = refuses(broker);
@@ -120,7 +123,8 @@ fn naming(brokers: &[Sapwood], with_numbers: bool) -> (&'static str, String) {
     )
 }
 
-/// Previously, the brokers remained three separate clusters, and clients wrote to whichever they reached first.
+/// Previously, the brokers remained three separate clusters, and clients wrote to whichever they
+/// reached first.
 #[test]
 fn brokers_of_separate_clusters_refuse_to_form_one() {
     for with_numbers in [true, false] {
@@ -128,7 +132,8 @@ fn brokers_of_separate_clusters_refuse_to_form_one() {
         let mut brokers = separate_clusters(home.path());
         let (key, all) = naming(&brokers, with_numbers);
         std::thread::scope(|scope| {
-            // A third broker might start after these two have exited. It would then serve alone, as in the next test.
+            // A third broker might start after these two have exited. It would then serve alone, as
+            // in the next test.
             for broker in &mut brokers[..2] {
                 let all = &all;
                 scope.spawn(move || {
@@ -143,7 +148,8 @@ fn brokers_of_separate_clusters_refuse_to_form_one() {
     }
 }
 
-/// The first broker is allowed to serve alone, because the other two could be new nodes that have not joined yet.
+/// The first broker is allowed to serve alone, because the other two could be new nodes that have
+/// not joined yet.
 #[test]
 fn a_single_broker_can_be_joined_only_by_empty_ones() {
     let home = tempfile::tempdir().expect("a directory");

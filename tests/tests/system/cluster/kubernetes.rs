@@ -52,7 +52,8 @@ fn install(release: &Release, node: &Kubernetes) {
 }
 
 fn stop_while_a_replica_is_out_of_sync(_: &Release, node: &Kubernetes) {
-    // Broker 0 cannot replicate, but it still reaches the controllers. It stays ready, so the PodDisruptionBudget allows an eviction.
+    // Broker 0 cannot replicate, but it still reaches the controllers. It stays ready, so the
+    // PodDisruptionBudget allows an eviction.
     node.shell(
         "nft add table ip cut; nft 'add chain ip cut forward { type filter hook forward priority -1; }'
          nft add rule ip cut forward ip saddr $(kubectl get pod sapwood-0 -o jsonpath={.status.podIP}) tcp dport 9091 drop",
@@ -94,7 +95,8 @@ fn evict_two_at_once(_: &Release, node: &Kubernetes) {
 
 fn scale_up_and_down(release: &Release, node: &Kubernetes) {
     let before = pod_ids(node);
-    // The second round finds the volume that the first one has left, and removes two brokers at once.
+    // The second round finds the volume that the first one has left, and removes two brokers at
+    // once.
     for replicas in [4, 5] {
         node.shell(&format!("{UPGRADE} --set replicas={replicas}"));
         for id in 3..replicas {

@@ -25,7 +25,8 @@ fn a_broker_can_be_drained_forgotten_and_added_again() {
     does(&cluster, "bench produce -t kept --no-create --verify -n 3000");
     let stuck = run_cli(&cluster, &["cluster", "forget", "3", "--yes"]);
     assert!(stuck.err.contains("it is running"), "{stuck:?}");
-    // The second command has nothing left to plan, but must still wait for the reassignments that the first one started.
+    // The second command has nothing left to plan, but must still wait for the reassignments that
+    // the first one started.
     does(&cluster, "cluster drain 3 --yes");
     does(&cluster, "cluster drain 3 --yes --wait");
     cluster.brokers[2].stop().expect("a clean shutdown");
@@ -42,7 +43,8 @@ fn a_broker_can_be_drained_forgotten_and_added_again() {
     does(&cluster, "bench consume -t kept --verify");
 }
 
-/// Regression test: the new broker got its share of replicas in alphabetical order, which left it with only the empty ones.
+/// Regression test: the new broker got its share of replicas in alphabetical order, which left it
+/// with only the empty ones.
 #[tokio::test]
 async fn a_fourth_broker_gets_its_share_of_the_bytes() {
     let mut cluster = Cluster::with_controllers(3).expect("three brokers");
@@ -75,7 +77,8 @@ fn replication_is_throttled_to_the_configured_rate() {
     assert_throttled("follower", "*");
 }
 
-/// Regression test: the leader looked for the follower in its list of throttled replicas, whereas Kafka's tools list the leader.
+/// Regression test: the leader looked for the follower in its list of throttled replicas, whereas
+/// Kafka's tools list the leader.
 #[test]
 fn a_listed_leader_throttles_its_followers() {
     assert_throttled("leader", "0:1");

@@ -26,7 +26,8 @@ async fn fill(cluster: &Cluster) -> (TestClient, TopicName) {
     (client, topic)
 }
 
-/// The moved directory holds the only replica. If that replica counted as lost, the partition would have no leader.
+/// The moved directory holds the only replica. If that replica counted as lost, the partition would
+/// have no leader.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_moved_data_directory_keeps_its_replicas() {
     let mut cluster = Cluster::start(3).expect("three brokers");
@@ -193,7 +194,8 @@ fn a_second_broker_with_the_same_node_id_is_refused_until_it_has_its_own() {
     assert_eq!(created.code, Some(0), "{created:?}");
 }
 
-/// The request used to go to an arbitrary broker, which rejected it if it asked for the loggers of another broker.
+/// The request used to go to an arbitrary broker, which rejected it if it asked for the loggers of
+/// another broker.
 #[test]
 fn the_loggers_of_each_broker_can_be_listed() {
     let cluster = Cluster::start(3).expect("three brokers");

@@ -1,4 +1,5 @@
-//! Producers are distinguished by their ids alone, so no two may ever get the same id, whichever broker assigns it.
+//! Producers are distinguished by their ids alone, so no two may ever get the same id, whichever
+//! broker assigns it.
 
 use std::collections::BTreeSet;
 use std::time::Duration;

@@ -1,4 +1,5 @@
-//! Replicas that lose their logs: whatever an operator does with brokers and disks, an empty log never counts as a complete replica.
+//! Replicas that lose their logs: whatever an operator does with brokers and disks, an empty log
+//! never counts as a complete replica.
 
 use std::fs;
 use std::path::Path;
@@ -13,8 +14,8 @@ use sapwood_tests::test_client::{TestClient, partitions_of};
 
 const LIMIT: Duration = Duration::from_secs(60);
 
-/// Previously, 3,780 of 4,000 acknowledged records were lost without any fault: a replica that was removed and added again was considered
-/// in sync because of its old log.
+/// Previously, 3,780 of 4,000 acknowledged records were lost without any fault: a replica that was
+/// removed and added again was considered in sync because of its old log.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_replica_that_is_removed_and_added_again_starts_empty() {
     const PARTITIONS: i32 = 50;
@@ -43,7 +44,8 @@ fn holds_partitions(dir: &Path) -> bool {
     entries.into_iter().any(|entry| entry.file_name().to_string_lossy().starts_with(LOGS))
 }
 
-/// Previously, 351 of 400 records were lost: a broker with a replaced disk became leader, and the good replica was truncated to nothing.
+/// Previously, 351 of 400 records were lost: a broker with a replaced disk became leader, and the
+/// good replica was truncated to nothing.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_empty_replica_on_a_replaced_disk_does_not_become_leader() {
     const PARTITIONS: i32 = 8;
@@ -104,7 +106,8 @@ async fn restart_both(cluster: &mut Cluster, client: &TestClient, topic: &TopicN
     until(client, topic, |leader, isr| leader.is_some() && isr.len() == 2).await;
 }
 
-/// Previously, a missing folder was noticed only if a periodic checkpoint had listed it, which could take a minute after its creation.
+/// Previously, a missing folder was noticed only if a periodic checkpoint had listed it, which
+/// could take a minute after its creation.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_replica_whose_new_folder_was_deleted_does_not_become_leader() {
     let mut cluster = Cluster::with_controllers(3).expect("three brokers");
@@ -119,7 +122,8 @@ async fn a_replica_whose_new_folder_was_deleted_does_not_become_leader() {
     assert_eq!(count(&client, &topic, 1).await, 100);
 }
 
-/// Previously, the reassignment deleted the replica of broker 1 at once, although broker 3 had no records.
+/// Previously, the reassignment deleted the replica of broker 1 at once, although broker 3 had no
+/// records.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_reassignment_to_a_lagging_replica_survives_the_loss_of_one_copy() {
     let mut cluster = Cluster::with_controllers(3).expect("three brokers");
@@ -128,7 +132,8 @@ async fn a_reassignment_to_a_lagging_replica_survives_the_loss_of_one_copy() {
     cluster.brokers[2].kill();
     until(&client, &topic, |_, isr| isr.len() == 2).await;
     write(&client, &topic, 2, 0..100).await;
-    // The end of the second reassignment shows that the controller has heard from broker 2, and has decided on the first one too.
+    // The end of the second reassignment shows that the controller has heard from broker 2, and has
+    // decided on the first one too.
     let moves = Vec::from_iter(partitions_of(&topic, 2).zip([nodes(&[2, 3]), nodes(&[2])]));
     client.admin().reassign(&moves).await.expect("the reassignments are accepted");
     let second = cluster.brokers[0].properties().log_dir().join("logs-1");
@@ -143,7 +148,8 @@ async fn a_reassignment_to_a_lagging_replica_survives_the_loss_of_one_copy() {
     assert_eq!(count(&client, &topic, 2).await, 100);
 }
 
-/// Previously, a broker that had just died counted as full, and kept its replica instead of a healthy broker.
+/// Previously, a broker that had just died counted as full, and kept its replica instead of a
+/// healthy broker.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_lower_replication_factor_removes_the_replica_of_a_broker_that_has_just_died() {
     let mut cluster = Cluster::with_controllers(3).expect("three brokers");
@@ -158,7 +164,8 @@ async fn a_lower_replication_factor_removes_the_replica_of_a_broker_that_has_jus
     until(&client, &topic, |_, isr| isr.len() == 2).await;
 }
 
-/// Previously, an outdated copy of one disk was only detected if the broker had been restarted since the copy was made.
+/// Previously, an outdated copy of one disk was only detected if the broker had been restarted
+/// since the copy was made.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_replica_on_a_snapshot_of_a_running_broker_does_not_become_leader() {
     const PARTITIONS: i32 = 4;
@@ -181,7 +188,8 @@ async fn a_replica_on_a_snapshot_of_a_running_broker_does_not_become_leader() {
     assert_eq!(count(&client, &topic, PARTITIONS).await, 200);
 }
 
-/// This is the first remedy that docs/operating/troubleshooting.md recommends for a partition without a leader.
+/// This is the first remedy that docs/operating/troubleshooting.md recommends for a partition
+/// without a leader.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_eligible_replica_leads_as_soon_as_its_broker_is_started() {
     let mut cluster = Cluster::with_controllers(3).expect("three brokers");
@@ -201,8 +209,8 @@ async fn an_eligible_replica_leads_as_soon_as_its_broker_is_started() {
     assert_eq!(count(&client, &topic, 1).await, 100);
 }
 
-/// Broker 2 has records that broker 3 lacks, but comes back with an empty disk. Previously, an unclean election still chose it, and the
-/// records of broker 3 were destroyed as well.
+/// Broker 2 has records that broker 3 lacks, but comes back with an empty disk. Previously, an
+/// unclean election still chose it, and the records of broker 3 were destroyed as well.
 async fn elect_after_losing_the_last_complete_copy(unregister: bool) {
     let mut cluster = Cluster::with_controllers(3).expect("three brokers");
     let client = TestClient::to(cluster.brokers[0].address());
@@ -245,7 +253,8 @@ async fn an_unregistered_broker_that_lost_its_disk_does_not_become_leader() {
     elect_after_losing_the_last_complete_copy(true).await;
 }
 
-/// Previously, with `min.insync.replicas=1`, the partition had no leader, although the two brokers that were back had all records.
+/// Previously, with `min.insync.replicas=1`, the partition had no leader, although the two brokers
+/// that were back had all records.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn any_replica_can_lead_after_all_brokers_were_killed_at_once() {
     let mut cluster = Cluster::start(3).expect("three brokers");

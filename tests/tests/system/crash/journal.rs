@@ -1,4 +1,5 @@
-//! The write-ahead journal on real file systems: power cuts during appends, checkpoints and replays, and a disk that is too slow.
+//! The write-ahead journal on real file systems: power cuts during appends, checkpoints and
+//! replays, and a disk that is too slow.
 
 use std::collections::BTreeMap;
 use std::process::Command;

@@ -251,7 +251,8 @@ fn read_in_container(machine: &Machine, project: &str, broker: &str) -> String {
     machine.until(&format!("{run} --quiet topic consume logs -o start -e -b {broker}:19092"))
 }
 
-/// Checks that a Compose file publishes ports on the loopback address only, and mounts only files that exist.
+/// Checks that a Compose file publishes ports on the loopback address only, and mounts only files
+/// that exist.
 fn assert_private_and_complete(machine: &Machine, compose: &str) {
     let model: Value =
         serde_json::from_str(&machine.sh(&format!("{compose} config --format json")))

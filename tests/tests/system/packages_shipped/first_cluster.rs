@@ -1,4 +1,5 @@
-//! Runs the commands of docs/operating/first-cluster.md, unchanged, against three machines with systemd.
+//! Runs the commands of docs/operating/first-cluster.md, unchanged, against three machines with
+//! systemd.
 
 use std::fs;
 use std::path::Path;

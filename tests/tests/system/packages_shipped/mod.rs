@@ -1,5 +1,6 @@
-//! The shipped packages with the static binary, run in a clean Debian root file system and in the minimal root file system of the container
-//! image. The modules use the binary under test instead, and need no release build.
+//! The shipped packages with the static binary, run in a clean Debian root file system and in the
+//! minimal root file system of the container image. The modules use the binary under test instead,
+//! and need no release build.
 
 mod containers;
 mod first_cluster;
@@ -30,7 +31,8 @@ fn shipped(version: &'static str) -> Packages {
 #[test]
 #[ignore = "soak tier"]
 fn the_binary_is_static_and_contains_no_paths_of_the_build_machine() {
-    // Check the shipped binary: debug information, which contains such paths, is in a separate file.
+    // Check the shipped binary: debug information, which contains such paths, is in a separate
+    // file.
     let packages = shipped("0.0.1");
     let binary = packages.unpacked().expect("the package unpacks").join("usr/bin/sapwood");
     let mut readelf = Command::new("readelf");
@@ -44,7 +46,8 @@ fn the_binary_is_static_and_contains_no_paths_of_the_build_machine() {
     assert!(!named, "the binary contains the path {top}");
 }
 
-/// The image's root file system is minimal: no shell, no C library, and no host names except those in its own files.
+/// The image's root file system is minimal: no shell, no C library, and no host names except those
+/// in its own files.
 #[test]
 #[ignore = "soak tier"]
 fn the_container_image_accepts_kafkas_environment_variables() {
@@ -112,7 +115,8 @@ fn the_package_can_be_installed_upgraded_removed_and_purged() {
     );
 }
 
-/// Follows docs/operating/security.md. Previously, the service could not read the files that root had created.
+/// Follows docs/operating/security.md. Previously, the service could not read the files that root
+/// had created.
 #[test]
 #[ignore = "soak tier"]
 fn the_service_starts_with_the_files_of_server_secure() {
@@ -138,7 +142,8 @@ fn runs_with_the_packaged_file(root: &CleanRoot) {
     serves(root, &keys.map(|key| (key, listener.as_str())), &format!("-b {address}"));
 }
 
-/// Starts the broker as the service would, with the package's user and configuration file. Creates a topic with the `client` flags.
+/// Starts the broker as the service would, with the package's user and configuration file. Creates
+/// a topic with the `client` flags.
 fn serves(root: &CleanRoot, environment: &[(&str, &str)], client: &str) {
     let mut start = root.command("setpriv");
     start.args(["--reuid=sapwood", "--regid=sapwood", "--clear-groups", "--no-new-privs"]);
@@ -151,8 +156,8 @@ fn serves(root: &CleanRoot, environment: &[(&str, &str)], client: &str) {
     let serving = wait::until("the broker", LIMIT, || sapwood("topic list").ok());
     assert!(serving.is_ok(), "{}", broker.output_tail());
     sapwood("topic create made").expect("the topic is created");
-    // The child process is `unshare`. Its `--kill-child` does not apply to the broker, which has changed its user. So kill the broker
-    // directly, as if the machine had gone down.
+    // The child process is `unshare`. Its `--kill-child` does not apply to the broker, which has
+    // changed its user. So kill the broker directly, as if the machine had gone down.
     let unshare = broker.pid();
     let children = fs::read_to_string(format!("/proc/{unshare}/task/{unshare}/children"));
     let within = children.expect("its children").trim().parse().expect("a single child");
@@ -160,7 +165,8 @@ fn serves(root: &CleanRoot, environment: &[(&str, &str)], client: &str) {
     assert!(!broker.wait(LIMIT).expect("unshare exits with its child").success());
 }
 
-/// A system call that the unit's `SystemCallFilter=` forbids would kill the broker when it first needs it, perhaps much later.
+/// A system call that the unit's `SystemCallFilter=` forbids would kill the broker when it first
+/// needs it, perhaps much later.
 #[test]
 #[ignore = "soak tier"]
 fn the_broker_makes_no_system_call_that_the_unit_forbids() {

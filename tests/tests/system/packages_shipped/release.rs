@@ -1,4 +1,5 @@
-//! `packaging/release`, with the binary under test and a stand-in for the other architecture; and the workflow that runs it.
+//! `packaging/release`, with the binary under test and a stand-in for the other architecture; and
+//! the workflow that runs it.
 
 use sapwood_tests::packages::{foreign_program, release_command};
 use sapwood_tests::peers::debian::Root;
@@ -85,7 +86,8 @@ fn a_release_is_complete_and_reproducible() {
     }
 }
 
-/// Lets skopeo select the image for an architecture, and returns the output of `sha256sum` for its binary.
+/// Lets skopeo select the image for an architecture, and returns the output of `sha256sum` for its
+/// binary.
 fn binary_in_image(out: &Path, architecture: &str) -> String {
     let skopeo = Root::unpacked(
         "skopeo",

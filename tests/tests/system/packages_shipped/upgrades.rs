@@ -73,12 +73,14 @@ fn upgrades(machine: &Machine, command: &str) {
     assert!(refusal.contains("node 2 cannot be stopped safely"), "{refusal}");
     assert!(refusal.contains("logs-0"), "{refusal}");
 
-    // Without a majority, nobody can answer, and the last node must not be mistaken for a single broker.
+    // Without a majority, nobody can answer, and the last node must not be mistaken for a single
+    // broker.
     machine.sh("systemctl stop node-1");
     upgrade(false);
 }
 
-/// Makes the service node 2 of three. Only the service's environment has that id, so the check must not rely on the file alone.
+/// Makes the service node 2 of three. Only the service's environment has that id, so the check must
+/// not rely on the file alone.
 fn form_secured_cluster(machine: &Machine) {
     machine.sh(
         r#"systemctl stop sapwood

@@ -100,7 +100,8 @@ fn a_lower_retention_frees_the_full_disk_of_a_follower() {
     probe.await_writes(TOPIC, 1);
 }
 
-/// Previously, the dry run announced the size of the records, although their segment was too large for a rewrite.
+/// Previously, the dry run announced the size of the records, although their segment was too large
+/// for a rewrite.
 #[test]
 fn a_trim_names_the_offset_that_frees_a_full_disk() {
     let lab = Lab::start(1, |_, _| ()).expect("a lab");

@@ -1,4 +1,5 @@
-//! Real file systems under pressure: records go only if that is needed, and the trash yields to live topics.
+//! Real file systems under pressure: records go only if that is needed, and the trash yields to
+//! live topics.
 
 use std::io::Write;
 use std::time::Duration;
@@ -8,7 +9,8 @@ use sapwood_tests::process::{Cluster, CmdOutput, Sapwood, run_sapwood, wait, wri
 
 const LIMIT: Duration = Duration::from_secs(60);
 
-/// Before, the file of another program on one follower's disk cost all three replicas their records, and purged the trash.
+/// Before, the file of another program on one follower's disk cost all three replicas their
+/// records, and purged the trash.
 #[test]
 fn a_foreign_file_on_one_follower_costs_no_record() {
     let disk = LoopFs::mount(800).expect("a disk");

@@ -1,7 +1,9 @@
-//! The diagnosis: turns a snapshot of the cluster into findings, each with a cause, its effects and a remedy.
+//! The diagnosis: turns a snapshot of the cluster into findings, each with a cause, its effects and
+//! a remedy.
 //!
-//! Causes are checked from the most general to the most specific. Each one claims the troubled partitions that it explains, so that
-//! a dead broker is one finding instead of one for each symptom. Partitions that no cause claims get findings of their own.
+//! Causes are checked from the most general to the most specific. Each one claims the troubled
+//! partitions that it explains, so that a dead broker is one finding instead of one for each
+//! symptom. Partitions that no cause claims get findings of their own.
 
 mod effects;
 #[cfg(test)]
@@ -66,7 +68,8 @@ pub(super) fn diagnose(
     diagnosis.findings
 }
 
-/// Returns the only finding of a node that is cut off, because its view of the other nodes is out of date.
+/// Returns the only finding of a node that is cut off, because its view of the other nodes is out
+/// of date.
 fn cut_off(snapshot: &ClusterSnapshot) -> Option<Finding> {
     if snapshot.controller.is_some() {
         return None;

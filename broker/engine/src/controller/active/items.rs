@@ -3,10 +3,12 @@
 use crate::controller::{Controller, NewTopic, Request};
 use crate::metadata::Anomaly;
 
-/// The number of items after which a proposal takes no further request. Raft and the heartbeats of brokers wait meanwhile.
+/// The number of items after which a proposal takes no further request. Raft and the heartbeats of
+/// brokers wait meanwhile.
 pub(super) const ITEMS_MAX: usize = 10_000;
 
-/// Returns the number of topics, partitions, keys or entries that the controller visits for a client's request.
+/// Returns the number of topics, partitions, keys or entries that the controller visits for a
+/// client's request.
 pub(super) fn count(request: &Request, controller: &Controller) -> usize {
     let all_partitions = controller.image.topics().partition_count();
     // A change of settings may affect these partitions.

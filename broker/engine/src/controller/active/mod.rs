@@ -1,6 +1,8 @@
-//! The active controller: batches requests into proposals for the metadata log, and releases the replies.
+//! The active controller: batches requests into proposals for the metadata log, and releases the
+//! replies.
 //!
-//! This state machine only reacts to events and returns what to do next. Its host (the code that drives it) handles all I/O and timers.
+//! This state machine only reacts to events and returns what to do next. Its host (the code that
+//! drives it) handles all I/O and timers.
 //!
 //! ```text
 //! submit ─► waiting ─► propose: Controller::handle, one after the other ─► Proposal ─► (the host commits it)
@@ -9,12 +11,16 @@
 //!
 //! # Rules
 //!
-//! - **One proposal at a time**, for all waiting requests. More requests queue up while it is being committed.
-//! - **Replies depend on the log.** They are released when the proposal is committed. So are errors, since "already exists" may
-//!   refer to a creation in the same proposal. If there is nothing to write, the host confirms that this node still leads.
-//! - **Heartbeats do not wait for the log.** They extend a session at once, even during a commit: a slow disk must not
-//!   make all brokers look dead. A heartbeat that changes nothing is answered at once too.
-//! - **A proposal has limited work.** The host hears heartbeats between proposals, so it never decides many large requests in a row.
+//! - **One proposal at a time**, for all waiting requests. More requests queue up while it is being
+//!   committed.
+//! - **Replies depend on the log.** They are released when the proposal is committed. So are
+//!   errors, since "already exists" may refer to a creation in the same proposal. If there is
+//!   nothing to write, the host confirms that this node still leads.
+//! - **Heartbeats do not wait for the log.** They extend a session at once, even during a commit: a
+//!   slow disk must not make all brokers look dead. A heartbeat that changes nothing is answered at
+//!   once too.
+//! - **A proposal has limited work.** The host hears heartbeats between proposals, so it never
+//!   decides many large requests in a row.
 //! - **No request waits forever.** Each has a deadline.
 
 mod entries;
@@ -78,8 +84,8 @@ pub struct LogSpace {
 /// A proposal for the host to commit.
 #[derive(Debug)]
 pub struct Proposal {
-    /// The entries, in order. The proposal is committed once its last entry is. If there are no entries, the host only confirms
-    /// that this node still leads.
+    /// The entries, in order. The proposal is committed once its last entry is. If there are no
+    /// entries, the host only confirms that this node still leads.
     pub entries: Vec<Vec<u8>>,
     /// True if all requests in it may use the reserved space.
     may_use_headroom: bool,
@@ -133,9 +139,11 @@ impl<T> ActiveController<T> {
         self.waiting.len()
     }
 
-    /// Decides the waiting requests. Returns `None` if there are none, or if a proposal is being committed.
+    /// Decides the waiting requests. Returns `None` if there are none, or if a proposal is being
+    /// committed.
     ///
-    /// While log space is low, each request gets its own proposal, so that a deletion is not rejected along with a creation.
+    /// While log space is low, each request gets its own proposal, so that a deletion is not
+    /// rejected along with a creation.
     pub fn propose(&mut self, now: Now, space: LogSpace) -> Option<Proposal> {
         self.expire(now.instant);
         if self.proposed.is_some() {
@@ -161,12 +169,14 @@ impl<T> ActiveController<T> {
         Some(Proposal { entries, may_use_headroom })
     }
 
-    /// Notes that [`Self::propose`] has run from `since` until `now`. Clients choose that work, so it must not make a broker look dead.
+    /// Notes that [`Self::propose`] has run from `since` until `now`. Clients choose that work, so
+    /// it must not make a broker look dead.
     pub fn was_busy(&mut self, since: Instant, now: Instant) {
         self.controller.sessions.excuse(since, now);
     }
 
-    /// Releases the replies, now that the proposal is committed or this node is confirmed as the leader.
+    /// Releases the replies, now that the proposal is committed or this node is confirmed as the
+    /// leader.
     ///
     /// # Panics
     ///
@@ -196,7 +206,8 @@ impl<T> ActiveController<T> {
         self.answers.extend(pending.map(|(_, reply_to)| (reply_to, Err(why.clone()))));
     }
 
-    /// Fails the requests whose deadline has passed. Those in the current proposal may still take effect.
+    /// Fails the requests whose deadline has passed. Those in the current proposal may still take
+    /// effect.
     pub fn expire(&mut self, now: Instant) {
         let late = self.waiting.extract_if(.., |_, each| each.deadline <= now);
         let late = late.map(|(_, each)| each.reply_to);
@@ -223,8 +234,8 @@ impl<T> ActiveController<T> {
         deadlines.chain(own).min()
     }
 
-    /// Fails all open requests, because this node has lost leadership or is stopping. Requests in the current
-    /// proposal may still take effect.
+    /// Fails all open requests, because this node has lost leadership or is stopping. Requests in
+    /// the current proposal may still take effect.
     pub fn resign(self, why: &SubmitError) -> Vec<Answered<T>> {
         let pending = self.proposed.into_iter().flat_map(|decided| decided.pending.into_values());
         let open = match why {
@@ -244,8 +255,8 @@ impl Proposal {
         self.entries.iter().map(|entry| entry.len() as u64 + FRAMING_BYTES).sum()
     }
 
-    /// Returns whether the log has room for the proposal. On a full disk, requests that add metadata are rejected
-    /// before any part of them is written.
+    /// Returns whether the log has room for the proposal. On a full disk, requests that add
+    /// metadata are rejected before any part of them is written.
     pub fn fits(&self, space: LogSpace) -> bool {
         let kept = if self.may_use_headroom { FRAMING_BYTES } else { space.headroom / 2 };
         space.free_bytes >= self.bytes() + kept
@@ -300,7 +311,8 @@ impl<T> Decided<T> {
             controller.apply(record);
         }
         self.entries.add(&records, controller.image().features().metadata_version());
-        // There is only one proposal at a time, so immediate and deferred outputs are released together.
+        // There is only one proposal at a time, so immediate and deferred outputs are released
+        // together.
         self.answers.extend(outputs.into_iter().map(|(_, answer)| answer));
     }
 }

@@ -218,7 +218,8 @@ fn a_new_controller_completes_a_half_written_change() {
     harness.create("logs", 4, 2);
     let before = harness.log.len();
     harness.call(UnregisterBroker { id: NodeId(1) }).expect("it is registered");
-    // The entry with the broker's removal was committed, but not those with the changes of its partitions.
+    // The entry with the broker's removal was committed, but not those with the changes of its
+    // partitions.
     let half = Image::default().apply(&harness.log[..=before]);
     assert!(half.check().is_err(), "a partition has an unregistered leader");
     harness.controller = harness.controller.restart_from(half);
@@ -263,7 +264,8 @@ fn a_broker_stops_leading_while_a_majority_of_the_others_cannot_reach_it() {
     assert!(!leads_after(&mut stage, &[(2, 1)]), "the loss of a witness changes nothing");
 }
 
-/// Regression: a broker that could not write kept its leaderships, and producers waited until someone freed space.
+/// Regression: a broker that could not write kept its leaderships, and producers waited until
+/// someone freed space.
 #[test]
 fn a_broker_that_cannot_write_leads_only_partitions_without_other_in_sync_replicas() {
     let mut harness = Harness::with_brokers(&[1, 2, 3]);

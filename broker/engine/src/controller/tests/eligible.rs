@@ -6,7 +6,8 @@ use super::partitions::{hear_from, proposal, propose, reassign};
 use super::*;
 use crate::metadata::ConfigResource;
 
-/// Returns a harness with brokers 1, 2 and 3, and a topic with one partition on all of them and `min.insync.replicas=2`.
+/// Returns a harness with brokers 1, 2 and 3, and a topic with one partition on all of them and
+/// `min.insync.replicas=2`.
 fn wants_two() -> Harness {
     let mut harness = Harness::with_brokers(&[1, 2, 3]);
     let mut topic = harness.new_topic("logs", -1, -1);

@@ -101,7 +101,8 @@ impl Harness {
         reply.pop().expect("one reply for one topic")
     }
 
-    /// Plays the role of the live leaders after brokers have failed: each leader proposes an ISR without the failed brokers.
+    /// Plays the role of the live leaders after brokers have failed: each leader proposes an ISR
+    /// without the failed brokers.
     pub(super) fn leaders_react(&mut self) {
         let image = self.controller.image().clone();
         let serves = |id: &NodeId| image.brokers().check_in_sync(*id, None, false).is_ok();

@@ -14,7 +14,8 @@ fn grow(
     harness.call(CreatePartitions { topics, validate_only: false }).remove(0)
 }
 
-/// Regression: 32 of 40 groups lost their offsets, since a group's partition depends on the number of partitions.
+/// Regression: 32 of 40 groups lost their offsets, since a group's partition depends on the number
+/// of partitions.
 #[test]
 fn coordinator_topics_cannot_get_more_partitions() {
     let mut harness = Harness::with_brokers(&[1]);
@@ -188,7 +189,8 @@ fn fence(harness: &mut Harness, id: i32) {
     harness.leaders_react();
 }
 
-/// Regression: three brokers lost power and two returned. The ISR had shrunk to the third, although the other two had missed no writes.
+/// Regression: three brokers lost power and two returned. The ISR had shrunk to the third, although
+/// the other two had missed no writes.
 #[test]
 fn when_all_replicas_fail_at_once_the_first_to_return_leads() {
     let mut harness = Harness::with_brokers(&[1, 2, 3]);
@@ -208,7 +210,8 @@ fn when_all_replicas_fail_at_once_the_first_to_return_leads() {
     assert_eq!(harness.partition("logs", 0).leader, Some(NodeId(2)));
 }
 
-/// Regression: 3,780 of 4,000 acknowledged records were lost, since a replica that was removed and added again counted as in sync.
+/// Regression: 3,780 of 4,000 acknowledged records were lost, since a replica that was removed and
+/// added again counted as in sync.
 #[test]
 fn a_removed_replica_ends_the_leader_epoch() {
     let mut harness = Harness::with_brokers(&[1, 2, 3]);
@@ -387,7 +390,8 @@ fn a_replica_can_be_moved_without_permission_to_change_the_replication_factor() 
     let refused = reassign_with(&mut harness, Some(&[1, 2]), false).expect_err("a factor of two");
     assert_eq!(refused.code, ErrorCode::InvalidReplicationFactor);
     assert_eq!(reassign_with(&mut harness, Some(&[2]), false), Ok(()));
-    // While broker 2 copies the log, brokers 1 and 2 are both replicas, but broker 1 is about to be removed.
+    // While broker 2 copies the log, brokers 1 and 2 are both replicas, but broker 1 is about to be
+    // removed.
     assert_eq!(reassign_with(&mut harness, Some(&[3]), false), Ok(()));
     assert_eq!(reassign_with(&mut harness, None, false), Ok(()));
     assert_eq!(*harness.partition("logs", 0).replicas, nodes(&[1])[..]);
@@ -454,7 +458,8 @@ fn a_reassignment_in_progress_can_be_cancelled() {
     }
 }
 
-/// Regression, found in simulation: the original replica had just lost its disk when the reassignment was cancelled.
+/// Regression, found in simulation: the original replica had just lost its disk when the
+/// reassignment was cancelled.
 #[test]
 fn a_cancelled_replica_that_is_complete_stays_until_the_others_prove_that_they_are_alive() {
     let mut harness = kept_by_1();
@@ -471,7 +476,8 @@ fn a_cancelled_replica_that_is_complete_stays_until_the_others_prove_that_they_a
     assert!(partition.reassignment.is_none());
 }
 
-/// Regression, found in simulation: a broker had lost its disk, but its session had not expired yet. All other replicas were deleted.
+/// Regression, found in simulation: a broker had lost its disk, but its session had not expired
+/// yet. All other replicas were deleted.
 #[test]
 fn complete_replicas_stay_until_a_remaining_one_proves_that_it_is_alive() {
     let mut harness = led_by_1();
@@ -510,10 +516,12 @@ fn a_surplus_replica_is_removed_unless_it_alone_is_in_sync() {
     assert_eq!((&*partition.replicas, partition.leader), (&nodes(&[2])[..], Some(NodeId(2))));
 }
 
-/// Regression, found in simulation: a reassignment deleted one of two complete replicas, and the other one lost its disk.
+/// Regression, found in simulation: a reassignment deleted one of two complete replicas, and the
+/// other one lost its disk.
 #[test]
 fn a_reassignment_waits_for_a_lagging_replica_only_if_it_would_leave_too_few_copies() {
-    // The replicas, those in sync once the new ones have caught up, the target, and whether the reassignment waits.
+    // The replicas, those in sync once the new ones have caught up, the target, and whether the
+    // reassignment waits.
     let table: [([&[i32]; 3], bool); 10] = [
         ([&[1, 2, 3], &[1, 2], &[1, 3]], true),
         ([&[1, 2, 3], &[1, 2], &[2, 3]], true),

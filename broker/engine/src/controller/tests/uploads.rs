@@ -1,7 +1,8 @@
 //! A random test of two replicas, the controller and a store.
 //!
-//! Elections are unclean, disks are lost, and a deposed leader continues until it reads the metadata. Proposals, listings, writes and the
-//! deletions of the garbage collection are lost, late or repeated.
+//! Elections are unclean, disks are lost, and a deposed leader continues until it reads the
+//! metadata. Proposals, listings, writes and the deletions of the garbage collection are lost, late
+//! or repeated.
 
 use std::cell::Cell;
 use std::collections::BTreeMap;
@@ -288,7 +289,8 @@ impl World {
         }
     }
 
-    /// Checks that the store has all records of the epoch ranges, and that a record which has counted stays until it is deleted.
+    /// Checks that the store has all records of the epoch ranges, and that a record which has
+    /// counted stays until it is deleted.
     fn check_store(&mut self) {
         let seed = self.seed;
         let remote = self.remote().unwrap_or_default();

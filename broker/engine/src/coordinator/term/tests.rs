@@ -161,8 +161,8 @@ fn a_commit_is_answered_once_it_is_on_disk_and_survives_a_change_of_leader() {
     assert_eq!(outcomes(&driver.call(fetch())), [(ErrorCode::None, 5)]);
 }
 
-/// Regression: a client timed out and aborted. Its offsets arrived after the marker, and began a transaction that never ended:
-/// readers of committed offsets waited forever.
+/// Regression: a client timed out and aborted. Its offsets arrived after the marker, and began a
+/// transaction that never ended: readers of committed offsets waited forever.
 #[test]
 fn offsets_are_not_staged_in_a_transaction_that_may_have_ended_since_it_was_verified() {
     let mut driver = Driver::new();
@@ -181,7 +181,8 @@ fn offsets_are_not_staged_in_a_transaction_that_may_have_ended_since_it_was_veri
     assert!(driver.partition.has_open(producer));
 }
 
-/// The last records of the log may exist on only one replica, so an offset loaded from them could still be lost.
+/// The last records of the log may exist on only one replica, so an offset loaded from them could
+/// still be lost.
 #[test]
 fn loaded_offsets_are_returned_only_once_they_are_acknowledged() {
     let mut driver = Driver::new();

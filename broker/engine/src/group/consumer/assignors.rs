@@ -1,11 +1,13 @@
-//! Assignors decide which member reads which partition. Each partition of a subscribed topic goes to exactly one subscriber.
+//! Assignors decide which member reads which partition. Each partition of a subscribed topic goes
+//! to exactly one subscriber.
 //!
 //! | | |
 //! |---|---|
 //! | `uniform` | gives members equal numbers of partitions, and moves as few as possible |
 //! | `range` | gives each member consecutive partitions, co-partitioned across topics with the same subscribers, as stream joins require |
 //!
-//! Where several members qualify, `uniform` prefers one in the rack of a replica (KIP-881), and spreads each topic over the members.
+//! Where several members qualify, `uniform` prefers one in the rack of a replica (KIP-881), and
+//! spreads each topic over the members.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -17,11 +19,12 @@ use protocol::ids::{PartitionIndex, TopicId};
 use super::{PartitionSet, TopicIdPartition};
 use crate::group::ids::{InstanceId, MemberId};
 
-/// The number of members among which one in the rack of a replica is sought. Members choose their racks, so an unlimited search could
-/// visit each member for each partition.
+/// The number of members among which one in the rack of a replica is sought. Members choose their
+/// racks, so an unlimited search could visit each member for each partition.
 const NEAR_SEARCH_MAX: usize = 256;
 
-/// The number of partitions and subscribers that each phase of `uniform` may visit. The next assignment continues from its result.
+/// The number of partitions and subscribers that each phase of `uniform` may visit. The next
+/// assignment continues from its result.
 const VISITS_MAX: usize = 500_000;
 
 /// The number of passes that each phase of `uniform` may make even in the largest group.
@@ -41,7 +44,8 @@ pub(super) struct Subscriber<'a> {
 /// The subscribed topics. For each partition: the racks of its replicas.
 pub(super) type TopicRacks = BTreeMap<TopicId, Vec<BTreeSet<Arc<str>>>>;
 
-/// An assignment strategy. Returns the partitions of each subscriber, in the order of the subscribers.
+/// An assignment strategy. Returns the partitions of each subscriber, in the order of the
+/// subscribers.
 pub(super) type Assignor = fn(&[Subscriber<'_>], &TopicRacks) -> Vec<PartitionSet>;
 
 /// All assignors, under Kafka's names.
@@ -61,7 +65,8 @@ fn uniform(subscribers: &[Subscriber<'_>], topic_racks: &TopicRacks) -> Vec<Part
     let candidates: usize = topics_by_subscribers.iter().map(|(members, _)| members.len()).sum();
     let partitions: usize = topic_racks.values().map(Vec::len).sum();
     let passes = (VISITS_MAX / (candidates + partitions).max(1)).max(PASSES_MIN);
-    // Members with the most partitions donate first, which avoids needless moves. If they have different topics, a pass moves few.
+    // Members with the most partitions donate first, which avoids needless moves. If they have
+    // different topics, a pass moves few.
     for from in [Donors::None, Donors::MostLoaded, Donors::Overloaded] {
         for _ in 0..passes {
             let mut has_moved = false;
@@ -80,7 +85,8 @@ fn uniform(subscribers: &[Subscriber<'_>], topic_racks: &TopicRacks) -> Vec<Part
     balancer.shares
 }
 
-/// Returns the topics, grouped by their set of subscribers. In most groups, all members subscribe to all topics.
+/// Returns the topics, grouped by their set of subscribers. In most groups, all members subscribe
+/// to all topics.
 fn topics_by_subscribers(subscribers: &[Subscriber<'_>]) -> Vec<(Vec<usize>, Vec<TopicId>)> {
     let subscriptions = members_by_subscription(subscribers);
     let mut wanted: BTreeMap<TopicId, Vec<usize>> = BTreeMap::new();
@@ -89,7 +95,8 @@ fn topics_by_subscribers(subscribers: &[Subscriber<'_>]) -> Vec<(Vec<usize>, Vec
             wanted.entry(*topic).or_default().push(members[0]);
         }
     }
-    // The first member stands for all with its subscription, so that a comparison does not visit them.
+    // The first member stands for all with its subscription, so that a comparison does not visit
+    // them.
     let mut by_first_members: BTreeMap<Vec<usize>, Vec<TopicId>> = BTreeMap::new();
     for (topic, first_members) in wanted {
         by_first_members.entry(first_members).or_default().push(topic);
@@ -105,7 +112,8 @@ fn topics_by_subscribers(subscribers: &[Subscriber<'_>]) -> Vec<(Vec<usize>, Vec
 fn members_by_subscription<'a>(
     subscribers: &[Subscriber<'a>],
 ) -> BTreeMap<&'a BTreeSet<TopicId>, Vec<usize>> {
-    // Members with the same subscription share one set. Comparing its address spares a visit to each topic for each member.
+    // Members with the same subscription share one set. Comparing its address spares a visit to
+    // each topic for each member.
     let mut by_address: BTreeMap<*const BTreeSet<TopicId>, Vec<usize>> = BTreeMap::new();
     for (at, subscriber) in subscribers.iter().enumerate() {
         by_address.entry(std::ptr::from_ref(subscriber.topics)).or_default().push(at);
@@ -121,7 +129,8 @@ fn members_by_subscription<'a>(
     by_topics
 }
 
-/// Returns what each member keeps: its previous partitions, if they exist and it still subscribes to them.
+/// Returns what each member keeps: its previous partitions, if they exist and it still subscribes
+/// to them.
 fn kept(subscribers: &[Subscriber<'_>], topic_racks: &TopicRacks) -> Vec<PartitionSet> {
     let mut taken = PartitionSet::new();
     let keeps = |subscriber: &Subscriber<'_>, (topic, index): &TopicIdPartition| {
@@ -139,7 +148,8 @@ fn kept(subscribers: &[Subscriber<'_>], topic_racks: &TopicRacks) -> Vec<Partiti
     shares.collect()
 }
 
-/// The members that may lose a partition. Each has at least two more partitions than some other subscriber.
+/// The members that may lose a partition. Each has at least two more partitions than some other
+/// subscriber.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Donors {
     /// No member: only partitions without an owner are assigned.
@@ -156,13 +166,15 @@ struct Balancer<'a> {
     shares: Vec<PartitionSet>,
     /// The owner of each partition.
     owners: BTreeMap<TopicIdPartition, usize>,
-    /// The subscribers of the topic, sorted by rank, because in a large group the lowest rank is looked up thousands of times.
+    /// The subscribers of the topic, sorted by rank, because in a large group the lowest rank is
+    /// looked up thousands of times.
     candidates: BTreeSet<Rank>,
     /// The number of partitions of the topic that each subscriber has.
     here: Vec<usize>,
 }
 
-/// A subscriber's number of partitions in total, its number of partitions of the topic, and its index.
+/// A subscriber's number of partitions in total, its number of partitions of the topic, and its
+/// index.
 type Rank = (usize, usize, usize);
 
 impl<'a> Balancer<'a> {
@@ -222,8 +234,8 @@ impl<'a> Balancer<'a> {
         has_moved
     }
 
-    /// Returns for each partition of a topic how many partitions its owner would have when it gives this one away. An owner keeps its
-    /// first ones, as in Kafka.
+    /// Returns for each partition of a topic how many partitions its owner would have when it gives
+    /// this one away. An owner keeps its first ones, as in Kafka.
     fn loads_at_donation(&self, topic: TopicId) -> BTreeMap<PartitionIndex, usize> {
         let mut left = BTreeMap::new();
         let loads = self.owners.range(partitions_of(topic)).rev().map(|((_, index), owner)| {
@@ -273,7 +285,8 @@ impl<'a> Balancer<'a> {
         true
     }
 
-    /// Returns a member with the fewest partitions: preferably in the rack of a replica, then with the fewest partitions of the topic.
+    /// Returns a member with the fewest partitions: preferably in the rack of a replica, then with
+    /// the fewest partitions of the topic.
     fn next(&self, least: usize, racks: &BTreeSet<Arc<str>>) -> usize {
         let is_near = |at: usize| self.subscribers[at].rack.is_none_or(|rack| racks.contains(rack));
         let mut least_loaded = self.candidates.range((least, 0, 0)..(least + 1, 0, 0));
@@ -289,7 +302,8 @@ fn partitions_of(topic: TopicId) -> RangeInclusive<TopicIdPartition> {
 fn range(subscribers: &[Subscriber<'_>], topic_racks: &TopicRacks) -> Vec<PartitionSet> {
     let mut shares = vec![PartitionSet::new(); subscribers.len()];
     for (mut candidates, topics) in topics_by_subscribers(subscribers) {
-        // Static members are sorted by instance id, so they get the same partitions after a restart.
+        // Static members are sorted by instance id, so they get the same partitions after a
+        // restart.
         candidates.sort_by_key(|at| {
             (
                 subscribers[*at].instance_id.is_none(),

@@ -1,8 +1,9 @@
-//! Members that use the classic protocol, in a group of the consumer protocol. They allow a group to change its
-//! protocol without downtime, one client at a time, and in either direction.
+//! Members that use the classic protocol, in a group of the consumer protocol. They allow a group
+//! to change its protocol without downtime, one client at a time, and in either direction.
 //!
-//! Such a member sends JoinGroup, SyncGroup and Heartbeat as usual. Its generation is its member epoch, there is no leader, and the
-//! coordinator computes its assignment. It revokes partitions by rejoining, and is told to rejoin whenever its assignment changes.
+//! Such a member sends JoinGroup, SyncGroup and Heartbeat as usual. Its generation is its member
+//! epoch, there is no leader, and the coordinator computes its assignment. It revokes partitions by
+//! rejoining, and is told to rejoin whenever its assignment changes.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -26,7 +27,8 @@ use crate::group::timers::Timer;
 use crate::machine::{Now, Out, Ticket};
 
 impl ConsumerGroup {
-    /// Returns the member with this id. Fails if it is unknown, has been replaced, or does not use the classic protocol.
+    /// Returns the member with this id. Fails if it is unknown, has been replaced, or does not use
+    /// the classic protocol.
     fn classic(
         &self,
         id: &MemberId,
@@ -37,7 +39,8 @@ impl ConsumerGroup {
         member.map(|classic| (classic, self.current(id))).ok_or(ErrorCode::UnknownMemberId)
     }
 
-    /// Fences a member whose instance id belongs to another member now. Otherwise the two would replace each other forever.
+    /// Fences a member whose instance id belongs to another member now. Otherwise the two would
+    /// replace each other forever.
     fn check_name(&self, id: &MemberId, instance: Option<&InstanceId>) -> Result<(), ErrorCode> {
         check_holder(id, instance.and_then(|instance| self.holder(instance)))
     }
@@ -181,7 +184,8 @@ impl Coordinator {
         let rebalance_timeout = group.members[&request.member_id].rebalance_timeout;
         let until = now.instant.after(classic.session_timeout);
         self.timers.set(Timer::Session(request.group.clone(), request.member_id.clone()), until);
-        // Limit the time that the member has to rejoin, because its new partitions are not consumed until it does.
+        // Limit the time that the member has to rejoin, because its new partitions are not consumed
+        // until it does.
         let late = Timer::Revoke(request.group.clone(), request.member_id.clone());
         if must_rejoin {
             self.timers.set_first(late, now.instant.after(rebalance_timeout))

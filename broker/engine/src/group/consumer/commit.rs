@@ -7,9 +7,10 @@ use crate::group::ids::MemberId;
 use crate::group::messages::OffsetCommit;
 
 impl ConsumerGroup {
-    /// Accepts a member's current epoch, or an older epoch if the member has owned every partition in the request since that epoch
-    /// (KIP-1251). A client that is not a member may commit only while the group is empty. Within a transaction, a member may omit its
-    /// identity: it is then fenced only by its producer epoch, as before KIP-447.
+    /// Accepts a member's current epoch, or an older epoch if the member has owned every partition
+    /// in the request since that epoch (KIP-1251). A client that is not a member may commit only
+    /// while the group is empty. Within a transaction, a member may omit its identity: it is then
+    /// fenced only by its producer epoch, as before KIP-447.
     pub(in crate::group) fn validate_commit(
         &self,
         request: &OffsetCommit,
@@ -35,7 +36,8 @@ impl ConsumerGroup {
             |partition| current.assigned.get(&partition).is_some_and(|since| *since <= epoch);
         match epoch == current.epoch || epoch < current.epoch && partitions.all(is_owned) {
             true => Ok(()),
-            // Java's producer treats STALE_MEMBER_EPOCH as fatal. After ILLEGAL_GENERATION, it aborts its transaction and continues.
+            // Java's producer treats STALE_MEMBER_EPOCH as fatal. After ILLEGAL_GENERATION, it
+            // aborts its transaction and continues.
             false if is_classic || is_staged => Err(ErrorCode::IllegalGeneration),
             false => Err(ErrorCode::StaleMemberEpoch),
         }

@@ -1,9 +1,11 @@
 //! Converts groups from one protocol to the other, with all their members and partitions.
 //!
-//! The first heartbeat of the consumer protocol converts a classic group. Once all members use the classic protocol and have reached their
-//! target assignments, they are told to rejoin, and the first JoinGroup converts the group back. Epochs and partitions stay the same.
+//! The first heartbeat of the consumer protocol converts a classic group. Once all members use the
+//! classic protocol and have reached their target assignments, they are told to rejoin, and the
+//! first JoinGroup converts the group back. Epochs and partitions stay the same.
 //!
-//! A classic group whose assignments carry user data, as those of Kafka Streams do, is not converted: the data would be lost (KIP-848).
+//! A classic group whose assignments carry user data, as those of Kafka Streams do, is not
+//! converted: the data would be lost (KIP-848).
 
 use std::sync::Arc;
 
@@ -35,8 +37,8 @@ use crate::machine::{Now, Out};
 use crate::metadata::Image;
 
 impl ConsumerGroup {
-    /// Converts a classic group to records of the consumer protocol ([`Fact`]s). Returns `None` if its members are not consumers.
-    /// Each member keeps its partitions.
+    /// Converts a classic group to records of the consumer protocol ([`Fact`]s). Returns `None` if
+    /// its members are not consumers. Each member keeps its partitions.
     pub(super) fn from_classic(group: &ClassicGroup, image: &Image) -> Option<Vec<Fact>> {
         if !group.is_consumer() {
             return None;
@@ -69,7 +71,8 @@ impl ConsumerGroup {
         Some(facts)
     }
 
-    /// Returns the protocol that the members would select in a classic group. `None` if the group cannot be converted now.
+    /// Returns the protocol that the members would select in a classic group. `None` if the group
+    /// cannot be converted now.
     pub(super) fn common_protocol(&self, config: &GroupConfig) -> Option<Arc<str>> {
         if self.members.is_empty() || !self.is_all_classic() {
             return None;
@@ -93,7 +96,8 @@ impl ConsumerGroup {
         support.elect(ballots, classic.len()).filter(|_| self.size_max() <= config.record_bytes_max)
     }
 
-    /// The maximum size of the group's records when it becomes classic, including the tombstones of the old ones.
+    /// The maximum size of the group's records when it becomes classic, including the tombstones of
+    /// the old ones.
     fn size_max(&self) -> usize {
         let size = |(id, member): (&MemberId, &Subscription)| {
             let member = Fact::Member(id.clone(), Some(member.clone())).size_max();
@@ -102,8 +106,9 @@ impl ConsumerGroup {
         FRAME + self.members.iter().map(size).sum::<usize>()
     }
 
-    /// Returns the classic group that results when `request` joins, or `None` if the group keeps its protocol. The joining member becomes
-    /// the leader: if this coordinator fails, it rejoins at the next coordinator, and is told to compute the assignment.
+    /// Returns the classic group that results when `request` joins, or `None` if the group keeps
+    /// its protocol. The joining member becomes the leader: if this coordinator fails, it rejoins
+    /// at the next coordinator, and is told to compute the assignment.
     fn as_classic(
         &self,
         config: &GroupConfig,
@@ -153,9 +158,11 @@ pub(super) fn encode_assignment(current: &Current, image: &Image) -> Bytes {
     embedded::Assignment { partitions, user_data: None }.encode()
 }
 
-/// Returns whether the assignor of a group sends its members data that the consumer protocol cannot carry.
+/// Returns whether the assignor of a group sends its members data that the consumer protocol cannot
+/// carry.
 fn needs_user_data(group: &ClassicGroup) -> bool {
-    // librdkafka's version of this assignor copies each subscription's user data into the assignment, but never uses it.
+    // librdkafka's version of this assignor copies each subscription's user data into the
+    // assignment, but never uses it.
     if group.protocol.as_deref() == Some("cooperative-sticky") {
         return false;
     }
@@ -185,8 +192,8 @@ fn of_classic(member: &Member, sent: embedded::Subscription) -> Subscription {
 }
 
 impl Coordinator {
-    /// Converts a classic group to the consumer protocol. Returns the tombstone of the classic group's record, and the new records that
-    /// describe the group and its members.
+    /// Converts a classic group to the consumer protocol. Returns the tombstone of the classic
+    /// group's record, and the new records that describe the group and its members.
     pub(super) fn convert_to_consumer(
         &self,
         request: &ConsumerHeartbeat,
@@ -212,7 +219,8 @@ impl Coordinator {
         members.map(|members| (record, members)).ok_or_else(|| no_such_group(id))
     }
 
-    /// Drops the in-memory state of the classic group. Members with parked requests are told to rejoin.
+    /// Drops the in-memory state of the classic group. Members with parked requests are told to
+    /// rejoin.
     pub(super) fn take_over(&mut self, now: Now, id: &GroupId, out: &mut Out<Self>) {
         let Some(group) = self.live.get(id) else { return };
         for member in group.members.iter() {
@@ -231,7 +239,8 @@ impl Coordinator {
         self.forget_live(id);
     }
 
-    /// Handles a JoinGroup: converts the group if all its members use the classic protocol. Returns whether the group is now classic.
+    /// Handles a JoinGroup: converts the group if all its members use the classic protocol. Returns
+    /// whether the group is now classic.
     pub(in crate::group) fn convert_to_classic(
         &mut self,
         now: Now,
@@ -270,7 +279,8 @@ impl Coordinator {
         self.live.insert(id.clone(), live);
         out.record(Record::Group { group: id.clone(), value: Some(metadata) });
         if has_members {
-            // Rebalance, because no client knows that it is the leader yet, so none would notice new partitions.
+            // Rebalance, because no client knows that it is the leader yet, so none would notice
+            // new partitions.
             self.with_group(now, id, out, |group, context| {
                 group.prepare_rebalance(context, "all members use the classic protocol again");
             });

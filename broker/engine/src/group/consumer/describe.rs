@@ -8,7 +8,8 @@ use crate::group::machine::Coordinator;
 use crate::group::messages::{DescribedConsumer, DescribedConsumerGroup};
 
 impl Coordinator {
-    /// Describes the group. The error is set if the group does not exist or does not use the consumer protocol.
+    /// Describes the group. The error is set if the group does not exist or does not use the
+    /// consumer protocol.
     pub(in crate::group) fn describe_consumers(&self, id: GroupId) -> DescribedConsumerGroup {
         let Some(group) = self.stored.consumer_group(&id) else {
             let error =

@@ -1,5 +1,5 @@
-//! A draft: a group as it will be after the input that is being handled. Each step sees the changes of the earlier steps. The changes
-//! become permanent when they are written as records.
+//! A draft: a group as it will be after the input that is being handled. Each step sees the changes
+//! of the earlier steps. The changes become permanent when they are written as records.
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
@@ -80,7 +80,8 @@ impl<'a> Draft<'a> {
         self.facts.iter().all(|fact| fact.size_max() + FRAME <= record_bytes_max)
     }
 
-    /// Returns the facts as records. The group epoch comes first, so the assignment is recomputed even if only some records reach the disk.
+    /// Returns the facts as records. The group epoch comes first, so the assignment is recomputed
+    /// even if only some records reach the disk.
     pub(super) fn into_records(mut self, group: &GroupId) -> impl Iterator<Item = Record> {
         self.facts.sort_by_key(|fact| !matches!(fact, Fact::Epoch(_)));
         self.facts
@@ -103,7 +104,8 @@ impl<'a> Draft<'a> {
         }
     }
 
-    /// Bumps the group epoch if the group or its subscribed topics have changed. Returns whether it did.
+    /// Bumps the group epoch if the group or its subscribed topics have changed. Returns whether it
+    /// did.
     pub(super) fn bump_epoch(&mut self, has_changed: bool, image: Option<&Image>) -> bool {
         let GroupEpoch { epoch, topics: before } = self.epoch;
         let topics = image.map_or(0, |image| self.subscriptions.fingerprint(image));
@@ -114,7 +116,8 @@ impl<'a> Draft<'a> {
         bumps
     }
 
-    /// Computes the targets for the current group epoch, if they are missing. Returns whether it did.
+    /// Computes the targets for the current group epoch, if they are missing. Returns whether it
+    /// did.
     pub(super) fn assign(&mut self, image: &Image, default: &str) -> bool {
         let epoch = self.epoch.epoch;
         if epoch == self.assignment_epoch {
@@ -152,7 +155,8 @@ impl<'a> Draft<'a> {
     }
 }
 
-/// The bytes that a record needs in addition to its [`Fact`], for the group id and the enclosing batch.
+/// The bytes that a record needs in addition to its [`Fact`], for the group id and the enclosing
+/// batch.
 pub(super) const FRAME: usize = 512;
 
 fn targets(group: &ConsumerGroup, image: &Image, default: &str) -> Vec<(MemberId, PartitionSet)> {
@@ -182,7 +186,8 @@ fn targets(group: &ConsumerGroup, image: &Image, default: &str) -> Vec<(MemberId
     group.members.keys().cloned().zip(shares).collect()
 }
 
-/// Returns the assignor that most members prefer. The default is used if there is a tie, or no preference.
+/// Returns the assignor that most members prefer. The default is used if there is a tie, or no
+/// preference.
 pub(super) fn assignor(group: &ConsumerGroup, default: &str) -> (&'static str, Assignor) {
     let votes = |name: &str| {
         let voters = group.members.values().filter_map(|member| member.assignor.as_deref());

@@ -34,7 +34,8 @@ pub struct ConsumerGroup {
 }
 
 impl ConsumerGroup {
-    /// Applies one fact, and keeps the indexes up to date. Returns whether anything is left of the group.
+    /// Applies one fact, and keeps the indexes up to date. Returns whether anything is left of the
+    /// group.
     pub(in crate::group) fn apply(&mut self, fact: &Fact) -> bool {
         match fact {
             Fact::Epoch(value) => self.epoch = value.unwrap_or_default(),
@@ -104,7 +105,8 @@ impl ConsumerGroup {
         self.instances.get(instance.clone()).next()
     }
 
-    /// Returns the members that own a partition, or have not revoked it yet. In a valid group, there is at most one.
+    /// Returns the members that own a partition, or have not revoked it yet. In a valid group,
+    /// there is at most one.
     pub(super) fn owners(&self, partition: TopicIdPartition) -> impl Iterator<Item = &MemberId> {
         self.owners.get(partition)
     }

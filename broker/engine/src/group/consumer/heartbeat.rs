@@ -1,4 +1,5 @@
-//! The heartbeat: a member reports its subscription and its partitions, and receives its assignment.
+//! The heartbeat: a member reports its subscription and its partitions, and receives its
+//! assignment.
 
 use std::sync::Arc;
 
@@ -21,7 +22,8 @@ use crate::group::timers::Timer;
 use crate::machine::fields::TEXT_BYTES_MAX;
 use crate::machine::{Now, Out, Ticket};
 
-/// The limit on [`Subscriptions::assignment_steps`]. The other groups of the coordinator wait during an assignment.
+/// The limit on [`Subscriptions::assignment_steps`]. The other groups of the coordinator wait
+/// during an assignment.
 const ASSIGNMENT_STEPS_MAX: usize = 1_000_000;
 
 impl Coordinator {
@@ -136,7 +138,8 @@ impl Coordinator {
         check_items(known, names.len(), group.subscriptions.name_count())
     }
 
-    /// Restarts the member's session, and stores its metadata image. Returns whether the response must contain the assignment.
+    /// Restarts the member's session, and stores its metadata image. Returns whether the response
+    /// must contain the assignment.
     fn record_heartbeat(
         &mut self,
         now: Now,
@@ -183,8 +186,8 @@ pub(super) fn no_such_group(id: &GroupId) -> ApiError {
     ApiError::new(ErrorCode::GroupIdNotFound, message)
 }
 
-/// Returns the error that makes a client rejoin. GROUP_ID_NOT_FOUND is not used, because clients treat it as fatal even if the group has
-/// merely expired or been converted.
+/// Returns the error that makes a client rejoin. GROUP_ID_NOT_FOUND is not used, because clients
+/// treat it as fatal even if the group has merely expired or been converted.
 pub(super) fn no_such_member(id: &MemberId) -> ApiError {
     let message = format!("Unknown member {id}: it must rejoin.");
     ApiError::new(ErrorCode::UnknownMemberId, message)
@@ -223,8 +226,8 @@ fn validate(request: &ConsumerHeartbeat) -> Result<(), ApiError> {
     }
 }
 
-/// Checks that the member may join or stay. On success, the draft contains the member, unless it is a new one. Returns the static
-/// member that it replaces.
+/// Checks that the member may join or stay. On success, the draft contains the member, unless it is
+/// a new one. Returns the static member that it replaces.
 fn admit(
     draft: &mut Draft<'_>,
     request: &ConsumerHeartbeat,
@@ -236,7 +239,8 @@ fn admit(
         None => draft.members.contains_key(id).then(|| id.clone()),
         Some(instance) => draft.holder(instance).cloned(),
     };
-    // If the old or the new static member uses the classic protocol, the old one need not have sent a leave request.
+    // If the old or the new static member uses the classic protocol, the old one need not have sent
+    // a leave request.
     let changes =
         |holder: &MemberId| request.classic.is_some() || draft.members[holder].classic.is_some();
     match holder {
@@ -269,7 +273,8 @@ fn admit(
     }
 }
 
-/// Replaces a static member that has returned under a new id. The new one inherits its subscription and its target.
+/// Replaces a static member that has returned under a new id. The new one inherits its subscription
+/// and its target.
 fn replace(draft: &mut Draft<'_>, old: &MemberId, new: &MemberId) {
     let member = draft.members.get(old).cloned();
     let target = draft.targets.get(old).cloned();
@@ -326,7 +331,8 @@ fn subscribe(draft: &mut Draft<'_>, request: &ConsumerHeartbeat) -> bool {
     has_changed || new_match.is_some()
 }
 
-/// Refuses a change of subscriptions that makes the assignment too costly. The client retries, and succeeds once others have left.
+/// Refuses a change of subscriptions that makes the assignment too costly. The client retries, and
+/// succeeds once others have left.
 pub(super) fn check_assignment_steps(
     before: &Subscriptions,
     after: &Subscriptions,
@@ -341,8 +347,8 @@ pub(super) fn check_assignment_steps(
     refuse(ErrorCode::CoordinatorLoadInProgress, message)
 }
 
-/// Returns the member's pattern if topics or ACLs have changed since it was last evaluated. The caller then evaluates it again,
-/// using the member's permissions.
+/// Returns the member's pattern if topics or ACLs have changed since it was last evaluated. The
+/// caller then evaluates it again, using the member's permissions.
 fn stale_pattern(
     draft: &Draft<'_>,
     request: &ConsumerHeartbeat,
@@ -362,14 +368,16 @@ fn stale_pattern(
 }
 
 impl ConsumerHeartbeat {
-    /// Returns whether this is a full request, which clients send after an error. A full request gets a full response.
+    /// Returns whether this is a full request, which clients send after an error. A full request
+    /// gets a full response.
     fn is_full(&self) -> bool {
         let has_all_fields =
             self.rebalance_timeout.is_some() && self.topics.is_some() && self.owned.is_some();
         self.epoch == JOIN_EPOCH || has_all_fields
     }
 
-    /// Returns whether the member cannot wait for the next batch of changes. Its old target may have topics that it no longer wants.
+    /// Returns whether the member cannot wait for the next batch of changes. Its old target may
+    /// have topics that it no longer wants.
     fn is_urgent(&self, known: Option<&Subscription>) -> bool {
         let drops_topics = |known: &Subscription| {
             let changes_pattern = self.pattern.as_ref().is_some_and(|sent| *sent != known.pattern);
@@ -379,7 +387,8 @@ impl ConsumerHeartbeat {
         known.is_some_and(drops_topics)
     }
 
-    /// Returns whether the request leaves a subscription as it is, without a look at its topics. Most heartbeats do.
+    /// Returns whether the request leaves a subscription as it is, without a look at its topics.
+    /// Most heartbeats do.
     fn keeps(&self, known: &Subscription) -> bool {
         self.topics.is_none()
             && self.pattern.is_none()

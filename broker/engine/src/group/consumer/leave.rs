@@ -13,7 +13,8 @@ use crate::group::timers::Timer;
 use crate::machine::{Now, Out};
 
 impl Coordinator {
-    /// Gives every member a full session timeout after a replay, and a full rebalance timeout if it has to revoke partitions.
+    /// Gives every member a full session timeout after a replay, and a full rebalance timeout if it
+    /// has to revoke partitions.
     pub(in crate::group) fn expect_consumers(&mut self, now: Now) {
         let groups =
             self.stored.groups().filter_map(|(id, group)| Some((id, group.consumer.as_deref()?)));
@@ -75,7 +76,8 @@ impl Coordinator {
         })
     }
 
-    /// Removes a member whose session has expired, or that has not revoked its partitions in time. Returns whether the member existed.
+    /// Removes a member whose session has expired, or that has not revoked its partitions in time.
+    /// Returns whether the member existed.
     pub(in crate::group) fn expire_consumer(
         &mut self,
         id: &GroupId,

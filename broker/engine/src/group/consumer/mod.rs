@@ -1,9 +1,11 @@
-//! The consumer protocol (KIP-848): the coordinator assigns partitions to the members, and they keep consuming during a rebalance.
+//! The consumer protocol (KIP-848): the coordinator assigns partitions to the members, and they
+//! keep consuming during a rebalance.
 //!
-//! A member sends a single kind of request, the heartbeat. It contains the member's subscription and partitions; the response contains its
-//! assignment. The coordinator computes a *target* assignment for each member, and moves each member to its target
-//! independently: first, members revoke the partitions that they should not own; then these partitions go to their new
-//! owners. All other partitions are read without interruption.
+//! A member sends a single kind of request, the heartbeat. It contains the member's subscription
+//! and partitions; the response contains its assignment. The coordinator computes a *target*
+//! assignment for each member, and moves each member to its target independently: first, members
+//! revoke the partitions that they should not own; then these partitions go to their new owners.
+//! All other partitions are read without interruption.
 //!
 //! # The epochs
 //!
@@ -13,7 +15,8 @@
 //! | assignment epoch | targets are computed for the group epoch |
 //! | member epoch | the member has revoked everything outside its target; its epoch is then set to the assignment epoch |
 //!
-//! A member that sends an epoch other than its own is fenced: it revokes all partitions, and rejoins with epoch 0.
+//! A member that sends an epoch other than its own is fenced: it revokes all partitions, and
+//! rejoins with epoch 0.
 //!
 //! # The states of a member
 //!
@@ -25,9 +28,11 @@
 //!
 //! # Hard and soft state
 //!
-//! All state is hard (durable), except the timers and each group's `SoftState`. Hard state is stored in Kafka's own record formats, one
-//! [`Fact`](super::records::Fact) per record. One heartbeat may produce several facts, and each one builds on those before it (`draft`).
-//! The group epoch is written first: if only some of the facts survive a crash, the next heartbeat does the rest.
+//! All state is hard (durable), except the timers and each group's `SoftState`. Hard state is
+//! stored in Kafka's own record formats, one [`Fact`](super::records::Fact) per record. One
+//! heartbeat may produce several facts, and each one builds on those before it (`draft`). The group
+//! epoch is written first: if only some of the facts survive a crash, the next heartbeat does the
+//! rest.
 //!
 //! Only an assignment visits all members, and a large group batches its assignments (`pace`).
 

@@ -1,4 +1,5 @@
-//! The search for the topics that match a pattern. The host runs it, because it has the regular expressions and the member's permissions.
+//! The search for the topics that match a pattern. The host runs it, because it has the regular
+//! expressions and the member's permissions.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -23,7 +24,8 @@ impl PatternSearch {
         Self { pattern, last: None }
     }
 
-    /// Returns the topics that pass `is_match`. It tests only those that are new since the last search, unless the ACLs have changed.
+    /// Returns the topics that pass `is_match`. It tests only those that are new since the last
+    /// search, unless the ACLs have changed.
     pub fn run(&self, image: &Image, mut is_match: impl FnMut(&TopicName) -> bool) -> PatternMatch {
         let last = self.last.as_ref().filter(|(last, _)| last.acls() == image.acls());
         let (mut found, names) = match last {

@@ -12,8 +12,8 @@ pub(super) struct Goal<'a> {
     pub(super) target: &'a PartitionSet,
 }
 
-/// Returns a member's next state, or `None` if it does not change. `owned` contains the partitions that the member reports, and
-/// `is_taken` returns whether another member owns a partition.
+/// Returns a member's next state, or `None` if it does not change. `owned` contains the partitions
+/// that the member reports, and `is_taken` returns whether another member owns a partition.
 pub(super) fn next(
     current: &Current,
     goal: Goal<'_>,

@@ -14,7 +14,8 @@ pub(in crate::group) struct SoftState {
     pub(super) pace: AssignmentInterval,
     /// The metadata that each pattern was last matched against.
     pub(super) patterns: BTreeMap<Arc<str>, Arc<Image>>,
-    /// The members that have not confirmed a change of their assignment. The response may have been lost, so the coordinator repeats the
-    /// assignment until they confirm it. Clients report their partitions only once after each change.
+    /// The members that have not confirmed a change of their assignment. The response may have been
+    /// lost, so the coordinator repeats the assignment until they confirm it. Clients report their
+    /// partitions only once after each change.
     pub(super) unconfirmed: BTreeSet<MemberId>,
 }

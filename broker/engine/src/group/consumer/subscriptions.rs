@@ -40,7 +40,8 @@ impl Subscriptions {
         }
     }
 
-    /// Returns a copy of a member that shares its topic names with the members that have the same subscription.
+    /// Returns a copy of a member that shares its topic names with the members that have the same
+    /// subscription.
     pub(super) fn shared(&self, member: &Subscription) -> Subscription {
         let known = self.counts.get_key_value(&member.key());
         let topics = known.map_or(&member.topics, |((topics, _), _)| topics);
@@ -79,10 +80,12 @@ impl Subscriptions {
         names.chain(matched).flat_map(|topics| topics.iter())
     }
 
-    /// Returns an upper bound on the steps that an assignor takes for the subscriptions, apart from those for each partition.
+    /// Returns an upper bound on the steps that an assignor takes for the subscriptions, apart from
+    /// those for each partition.
     ///
-    /// It visits the topics of each distinct subscription. It then visits each member once for each class of its topics, where a class
-    /// has the same subscribers. The other subscriptions split a member's topics into at most two to the power of their number.
+    /// It visits the topics of each distinct subscription. It then visits each member once for each
+    /// class of its topics, where a class has the same subscribers. The other subscriptions split a
+    /// member's topics into at most two to the power of their number.
     pub(super) fn assignment_steps(&self) -> usize {
         let classes_max = 1_usize << self.counts.len().saturating_sub(1).min(30);
         let steps = self.counts.iter().map(|(key, members)| {
@@ -110,8 +113,8 @@ impl Subscriptions {
         std::iter::once(names).chain(matched).map(|list| &**list)
     }
 
-    /// Returns a hash of the subscribed topics and their numbers of partitions. If another release computes it
-    /// differently, the targets are computed once more, with the same result.
+    /// Returns a hash of the subscribed topics and their numbers of partitions. If another release
+    /// computes it differently, the targets are computed once more, with the same result.
     pub(super) fn fingerprint(&self, image: &Image) -> i64 {
         let wanted = self.distinct().flat_map(|key| self.topics_of(key, image));
         let topics: BTreeSet<(TopicId, usize)> =
@@ -122,7 +125,8 @@ impl Subscriptions {
     }
 }
 
-/// Returns the topics that have these names, sorted by name. It visits the names or the topics, whichever are fewer.
+/// Returns the topics that have these names, sorted by name. It visits the names or the topics,
+/// whichever are fewer.
 fn existing<'a>(names: &BTreeSet<TopicName>, image: &'a Image) -> Vec<&'a Arc<Topic>> {
     if names.len() <= image.topics().len() {
         return names.iter().filter_map(|name| image.topic(name)).collect();
@@ -137,7 +141,8 @@ mod tests {
     use super::super::heartbeat::check_assignment_steps;
     use super::*;
 
-    /// Returns the subscriptions of 1,000 members with one pattern for 50,000 topics. Each also names one of `names` other topics.
+    /// Returns the subscriptions of 1,000 members with one pattern for 50,000 topics. Each also
+    /// names one of `names` other topics.
     fn group(names: usize) -> Subscriptions {
         let name = |number: usize| TopicName::new(&format!("t{number}")).expect("a name");
         let pattern: Arc<str> = "t.*".into();

@@ -18,32 +18,39 @@ pub struct JoinGroup {
     pub member_id: MemberId,
     /// The instance id of a static member (KIP-345, since version 5).
     pub instance_id: Option<InstanceId>,
-    /// The client id, from the request header. It becomes the prefix of a dynamic member's id, which makes that id easy to recognize.
+    /// The client id, from the request header. It becomes the prefix of a dynamic member's id,
+    /// which makes that id easy to recognize.
     pub client_id: Arc<str>,
     /// The address of the client, as Kafka prints it: `/127.0.0.1`.
     pub client_host: Arc<str>,
-    /// The unique part of a new member id: a fresh UUID. The caller generates it because the coordinator is deterministic.
+    /// The unique part of a new member id: a fresh UUID. The caller generates it because the
+    /// coordinator is deterministic.
     pub unique: Arc<str>,
     /// The session timeout.
     pub session_timeout: Duration,
-    /// The rebalance timeout: the other members wait this long for this member to rejoin. Version 0 uses the session timeout.
+    /// The rebalance timeout: the other members wait this long for this member to rejoin. Version 0
+    /// uses the session timeout.
     pub rebalance_timeout: Duration,
     /// `consumer`, `connect`…: the same for all members of a group.
     pub protocol_type: Arc<str>,
-    /// The assignors that the member supports, best first, each with the member's subscription for it.
+    /// The assignors that the member supports, best first, each with the member's subscription for
+    /// it.
     pub protocols: Vec<Protocol>,
     /// The reason, as the client gives it (KIP-800, since version 8).
     pub reason: Option<Arc<str>>,
-    /// True since version 4 (KIP-394): a dynamic member without an id is given one, and has to rejoin with it.
+    /// True since version 4 (KIP-394): a dynamic member without an id is given one, and has to
+    /// rejoin with it.
     pub requires_known_member_id: bool,
-    /// True since version 9 (KIP-814): a static leader that comes back can be told to keep the assignment.
+    /// True since version 9 (KIP-814): a static leader that comes back can be told to keep the
+    /// assignment.
     pub supports_skipping_assignment: bool,
     /// The cluster metadata, for a group that uses the consumer protocol.
     pub image: Arc<Image>,
 }
 
 impl JoinGroup {
-    /// The length of the longest string that would be recorded, including a member id that is yet to be generated.
+    /// The length of the longest string that would be recorded, including a member id that is yet
+    /// to be generated.
     pub(in crate::group) fn text_bytes_max(&self) -> usize {
         let instance = self.instance_id.as_ref().map_or(0, |name| name.len());
         let new_id = instance.max(self.client_id.len()) + 1 + self.unique.len();
@@ -64,14 +71,16 @@ impl JoinGroup {
 pub struct Protocol {
     /// `range`, `cooperative-sticky`…
     pub name: Arc<str>,
-    /// The member's subscription under this protocol, for the leader. The coordinator reads it to learn the subscribed topics.
+    /// The member's subscription under this protocol, for the leader. The coordinator reads it to
+    /// learn the subscribed topics.
     pub metadata: Bytes,
 }
 
 /// The response to a JoinGroup.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct JoinGroupReply {
-    /// NONE: continue with SyncGroup. MEMBER_ID_REQUIRED: rejoin with [`Self::member_id`]. Otherwise the join is refused.
+    /// NONE: continue with SyncGroup. MEMBER_ID_REQUIRED: rejoin with [`Self::member_id`].
+    /// Otherwise the join is refused.
     pub error: ErrorCode,
     /// The id to use from now on; empty if the client has to start over without one.
     pub member_id: MemberId,
@@ -129,7 +138,8 @@ pub struct SyncGroup {
     pub instance_id: Option<InstanceId>,
     /// Since version 5: the protocol type. If it is given, it must be the group's.
     pub protocol_type: Option<Arc<str>>,
-    /// Since version 5: the protocol. If it is given, it must be the one from the response to the join.
+    /// Since version 5: the protocol. If it is given, it must be the one from the response to the
+    /// join.
     pub protocol: Option<Arc<str>>,
     /// From the leader: the assignment of each member.
     pub assignments: Vec<(MemberId, Bytes)>,
@@ -170,7 +180,8 @@ pub struct Heartbeat {
     pub instance_id: Option<InstanceId>,
 }
 
-/// LeaveGroup, versions 0 to 5. Before version 3 it names one member, and the response is for that member.
+/// LeaveGroup, versions 0 to 5. Before version 3 it names one member, and the response is for that
+/// member.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LeaveGroup {
     /// The group.

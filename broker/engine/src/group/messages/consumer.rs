@@ -61,9 +61,11 @@ pub struct ConsumerHeartbeatReply {
     pub epoch: i32,
     /// The partitions to read; `None` if they have not changed since the last response.
     pub assigned: Option<PartitionSet>,
-    /// The member's pattern, if topics or ACLs have changed since its last match. The caller repeats the request with the new matches.
+    /// The member's pattern, if topics or ACLs have changed since its last match. The caller
+    /// repeats the request with the new matches.
     pub stale_pattern: Option<PatternSearch>,
-    /// The time after which the member's next heartbeat finds new targets, if its change waits for them.
+    /// The time after which the member's next heartbeat finds new targets, if its change waits for
+    /// them.
     pub retry_in: Option<Duration>,
 }
 

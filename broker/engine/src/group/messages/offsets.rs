@@ -23,7 +23,8 @@ pub struct OffsetCommit {
     pub instance_id: Option<InstanceId>,
     /// Versions 2 to 4: how long to keep these offsets, instead of the broker's retention.
     pub retention: Option<Duration>,
-    /// True since version 9: the client understands GROUP_ID_NOT_FOUND. Older clients get ILLEGAL_GENERATION.
+    /// True since version 9: the client understands GROUP_ID_NOT_FOUND. Older clients get
+    /// ILLEGAL_GENERATION.
     pub knows_group_id_not_found: bool,
     /// The offsets, by topic.
     pub topics: Vec<CommitTopic>,
@@ -101,8 +102,9 @@ pub struct CommittedTopic {
 pub struct StageOffsets {
     /// The producer of the transaction.
     pub producer: Producer,
-    /// The partition's [`MarkerCursor`] at the time when the transaction was verified as open. It is used to detect that the transaction
-    /// may have ended since. `None` if the producer epoch alone is enough to fence late commits.
+    /// The partition's [`MarkerCursor`] at the time when the transaction was verified as open. It
+    /// is used to detect that the transaction may have ended since. `None` if the producer epoch
+    /// alone is enough to fence late commits.
     pub verified_at: Option<MarkerCursor>,
     /// The offsets, and their group.
     pub commit: OffsetCommit,
@@ -115,8 +117,8 @@ pub struct EndStaged {
     pub producer: Producer,
     /// The marker, with the outcome.
     pub marker: EndTransactionMarker,
-    /// True if ending the transaction bumps the producer epoch. Its offsets were then staged under the previous epoch, and any offsets with
-    /// the marker's epoch belong to a later transaction.
+    /// True if ending the transaction bumps the producer epoch. Its offsets were then staged under
+    /// the previous epoch, and any offsets with the marker's epoch belong to a later transaction.
     pub bumps_epoch: bool,
 }
 
@@ -125,7 +127,8 @@ pub struct EndStaged {
 pub struct OffsetFetch {
     /// The group.
     pub group: GroupId,
-    /// The member id and the member epoch, if the client uses the consumer protocol (since version 9).
+    /// The member id and the member epoch, if the client uses the consumer protocol (since version
+    /// 9).
     pub member: Option<(MemberId, i32)>,
     /// The requested partitions; `None` for all that have a committed offset.
     pub topics: Option<Vec<FetchTopic>>,
@@ -138,7 +141,8 @@ pub struct OffsetFetch {
 pub struct FetchTopic {
     /// The topic.
     pub name: TopicName,
-    /// The topic id if it is known, else [`TopicId::ZERO`]. Offsets of another topic with the same name are not returned.
+    /// The topic id if it is known, else [`TopicId::ZERO`]. Offsets of another topic with the same
+    /// name are not returned.
     pub id: TopicId,
     /// The partitions.
     pub partitions: Vec<PartitionIndex>,

@@ -1,5 +1,5 @@
-//! The records of a group of the consumer protocol (KIP-848). Each piece of the group's state (a [`Fact`]) has its own record, so a change
-//! to one member does not rewrite the whole group.
+//! The records of a group of the consumer protocol (KIP-848). Each piece of the group's state (a
+//! [`Fact`]) has its own record, so a change to one member does not rewrite the whole group.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -50,7 +50,8 @@ pub struct GroupEpoch {
 pub struct Subscription {
     /// The instance id of a static member.
     pub instance_id: Option<InstanceId>,
-    /// The rack of the client. The assignor prefers to give the member partitions with a replica in that rack.
+    /// The rack of the client. The assignor prefers to give the member partitions with a replica in
+    /// that rack.
     pub rack: Option<Arc<str>>,
     /// The client id.
     pub client_id: Arc<str>,
@@ -98,7 +99,8 @@ pub struct Current {
     pub previous: i32,
     /// The state of the member.
     pub state: MemberState,
-    /// The partitions that it owns, each with the epoch in which it was assigned. Commits from that epoch on are accepted (KIP-1251).
+    /// The partitions that it owns, each with the epoch in which it was assigned. Commits from that
+    /// epoch on are accepted (KIP-1251).
     pub assigned: BTreeMap<TopicIdPartition, i32>,
     /// The partitions that it has to revoke.
     pub revoking: PartitionSet,
@@ -176,7 +178,8 @@ impl Fact {
             Self::Current(id, value) => record(&of_member(id), value.as_ref(), Current::to_value),
             Self::Pattern(pattern, value) => {
                 let key = PatternKey { group_id: text(group), regular_expression: text(pattern) };
-                // The pattern is re-evaluated whenever the topics change, so the metadata version and the timestamp are not needed.
+                // The pattern is re-evaluated whenever the topics change, so the metadata version
+                // and the timestamp are not needed.
                 record(&key, value.as_ref(), |topics| PatternValue {
                     topics: texts(topics),
                     version: 0,
@@ -225,7 +228,8 @@ impl Fact {
     }
 }
 
-/// Returns the maximum size of encoded partitions: a few bytes per partition, plus one topic id per topic.
+/// Returns the maximum size of encoded partitions: a few bytes per partition, plus one topic id per
+/// topic.
 fn size_of<'a>(partitions: impl Iterator<Item = &'a TopicIdPartition>) -> usize {
     let mut size = 8;
     let mut topic = None;
@@ -308,7 +312,8 @@ impl Current {
     }
 }
 
-/// Groups sorted partitions by topic. Each partition may come with the epoch in which it was assigned.
+/// Groups sorted partitions by topic. Each partition may come with the epoch in which it was
+/// assigned.
 fn by_topic<'a>(
     partitions: impl Iterator<Item = (&'a TopicIdPartition, Option<i32>)>,
 ) -> Vec<AssignedTopic> {
@@ -322,7 +327,8 @@ fn by_topic<'a>(
     topics.map(topic).collect()
 }
 
-/// Returns each partition with the epoch in which it was assigned, or with `since` if the record has no epoch for it.
+/// Returns each partition with the epoch in which it was assigned, or with `since` if the record
+/// has no epoch for it.
 fn from_topics(topics: Vec<AssignedTopic>, since: i32) -> BTreeMap<TopicIdPartition, i32> {
     let of_topic = |AssignedTopic { topic_id, partitions, assignment_epochs }| {
         let epochs = assignment_epochs.into_iter().flatten().chain(std::iter::repeat(since));

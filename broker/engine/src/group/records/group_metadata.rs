@@ -1,4 +1,5 @@
-//! The metadata of a classic group: its last durable generation, with the members and their assignments.
+//! The metadata of a classic group: its last durable generation, with the members and their
+//! assignments.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -22,8 +23,8 @@ pub struct GroupMetadata {
     pub protocol: Option<Arc<str>>,
     /// The member that made the assignment; `None` if there are no members.
     pub leader: Option<MemberId>,
-    /// When the group entered its state, by the coordinator's wall clock. The offset retention of an empty group starts
-    /// here (KIP-211). [`TimestampMs::NONE`] in records of Kafka before 2.1.
+    /// When the group entered its state, by the coordinator's wall clock. The offset retention of
+    /// an empty group starts here (KIP-211). [`TimestampMs::NONE`] in records of Kafka before 2.1.
     pub since: TimestampMs,
     /// The members, in no particular order.
     pub members: Vec<MemberMetadata>,

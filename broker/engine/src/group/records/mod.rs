@@ -1,10 +1,10 @@
 //! The records of a `__consumer_offsets` partition, in Kafka's own layout.
 //!
-//! Kafka's tools, Burrow, and Kafka brokers that take over our data can read the records. This module converts between the coordinator's
-//! types and the layouts in [`protocol::coordinator`].
+//! Kafka's tools, Burrow, and Kafka brokers that take over our data can read the records. This
+//! module converts between the coordinator's types and the layouts in [`protocol::coordinator`].
 //!
-//! A null value is a tombstone. Unknown records are ignored, and never rewritten: if a newer release wrote them before a downgrade, they
-//! must still be there after the next upgrade.
+//! A null value is a tombstone. Unknown records are ignored, and never rewritten: if a newer
+//! release wrote them before a downgrade, they must still be there after the next upgrade.
 
 mod consumer;
 mod group_metadata;
@@ -55,7 +55,8 @@ pub enum Record {
     Consumer {
         /// The group.
         group: GroupId,
-        /// The fact. It is boxed because it is larger than an offset, and one request may contain very many offsets.
+        /// The fact. It is boxed because it is larger than an offset, and one request may contain
+        /// very many offsets.
         fact: Box<Fact>,
     },
     /// A record of a share group.
@@ -108,7 +109,8 @@ impl Record {
         }
     }
 
-    /// The maximum size in a batch: the key, the value, and the varints around them. Cheap to compute, and never too low.
+    /// The maximum size in a batch: the key, the value, and the varints around them. Cheap to
+    /// compute, and never too low.
     pub fn size_max(&self) -> usize {
         const AROUND: usize = 64;
         let length = match self {

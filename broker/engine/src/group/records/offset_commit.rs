@@ -17,8 +17,8 @@ pub struct CommittedOffset {
     pub metadata: Arc<str>,
     /// When it was committed, by the coordinator's wall clock; or [`Self::UNDATED`].
     pub committed: TimestampMs,
-    /// The expiry time, if the commit specified its own retention (OffsetCommit before version 5). Otherwise [`TimestampMs::NONE`], and
-    /// expiry depends on the state of the group (KIP-211).
+    /// The expiry time, if the commit specified its own retention (OffsetCommit before version 5).
+    /// Otherwise [`TimestampMs::NONE`], and expiry depends on the state of the group (KIP-211).
     pub expires: TimestampMs,
     /// The topic id from the commit, else [`TopicId::ZERO`].
     pub topic_id: TopicId,
@@ -29,10 +29,12 @@ const PLAIN: i16 = 3;
 const WITH_TOPIC_ID: i16 = 4;
 
 impl CommittedOffset {
-    /// The time of a commit that a restore has written, because all replicas need the same bytes. Its coordinator gives it a date.
+    /// The time of a commit that a restore has written, because all replicas need the same bytes.
+    /// Its coordinator gives it a date.
     pub const UNDATED: TimestampMs = TimestampMs(i64::MAX);
 
-    /// Clears the fields that the record layout cannot store, so that the state in memory equals the state after a replay.
+    /// Clears the fields that the record layout cannot store, so that the state in memory equals
+    /// the state after a replay.
     pub(in crate::group) fn normalized(mut self) -> Self {
         if self.expires != TimestampMs::NONE {
             self.leader_epoch = LeaderEpoch::NONE;
@@ -46,7 +48,8 @@ impl CommittedOffset {
         64 + self.metadata.len()
     }
 
-    /// Returns the value with its version. Only version 1 has an expiry time. That version drops the leader epoch, as in Kafka.
+    /// Returns the value with its version. Only version 1 has an expiry time. That version drops
+    /// the leader epoch, as in Kafka.
     pub(super) fn to_value(&self) -> (i16, OffsetCommitValue) {
         let version = match () {
             () if self.expires != TimestampMs::NONE => WITH_EXPIRY,

@@ -1,4 +1,5 @@
-//! Checks that we read what Kafka wrote, and that we write the same bytes. The samples are in `golden`.
+//! Checks that we read what Kafka wrote, and that we write the same bytes. The samples are in
+//! `golden`.
 
 use std::time::Duration;
 

@@ -1,7 +1,8 @@
-//! The assignor `simple`: gives every member all partitions of its topics, so that any idle member can take any record.
+//! The assignor `simple`: gives every member all partitions of its topics, so that any idle member
+//! can take any record.
 //!
-//! A fetch visits all partitions of its session. So if there are very many, each member gets a part of them. Members revoke
-//! nothing, so the parts need not be sticky.
+//! A fetch visits all partitions of its session. So if there are very many, each member gets a part
+//! of them. Members revoke nothing, so the parts need not be sticky.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,7 +12,8 @@ use protocol::ids::TopicId;
 use super::{Partitions, ShareGroup, candidates};
 use crate::group::ids::MemberId;
 
-/// The number of partitions that a member gets at most, unless more are needed to give each partition two members.
+/// The number of partitions that a member gets at most, unless more are needed to give each
+/// partition two members.
 const PARTITIONS_MAX: usize = 256;
 
 /// Returns the target of each member. `topics` has the partitions that can be assigned.
@@ -60,12 +62,14 @@ pub(super) fn assign<'a>(
     targets
 }
 
-/// Returns the number of members that read each partition, if a member subscribes to at most this many.
+/// Returns the number of members that read each partition, if a member subscribes to at most this
+/// many.
 fn sharing(partitions: usize, members: usize) -> usize {
     (members * PARTITIONS_MAX / partitions).max(2).min(members)
 }
 
-/// Gives each partition to `sharing` consecutive members, and returns the partitions of each member.
+/// Gives each partition to `sharing` consecutive members, and returns the partitions of each
+/// member.
 fn spread<P: Copy>(partitions: &[P], sharing: usize, members: usize) -> Vec<Vec<P>> {
     let mut all = vec![Vec::new(); members];
     for (number, partition) in partitions.iter().enumerate() {

@@ -40,7 +40,8 @@ pub struct ShareHeartbeatReply {
     pub assigned: Option<Vec<TopicPartitions>>,
     /// The work that the share coordinators still have to do.
     pub work: StateWork,
-    /// The time after which the member's next heartbeat finds new targets, if its change waits for them.
+    /// The time after which the member's next heartbeat finds new targets, if its change waits for
+    /// them.
     pub retry_in: Option<Duration>,
 }
 
@@ -216,7 +217,8 @@ fn subscribe(
     has_changed
 }
 
-/// Notes new partitions, and computes the targets if anything has changed. Returns the open work, and whether it computed them.
+/// Notes new partitions, and computes the targets if anything has changed. Returns the open work,
+/// and whether it computed them.
 fn assign(
     draft: &mut Draft<'_, Share>,
     caller: &Caller,

@@ -1,8 +1,10 @@
-//! Share groups (KIP-932): several members read one partition, and its leader [locks each record](crate::share) for one of them.
+//! Share groups (KIP-932): several members read one partition, and its leader [locks each
+//! record](crate::share) for one of them.
 //!
-//! Members revoke nothing, so a target becomes current at its member's next heartbeat. Only partitions whose state exists at a share
-//! coordinator are assigned. The coordinator records each as *initializing*, and returns it as [`StateWork`]. Its host carries that out,
-//! and reports back. Every heartbeat returns the work that is still open, so a host that fails leaves nothing behind.
+//! Members revoke nothing, so a target becomes current at its member's next heartbeat. Only
+//! partitions whose state exists at a share coordinator are assigned. The coordinator records each
+//! as *initializing*, and returns it as [`StateWork`]. Its host carries that out, and reports back.
+//! Every heartbeat returns the work that is still open, so a host that fails leaves nothing behind.
 
 mod assignor;
 mod heartbeat;
@@ -91,7 +93,8 @@ fn next_epoch(epoch: i32, group: Option<&ShareGroupValue>) -> Entry<Share> {
     Entry::Group(Some(ShareGroupValue { epoch: epoch + 1, ..group.cloned().unwrap_or_default() }))
 }
 
-/// Returns those of the sorted `names` that may be among the `count` names in `others`. It visits only the shorter list.
+/// Returns those of the sorted `names` that may be among the `count` names in `others`. It visits
+/// only the shorter list.
 fn candidates<'a, 'b>(
     names: &'a [StrBytes],
     count: usize,

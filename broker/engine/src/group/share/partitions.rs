@@ -32,7 +32,8 @@ pub struct ShareAdmin {
 /// The kinds of such changes.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ShareAction {
-    /// Raises the epoch of a group without members, so that the state of these partitions can be reset. Creates the group if needed.
+    /// Raises the epoch of a group without members, so that the state of these partitions can be
+    /// reset. Creates the group if needed.
     Reset(Partitions),
     /// Begins to delete the state of a group without members, in these topics or in all.
     Delete(Option<Vec<TopicId>>),
@@ -45,7 +46,8 @@ pub enum ShareAction {
 pub struct StateWork {
     /// The group epoch, which becomes the state epoch.
     pub epoch: i32,
-    /// The states to create unless they exist, with their start offsets. A partition that was added to a topic is read from its start.
+    /// The states to create unless they exist, with their start offsets. A partition that was added
+    /// to a topic is read from its start.
     pub initialize: Vec<(TopicId, i32, i64)>,
     /// The topics in which to delete all states.
     pub delete: Vec<TopicId>,
@@ -106,7 +108,8 @@ impl Topics {
         }
     }
 
-    /// Drops the topics that are gone for good. The share coordinators delete their states by themselves.
+    /// Drops the topics that are gone for good. The share coordinators delete their states by
+    /// themselves.
     pub(super) fn forget_purged(&mut self, image: &Image) {
         self.0.retain(|id, _| image.partition_count(*id).is_some());
     }
@@ -124,7 +127,8 @@ impl Topics {
 
     pub(super) fn work(&self, epoch: i32) -> StateWork {
         let new = self.0.iter().flat_map(|(id, it)| {
-            // Partitions below the last initialized one were there from the start, and have only been slower.
+            // Partitions below the last initialized one were there from the start, and have only
+            // been slower.
             let start = |index| {
                 if it
                     .initialized

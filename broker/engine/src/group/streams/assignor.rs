@@ -1,7 +1,7 @@
 //! The assignor `sticky`: spreads tasks evenly, and keeps each where its state is.
 //!
-//! A task with a state that should move stays with its owner until the new one has warmed it up. The warm-up is part of the stored
-//! target, so a new coordinator continues it.
+//! A task with a state that should move stays with its owner until the new one has warmed it up.
+//! The warm-up is part of the stored target, so a new coordinator continues it.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -34,7 +34,8 @@ impl MemberState<'_> {
     }
 }
 
-/// Returns the number of changelog records that a member still has to restore for a task, if it has said so.
+/// Returns the number of changelog records that a member still has to restore for a task, if it has
+/// said so.
 pub(super) fn lag([restored, ends]: &TaskOffsets, task: &Task) -> Option<i64> {
     let find = |all: &[TaskOffset]| {
         let place = |it: &TaskOffset| (&it.subtopology_id, it.partition).cmp(&(&task.0, task.1));
@@ -44,7 +45,8 @@ pub(super) fn lag([restored, ends]: &TaskOffsets, task: &Task) -> Option<i64> {
     Some(end.saturating_sub(find(restored)?))
 }
 
-/// Returns the target of each member. Members with an earlier topology get nothing. If `is_overdue`, warm-ups without a known lag end.
+/// Returns the target of each member. Members with an earlier topology get nothing. If
+/// `is_overdue`, warm-ups without a known lag end.
 pub(super) fn assign(
     group: &StreamsGroup,
     layout: &Layout,
@@ -111,8 +113,8 @@ pub(super) fn assign(
     targets
 }
 
-/// Gives each task to a member, so that their numbers differ by at most one. Returns the tasks with a new owner, those first that it has
-/// begun to warm up.
+/// Gives each task to a member, so that their numbers differ by at most one. Returns the tasks with
+/// a new owner, those first that it has begun to warm up.
 fn place_active(
     member_states: &mut [MemberState<'_>],
     tasks: &BTreeMap<Task, bool>,
@@ -167,7 +169,8 @@ fn place_active(
     free.into_iter().map(&mut place).collect()
 }
 
-/// Places the standbys of each task in processes that do not have it, preferably with members that had it.
+/// Places the standbys of each task in processes that do not have it, preferably with members that
+/// had it.
 fn place_standbys<'a>(
     member_states: &mut [MemberState<'_>],
     tasks: impl Iterator<Item = &'a Task>,

@@ -7,7 +7,8 @@ use super::reconcile::owned_since;
 use crate::group::messages::OffsetCommit;
 
 impl StreamsGroup {
-    /// Follows the rules of the consumer protocol: an older epoch is accepted if the member has owned all the tasks since then.
+    /// Follows the rules of the consumer protocol: an older epoch is accepted if the member has
+    /// owned all the tasks since then.
     pub(in crate::group) fn validate_commit(
         &self,
         request: &OffsetCommit,

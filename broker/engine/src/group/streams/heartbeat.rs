@@ -1,4 +1,5 @@
-//! The heartbeat of a streams group: a member reports its topology and its tasks, and receives its assignment.
+//! The heartbeat of a streams group: a member reports its topology and its tasks, and receives its
+//! assignment.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -50,7 +51,8 @@ pub struct StreamsSettings {
     pub recovery_lag_max: i64,
     /// `streams.initial.rebalance.delay.ms`.
     pub initial_delay: Duration,
-    /// The time after which a warm-up ends if its member has not reported a lag. It never reports one for an empty changelog.
+    /// The time after which a warm-up ends if its member has not reported a lag. It never reports
+    /// one for an empty changelog.
     pub max_wait: Duration,
 }
 
@@ -63,7 +65,8 @@ pub struct StreamsHeartbeatReply {
     pub missing: Vec<TopicInfo>,
     /// True if the member's first tasks are about to be ready.
     pub should_hurry: bool,
-    /// The time after which the member's next heartbeat finds new targets, if its change waits for them.
+    /// The time after which the member's next heartbeat finds new targets, if its change waits for
+    /// them.
     pub retry_in: Option<Duration>,
     /// True if the member has warm-ups, and so should report its offsets with each heartbeat.
     pub is_warming_up: bool,
@@ -132,7 +135,8 @@ impl Coordinator {
         let is_new = notes
             .began
             .is_some_and(|began| now.instant < began.after(settings.initial_delay + HURRY));
-        // Kafka Streams stops if a source is missing for two heartbeat intervals, so that interval must not shrink.
+        // Kafka Streams stops if a source is missing for two heartbeat intervals, so that interval
+        // must not shrink.
         let should_hurry =
             is_new && (is_delayed && layout.status.is_none() || !layout.missing.is_empty());
         let retry_in = wait.filter(|_| has_changed && layout.status.is_none());
@@ -183,7 +187,8 @@ impl Coordinator {
         memory
     }
 
-    /// Returns the streams group, and the tombstones of an empty group of another type that gives way to it.
+    /// Returns the streams group, and the tombstones of an empty group of another type that gives
+    /// way to it.
     fn streams_group(
         &self,
         id: &GroupId,
@@ -240,7 +245,8 @@ impl Coordinator {
         StreamsHeartbeatReply { response: response.into(), ..StreamsHeartbeatReply::default() }
     }
 
-    /// Drops the soft state of a member that is being removed, and that of its group if it is the last one.
+    /// Drops the soft state of a member that is being removed, and that of its group if it is the
+    /// last one.
     pub(in crate::group) fn forget_streams_member(&mut self, id: &GroupId, member: &MemberId) {
         if self
             .stored
@@ -395,7 +401,8 @@ fn describe_member(
     Ok(has_changed)
 }
 
-/// Raises the group epoch if anything has changed, and computes the targets unless `now` is `None`. Returns whether it computed them.
+/// Raises the group epoch if anything has changed, and computes the targets unless `now` is `None`.
+/// Returns whether it computed them.
 fn assign(
     draft: &mut Draft<'_, Streams>,
     (member, has_changed): (&MemberId, bool),

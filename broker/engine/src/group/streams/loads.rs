@@ -1,4 +1,5 @@
-//! The loads of the members during an assignment. They find the least loaded member without visiting the others.
+//! The loads of the members during an assignment. They find the least loaded member without
+//! visiting the others.
 
 use std::collections::{BTreeMap, BTreeSet};
 

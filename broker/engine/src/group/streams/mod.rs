@@ -1,7 +1,8 @@
 //! Streams groups (KIP-1071): the coordinator assigns the tasks of a Kafka Streams topology.
 //!
-//! The epochs, and the steps from a member's tasks to its target, are those of the [consumer protocol](super::consumer). A task is one
-//! partition of a subtopology. It is active on one member, and may have standbys and a warm-up in other processes.
+//! The epochs, and the steps from a member's tasks to its target, are those of the [consumer
+//! protocol](super::consumer). A task is one partition of a subtopology. It is active on one
+//! member, and may have standbys and a warm-up in other processes.
 
 mod assignor;
 mod commit;

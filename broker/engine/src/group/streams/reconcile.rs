@@ -1,4 +1,5 @@
-//! Moves a member one step towards its target. An active task has one owner, and no process has a task twice, in any role.
+//! Moves a member one step towards its target. An active task has one owner, and no process has a
+//! task twice, in any role.
 
 use std::collections::BTreeMap;
 
@@ -54,7 +55,8 @@ pub(super) fn next(
         return current.clone();
     }
     let target = group.targets.get(id).map(roles).unwrap_or_default();
-    // A standby or a warm-up stays until it becomes active. If it were revoked first, the member would discard a state in memory.
+    // A standby or a warm-up stays until it becomes active. If it were revoked first, the member
+    // would discard a state in memory.
     let mut kept: Roles =
         std::array::from_fn(|role| &assigned[role] & &(&target[role] | &target[ACTIVE]));
     let revoking: Roles = std::array::from_fn(|role| &assigned[role] - &kept[role]);
@@ -78,7 +80,8 @@ pub(super) fn next(
     )
 }
 
-/// Returns whether a member must wait for a task: another member of its process has it, or both would have it active.
+/// Returns whether a member must wait for a task: another member of its process has it, or both
+/// would have it active.
 fn is_taken(group: &Draft<'_, Streams>, id: &MemberId, task: &Task, wants_active: bool) -> bool {
     let Some(before) = group.before else { return false };
     let process = |id: &MemberId| group.members.get(id).map(|member| &member.process_id);

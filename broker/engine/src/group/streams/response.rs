@@ -1,4 +1,5 @@
-//! The response to the heartbeat of a streams group: the member's tasks, the status of the group, and the endpoints of all members.
+//! The response to the heartbeat of a streams group: the member's tasks, the status of the group,
+//! and the endpoints of all members.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -65,7 +66,8 @@ pub(super) fn response(
     }
 }
 
-/// Returns the endpoint epoch, with the endpoints unless the member has sent that epoch. The last epoch spares a visit to all members.
+/// Returns the endpoint epoch, with the endpoints unless the member has sent that epoch. The last
+/// epoch spares a visit to all members.
 fn endpoint_news(
     group: &Draft<'_, Streams>,
     (member, sent): (&MemberId, i32),

@@ -16,11 +16,14 @@ use crate::metadata::Image;
 const SUBTOPOLOGIES_MAX: usize = 1_000;
 /// The maximum number of topics in all lists of a topology.
 const TOPICS_MAX: usize = 10_000;
-/// The maximum number of partitions in the sources of all subtopologies. A response lists each one that an endpoint serves.
+/// The maximum number of partitions in the sources of all subtopologies. A response lists each one
+/// that an endpoint serves.
 const SOURCE_PARTITIONS_MAX: i64 = 200_000;
-/// The maximum length of the id of a subtopology, which is compared for each of its tasks. Kafka Streams uses numbers.
+/// The maximum length of the id of a subtopology, which is compared for each of its tasks. Kafka
+/// Streams uses numbers.
 const SUBTOPOLOGY_ID_MAX: usize = 255;
-/// The maximum number of tasks. A small topology could otherwise keep the coordinator busy for minutes.
+/// The maximum number of tasks. A small topology could otherwise keep the coordinator busy for
+/// minutes.
 const TASKS_MAX: i64 = 50_000;
 
 const MISSING_SOURCE_TOPICS: i8 = 1;
@@ -31,7 +34,8 @@ pub const MISSING_INTERNAL_TOPICS: i8 = 3;
 /// A topology, applied to the topics of the cluster.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Layout {
-    /// The number of tasks of each subtopology, and whether they have a state. Empty unless the topics are ready.
+    /// The number of tasks of each subtopology, and whether they have a state. Empty unless the
+    /// topics are ready.
     pub(super) tasks: BTreeMap<StrBytes, (i32, bool)>,
     /// The partition counts of the sources and of the internal topics, as far as they are known.
     pub counts: BTreeMap<StrBytes, i32>,
@@ -117,7 +121,8 @@ pub(super) fn check(topology: &Topology) -> Result<(), ApiError> {
 /// Applies a topology to the topics of the cluster.
 ///
 /// # Errors
-/// Fails if the partition count of a repartition topic cannot be derived, or if there are too many tasks or partitions.
+/// Fails if the partition count of a repartition topic cannot be derived, or if there are too many
+/// tasks or partitions.
 pub fn lay_out(topology: &Topology, image: &Image) -> Result<Layout, ApiError> {
     let parts = &topology.subtopologies;
     let layout = count_partitions(parts, image)?;
@@ -234,7 +239,8 @@ impl Layout {
         sources(part).filter_map(|name| self.counts.get(name)).max().copied()
     }
 
-    /// Gives each repartition topic its own count, or else that of the widest source of a subtopology that writes to it.
+    /// Gives each repartition topic its own count, or else that of the widest source of a
+    /// subtopology that writes to it.
     fn derive_repartitions(&mut self, parts: &[Subtopology]) -> Result<(), ApiError> {
         let all = || parts.iter().flat_map(|part| &part.repartition_source_topics);
         self.counts.extend(

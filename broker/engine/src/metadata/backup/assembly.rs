@@ -1,4 +1,5 @@
-//! The assembly of a backup from the reports of the brokers, and the rule for when it is consistent.
+//! The assembly of a backup from the reports of the brokers, and the rule for when it is
+//! consistent.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -18,9 +19,11 @@ pub struct BrokerReport {
     pub logs: Vec<LogBackup>,
     /// Its group and share coordinators.
     pub coordinators: Vec<CoordinatorBackup>,
-    /// The partitions and the epochs of its transaction coordinators in which no commit was under way meanwhile.
+    /// The partitions and the epochs of its transaction coordinators in which no commit was under
+    /// way meanwhile.
     pub quiet: Vec<(PartitionIndex, LeaderEpoch)>,
-    /// The transactions that were open in its undeleted partitions, and whose markers no coordinator waits for.
+    /// The transactions that were open in its undeleted partitions, and whose markers no
+    /// coordinator waits for.
     pub held: Vec<(Key, ProducerId)>,
     /// All incremental segments that it has written in this incremental series.
     pub incremental_segments: Vec<IncrementalSegmentName>,
@@ -41,8 +44,9 @@ pub struct Assembly {
 }
 
 impl Assembly {
-    /// Combines reports with an image that was committed after they were noted. A report counts only if the image shows its leader
-    /// epoch, because a deposed leader lacks records. `is_backed_up` tells the topics whose new records go to the store.
+    /// Combines reports with an image that was committed after they were noted. A report counts
+    /// only if the image shows its leader epoch, because a deposed leader lacks records.
+    /// `is_backed_up` tells the topics whose new records go to the store.
     pub fn new(
         image: &Image,
         reports: Vec<BrokerReport>,
@@ -131,7 +135,8 @@ impl Assembly {
         }
     }
 
-    /// A commit is complete once the history of an undeleted topic has its marker. The leader writes that marker later.
+    /// A commit is complete once the history of an undeleted topic has its marker. The leader
+    /// writes that marker later.
     fn check_missed_markers(&mut self, image: &Image, held: &[(Key, ProducerId)]) {
         for &((id, index), producer) in held {
             let lacks_commit =
@@ -200,7 +205,8 @@ struct Reported {
     quiet: BTreeSet<(PartitionIndex, LeaderEpoch)>,
 }
 
-/// Returns the state of a partition in the previous backup if that reaches further than its remote segments, but without deleted records.
+/// Returns the state of a partition in the previous backup if that reaches further than its remote
+/// segments, but without deleted records.
 fn carry_over(remote_segments: LogBackup, previous: &Backup) -> LogBackup {
     let Some(earlier) =
         previous.log(remote_segments.partition).filter(|it| it.end > remote_segments.end)

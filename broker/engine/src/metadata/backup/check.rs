@@ -1,4 +1,5 @@
-//! The check of a backup before a restore. Anyone who can write to the store can give an object the right checksum.
+//! The check of a backup before a restore. Anyone who can write to the store can give an object the
+//! right checksum.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,7 +12,8 @@ use crate::metadata::Record;
 const OFFSET_MAX: Offset = Offset(i64::MAX / 2);
 
 impl Backup {
-    /// Returns the reason why no cluster can have written it, if there is one. Applying its records to an image may panic then.
+    /// Returns the reason why no cluster can have written it, if there is one. Applying its records
+    /// to an image may panic then.
     pub fn check(&self) -> Result<(), &'static str> {
         if !is_snapshot(&self.records) {
             return Err("its metadata contradicts itself");

@@ -1,4 +1,5 @@
-//! A backup: the metadata, the groups' offsets, and the names of the objects with the records. `storage/FORMAT.md` has its layout.
+//! A backup: the metadata, the groups' offsets, and the names of the objects with the records.
+//! `storage/FORMAT.md` has its layout.
 
 mod assembly;
 mod check;
@@ -23,15 +24,18 @@ const CHECKED_FROM: usize = 8;
 /// The content of a backup. An [empty](BackupKind::Empty) one has the default.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Backup {
-    /// The records that create its image from an empty one, without remote logs and incremental series.
+    /// The records that create its image from an empty one, without remote logs and incremental
+    /// series.
     pub records: Vec<Record>,
-    /// The partitions of all topics except the coordinators', including those in the trash, in ascending order.
+    /// The partitions of all topics except the coordinators', including those in the trash, in
+    /// ascending order.
     pub logs: Vec<LogBackup>,
     /// The group and share coordinators, in ascending order.
     pub coordinators: Vec<CoordinatorBackup>,
     /// The incremental segments that may have batches of those partitions, in ascending order.
     pub incremental_segments: Vec<IncrementalSegmentName>,
-    /// The defaults of the broker that has taken it. They may come from a configuration file, which is lost with the cluster.
+    /// The defaults of the broker that has taken it. They may come from a configuration file, which
+    /// is lost with the cluster.
     pub defaults: Option<RetentionDefaults>,
 }
 
@@ -62,7 +66,8 @@ pub struct LogBackup {
     pub leader_epoch: LeaderEpoch,
     /// The log start offset, and the remote segments.
     pub remote: RemoteLog,
-    /// The first offset that incremental segments supply. It exceeds the end of `remote` only if the leader had lost records.
+    /// The first offset that incremental segments supply. It exceeds the end of `remote` only if
+    /// the leader had lost records.
     pub incremental_start: Offset,
     /// The log end offset.
     pub end: Offset,
@@ -218,7 +223,8 @@ impl Backup {
 }
 
 impl LogBackup {
-    /// Returns a partition of which only the remote segments are known. Without any, it is empty, and ends at `end` or later.
+    /// Returns a partition of which only the remote segments are known. Without any, it is empty,
+    /// and ends at `end` or later.
     pub fn of_remote_segments(
         (partition, leader_epoch): ((TopicId, PartitionIndex), LeaderEpoch),
         remote: Option<&RemoteLog>,

@@ -32,9 +32,11 @@ pub struct BackupName {
 pub enum BackupKind {
     /// It only announces that a cluster uses the bucket, and cannot be restored.
     Empty,
-    /// It may have a part of a transaction, and some partitions or groups may be older than the others.
+    /// It may have a part of a transaction, and some partitions or groups may be older than the
+    /// others.
     Inconsistent,
-    /// It has each transaction completely or not at all, and all records that its groups have committed.
+    /// It has each transaction completely or not at all, and all records that its groups have
+    /// committed.
     Consistent,
 }
 
@@ -76,8 +78,9 @@ impl BackupName {
         (name.key() == key).then_some(name)
     }
 
-    /// Returns whether the metadata has its backup generation. Otherwise it is *foreign*. The cluster id does not matter: a copy of the disks has
-    /// the same one, and a claimed backup has another.
+    /// Returns whether the metadata has its backup generation. Otherwise it is *foreign*. The
+    /// cluster id does not matter: a copy of the disks has the same one, and a claimed backup has
+    /// another.
     pub fn is_own(&self, remote: &Remote) -> bool {
         remote.has_begun(self.series, self.backup_generation)
     }

@@ -8,7 +8,8 @@ use crate::metadata::{AclEntry, AclFilter, AclRecord, PatternFilter, ResourcePat
 const NAMES: [&str; 5] = ["*", "a", "ab", "abc", "b"];
 const PRINCIPALS: [&str; 3] = ["User:*", "User:ada", "User:adam"];
 
-/// Returns an image in which entries were created for all names and principals, and every third was deleted.
+/// Returns an image in which entries were created for all names and principals, and every third was
+/// deleted.
 fn image() -> Image {
     let mut records = Vec::new();
     for resource in [ResourceType::Topic, ResourceType::Group] {

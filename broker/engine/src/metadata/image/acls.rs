@@ -1,4 +1,5 @@
-//! The access control lists in an image. The entries for one resource or one principal are found without scanning the others.
+//! The access control lists in an image. The entries for one resource or one principal are found
+//! without scanning the others.
 
 use std::cmp::Ordering;
 use std::ops::Bound;
@@ -35,7 +36,8 @@ impl Acls {
         self.by_pattern.iter()
     }
 
-    /// Returns the entries that name exactly this principal and this operation, for one type of resource.
+    /// Returns the entries that name exactly this principal and this operation, for one type of
+    /// resource.
     pub fn naming(
         &self,
         principal: &str,
@@ -48,7 +50,8 @@ impl Acls {
         found.map(|((_, _, pattern, entry), ())| (pattern, entry))
     }
 
-    /// Returns the patterns that apply to a resource, with their entries: its name, `*`, and every prefix of its name.
+    /// Returns the patterns that apply to a resource, with their entries: its name, `*`, and every
+    /// prefix of its name.
     pub fn applicable_to(
         &self,
         resource: ResourceType,
@@ -68,9 +71,10 @@ impl Acls {
         self.by_pattern.range(move |it| (it.resource, it.pattern, &*it.name).cmp(&wanted)).next()
     }
 
-    /// Returns the entries for the prefixes of a name. The search starts at the last pattern that sorts at or before the name. If a pattern
-    /// does not match, the search skips back to the longest prefix that the pattern shares with the name. The number of steps depends on
-    /// the distinct prefixes, not on the number of patterns.
+    /// Returns the entries for the prefixes of a name. The search starts at the last pattern that
+    /// sorts at or before the name. If a pattern does not match, the search skips back to the
+    /// longest prefix that the pattern shares with the name. The number of steps depends on the
+    /// distinct prefixes, not on the number of patterns.
     fn prefix_entries(
         &self,
         resource: ResourceType,
@@ -92,7 +96,8 @@ impl Acls {
         found
     }
 
-    /// Returns the entries that match a filter, sorted. Only a filter without a name and a principal visits all patterns.
+    /// Returns the entries that match a filter, sorted. Only a filter without a name and a
+    /// principal visits all patterns.
     pub fn matching(&self, filter: &AclFilter) -> Vec<(ResourcePattern, AclEntry)> {
         let types = ResourceType::ALL.iter().copied();
         let types = types.filter(|it| filter.resource.is_none_or(|wanted| wanted == *it));

@@ -23,12 +23,14 @@ impl Brokers {
         self.by_id.get(&id)
     }
 
-    /// Checks whether a replica on this broker may be in the ISR; the error says why not. `epoch` is the broker epoch
-    /// of its last fetch, if there was one: offsets that the broker reported before a restart are no longer valid
-    /// (KIP-903). The leader checks the ISR changes that it proposes, and the controller checks the replicas that join the ISR (KIP-497).
+    /// Checks whether a replica on this broker may be in the ISR; the error says why not. `epoch`
+    /// is the broker epoch of its last fetch, if there was one: offsets that the broker reported
+    /// before a restart are no longer valid (KIP-903). The leader checks the ISR changes that it
+    /// proposes, and the controller checks the replicas that join the ISR (KIP-497).
     ///
-    /// A broker that is full or unreachable passes only if its replica `is_needed`: it is one of an internal topic, so that groups can
-    /// drain the backlog, or the ISR would be too small without it.
+    /// A broker that is full or unreachable passes only if its replica `is_needed`: it is one of an
+    /// internal topic, so that groups can drain the backlog, or the ISR would be too small without
+    /// it.
     pub fn check_in_sync(
         &self,
         id: NodeId,
@@ -63,7 +65,8 @@ impl Brokers {
         self.get(id).is_some_and(|broker| broker.may_lead())
     }
 
-    /// Returns whether the broker runs the tasks of the whole cluster: it is the live one with the lowest id.
+    /// Returns whether the broker runs the tasks of the whole cluster: it is the live one with the
+    /// lowest id.
     pub fn is_lowest_live_broker(&self, id: NodeId) -> bool {
         self.active().next().is_some_and(|first| first.id == id)
     }
@@ -156,7 +159,8 @@ pub struct Broker {
     pub fenced: bool,
     /// True if its leaderships are being moved, because it is about to stop.
     pub shutting_down: bool,
-    /// True if it cannot accept records at the moment: its disks are full or do not respond, or other brokers cannot reach it.
+    /// True if it cannot accept records at the moment: its disks are full or do not respond, or
+    /// other brokers cannot reach it.
     pub read_only: bool,
 }
 

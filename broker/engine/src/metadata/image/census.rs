@@ -1,6 +1,8 @@
-//! The census of an image: the partitions that need attention, and the number of partitions on each broker.
+//! The census of an image: the partitions that need attention, and the number of partitions on each
+//! broker.
 //!
-//! [`Topics`](super::Topics) updates it with every change of a partition, and [`Image::check`](super::Image::check) compares it with a scan.
+//! [`Topics`](super::Topics) updates it with every change of a partition, and
+//! [`Image::check`](super::Image::check) compares it with a scan.
 
 use protocol::ids::{NodeId, PartitionIndex, TopicName};
 

@@ -5,15 +5,18 @@ use std::collections::BTreeSet;
 use super::{Image, Partition, PartitionStateIndex, Topic};
 
 impl Image {
-    /// Checks the invariants between the parts of an image. The error names the one that is violated.
+    /// Checks the invariants between the parts of an image. The error names the one that is
+    /// violated.
     ///
     /// - Topic ids and names refer to each other, and every topic has a partition.
-    /// - A partition's replicas are distinct, and include its ISR. The ISR is empty only if its last member has lost its disks.
+    /// - A partition's replicas are distinct, and include its ISR. The ISR is empty only if its
+    ///   last member has lost its disks.
     /// - Eligible replicas are replicas, too, but not in the ISR.
     /// - A leader is in the ISR, and its broker is alive.
     /// - The successor in a handover is a follower of a leader.
     /// - No broker epoch is higher than the last one that was assigned.
-    /// - A remote log belongs to a partition that exists or is in the trash. Its epoch ranges ascend, and end after its start.
+    /// - A remote log belongs to a partition that exists or is in the trash. Its epoch ranges
+    ///   ascend, and end after its start.
     /// - The census, and the partitions that count toward quotas, agree with a scan.
     pub fn check(&self) -> Result<(), String> {
         self.check_indexes()?;

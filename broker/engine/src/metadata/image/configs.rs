@@ -1,6 +1,8 @@
-//! The configuration in an image: the values that were set for topics, brokers, groups and client metrics.
+//! The configuration in an image: the values that were set for topics, brokers, groups and client
+//! metrics.
 //!
-//! It contains only values that were set explicitly. The broker's own file and the defaults are handled in the crate `config`.
+//! It contains only values that were set explicitly. The broker's own file and the defaults are
+//! handled in the crate `config`.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -28,10 +30,12 @@ const VALUE_BYTES: usize = 512;
 const SHORT_VALUE_BYTES: usize = 128;
 
 impl Configs {
-    /// The limit on [`Self::total_weight`]. Every node keeps all configurations in memory, and a group need not exist to have one.
+    /// The limit on [`Self::total_weight`]. Every node keeps all configurations in memory, and a
+    /// group need not exist to have one.
     pub const WEIGHT_MAX: usize = 32 << 20;
 
-    /// Returns the bytes with which a value counts toward the limit for its kind of resource. Each record repeats the name.
+    /// Returns the bytes with which a value counts toward the limit for its kind of resource. Each
+    /// record repeats the name.
     fn weight(resource: &ConfigResource, key: &str, value: &str) -> usize {
         match resource.kind {
             ResourceKind::Broker => 0,

@@ -1,10 +1,13 @@
-//! The history of a topic that is in the trash, or has been: above all, the transaction markers that it has missed.
+//! The history of a topic that is in the trash, or has been: above all, the transaction markers
+//! that it has missed.
 //!
-//! A coordinator completes no transaction before its marker is here, if it names a partition under a name that the topic had. A leader of
-//! the undeleted topic therefore knows the outcome of every transaction that has ended, and the others still get their markers.
+//! A coordinator completes no transaction before its marker is here, if it names a partition under
+//! a name that the topic had. A leader of the undeleted topic therefore knows the outcome of every
+//! transaction that has ended, and the others still get their markers.
 //!
-//! Each deletion has an epoch, which is above all leader epochs of the topic, and with which its partitions return. A transaction that
-//! began in an earlier leader epoch was open at that deletion. Only the first marker of its producer after the deletion can be its own.
+//! Each deletion has an epoch, which is above all leader epochs of the topic, and with which its
+//! partitions return. A transaction that began in an earlier leader epoch was open at that
+//! deletion. Only the first marker of its producer after the deletion can be its own.
 
 use std::sync::Arc;
 
@@ -35,23 +38,26 @@ pub struct History {
 pub struct TrashState {
     /// The principal that has deleted the topic.
     pub deleted_by: Arc<str>,
-    /// The true time of the deletion, if a clock that was behind has dated it. After a restore from a backup, it is
-    /// [`TimestampMs::NONE`] until a broker has dated it anew.
+    /// The true time of the deletion, if a clock that was behind has dated it. After a restore from
+    /// a backup, it is [`TimestampMs::NONE`] until a broker has dated it anew.
     pub redated: Option<TimestampMs>,
     /// The brokers that have given up their copies.
     pub dropped: Vec<NodeId>,
-    /// The names under which it has been deleted since it last settled. Open transactions may still know it by them.
+    /// The names under which it has been deleted since it last settled. Open transactions may still
+    /// know it by them.
     pub names: Vec<TopicName>,
     /// The epoch of the deletion.
     pub epoch: LeaderEpoch,
-    /// The epoch of the last deletion that has settled: every transaction that was open then has timed out by now.
+    /// The epoch of the last deletion that has settled: every transaction that was open then has
+    /// timed out by now.
     pub settled: LeaderEpoch,
     /// True if the topic has returned, and `retention.ms` waits so that its owner can raise it.
     pub spares_records: bool,
 }
 
 impl TrashState {
-    /// Returns whether a topic that has returned still waits for its old transactions, or for its owner.
+    /// Returns whether a topic that has returned still waits for its old transactions, or for its
+    /// owner.
     pub fn is_settling(&self) -> bool {
         self.settled < self.epoch || self.spares_records
     }
@@ -83,8 +89,9 @@ impl History {
         self.markers.len()
     }
 
-    /// Returns the outcome of a transaction that has been open in a partition since the leader epoch `began`, or `None` if it began after the
-    /// last undelete. If the history has forgotten the outcome, the transaction counts as aborted.
+    /// Returns the outcome of a transaction that has been open in a partition since the leader
+    /// epoch `began`, or `None` if it began after the last undelete. If the history has forgotten
+    /// the outcome, the transaction counts as aborted.
     pub fn transaction_outcome(
         &self,
         open: Producer,
@@ -118,7 +125,8 @@ impl History {
         own.any(|(_, marker)| marker.commits && marker.partitions.contains(&partition))
     }
 
-    /// Returns whether the next marker of a producer belongs here. `name` is the topic's name, unless it is in the trash.
+    /// Returns whether the next marker of a producer belongs here. `name` is the topic's name,
+    /// unless it is in the trash.
     pub(super) fn lacks_marker(&self, producer: ProducerId, name: Option<&TopicName>) -> bool {
         name.is_none_or(|name| self.is_renamed(name))
             && self.markers.len() < MARKERS_MAX

@@ -1,8 +1,8 @@
 //! The image: the state of the cluster after all records so far.
 //!
-//! An image never changes. [`Image::apply`] creates the next one, which shares everything that the records did not
-//! touch. So a clone is a handful of references, the controller keeps one as its working state, and every request uses
-//! one consistent image from beginning to end.
+//! An image never changes. [`Image::apply`] creates the next one, which shares everything that the
+//! records did not touch. So a clone is a handful of references, the controller keeps one as its
+//! working state, and every request uses one consistent image from beginning to end.
 //!
 //! # The loop
 //!
@@ -80,12 +80,14 @@ impl Image {
         next
     }
 
-    /// Applies one record. Parts that other images share are copied first, so those images do not change.
+    /// Applies one record. Parts that other images share are copied first, so those images do not
+    /// change.
     ///
     /// # Panics
     ///
-    /// Panics on a record that no controller could have written for this image, such as a change to a partition that does
-    /// not exist. Such a record means that the log does not belong to this image, so every later image would be wrong.
+    /// Panics on a record that no controller could have written for this image, such as a change to
+    /// a partition that does not exist. Such a record means that the log does not belong to this
+    /// image, so every later image would be wrong.
     pub fn fold(&mut self, record: &Record) {
         match record {
             Record::Cluster(record) => self.cluster_id = Some(record.cluster_id.clone()),
@@ -137,7 +139,8 @@ impl Image {
         topic
     }
 
-    /// Returns the shortest list of records that creates this image from an empty one: the content of a snapshot.
+    /// Returns the shortest list of records that creates this image from an empty one: the content
+    /// of a snapshot.
     pub fn to_records(&self) -> Vec<Record> {
         let mut records = Vec::new();
         if let Some(cluster_id) = self.cluster_id.clone() {
@@ -174,8 +177,8 @@ impl Image {
         self.topics.by_name(name)
     }
 
-    /// Returns the partition of a coordinator's topic that stores a group or a transactional id, and its leader, which is the coordinator.
-    /// Returns `None` until the topic exists.
+    /// Returns the partition of a coordinator's topic that stores a group or a transactional id,
+    /// and its leader, which is the coordinator. Returns `None` until the topic exists.
     pub fn coordinator(&self, topic: &str, id: &str) -> Option<(TopicPartition, Option<NodeId>)> {
         let topic = self.topic(topic)?;
         let partition = partition_for(
@@ -186,7 +189,8 @@ impl Image {
         Some((TopicPartition { topic: topic.name.clone(), partition }, leader))
     }
 
-    /// Returns the number of partitions of a topic, even if it is in the trash. `None` if it is gone for good.
+    /// Returns the number of partitions of a topic, even if it is in the trash. `None` if it is
+    /// gone for good.
     pub fn partition_count(&self, id: TopicId) -> Option<usize> {
         let deleted = || Some(self.trash().get(id)?.topic.partitions.len());
         self.topics().by_id(id).map(|topic| topic.partitions.len()).or_else(deleted)
@@ -227,7 +231,8 @@ impl Image {
         &self.acls
     }
 
-    /// Returns whether there is anything that only [`MetadataVersion::SECURITY`](super::MetadataVersion::SECURITY) allows.
+    /// Returns whether there is anything that only
+    /// [`MetadataVersion::SECURITY`](super::MetadataVersion::SECURITY) allows.
     pub fn has_security(&self) -> bool {
         !(self.users.is_empty()
             && self.acls.is_empty()

@@ -1,7 +1,8 @@
 //! The producer ids that a cluster has assigned.
 //!
-//! Every Kafka cluster counts its ids from 0. A link brings the producers of two clusters into one log, where two with the same id would
-//! have their records dropped as duplicates. Sapwood therefore begins at a random id, far above Kafka's.
+//! Every Kafka cluster counts its ids from 0. A link brings the producers of two clusters into one
+//! log, where two with the same id would have their records dropped as duplicates. Sapwood
+//! therefore begins at a random id, far above Kafka's.
 
 use std::ops::Range;
 
@@ -11,8 +12,8 @@ use uuid::Uuid;
 /// The range of the first id. Programs that read JSON numbers as doubles are exact up to 2^53.
 const FIRST: Range<i64> = 1 << 40..1 << 52;
 
-/// The number of ids that a cluster skips after it has lost metadata. With a reused id, a new producer's batch could be dropped as a
-/// duplicate.
+/// The number of ids that a cluster skips after it has lost metadata. With a reused id, a new
+/// producer's batch could be dropped as a duplicate.
 const SKIPPED: i64 = 1 << 32;
 
 /// The assigned ids.
@@ -41,7 +42,8 @@ impl ProducerIds {
         (ProducerId(0)..self.low_end).contains(&id)
     }
 
-    /// Returns the first id of the next block. `random` selects it if the cluster has not left the low ids yet.
+    /// Returns the first id of the next block. `random` selects it if the cluster has not left the
+    /// low ids yet.
     pub fn next_unique(self, random: Uuid) -> ProducerId {
         let drawn = random.as_u64_pair().1.cast_signed().rem_euclid(FIRST.end - FIRST.start);
         if Self::is_low(self.next) { ProducerId(FIRST.start + drawn) } else { self.next }

@@ -1,4 +1,5 @@
-//! The quotas in an image: they limit the clients' use of a broker (KIP-13, KIP-124, KIP-546, KIP-599, KIP-612).
+//! The quotas in an image: they limit the clients' use of a broker (KIP-13, KIP-124, KIP-546,
+//! KIP-599, KIP-612).
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -42,7 +43,8 @@ impl Quotas {
         self.by_entity.iter()
     }
 
-    /// Returns the quotas of an entity. Those of a user come with the quotas of that user's clients.
+    /// Returns the quotas of an entity. Those of a user come with the quotas of that user's
+    /// clients.
     pub fn within(
         &self,
         wanted: &QuotaEntity,
@@ -56,8 +58,8 @@ impl Quotas {
         })
     }
 
-    /// Returns the quota for a user and client id, and the entity whose clients share it. The most specific quota
-    /// takes precedence, and users take precedence over clients (KIP-55).
+    /// Returns the quota for a user and client id, and the entity whose clients share it. The most
+    /// specific quota takes precedence, and users take precedence over clients (KIP-55).
     pub fn find(&self, key: QuotaKey, user: &str, client: &str) -> Option<(Quota, QuotaEntity)> {
         if self.is_empty() {
             return None;
@@ -102,7 +104,8 @@ impl Quotas {
         Some((quota, one))
     }
 
-    /// Returns the quotas that apply to a topic: its own or the default, and that of its longest prefix with such a quota.
+    /// Returns the quotas that apply to a topic: its own or the default, and that of its longest
+    /// prefix with such a quota.
     pub fn of_topic(
         &self,
         key: QuotaKey,
@@ -134,7 +137,8 @@ impl Quotas {
         })
     }
 
-    /// Returns the number of partitions that count toward the quotas of a prefix; 0 if it has no quota.
+    /// Returns the number of partitions that count toward the quotas of a prefix; 0 if it has no
+    /// quota.
     pub(in crate::metadata) fn partitions_of_prefix(&self, entity: &QuotaEntity) -> usize {
         self.partitions.of(entity)
     }

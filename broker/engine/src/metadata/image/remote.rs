@@ -1,4 +1,5 @@
-//! The objects in the store that belong to this cluster: the remote segments of its partitions, and its backups.
+//! The objects in the store that belong to this cluster: the remote segments of its partitions, and
+//! its backups.
 
 use protocol::ids::{PartitionIndex, TimestampMs, TopicId};
 use storage::remote::{RemoteLog, RemoteSegmentName};
@@ -20,7 +21,8 @@ pub struct Remote {
     damage: Damage,
 }
 
-/// The last backup generation of an incremental series: of the backups that one process has taken within an hour. Its backup may not have been written.
+/// The last backup generation of an incremental series: of the backups that one process has taken
+/// within an hour. Its backup may not have been written.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct BackupGeneration {
     /// Counts the backup generations of all incremental series.
@@ -60,7 +62,8 @@ impl Remote {
         &self.damage
     }
 
-    /// Returns the partitions whose remote logs lack an intact remote segment. Its cost grows only with the damage.
+    /// Returns the partitions whose remote logs lack an intact remote segment. Its cost grows only
+    /// with the damage.
     pub fn damaged_partitions(&self) -> Vec<(TopicId, PartitionIndex)> {
         let mut partitions =
             Vec::from_iter(self.damage.remote_segments().iter().map(|range| range.partition));
@@ -71,7 +74,8 @@ impl Remote {
         partitions
     }
 
-    /// Returns the last backup generation of an incremental series, if the incremental series is this cluster's.
+    /// Returns the last backup generation of an incremental series, if the incremental series is
+    /// this cluster's.
     pub fn backup_generation(&self, series: Uuid) -> Option<BackupGeneration> {
         self.all_series.get(&series).copied()
     }
@@ -86,7 +90,8 @@ impl Remote {
         self.last_generation().map_or(0, |last| last.number)
     }
 
-    /// Returns whether this cluster has begun a backup generation. If not, its backup is *foreign*: another cluster uses the bucket.
+    /// Returns whether this cluster has begun a backup generation. If not, its backup is *foreign*:
+    /// another cluster uses the bucket.
     pub fn has_begun(&self, series: Uuid, number: u64) -> bool {
         self.backup_generation(series).is_some_and(|last| number <= last.number)
     }
@@ -164,15 +169,16 @@ impl Image {
         &self.remote
     }
 
-    /// Returns whether two images are equal apart from their incremental series. It skips the parts that they share.
+    /// Returns whether two images are equal apart from their incremental series. It skips the parts
+    /// that they share.
     pub fn differs_only_in_series(&self, other: &Self) -> bool {
         let mut this = self.clone();
         this.remote.all_series = other.remote.all_series.clone();
         this == *other
     }
 
-    /// Returns whether a remote segment counts, or its leader may still commit it. If not, and the remote segment was listed before this image was
-    /// taken, no later image needs it either.
+    /// Returns whether a remote segment counts, or its leader may still commit it. If not, and the
+    /// remote segment was listed before this image was taken, no later image needs it either.
     pub fn needs_remote_segment(&self, name: &RemoteSegmentName) -> bool {
         let (topic, index) = name.partition;
         let partition = self.topics.by_id(topic).and_then(|topic| topic.partition(index));

@@ -37,12 +37,14 @@ impl Tokens {
         self.by_owner.range(move |key| str::cmp(&key.0, owner)).map(|((_, id), ())| id)
     }
 
-    /// Returns the ids of the tokens that have expired before this time, in milliseconds since 1970.
+    /// Returns the ids of the tokens that have expired before this time, in milliseconds
+    /// since 1970.
     pub fn expired_before(&self, time: i64) -> impl Iterator<Item = &Arc<str>> {
         self.by_expiry.iter().map_while(move |((until, id), ())| (*until < time).then_some(id))
     }
 
-    /// Returns the changes since `old`. The cost depends mainly on the number of changes, not on the number of tokens.
+    /// Returns the changes since `old`. The cost depends mainly on the number of changes, not on
+    /// the number of tokens.
     pub fn changes<'a>(&'a self, old: &'a Self) -> Vec<Change<'a, Arc<str>, Arc<DelegationToken>>> {
         self.by_id.changes(&old.by_id, Arc::ptr_eq)
     }

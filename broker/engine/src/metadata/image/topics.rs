@@ -1,7 +1,7 @@
 //! The topics in an image, with their partitions.
 //!
-//! A topic is stored once, under its name; a second map translates its id to that name. Partitions are numbered from 0 without a gap,
-//! so a topic stores them as a list.
+//! A topic is stored once, under its name; a second map translates its id to that name. Partitions
+//! are numbered from 0 without a gap, so a topic stores them as a list.
 
 use std::ops::Deref;
 use std::sync::Arc;
@@ -16,8 +16,9 @@ use crate::metadata::record::{
     HandoverRecord, PartitionChangeRecord, PartitionRecord, Record, TopicRecord,
 };
 
-/// The number of leader epochs that a cluster skips after it has lost metadata. With a reused epoch, a replica or a client that has
-/// survived would not notice that its log has diverged from the leader's.
+/// The number of leader epochs that a cluster skips after it has lost metadata. With a reused
+/// epoch, a replica or a client that has survived would not notice that its log has diverged from
+/// the leader's.
 const LEADER_EPOCHS_SKIPPED: i32 = 100_000;
 
 /// All topics, by name and by id.
@@ -78,7 +79,8 @@ impl Topics {
         self.names == other.names
     }
 
-    /// Returns the names of the topics that only one of `self` and `old` has. A topic that was restored under a new name has two.
+    /// Returns the names of the topics that only one of `self` and `old` has. A topic that was
+    /// restored under a new name has two.
     pub fn names_changed_since<'a>(&'a self, old: &'a Self) -> Vec<&'a TopicName> {
         let mut names = Vec::new();
         for change in self.names.changes(&old.names, |was, is| was == is) {
@@ -217,7 +219,8 @@ impl Topic {
         (0..).map(PartitionIndex).zip(&self.partitions)
     }
 
-    /// Returns the replication factor of the first partition, without replicas that are being removed.
+    /// Returns the replication factor of the first partition, without replicas that are being
+    /// removed.
     pub fn replication_factor(&self) -> usize {
         let lasting = |one: &Arc<Partition>| one.replicas.len() - one.reassignment.removing.len();
         self.partitions.first().map_or(0, lasting)
@@ -267,8 +270,9 @@ pub struct Partition {
 }
 
 impl Partition {
-    /// Returns the number of replicas without those that are being added. It caps `min.insync.replicas`:
-    /// otherwise a partition that gets more replicas could not be written to until they have caught up.
+    /// Returns the number of replicas without those that are being added. It caps
+    /// `min.insync.replicas`: otherwise a partition that gets more replicas could not be written to
+    /// until they have caught up.
     pub fn settled_replicas(&self) -> usize {
         self.replicas.len().saturating_sub(self.reassignment.adding.len())
     }
@@ -284,12 +288,14 @@ impl Partition {
         LeaderEpoch(self.leader_epoch.get().saturating_add(skipped))
     }
 
-    /// Returns how often the leader epoch has jumped to an [unused](Self::unused_epoch) one. Enough ordinary elections count as a jump too.
+    /// Returns how often the leader epoch has jumped to an [unused](Self::unused_epoch) one. Enough
+    /// ordinary elections count as a jump too.
     pub fn epoch_jumps(&self) -> i32 {
         self.leader_epoch.get() / LEADER_EPOCHS_SKIPPED
     }
 
-    /// Returns a record that only bumps the partition epoch. Callers override the fields that they change.
+    /// Returns a record that only bumps the partition epoch. Callers override the fields that they
+    /// change.
     pub fn next_change(&self, topic_id: TopicId, index: PartitionIndex) -> PartitionChangeRecord {
         PartitionChangeRecord {
             topic_id,

@@ -1,6 +1,7 @@
 //! The trash in an image: deleted topics that can still be undeleted.
 //!
-//! A topic keeps its replicas, its ISR and its settings there, but nothing else sees it, and its name is free.
+//! A topic keeps its replicas, its ISR and its settings there, but nothing else sees it, and its
+//! name is free.
 
 use std::ops::Bound;
 use std::sync::Arc;
@@ -62,7 +63,8 @@ structs! {
 }
 
 impl Trash {
-    /// The prefix of the names under which groups keep their offsets in deleted topics. No topic may have such a name.
+    /// The prefix of the names under which groups keep their offsets in deleted topics. No topic
+    /// may have such a name.
     pub const PREFIX: &str = "__deleted.";
 
     /// Returns the name under which groups keep their offsets in a deleted topic.
@@ -97,7 +99,8 @@ impl Trash {
         self.restored.iter().map(|(id, restored)| (*id, restored))
     }
 
-    /// Returns the time of the last deletion of a topic that is in the trash, or has returned from it.
+    /// Returns the time of the last deletion of a topic that is in the trash, or has returned from
+    /// it.
     pub fn deleted_at(&self, id: TopicId) -> Option<TimestampMs> {
         self.get(id).map(|it| it.deleted_at).or_else(|| Some(self.restored(id)?.deleted_at))
     }
@@ -113,7 +116,8 @@ impl Trash {
         redated.unwrap_or(trashed.deleted_at)
     }
 
-    /// Returns whether a topic is known to be erased for good. The metadata also lacks a topic if it has been lost.
+    /// Returns whether a topic is known to be erased for good. The metadata also lacks a topic if
+    /// it has been lost.
     pub fn is_purged(&self, id: TopicId) -> bool {
         self.purged.get(&id).is_some()
     }
@@ -123,7 +127,8 @@ impl Trash {
         self.purges.last_below(&Bound::Unbounded).map_or(0, |(number, _)| *number)
     }
 
-    /// Returns the topics that have entered or left the trash since `old`, or have passed through it.
+    /// Returns the topics that have entered or left the trash since `old`, or have passed through
+    /// it.
     pub fn changed_since(&self, old: &Self) -> Vec<TopicId> {
         use crate::metadata::Change::{Added, Changed, Removed};
         let deleted = self.deleted.changes(&old.deleted, Arc::ptr_eq).into_iter();
@@ -182,7 +187,8 @@ impl Trash {
         self.restored.insert(record.id, record.restored.clone());
     }
 
-    /// Creates and deletes each topic. This must precede the topics that exist, which may have the same names.
+    /// Creates and deletes each topic. This must precede the topics that exist, which may have the
+    /// same names.
     pub(super) fn list_deleted(&self, records: &mut Vec<Record>) {
         for (id, trashed) in self.deleted.iter() {
             trashed.topic.list(records);
@@ -208,8 +214,8 @@ impl Trash {
 }
 
 impl Image {
-    /// Returns the topics whose histories need the marker of a producer's transaction, which names the topic `name`. Each comes with the
-    /// epoch of its last deletion.
+    /// Returns the topics whose histories need the marker of a producer's transaction, which names
+    /// the topic `name`. Each comes with the epoch of its last deletion.
     pub fn lacking_marker(
         &self,
         name: &TopicName,

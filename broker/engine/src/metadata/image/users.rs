@@ -36,7 +36,8 @@ impl Users {
         self.get(name)?.get(&hash)
     }
 
-    /// Returns the credential that was set last. It has the user's current password, if the credentials differ.
+    /// Returns the credential that was set last. It has the user's current password, if the
+    /// credentials differ.
     pub fn newest(&self, name: &str) -> Option<(ScramHash, &Arc<ScramCredential>)> {
         let hash = *self.newest.get(name)?;
         Some((hash, self.credential(name, hash)?))

@@ -1,7 +1,11 @@
-//! The uploads of a compacted log. Its remote segments serve only the backup, so it has no history, and its leader never lists them.
+//! The uploads of a compacted log. Its remote segments serve only the backup, so it has no history,
+//! and its leader never lists them.
 //!
-//! The remote segments are like a consumer that is behind: they have old values, and so the cleaner must keep the tombstones and markers that they
-//! still lack. A *full copy* reads the log from its start, in a new [generation](Generation). It comes first, and again when most of the remote segments' records are obsolete, or when a new leader's log does not continue them. One update then replaces all epoch ranges.
+//! The remote segments are like a consumer that is behind: they have old values, and so the cleaner
+//! must keep the tombstones and markers that they still lack. A *full copy* reads the log from its
+//! start, in a new [generation](Generation). It comes first, and again when most of the remote
+//! segments' records are obsolete, or when a new leader's log does not continue them. One update
+//! then replaces all epoch ranges.
 
 use protocol::ids::{LeaderEpoch, Offset};
 use storage::remote::{Generation, RemoteLog, RemoteSegment, RemoteUpdate};
@@ -13,21 +17,23 @@ use crate::partition::{Partition, PendingRecords, Waiter};
 const REPLACED_BYTES_MIN: u64 = 64 << 10;
 
 impl Tier {
-    /// Returns the state of a leader that has no use for these remote segments. It skips a generation, so that they do not look like news.
+    /// Returns the state of a leader that has no use for these remote segments. It skips a
+    /// generation, so that they do not look like news.
     pub(super) fn replacing(epoch: LeaderEpoch, old: &RemoteLog, log_end: Offset) -> Self {
         let generation = Generation { number: old.generation.number.saturating_add(1), bytes: 0 };
         let log = RemoteLog { is_compacted: true, generation, ..RemoteLog::default() };
         let mut tier = Self::new(epoch, log);
         tier.begin_copy(log_end);
         if old.epoch_ranges.is_empty() {
-            // Incremental segments back up a small log for far fewer requests, so its first remote segment waits like any other.
+            // Incremental segments back up a small log for far fewer requests, so its first remote
+            // segment waits like any other.
             tier.awaited = Offset::ZERO;
         }
         tier
     }
 
-    /// Begins a full copy. It must reach the present end of the log: it may read a value whose tombstone precedes that end, and another
-    /// replica may have removed both.
+    /// Begins a full copy. It must reach the present end of the log: it may read a value whose
+    /// tombstone precedes that end, and another replica may have removed both.
     fn begin_copy(&mut self, log_end: Offset) {
         self.abandon_epoch_range();
         (self.copy_end, self.awaited) = (Some(log_end), log_end);
@@ -76,7 +82,8 @@ impl Tier {
 }
 
 impl<W: Waiter> Partition<W> {
-    /// Begins a full copy if the leader of a compacted topic needs one. Must precede the reads for each upload.
+    /// Begins a full copy if the leader of a compacted topic needs one. Must precede the reads for
+    /// each upload.
     pub fn plan_full_copy(&mut self) {
         let end = self.log.end_offset();
         let size = self.log.size_bytes();
@@ -90,7 +97,8 @@ impl<W: Waiter> Partition<W> {
         }
     }
 
-    /// Begins a full copy of a compacted log, because its remote segments are damaged or have kept obsolete values for too long.
+    /// Begins a full copy of a compacted log, because its remote segments are damaged or have kept
+    /// obsolete values for too long.
     pub fn replace_remote_segments(&mut self) {
         let end = self.log.end_offset();
         if let Some(tier) =
@@ -100,14 +108,15 @@ impl<W: Waiter> Partition<W> {
         }
     }
 
-    /// Returns the offset from which the backup still needs the tombstones and markers of this replica. `remote` is from the metadata.
+    /// Returns the offset from which the backup still needs the tombstones and markers of this
+    /// replica. `remote` is from the metadata.
     pub fn backed_up_to(&self, remote: Option<&RemoteLog>) -> Offset {
         let counted = remote.filter(|log| self.continues(log)).map_or(Offset::ZERO, RemoteLog::end);
         self.tier().map_or(counted, |tier| counted.min(tier.position(self.log.start_offset())))
     }
 
-    /// Makes the upload of a compacted log urgent up to an offset, because the cleaner keeps its tombstones until then.
-    /// Does nothing if a remote segment is due before they expire.
+    /// Makes the upload of a compacted log urgent up to an offset, because the cleaner keeps its
+    /// tombstones until then. Does nothing if a remote segment is due before they expire.
     pub fn await_upload(&mut self, up_to: Offset, delete_retention_ms: i64) {
         if delete_retention_ms >= PendingRecords::AGE_MAX.as_millis() as i64 {
             return;

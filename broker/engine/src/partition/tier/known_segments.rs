@@ -7,7 +7,8 @@ use storage::remote::{EpochRange, RemoteSegment};
 
 use super::Tier;
 
-/// A [`RemoteSegment`] without its epoch range, which the remote log has. A broker may know a million of them.
+/// A [`RemoteSegment`] without its epoch range, which the remote log has. A broker may know a
+/// million of them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in crate::partition) struct KnownSegment {
     pub(in crate::partition) first: Offset,
@@ -32,7 +33,8 @@ impl Tier {
         self.position_of(offset).map(|at| self.remote_segment_at(at))
     }
 
-    /// Returns the offsets around this one that no known remote segment has, within their epoch range. `None` if a remote segment has it, or no epoch range does.
+    /// Returns the offsets around this one that no known remote segment has, within their epoch
+    /// range. `None` if a remote segment has it, or no epoch range does.
     pub fn gap_at(&self, offset: Offset) -> Option<EpochRange> {
         let epoch_range = self
             .log
@@ -51,7 +53,8 @@ impl Tier {
         })
     }
 
-    /// Returns the offsets at which the remote segments that a reader needs may begin, or `None` if they are known.
+    /// Returns the offsets at which the remote segments that a reader needs may begin, or `None` if
+    /// they are known.
     pub fn search_range(&self, seek: Seek) -> Option<Range<Offset>> {
         match seek {
             Seek::Offset(offset) => self.gap_at(offset).map(|gap| gap.first..offset.next()),
@@ -64,7 +67,8 @@ impl Tier {
         }
     }
 
-    /// Returns the position in `remote_segments` of the remote segment with this offset. If two have it, the later one is the repair of the other.
+    /// Returns the position in `remote_segments` of the remote segment with this offset. If two
+    /// have it, the later one is the repair of the other.
     pub(in crate::partition) fn position_of(&self, offset: Offset) -> Option<usize> {
         let at = self
             .remote_segments
@@ -123,7 +127,8 @@ impl Tier {
             self.remote_segments.reserve_exact(new.len() + self.remote_segments.len() / 8);
         }
         for remote_segment in new {
-            // Repairs may overlap the remote segments that they replace. Searches need both bounds to ascend.
+            // Repairs may overlap the remote segments that they replace. Searches need both bounds
+            // to ascend.
             if self.remote_segments.back().is_none_or(|last| {
                 last.first < remote_segment.first && last.end <= remote_segment.end
             }) {

@@ -16,7 +16,8 @@ const REJECT: i8 = 3;
 const RENEW: i8 = 4;
 
 impl Window {
-    /// Applies all of a member's acknowledgements, or none. `may_renew` is true if the request may renew locks (KIP-1222).
+    /// Applies all of a member's acknowledgements, or none. `may_renew` is true if the request may
+    /// renew locks (KIP-1222).
     pub fn acknowledge(
         &mut self,
         member: &str,
@@ -115,8 +116,8 @@ impl Window {
         }
     }
 
-    /// Releases the records for whose holder and deadline `is_over` holds. Returns their number. Every failed delivery
-    /// ends here, so the backoff and the delivery limit apply to all of them.
+    /// Releases the records for whose holder and deadline `is_over` holds. Returns their number.
+    /// Every failed delivery ends here, so the backoff and the delivery limit apply to all of them.
     fn release(
         &mut self,
         offsets: Range<i64>,

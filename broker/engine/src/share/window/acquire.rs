@@ -17,11 +17,13 @@ const COUNTED_RANGES_MAX: usize = 256;
 pub struct Batch {
     /// Its offsets. Compaction may have removed some of its records.
     pub offsets: Range<i64>,
-    /// False if it has a transaction marker, or records of an aborted transaction that the group must not see.
+    /// False if it has a transaction marker, or records of an aborted transaction that the group
+    /// must not see.
     pub is_delivered: bool,
     /// Its records, if the window [needs them](Window::needs_records_from), or if it has gaps.
     pub records: Option<Vec<RecordFacts>>,
-    /// The offset before which `records` omits them. From there on, a missing record is one that compaction has removed.
+    /// The offset before which `records` omits them. From there on, a missing record is one that
+    /// compaction has removed.
     pub records_from: i64,
 }
 
@@ -43,9 +45,11 @@ pub struct RecordFacts {
 pub struct AcquireRequest {
     /// The member.
     pub member: Arc<str>,
-    /// The maximum number of records. It is strict in both acquire modes of KIP-1206, because librdkafka cannot choose one.
+    /// The maximum number of records. It is strict in both acquire modes of KIP-1206, because
+    /// librdkafka cannot choose one.
     pub records: i64,
-    /// True if the response already has records of other partitions. A last delivery must not join them.
+    /// True if the response already has records of other partitions. A last delivery must not join
+    /// them.
     pub has_others: bool,
 }
 
@@ -59,7 +63,8 @@ pub struct Acquired {
 }
 
 impl Window {
-    /// Ends the locks, the backoffs and the delays that are over. `date` is `None` while the wall clock cannot be trusted.
+    /// Ends the locks, the backoffs and the delays that are over. `date` is `None` while the wall
+    /// clock cannot be trusted.
     pub fn pass_time(&mut self, now: Instant, date: Option<TimestampMs>) {
         self.expire_locks(now);
         while let Some((_, start, end)) = self.backoffs.first().copied().filter(|it| it.0 <= now) {
@@ -83,7 +88,8 @@ impl Window {
         [self.backoffs.first().map(|it| it.0), self.next_expiry, due].into_iter().flatten().min()
     }
 
-    /// Returns the offset from which to read, or `None` if no record can be acquired, whatever the log has.
+    /// Returns the offset from which to read, or `None` if no record can be acquired, whatever the
+    /// log has.
     pub fn wanted(&self) -> Option<i64> {
         let has_headroom = self.has_headroom();
         let new = match &self.waiting {
@@ -96,7 +102,8 @@ impl Window {
         first.or(new).filter(|_| self.held < self.settings.locks_max)
     }
 
-    /// Estimates the number of records that members could acquire from a log with this end. Records that it has not seen count too.
+    /// Estimates the number of records that members could acquire from a log with this end. Records
+    /// that it has not seen count too.
     pub fn backlog(&self, log_end: i64) -> i64 {
         let ranges = self.eligible(ALL).take(COUNTED_RANGES_MAX);
         let known: i64 = ranges.map(|(range, _)| range.end - range.start).sum();
@@ -104,7 +111,8 @@ impl Window {
         self.wanted().map_or(0, |_| all.min(self.settings.locks_max - self.held))
     }
 
-    /// Returns the end of the last record in a range that is not finished. A read need not go further.
+    /// Returns the end of the last record in a range that is not finished. A read need not go
+    /// further.
     pub fn unfinished_end(&self, offsets: Range<i64>) -> i64 {
         match self.slots.within(offsets.clone()).next_back() {
             Some((last, _)) if offsets.end <= self.end => last.end,
@@ -117,12 +125,14 @@ impl Window {
         self.needs_records_from().unwrap_or(self.end)
     }
 
-    /// Returns the offset from which [`Window::acquire`] needs the records of the batches, if it does.
+    /// Returns the offset from which [`Window::acquire`] needs the records of the batches, if it
+    /// does.
     pub fn needs_records_from(&self) -> Option<i64> {
         self.waiting.as_ref().map(|waiting| waiting.known)
     }
 
-    /// Returns whether a record is given up if the delivery with this count fails. Such a record must be alone in its response.
+    /// Returns whether a record is given up if the delivery with this count fails. Such a record
+    /// must be alone in its response.
     pub fn is_last_delivery(&self, count: i16) -> bool {
         count >= self.settings.delivery_limit
     }
@@ -154,7 +164,8 @@ impl Window {
             if left <= 0 || self.held >= self.settings.locks_max {
                 return acquired;
             }
-            // A batch may be shown in parts. A full window must deliver those that it knows, or it never has room for the rest.
+            // A batch may be shown in parts. A full window must deliver those that it knows, or it
+            // never has room for the rest.
             let is_observed = self.observe(at, batch);
             if !is_observed && !self.knows_part_of(batch) {
                 return acquired;
@@ -198,7 +209,8 @@ impl Window {
         batch.is_delivered && self.unread() > batch.offsets.start
     }
 
-    /// Takes note of a batch, and of the gap between `from` and the batch. Returns `false` if it cannot.
+    /// Takes note of a batch, and of the gap between `from` and the batch. Returns `false` if it
+    /// cannot.
     fn observe(&mut self, from: i64, batch: &Batch) -> bool {
         let Range { start, end } = batch.offsets;
         // Records are missing if the settings have changed since the read began.
@@ -272,7 +284,8 @@ impl Window {
         }
     }
 
-    /// Returns the part of a range that may be delivered or expire. The first record always may, so a full window still advances.
+    /// Returns the part of a range that may be delivered or expire. The first record always may, so
+    /// a full window still advances.
     fn within_reach(&self, offsets: Range<i64>) -> Range<i64> {
         let end = if self.slots.len() < SPLIT_RANGES_MAX {
             i64::MAX
@@ -291,7 +304,8 @@ impl Window {
         slots.map(|(range, slot)| (range, slot.stored().0))
     }
 
-    /// Returns the size of the pieces in which a range is delivered after many failures, so that one bad record costs only itself.
+    /// Returns the size of the pieces in which a range is delivered after many failures, so that
+    /// one bad record costs only itself.
     fn piece(&self, len: i64, count: i16) -> Option<i64> {
         if self.is_last_delivery(count.saturating_add(1)) {
             return Some(1);

@@ -1,4 +1,5 @@
-//! The window: the records of a share-partition from the first unfinished one to the last one that was looked at.
+//! The window: the records of a share-partition from the first unfinished one to the last one that
+//! was looked at.
 //!
 //! ```text
 //!              acquire             accept
@@ -9,8 +10,9 @@
 //!      session ended            delivery limit
 //! ```
 //!
-//! A window has no clock and no disk. Its host asks where to read ([`Window::wanted`]), shows it the batches ([`Window::acquire`]), and
-//! stores its changes one write at a time ([`Window::begin_write`]). A write that fails is repeated, so no change is ever undone. If a
+//! A window has no clock and no disk. Its host asks where to read ([`Window::wanted`]), shows it
+//! the batches ([`Window::acquire`]), and stores its changes one write at a time
+//! ([`Window::begin_write`]). A write that fails is repeated, so no change is ever undone. If a
 //! write is fenced, the host drops the window.
 
 mod acknowledge;
@@ -129,7 +131,8 @@ pub struct Window {
     end: i64,
     /// The unfinished ranges. The records between them are finished.
     slots: RangeMap<Slot>,
-    /// The available ranges among them, and those that are held or archiving. No request has to visit the others.
+    /// The available ranges among them, and those that are held or archiving. No request has to
+    /// visit the others.
     available: RangeMap<()>,
     locked: RangeMap<()>,
     /// The end of each backoff, with the start and the end of its range.
@@ -191,7 +194,8 @@ impl Window {
     /// Applies new settings.
     pub fn configure(&mut self, settings: &QueueSettings) {
         if *settings != self.settings {
-            // Each unfinished record is read again. One whose predecessor has finished waits no longer for that to be stored.
+            // Each unfinished record is read again. One whose predecessor has finished waits no
+            // longer for that to be stored.
             self.waiting = settings.reads_records().then(|| Waiting::new(self.start));
             self.settings = settings.clone();
             let backoff = |(range, slot)| settings.backoff_of(&range, slot);
@@ -209,7 +213,8 @@ impl Window {
         self.is_crowded = is_crowded;
     }
 
-    /// Returns whether a window that is loaded later would do the same: everything is stored, and no backoff or dead letter is pending.
+    /// Returns whether a window that is loaded later would do the same: everything is stored, and
+    /// no backoff or dead letter is pending.
     pub fn is_settled(&self) -> bool {
         let has_backoff = !self.settings.backoff.is_zero();
         let is_pending = |(_, slot): (_, &Slot)| {
@@ -219,8 +224,8 @@ impl Window {
         self.written.1 == self.version && !self.slots.within(ALL).any(is_pending)
     }
 
-    /// Returns whether another leader would repeat no work: everything is stored, and no member holds a record. Dead letters count
-    /// only if `awaits_dead_letters`.
+    /// Returns whether another leader would repeat no work: everything is stored, and no member
+    /// holds a record. Dead letters count only if `awaits_dead_letters`.
     pub fn is_quiet(&self, awaits_dead_letters: bool) -> bool {
         let is_at_work =
             |(_, slot): (_, &Slot)| awaits_dead_letters || matches!(slot, Slot::Held(..));
@@ -242,7 +247,8 @@ impl Window {
         self.version += 1;
     }
 
-    /// Returns the changes since the last write, unless there are none or that write is still in progress.
+    /// Returns the changes since the last write, unless there are none or that write is still in
+    /// progress.
     pub fn begin_write(&mut self) -> Option<Changes> {
         if self.written.0 != self.written.1 || self.written.0 == self.version {
             return None;
@@ -284,7 +290,8 @@ impl Window {
         });
     }
 
-    /// Gives up the records that the log no longer has. Those that are held follow when they are released.
+    /// Gives up the records that the log no longer has. Those that are held follow when they are
+    /// released.
     pub fn follow_log_start(&mut self, log_start: i64) {
         self.log_start = self.log_start.max(log_start);
         if self.start < self.log_start {
@@ -310,7 +317,8 @@ impl Window {
         }
     }
 
-    /// Archives the records in a range that has nothing to deliver, unless they are held. Returns their number.
+    /// Archives the records in a range that has nothing to deliver, unless they are held. Returns
+    /// their number.
     fn skip(&mut self, offsets: Range<i64>) -> i64 {
         self.extend_to(offsets.end);
         self.change(offsets, |_, slot| {
@@ -318,7 +326,8 @@ impl Window {
         })
     }
 
-    /// Replaces the slots for which `change` returns a new one, and returns the number of their records. All changes pass through here.
+    /// Replaces the slots for which `change` returns a new one, and returns the number of their
+    /// records. All changes pass through here.
     fn change(
         &mut self,
         offsets: Range<i64>,
@@ -361,7 +370,8 @@ impl Window {
         records
     }
 
-    /// Notes that the records before `shown` need not be read, and neither do the finished ones that follow them.
+    /// Notes that the records before `shown` need not be read, and neither do the finished ones
+    /// that follow them.
     fn pass_finished(&mut self, shown: i64) {
         if let Some(waiting) = &mut self.waiting {
             let next = self.slots.within(waiting.known.max(shown)..i64::MAX).next();

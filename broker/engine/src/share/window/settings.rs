@@ -14,7 +14,8 @@ pub struct QueueSettings {
     pub lock: Duration,
     /// `share.delivery.count.limit`.
     pub delivery_limit: i16,
-    /// `share.partition.max.record.locks`. It counts the records that are held, not the span between them.
+    /// `share.partition.max.record.locks`. It counts the records that are held, not the span
+    /// between them.
     pub locks_max: i64,
     /// `share.renew.acknowledge.enable`.
     pub allows_renewal: bool,
@@ -59,7 +60,8 @@ impl Default for QueueSettings {
 }
 
 impl QueueSettings {
-    /// Returns whether the window needs the keys, times or headers of records. Otherwise, no batch is opened.
+    /// Returns whether the window needs the keys, times or headers of records. Otherwise, no batch
+    /// is opened.
     pub fn reads_records(&self) -> bool {
         self.delay_ms > 0
             || self.time_header.is_some()
@@ -67,7 +69,8 @@ impl QueueSettings {
             || self.has_key_order
     }
 
-    /// Returns whether a record is due before the time in its header, because it asks for too long a delay.
+    /// Returns whether a record is due before the time in its header, because it asks for too long
+    /// a delay.
     pub(super) fn cuts_delay_of(&self, facts: &RecordFacts) -> bool {
         let latest = facts.timestamp.saturating_add(self.delay_max_ms);
         facts.wanted_at.is_some_and(|at| at > latest)

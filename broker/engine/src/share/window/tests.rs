@@ -13,7 +13,8 @@ const ACCEPT: i8 = 1;
 const RELEASE: i8 = 2;
 const REJECT: i8 = 3;
 
-/// A window over a log with batches of ten records, and its stored state. Record `n` has the key `n % 3`, and was written at time 0.
+/// A window over a log with batches of ten records, and its stored state. Record `n` has the key
+/// `n % 3`, and was written at time 0.
 struct Queue {
     window: Window,
     state: State,
@@ -138,7 +139,8 @@ fn a_full_window_delivers_the_part_of_a_batch_that_it_knows() {
     assert_eq!(window.needs_records_from(), Some(10), "it takes no further records");
 }
 
-/// A fetch omits the records that the window knew when it began. New settings make the window forget them.
+/// A fetch omits the records that the window knew when it began. New settings make the window
+/// forget them.
 #[test]
 fn a_window_skips_compacted_records_but_not_omitted_ones() {
     let settings = QueueSettings { has_key_order: true, ..QueueSettings::default() };

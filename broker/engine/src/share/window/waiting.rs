@@ -43,7 +43,8 @@ impl Waiting {
         self.records.len()
     }
 
-    /// Counts the available records that are not due, and those that are due but not first of their keys.
+    /// Counts the available records that are not due, and those that are due but not first of their
+    /// keys.
     pub(super) fn count(&self) -> (i64, i64) {
         let available = || self.records.values().filter(|entry| entry.is_available);
         let due = available().filter(|entry| entry.is_due).count();

@@ -1,7 +1,9 @@
-//! Consumer protocol groups obey the state machine laws. Also, no partition has two readers, and in a stable group each partition has one.
+//! Consumer protocol groups obey the state machine laws. Also, no partition has two readers, and in
+//! a stable group each partition has one.
 //!
-//! The clients remember their assignments. They revoke partitions late, lose replies, fall silent, leave and come back. Meanwhile topics
-//! are created, extended and deleted, some brokers see these changes late, and the coordinator is lost and rebuilt.
+//! The clients remember their assignments. They revoke partitions late, lose replies, fall silent,
+//! leave and come back. Meanwhile topics are created, extended and deleted, some brokers see these
+//! changes late, and the coordinator is lost and rebuilt.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -46,7 +48,8 @@ impl Subject for Groups {
 }
 
 const CLIENTS: u8 = 5;
-/// This client joins with the classic protocol, but only if the group has members. If the others leave, the group becomes classic.
+/// This client joins with the classic protocol, but only if the group has members. If the others
+/// leave, the group becomes classic.
 const CLASSIC: u8 = 3;
 /// The last topic is deleted at some point.
 const TOPICS: [&str; 3] = ["logs", "more", "gone"];
@@ -77,7 +80,8 @@ struct Client {
     assigned: PartitionSet,
     /// The partitions that it reads, including revoked ones that it has not released yet.
     reads: PartitionSet,
-    /// The owned partitions in its last heartbeat, received or not. The next heartbeat lists them again only if they have changed.
+    /// The owned partitions in its last heartbeat, received or not. The next heartbeat lists them
+    /// again only if they have changed.
     said: Option<PartitionSet>,
     /// The number of starts. Each start gets a new member id.
     starts: u8,
@@ -147,7 +151,8 @@ impl Run {
         if !is_deleted || before[2] == 0 {
             return Ok(());
         }
-        // An image that still had the deleted topic could assign its partitions to two members, though neither could read them.
+        // An image that still had the deleted topic could assign its partitions to two members,
+        // though neither could read them.
         self.older = Arc::clone(&self.image);
         let input = Input::TopicsDeleted(vec![topic(TOPICS[2])]);
         let step = Step { wait: Duration::ZERO, input };
@@ -156,7 +161,8 @@ impl Run {
         Ok(())
     }
 
-    /// Commits offsets for the partitions that the member reads. This succeeds if its epoch is current.
+    /// Commits offsets for the partitions that the member reads. This succeeds if its epoch is
+    /// current.
     fn commit(&mut self, client: u8, wait: Duration) -> Result<(), Violation> {
         let known = self.clients[&client].clone();
         let position = |partition| CommitPartition {
@@ -197,7 +203,8 @@ impl Run {
         (PATTERN.into(), image.topics().iter().map(|topic| topic.name.clone()).collect())
     }
 
-    /// Sends the heartbeat of a client that has adopted its assignment, or is slow to release revoked partitions.
+    /// Sends the heartbeat of a client that has adopted its assignment, or is slow to release
+    /// revoked partitions.
     fn send_consumer(&mut self, client: u8, variant: u8, wait: Duration) -> Result<(), Violation> {
         let known = self.clients.get_mut(&client).expect("the client exists");
         let is_slow = variant.is_multiple_of(5);
@@ -221,14 +228,16 @@ impl Run {
                 TOPICS[usize::from(variant > 200)..].iter().map(|name| topic(name)).collect()
             }
         };
-        // Classic members report partitions by topic name. To convert a classic group, the coordinator needs an image with these topics.
+        // Classic members report partitions by topic name. To convert a classic group, the
+        // coordinator needs an image with these topics.
         let is_late = variant % 13 == 5 && self.group().is_some();
         let image = if is_late { &self.older } else { &self.image };
         let request = ConsumerHeartbeat {
             group: GROUP.into(),
             member_id: known.id(client),
             epoch: known.epoch,
-            // Java's client sends the instance id in each heartbeat; franz-go sends it only when it resends all unchanged fields.
+            // Java's client sends the instance id in each heartbeat; franz-go sends it only when it
+            // resends all unchanged fields.
             instance_id: (client == 0 && says_all).then(|| "static".into()),
             rack: None,
             client_id: "c".into(),
@@ -272,7 +281,8 @@ impl Run {
         Ok(())
     }
 
-    /// Joins and syncs with the classic protocol, or sends a heartbeat. The assignor is eager or cooperative, depending on `variant`.
+    /// Joins and syncs with the classic protocol, or sends a heartbeat. The assignor is eager or
+    /// cooperative, depending on `variant`.
     fn send_classic(&mut self, client: u8, variant: u8, wait: Duration) -> Result<(), Violation> {
         self.world.wait(wait)?;
         let is_alone = self.group().is_none_or(|group| group.members.is_empty());
@@ -299,7 +309,8 @@ impl Run {
                 self.sync_classic(client, joined)
             }
             Some(Reply::JoinGroup(refused)) => self.handle_error(client, refused.error),
-            // The group has become classic and waits for the client's previous member id to rejoin. The client gives up instead of waiting.
+            // The group has become classic and waits for the client's previous member id to rejoin.
+            // The client gives up instead of waiting.
             _ => self.handle_error(client, ErrorCode::UnknownMemberId),
         }
     }
@@ -333,7 +344,8 @@ impl Run {
         }
     }
 
-    /// Asks for the assignment of a member that has joined. If the member is the leader, it assigns all partitions to itself.
+    /// Asks for the assignment of a member that has joined. If the member is the leader, it assigns
+    /// all partitions to itself.
     fn sync_classic(&mut self, client: u8, joined: JoinGroupReply) -> Result<(), Violation> {
         let partitions = |topic: &Arc<Topic>| {
             let partitions = (0..).map(PartitionIndex).take(topic.partitions.len());
@@ -478,7 +490,8 @@ fn image(counts: &[i32]) -> Arc<Image> {
     topics::image(&counts)
 }
 
-/// Previously, a heartbeat without the instance id erased that id, and another member got partitions that this one was still reading.
+/// Previously, a heartbeat without the instance id erased that id, and another member got
+/// partitions that this one was still reading.
 #[test]
 fn a_static_member_keeps_its_instance_id_when_a_heartbeat_omits_it() {
     let mut run = Run::begin();
@@ -545,14 +558,16 @@ proptest! {
         for round in 0..25 {
             for client in 0..4 {
                 let send_consumer = if client == CLASSIC { Run::send_classic } else { Run::send_consumer };
-                // Some replies are still lost in the first rounds, and the group must settle without the help of any other event.
+                // Some replies are still lost in the first rounds, and the group must settle
+                // without the help of any other event.
                 let variant = if round < 10 && (round + client) % 3 == 0 { 11 } else { 1 };
                 send_consumer(&mut run, client, variant, Duration::from_secs(1)).map_err(TestCaseError::fail)?;
             }
         }
         let group = run.group().expect("the group has members");
         prop_assert_eq!(group.state(), ConsumerGroupState::Stable);
-        // Leave out the last client: it has died, and still lists the partitions of its last assignment.
+        // Leave out the last client: it has died, and still lists the partitions of its last
+        // assignment.
         let alive = run.clients.range(..4).map(|(_, client)| client);
         let read: PartitionSet = alive.flat_map(|client| client.reads.iter().copied()).collect();
         prop_assert_eq!(read.len(), run.image.topics().partition_count());

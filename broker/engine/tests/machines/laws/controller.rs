@@ -1,4 +1,5 @@
-//! The controller obeys the state machine laws, and its state is the same when it is rebuilt from the encoded log or from a snapshot.
+//! The controller obeys the state machine laws, and its state is the same when it is rebuilt from
+//! the encoded log or from a snapshot.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -38,7 +39,8 @@ impl Subject for Controllers {
         Some(Input::Tick)
     }
 
-    /// Checks nothing: this runs after each record, but the state is only consistent after all records of a decision are applied.
+    /// Checks nothing: this runs after each record, but the state is only consistent after all
+    /// records of a decision are applied.
     fn check(&self, _: &Controller) -> Result<(), String> {
         Ok(())
     }

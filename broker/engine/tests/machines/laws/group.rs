@@ -1,8 +1,10 @@
-//! The group coordinator obeys the state machine laws. In addition, every request is either answered once or still waiting (parked),
-//! and a compacted log rebuilds the same state as the full log.
+//! The group coordinator obeys the state machine laws. In addition, every request is either
+//! answered once or still waiting (parked), and a compacted log rebuilds the same state as the full
+//! log.
 //!
-//! Random requests would rarely get past validation. So the generator draws a *plan* of small numbers, and clients that remember their
-//! member ids and generations turn it into requests. Those requests are the input of the test run.
+//! Random requests would rarely get past validation. So the generator draws a *plan* of small
+//! numbers, and clients that remember their member ids and generations turn it into requests. Those
+//! requests are the input of the test run.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -230,7 +232,8 @@ impl Clients {
         }
     }
 
-    /// Ends a transaction, with either transaction version. In version 2 the producer continues with the next epoch.
+    /// Ends a transaction, with either transaction version. In version 2 the producer continues
+    /// with the next epoch.
     fn end(&mut self, client: u8, variant: u8) -> EndStaged {
         let producer = &mut self.producers[usize::from(client % 2)];
         let bumps_epoch = variant.is_multiple_of(2);
@@ -294,7 +297,8 @@ fn run(subject: &Groups, plan: &[Move]) -> Result<Vec<Step<Input>>, Violation> {
     Ok(steps)
 }
 
-/// Compacts a log: keeps the last committed record of each key, and everything from the first undecided record on.
+/// Compacts a log: keeps the last committed record of each key, and everything from the first
+/// undecided record on.
 fn compacted(log: &[Record]) -> Vec<Record> {
     let end = |at: usize, producer: Producer| {
         log[at..].iter().find_map(|later| match later.batch_kind() {
@@ -371,7 +375,8 @@ proptest! {
         let subject = Groups::default();
         let steps = run(&subject, &plan).map_err(TestCaseError::fail)?;
         for record in played(&subject, &steps).map_err(TestCaseError::fail)?.log {
-            // A record's batch, not the record itself, says whether it is transactional or a marker.
+            // A record's batch, not the record itself, says whether it is transactional or a
+            // marker.
             if record.batch_kind() != BatchKind::Plain {
                 continue;
             }
@@ -380,8 +385,9 @@ proptest! {
         }
     }
 
-    /// Replies that depend on the log wait until it is committed. The broker may lose all uncommitted records, so a reply that is sent at
-    /// once must not promise that anything was stored.
+    /// Replies that depend on the log wait until it is committed. The broker may lose all
+    /// uncommitted records, so a reply that is sent at once must not promise that anything was
+    /// stored.
     #[test]
     fn only_errors_and_heartbeats_are_sent_before_the_commit(plan in moves()) {
         let subject = Groups::default();
@@ -402,7 +408,8 @@ proptest! {
     }
 }
 
-/// Checks that the generated plans cover every state and record type. Otherwise a changed generator could make the laws hold vacuously.
+/// Checks that the generated plans cover every state and record type. Otherwise a changed generator
+/// could make the laws hold vacuously.
 #[test]
 fn the_generated_plans_cover_every_state_and_record_type() {
     use proptest::strategy::ValueTree;

@@ -1,7 +1,8 @@
 //! The four laws of a state machine, as tests for any [`Machine`].
 //!
-//! A [`Subject`] creates the machine and extracts its hard state. The caller supplies inputs, usually from a generator, and [`hold`] feeds
-//! them to the machine as its host in the broker would: it delivers each tick on time, and applies each record as soon as it is emitted.
+//! A [`Subject`] creates the machine and extracts its hard state. The caller supplies inputs,
+//! usually from a generator, and [`hold`] feeds them to the machine as its host in the broker
+//! would: it delivers each tick on time, and applies each record as soon as it is emitted.
 //! [`sapwood_engine::machine`] defines the laws.
 
 use std::fmt::Debug;
@@ -75,7 +76,8 @@ impl<S: Subject> Debug for World<'_, S> {
     }
 }
 
-/// The maximum number of consecutive ticks. A machine that asks for more at the same instant would never stop.
+/// The maximum number of consecutive ticks. A machine that asks for more at the same instant would
+/// never stop.
 const TICKS_MAX: usize = 10_000;
 
 impl<'a, S: Subject> World<'a, S> {
@@ -175,7 +177,8 @@ pub(crate) fn hold<S: Subject>(
     forgetting(subject, steps)
 }
 
-/// Checks that the hard state rebuilt from the records equals the live hard state, and that `handle` alone does not change it.
+/// Checks that the hard state rebuilt from the records equals the live hard state, and that
+/// `handle` alone does not change it.
 pub(crate) fn replay<S: Subject>(
     subject: &S,
     steps: &[Step<<S::Machine as Machine>::Input>],
@@ -194,8 +197,8 @@ fn same_hard_state<S: Subject>(world: &World<'_, S>) -> Result<(), Violation> {
     }
 }
 
-/// Checks that applying a record cannot fail: the machine applies the log from its start, and must be valid after every record. The
-/// signature of `apply` already ensures that it emits nothing.
+/// Checks that applying a record cannot fail: the machine applies the log from its start, and must
+/// be valid after every record. The signature of `apply` already ensures that it emits nothing.
 pub(crate) fn silence<S: Subject>(
     subject: &S,
     steps: &[Step<<S::Machine as Machine>::Input>],
@@ -225,7 +228,8 @@ pub(crate) fn determinism<S: Subject>(
     Ok(())
 }
 
-/// Checks that a machine rebuilt from its records, without soft state, is still valid. The rest of the run then uses the rebuilt machine.
+/// Checks that a machine rebuilt from its records, without soft state, is still valid. The rest of
+/// the run then uses the rebuilt machine.
 pub(crate) fn forgetting<S: Subject>(
     subject: &S,
     steps: &[Step<<S::Machine as Machine>::Input>],

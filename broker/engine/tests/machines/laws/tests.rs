@@ -1,4 +1,5 @@
-//! Tests that the checks detect state machines that break the laws, with at least one faulty state machine per law.
+//! Tests that the checks detect state machines that break the laws, with at least one faulty state
+//! machine per law.
 
 use sapwood_engine::machine::Out;
 

@@ -1,8 +1,9 @@
-//! The transaction coordinator obeys the state machine laws. In addition, no two clients get the same producer id and epoch, and a
-//! transaction's outcome is final.
+//! The transaction coordinator obeys the state machine laws. In addition, no two clients get the
+//! same producer id and epoch, and a transaction's outcome is final.
 //!
-//! As with groups, the generator draws a plan of small numbers, and clients that remember their producer ids turn it into requests.
-//! The transaction markers that the coordinator requests are written after a random delay, or never.
+//! As with groups, the generator draws a plan of small numbers, and clients that remember their
+//! producer ids turn it into requests. The transaction markers that the coordinator requests are
+//! written after a random delay, or never.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -16,7 +17,8 @@ use sapwood_engine::txn::*;
 
 use super::{START, Step, Subject, Violation, World, hold, played, replayed};
 
-/// The coordinator, with limits low enough for a short run to reach them. One of the producer ids has few epochs left.
+/// The coordinator, with limits low enough for a short run to reach them. One of the producer ids
+/// has few epochs left.
 struct Transactions(TransactionConfig);
 
 impl Default for Transactions {
@@ -70,7 +72,8 @@ fn moves() -> impl Strategy<Value = Vec<Move>> {
     proptest::collection::vec(one, 1..70)
 }
 
-/// The state of the clients, and the markers that the coordinator has requested. Each transactional id is shared by two clients.
+/// The state of the clients, and the markers that the coordinator has requested. Each transactional
+/// id is shared by two clients.
 #[derive(Default)]
 struct Clients {
     tickets: u64,
@@ -242,7 +245,8 @@ proptest! {
         }
     }
 
-    /// Two clients with the same transactional id never get the same producer id and epoch: partitions could not tell them apart.
+    /// Two clients with the same transactional id never get the same producer id and epoch:
+    /// partitions could not tell them apart.
     #[test]
     fn no_two_clients_get_the_same_producer_id_and_epoch(plan in moves()) {
         let subject = Transactions::default();

@@ -16,7 +16,8 @@
 //! | `wait 3s` | lets time pass, with a tick whenever one of the coordinator's timers is due |
 //! | `restart` | drops the coordinator, and rebuilds it from its log |
 //!
-//! Members have names in the script. A member remembers its id and generation from the replies that it has received.
+//! Members have names in the script. A member remembers its id and generation from the replies that
+//! it has received.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;

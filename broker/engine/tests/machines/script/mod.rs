@@ -1,8 +1,9 @@
 //! Scripts: text files of commands, and the records and replies that they are expected to cause.
 //!
-//! A script consists of blocks, separated by blank lines. A block has one command per line, then `---`, then the results. Lines that begin
-//! with `#` are comments. [`check`] plays a script and compares the results; with `UPDATE_SCRIPTS=1` in the environment it writes the
-//! actual results to the file instead, for the author to review.
+//! A script consists of blocks, separated by blank lines. A block has one command per line, then
+//! `---`, then the results. Lines that begin with `#` are comments. [`check`] plays a script and
+//! compares the results; with `UPDATE_SCRIPTS=1` in the environment it writes the actual results to
+//! the file instead, for the author to review.
 //!
 //! ```text
 //! # A heartbeat from nobody.
@@ -60,7 +61,8 @@ impl Command {
 
 /// Plays the commands of a script.
 pub(crate) trait Player {
-    /// Plays one command, and returns its results as lines. An error means that the script is invalid.
+    /// Plays one command, and returns its results as lines. An error means that the script is
+    /// invalid.
     fn play(&mut self, command: &Command) -> Result<Vec<String>, String>;
 }
 

@@ -227,7 +227,8 @@ impl<'a> Registration<'a> {
         Ok(content)
     }
 
-    /// Returns the content for an imported id. It keeps the client's text, on which the guid depends.
+    /// Returns the content for an imported id. It keeps the client's text, on which the guid
+    /// depends.
     fn imported_content(&self, call: &mut Call<'_>, id: i32) -> Outcome<Content> {
         let candidate = &self.candidate;
         let catalog = call.catalog;

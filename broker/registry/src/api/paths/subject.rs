@@ -95,7 +95,8 @@ pub(in crate::api) fn delete(call: &mut Call<'_>) -> Outcome {
     reply::json(&versions.iter().map(|version| version.place.version).collect::<Vec<_>>())
 }
 
-/// Removes the soft deletion, the configuration and the mode of a subject whose last version is gone.
+/// Removes the soft deletion, the configuration and the mode of a subject whose last version is
+/// gone.
 pub(super) fn remove_remains(draft: &mut Draft, subject: &str) {
     draft.forget_deletion(subject);
     // Another registry may have stored versions under the bare name of a context.

@@ -2,7 +2,8 @@
 //!
 //! 1. Super users may do everything.
 //! 2. A matching deny entry overrides every allow entry.
-//! 3. An allow entry permits its operation. Read, Write, Delete and Alter imply Describe, and AlterConfigs implies DescribeConfigs.
+//! 3. An allow entry permits its operation. Read, Write, Delete and Alter imply Describe, and
+//!    AlterConfigs implies DescribeConfigs.
 //! 4. A resource without any entry is open to everyone if `allow.everyone.if.no.acl.found` is set.
 
 use std::collections::BTreeSet;
@@ -88,8 +89,9 @@ impl Authorizer {
         self.super_users.contains(principal)
     }
 
-    /// Returns whether `requester` may send inter-node messages, which can change any metadata. That requires an explicit permission: a
-    /// starting node has not loaded the ACLs yet, so `allow.everyone.if.no.acl.found` would let everyone in.
+    /// Returns whether `requester` may send inter-node messages, which can change any metadata.
+    /// That requires an explicit permission: a starting node has not loaded the ACLs yet, so
+    /// `allow.everyone.if.no.acl.found` would let everyone in.
     pub fn allows_node(&self, acls: &Acls, requester: Requester<'_>) -> bool {
         let cluster = (ResourceType::Cluster, CLUSTER_NAME);
         let has_acls = || acls.applicable_to(cluster.0, cluster.1).next().is_some();
@@ -97,8 +99,8 @@ impl Authorizer {
             || has_acls() && self.allows(acls, requester, Operation::ClusterAction, cluster)
     }
 
-    /// Returns whether `requester` may perform the operation on at least one resource of this type, whether or not that resource exists. A
-    /// wildcard deny entry overrides all allow entries.
+    /// Returns whether `requester` may perform the operation on at least one resource of this type,
+    /// whether or not that resource exists. A wildcard deny entry overrides all allow entries.
     pub fn allows_any(
         &self,
         acls: &Acls,

@@ -1,6 +1,7 @@
 //! The broker's side of OAUTHBEARER (RFC 7628).
 //!
-//! A client whose token is invalid gets the error as JSON. Authentication fails once the client acknowledges it.
+//! A client whose token is invalid gets the error as JSON. Authentication fails once the client
+//! acknowledges it.
 
 use bytes::Bytes;
 use serde_json::json;
@@ -42,7 +43,8 @@ impl Exchange {
     }
 }
 
-/// Parses `n,a=ada,^Aauth=Bearer a.b.c^A^A` into the authorization identity, if there is one, and the token.
+/// Parses `n,a=ada,^Aauth=Bearer a.b.c^A^A` into the authorization identity, if there is one, and
+/// the token.
 fn parse(message: &[u8]) -> Option<(Option<&str>, &str)> {
     let message = std::str::from_utf8(message).ok()?;
     let mut header = message.splitn(3, ',');

@@ -1,4 +1,5 @@
-//! Delegation tokens (KIP-48). Their secrets are not stored: they are derived from the token id and the secret key.
+//! Delegation tokens (KIP-48). Their secrets are not stored: they are derived from the token id and
+//! the secret key.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -13,16 +14,19 @@ pub(crate) fn secret(key: &Secret, id: &str) -> Vec<u8> {
     hmac::sign(&key, id.as_bytes()).as_ref().to_vec()
 }
 
-/// An index of tokens by their secrets. Requests to renew or expire a token contain only its secret.
+/// An index of tokens by their secrets. Requests to renew or expire a token contain only its
+/// secret.
 #[derive(Debug, Default)]
 pub(crate) struct TokenIndex {
     indexed: Tokens,
-    /// Token ids, keyed by a digest of their secrets, so that the duration of a lookup reveals nothing about a secret.
+    /// Token ids, keyed by a digest of their secrets, so that the duration of a lookup reveals
+    /// nothing about a secret.
     ids: BTreeMap<Vec<u8>, Arc<str>>,
 }
 
 impl TokenIndex {
-    /// Finds the token with this secret. Updates the index first if tokens have changed since the last call. `key` must never change.
+    /// Finds the token with this secret. Updates the index first if tokens have changed since the
+    /// last call. `key` must never change.
     pub(crate) fn find(
         &mut self,
         image: &Image,

@@ -1,4 +1,5 @@
-//! An issuer of OAuth tokens that a listener trusts: its keys, and the claims that its tokens must contain.
+//! An issuer of OAuth tokens that a listener trusts: its keys, and the claims that its tokens must
+//! contain.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -10,7 +11,8 @@ use jsonwebtoken::{Algorithm, DecodingKey, Validation, decode, decode_header};
 use protocol::ids::TimestampMs;
 use serde_json::{Map, Value};
 
-/// The accepted signature algorithms. HMAC is excluded because its verification key, which is published, could also sign tokens.
+/// The accepted signature algorithms. HMAC is excluded because its verification key, which is
+/// published, could also sign tokens.
 const ALGORITHMS: &[Algorithm] = &[
     Algorithm::RS256,
     Algorithm::RS384,
@@ -59,7 +61,8 @@ impl Issuer {
         self.needs_refresh.swap(false, Ordering::Relaxed)
     }
 
-    /// Validates a token (RFC 7519). Returns its user and expiry time, or the reason for rejecting it.
+    /// Validates a token (RFC 7519). Returns its user and expiry time, or the reason for rejecting
+    /// it.
     pub fn check(&self, token: &str) -> Result<Bearer, String> {
         let header = decode_header(token).map_err(|error| error.to_string())?;
         if !ALGORITHMS.contains(&header.alg) {

@@ -1,4 +1,5 @@
-//! The broker's side of GSSAPI (RFC 4752): the client authenticates with a ticket from a Kerberos realm.
+//! The broker's side of GSSAPI (RFC 4752): the client authenticates with a ticket from a Kerberos
+//! realm.
 //!
 //! ```text
 //! client                                        broker
@@ -9,8 +10,9 @@
 //! chosen layer, authorization identity ─────────► accepts the login
 //! ```
 //!
-//! This module uses the system's GSSAPI library (MIT or Heimdal), so it is only built with the feature `gssapi`. The library reads the
-//! keytab, which makes this the only module that touches files in the otherwise I/O-free layer (ring 1 in docs/architecture.md).
+//! This module uses the system's GSSAPI library (MIT or Heimdal), so it is only built with the
+//! feature `gssapi`. The library reads the keytab, which makes this the only module that touches
+//! files in the otherwise I/O-free layer (ring 1 in docs/architecture.md).
 
 use config::Kerberos;
 use libgssapi::context::{SecurityContext, ServerCtx};
@@ -61,7 +63,8 @@ impl Exchange {
         Ok(Step::Challenge(offer.to_vec().into()))
     }
 
-    /// Checks the client's choice of security layer and its authorization identity, which must be its own.
+    /// Checks the client's choice of security layer and its authorization identity, which must be
+    /// its own.
     fn accept_choice(&self, chosen: &[u8], kerberos: &Kerberos) -> Result<Step, String> {
         let principal = self.context.source_name().map_err(|error| error.to_string())?.to_string();
         let Some((&[layer, _, _, _], authzid)) = chosen.split_first_chunk() else {

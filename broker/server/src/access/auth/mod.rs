@@ -127,7 +127,8 @@ impl Login {
         }
     }
 
-    /// Starts a login with this mechanism. A client whose session has an expiry time may reauthenticate with the same mechanism (KIP-368).
+    /// Starts a login with this mechanism. A client whose session has an expiry time may
+    /// reauthenticate with the same mechanism (KIP-368).
     pub fn choose(&mut self, mechanism: &str, framing: Framing) -> Result<(), ErrorCode> {
         if let Self::Authenticated { auth, session } = self
             && session.expires()
@@ -158,7 +159,8 @@ impl Login {
         Ok(())
     }
 
-    /// Returns the mechanism of the exchange in progress, and the user name that the client claims in this token.
+    /// Returns the mechanism of the exchange in progress, and the user name that the client claims
+    /// in this token.
     pub fn claim(&self, token: &[u8]) -> Option<(Mechanism, Option<String>)> {
         let Self::Pending { chosen: Some((_, mechanism, exchange)), .. } = self else {
             return None;
@@ -176,17 +178,20 @@ impl Login {
         Some((*mechanism, user))
     }
 
-    /// Returns whether the listener's configuration or the cluster has a user of this name. Call it before the login has failed.
+    /// Returns whether the listener's configuration or the cluster has a user of this name. Call it
+    /// before the login has failed.
     pub(crate) fn knows_user(&self, user: &str, users: &Users) -> bool {
         self.has_configured_user(user) || users.get(user).is_some()
     }
 
-    /// Returns whether the configuration of the listener has this user. Only a pending login knows that.
+    /// Returns whether the configuration of the listener has this user. Only a pending login knows
+    /// that.
     pub(crate) fn has_configured_user(&self, user: &str) -> bool {
         matches!(self, Self::Pending { auth, .. } if auth.logins.password(user).is_some())
     }
 
-    /// Returns whether [`Self::evaluate`] may take milliseconds for this token, because it hashes a password or reads a keytab.
+    /// Returns whether [`Self::evaluate`] may take milliseconds for this token, because it hashes a
+    /// password or reads a keytab.
     pub(crate) fn is_slow(&self, token: &[u8]) -> bool {
         let Self::Pending { auth, chosen: Some((_, _, exchange)), .. } = self else { return false };
         match exchange {
@@ -239,8 +244,9 @@ impl Login {
     }
 }
 
-/// Checks a PLAIN token (RFC 4616): authorization identity, user and password, separated by zero bytes. The identity must be
-/// empty or equal to the user name. The password may be in the configuration, or the cluster may have a SCRAM credential for it.
+/// Checks a PLAIN token (RFC 4616): authorization identity, user and password, separated by zero
+/// bytes. The identity must be empty or equal to the user name. The password may be in the
+/// configuration, or the cluster may have a SCRAM credential for it.
 fn plain(logins: &Logins, users: &Users, token: &[u8]) -> Option<Step> {
     let mut parts = std::str::from_utf8(token).ok()?.split('\0');
     let authzid = parts.next()?;
@@ -258,7 +264,8 @@ fn plain(logins: &Logins, users: &Users, token: &[u8]) -> Option<Step> {
         .then(|| Step::Authenticated(user.into(), source, Bytes::new()))
 }
 
-/// Returns whether this is the user's password, according to the configuration or the user's newest SCRAM credential.
+/// Returns whether this is the user's password, according to the configuration or the user's newest
+/// SCRAM credential.
 pub fn is_password<'a>(
     mut logins: impl Iterator<Item = &'a Logins>,
     users: &Users,
@@ -270,7 +277,8 @@ pub fn is_password<'a>(
         return true;
     }
     let known = users.newest(user);
-    // Unknown users take as long to check as known ones, so that timing does not reveal which users exist.
+    // Unknown users take as long to check as known ones, so that timing does not reveal which users
+    // exist.
     let missing = || (ScramHash::Sha256, Arc::new(scram::decoy(ScramHash::Sha256, user, users)));
     let (hash, credential) = known.map_or_else(missing, |(hash, known)| (hash, Arc::clone(known)));
     matches_password(&credential, hash, password) && configured.is_none()

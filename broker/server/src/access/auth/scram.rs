@@ -1,6 +1,7 @@
 //! The broker's side of SCRAM ([`protocol::sasl::scram`] has the messages).
 //!
-//! Unknown users get a challenge like everyone else, so that the response does not reveal which users exist.
+//! Unknown users get a challenge like everyone else, so that the response does not reveal which
+//! users exist.
 
 use std::num::NonZeroU32;
 use std::sync::Arc;
@@ -35,7 +36,8 @@ struct Challenged {
     binding: String,
     /// The client's nonce followed by the broker's.
     nonce: String,
-    /// The part of the authentication message that is known so far: the client's first message and the challenge.
+    /// The part of the authentication message that is known so far: the client's first message and
+    /// the challenge.
     auth_message: String,
 }
 
@@ -58,7 +60,8 @@ impl Exchange {
         }
     }
 
-    /// Answers `n,,n=ada,r=…`. Channel binding is not supported, nor is an authorization identity that differs from the user.
+    /// Answers `n,,n=ada,r=…`. Channel binding is not supported, nor is an authorization identity
+    /// that differs from the user.
     fn challenge(&mut self, message: Message<'_>, context: LoginContext<'_>) -> Option<Step> {
         let mut parts = message.text().splitn(3, ',');
         let binding = parts.next()?;
@@ -97,7 +100,8 @@ impl Exchange {
         Some(Step::Challenge(challenge.into()))
     }
 
-    /// Returns the owner of a delegation token, and the credential that proves knowledge of its secret.
+    /// Returns the owner of a delegation token, and the credential that proves knowledge of its
+    /// secret.
     fn token(
         &self,
         id: &str,
@@ -123,7 +127,8 @@ impl Challenged {
     fn check(self, message: Message<'_>, hash: ScramHash) -> Option<Step> {
         let unproven = message.before_proof()?;
         let (binding, nonce) = unproven.split_once(",r=")?;
-        // librdkafka before 2.6.1, which Debian 12 ships, repeats its own nonce. Like Kafka, check only that the broker's nonce is there.
+        // librdkafka before 2.6.1, which Debian 12 ships, repeats its own nonce. Like Kafka, check
+        // only that the broker's nonce is there.
         if binding != self.binding || !nonce.ends_with(&self.nonce) {
             return None;
         }
@@ -142,8 +147,9 @@ pub(super) fn names_delegation_token(message: &[u8]) -> bool {
     message.ends_with(TOKEN_AUTH.as_bytes())
 }
 
-/// Returns a decoy credential for an unknown user, which matches no password. Like a real credential it is the
-/// same each time, because it is derived from a secret that every broker has: the key of an existing user.
+/// Returns a decoy credential for an unknown user, which matches no password. Like a real
+/// credential it is the same each time, because it is derived from a secret that every broker has:
+/// the key of an existing user.
 pub(super) fn decoy(hash: ScramHash, user: &str, users: &Users) -> ScramCredential {
     let any_credential = users.iter().flat_map(|(_, credentials)| credentials.values()).next();
     let secret = any_credential.map_or(&[][..], |credential| &credential.keys.server);

@@ -17,11 +17,13 @@ pub struct Session {
     pub principal: Arc<str>,
     pub(super) mechanism: Mechanism,
     source: Credential,
-    /// The time by which the client must reauthenticate: after `connections.max.reauth.ms`, or when its token expires (KIP-368).
+    /// The time by which the client must reauthenticate: after `connections.max.reauth.ms`, or when
+    /// its token expires (KIP-368).
     until: Option<Instant>,
 }
 
-/// The credential that a session depends on. The session ends when the credential is changed, is removed or expires.
+/// The credential that a session depends on. The session ends when the credential is changed, is
+/// removed or expires.
 #[derive(Clone, Debug)]
 pub(super) enum Credential {
     /// A password in the configuration, which stays valid until the broker restarts.

@@ -28,6 +28,7 @@ pub struct LoginContext<'a> {
 pub(super) enum Step {
     /// The client must answer this challenge.
     Challenge(Bytes),
-    /// The client has authenticated as this user. Holds the credential that proved it, and the last message to the client.
+    /// The client has authenticated as this user. Holds the credential that proved it, and the last
+    /// message to the client.
     Authenticated(Arc<str>, Credential, Bytes),
 }

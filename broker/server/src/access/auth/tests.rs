@@ -63,7 +63,8 @@ fn plain_accepts_only_the_right_password() {
     }
 }
 
-/// Previously, every token passed the tasks of its thread to another one, and a flood started hundreds.
+/// Previously, every token passed the tasks of its thread to another one, and a flood started
+/// hundreds.
 #[test]
 fn only_a_login_that_hashes_a_password_is_slow() {
     assert!(!Login::NotRequired.is_slow(b"") && !pending().is_slow(b""));
@@ -109,7 +110,8 @@ fn users() -> Image {
     Image::default().apply(&[record.into()])
 }
 
-/// Returns whether SCRAM succeeds with this password, including the client's check of the broker's signature.
+/// Returns whether SCRAM succeeds with this password, including the client's check of the broker's
+/// signature.
 fn proves(user: &str, password: &str) -> bool {
     let mut login = pending();
     let users = users();
@@ -132,7 +134,8 @@ fn scram_accepts_only_the_right_password() {
     assert!(!proves("adam", "apple"), "an unknown user gets a challenge too");
 }
 
-/// Returns whether `eve` can authenticate with the right password if her client echoes the nonce as transformed by `nonce_for`.
+/// Returns whether `eve` can authenticate with the right password if her client echoes the nonce as
+/// transformed by `nonce_for`.
 fn repeats(nonce_for: impl Fn(&str) -> String) -> bool {
     let mut login = pending();
     let hash = ScramHash::Sha256;

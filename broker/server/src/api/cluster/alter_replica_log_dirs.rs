@@ -1,6 +1,7 @@
 //! AlterReplicaLogDirs (key 34): moves replicas between the log dirs of this broker (KIP-113).
 //!
-//! The response confirms that a move has begun; DescribeLogDirs shows its progress. Naming a replica's current dir cancels its move.
+//! The response confirms that a move has begun; DescribeLogDirs shows its progress. Naming a
+//! replica's current dir cancels its move.
 
 use std::path::Path;
 use std::sync::Arc;

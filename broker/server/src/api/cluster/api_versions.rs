@@ -1,13 +1,15 @@
 //! ApiVersions (key 18): lists the APIs that this broker serves, derived from the table of APIs.
 //!
 //! An ApiVersions request with an unknown version gets a version 0 response that contains
-//! `UNSUPPORTED_VERSION` (35) and the range of ApiVersions versions that this broker supports (KIP-511; see the dispatcher).
+//! `UNSUPPORTED_VERSION` (35) and the range of ApiVersions versions that this broker supports
+//! (KIP-511; see the dispatcher).
 //!
-//! Since version 5 a client names the cluster and node that it expects (KIP-1242). If they do not match this broker, the client
-//! is told to rebootstrap, because the address now belongs to a different broker and the client's metadata does not apply here.
+//! Since version 5 a client names the cluster and node that it expects (KIP-1242). If they do not
+//! match this broker, the client is told to rebootstrap, because the address now belongs to a
+//! different broker and the client's metadata does not apply here.
 //!
-//! The web console adds a tagged field with which a super user's connection continues as another user
-//! (docs/decisions/console-acts-as-the-user.md).
+//! The web console adds a tagged field with which a super user's connection continues as another
+//! user (docs/decisions/console-acts-as-the-user.md).
 
 use engine::metadata::KNOWN_FEATURES;
 use protocol::ApiKey;
@@ -26,7 +28,8 @@ use crate::api::prelude::*;
 /// The maximum length of the name or version of a client's software.
 const SOFTWARE_LENGTH_MAX: usize = 128;
 
-/// The first version whose clients accept a feature with the minimum level 0. Java clients 3.3 to 3.7 reject the whole response (KAFKA-17011).
+/// The first version whose clients accept a feature with the minimum level 0. Java clients 3.3 to
+/// 3.7 reject the whole response (KAFKA-17011).
 const LEVEL_ZERO_SINCE: i16 = 4;
 
 impl Api for ApiVersionsRequest {
@@ -116,7 +119,8 @@ fn with_features(response: ApiVersionsResponse, controller: &RaftHost) -> ApiVer
         .with_finalized_features_epoch(epoch)
 }
 
-/// Checks that the client has reached the node it expects. The request names both the cluster and the node, or neither.
+/// Checks that the client has reached the node it expects. The request names both the cluster and
+/// the node, or neither.
 fn check_expected_node(
     request: &ApiVersionsRequest,
     cluster_id: &str,
@@ -131,7 +135,8 @@ fn check_expected_node(
     }
 }
 
-/// Returns whether the text has only letters, digits, dots and dashes, with a letter or digit at both ends (KIP-511).
+/// Returns whether the text has only letters, digits, dots and dashes, with a letter or digit at
+/// both ends (KIP-511).
 fn is_plain(text: &str) -> bool {
     let inner = |byte: u8| byte.is_ascii_alphanumeric() || byte == b'.' || byte == b'-';
     let outer = |byte: Option<&u8>| byte.is_some_and(u8::is_ascii_alphanumeric);

@@ -1,5 +1,6 @@
-//! DescribeCluster (key 60): returns the cluster's id, its controller, and its brokers or its controllers (KIP-700, KIP-919).
-//! The pipeline hands a request that carries an [extension](crate::api::extensions) to that extension instead.
+//! DescribeCluster (key 60): returns the cluster's id, its controller, and its brokers or its
+//! controllers (KIP-700, KIP-919). The pipeline hands a request that carries an
+//! [extension](crate::api::extensions) to that extension instead.
 
 use engine::metadata::Endpoint;
 use protocol::acl::CLUSTER_NAME;
@@ -102,7 +103,8 @@ fn brokers(call: &Call<'_>, include_fenced: bool) -> Vec<DescribeClusterBroker> 
     brokers.collect()
 }
 
-/// Returns every controller, voter or not. Nodes that are only brokers follow the quorum too, but have no controller listener.
+/// Returns every controller, voter or not. Nodes that are only brokers follow the quorum too, but
+/// have no controller listener.
 fn controllers(call: &Call<'_>) -> Vec<DescribeClusterBroker> {
     let quorum = call.broker.controller.quorum();
     let members = quorum.voters.iter().chain(&quorum.observers);

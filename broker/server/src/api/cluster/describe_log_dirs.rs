@@ -1,6 +1,6 @@
-//! DescribeLogDirs (key 35): returns the log dirs of this broker, with their partitions and free space (KIP-827). For
-//! Sapwood's own clients it adds the end and the traffic of each log, the records that were lost, the growth of each log dir, and the skew
-//! of the broker's clock.
+//! DescribeLogDirs (key 35): returns the log dirs of this broker, with their partitions and free
+//! space (KIP-827). For Sapwood's own clients it adds the end and the traffic of each log, the
+//! records that were lost, the growth of each log dir, and the skew of the broker's clock.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -31,7 +31,8 @@ impl Api for DescribeLogDirsRequest {
     errors!(error_code, results.error_code);
     needs!(Describe on Cluster);
 
-    /// Before version 3 the response has no error code, and clients interpret an empty list as a denial.
+    /// Before version 3 the response has no error code, and clients interpret an empty list as a
+    /// denial.
     fn refuse(self, rejection: &Rejection) -> Stage<DescribeLogDirsResponse> {
         let response = DescribeLogDirsResponse::default();
         Stage::Ready(if rejection.version >= 3 {

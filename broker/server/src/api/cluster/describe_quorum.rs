@@ -1,4 +1,5 @@
-//! DescribeQuorum (key 55): returns the leader of the metadata quorum and the progress of its members (KIP-595, KIP-836).
+//! DescribeQuorum (key 55): returns the leader of the metadata quorum and the progress of its
+//! members (KIP-595, KIP-836).
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -57,8 +58,8 @@ impl Api for DescribeQuorumRequest {
 fn described(quorum: &QuorumInfo, clock: Clock, version: i16) -> PartitionData {
     let states = |replicas: &[ReplicaInfo]| {
         let states = replicas.iter().map(|replica| {
-            // The leader's log end offset is known only if the leader itself reported the quorum state. The leader is always caught up,
-            // so use the current time for its timestamps.
+            // The leader's log end offset is known only if the leader itself reported the quorum
+            // state. The leader is always caught up, so use the current time for its timestamps.
             let is_here = quorum.leader == Some(replica.id) && replica.log_end_offset.get() >= 0;
             let time = |ago: Option<Duration>| {
                 if is_here {

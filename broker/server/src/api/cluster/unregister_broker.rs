@@ -25,7 +25,8 @@ impl Api for UnregisterBrokerRequest {
                 let mut images = broker.controller.subscribe();
                 tokio::select! {
                     biased;
-                    // If the broker is still running, it registers again and must keep receiving the metadata log.
+                    // If the broker is still running, it registers again and must keep receiving
+                    // the metadata log.
                     _ = images.wait_for(|image| image.brokers().get(node).is_some()) => {}
                     forgotten = broker.controller.forget(node) => if let Err(refusal) = forgotten {
                         tracing::warn!(broker = %node, %refusal, "cannot stop replicating the metadata log to an unregistered broker");

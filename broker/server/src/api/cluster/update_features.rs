@@ -1,4 +1,5 @@
-//! UpdateFeatures (key 57): changes the cluster's feature levels (KIP-584, KIP-778). Either all requested updates are applied, or none.
+//! UpdateFeatures (key 57): changes the cluster's feature levels (KIP-584, KIP-778). Either all
+//! requested updates are applied, or none.
 
 use std::sync::Arc;
 

@@ -1,6 +1,8 @@
-//! AlterConfigs (key 33): replaces the whole configuration of resources; keys that are not named return to their defaults.
+//! AlterConfigs (key 33): replaces the whole configuration of resources; keys that are not named
+//! return to their defaults.
 //!
-//! Older admin consoles still use this API. To change individual keys, clients use IncrementalAlterConfigs.
+//! Older admin consoles still use this API. To change individual keys, clients use
+//! IncrementalAlterConfigs.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

@@ -1,6 +1,8 @@
-//! The log levels of this broker, which clients describe and alter as a separate config resource (KIP-412).
+//! The log levels of this broker, which clients describe and alter as a separate config resource
+//! (KIP-412).
 //!
-//! Changes apply to this process only: the controller does not store them, and a restart resets them.
+//! Changes apply to this process only: the controller does not store them, and a restart resets
+//! them.
 
 use std::collections::BTreeMap;
 

@@ -1,7 +1,8 @@
 //! Authorizes the dead letter settings of a share group.
 //!
-//! The checks here only tell the user early. Concurrent requests, new topics and revoked ACLs escape them, so the user is stored with
-//! each setting, and [each write is authorized](crate::queues::dead_letters).
+//! The checks here only tell the user early. Concurrent requests, new topics and revoked ACLs
+//! escape them, so the user is stored with each setting, and [each write is
+//! authorized](crate::queues::dead_letters).
 
 use std::sync::Arc;
 
@@ -29,9 +30,10 @@ pub(super) fn is_grant(resource: &ConfigResource, key: &str) -> bool {
     resource.kind == ResourceKind::Group && Grant::is_key(key)
 }
 
-/// Returns the changes that store the user with the keys that a request sets, and forget it for those that it deletes. `changed` has
-/// each key of the request, with its value unless it is deleted. The controller ignores the grant for a value that stays the same,
-/// unless the request takes it over.
+/// Returns the changes that store the user with the keys that a request sets, and forget it for
+/// those that it deletes. `changed` has each key of the request, with its value unless it is
+/// deleted. The controller ignores the grant for a value that stays the same, unless the request
+/// takes it over.
 pub(super) fn grants<'a>(
     permissions: &Permissions,
     resource: &ConfigResource,

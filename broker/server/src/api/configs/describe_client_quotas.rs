@@ -74,7 +74,8 @@ fn scope(request: &DescribeClientQuotasRequest) -> Option<QuotaEntity> {
     (!is_client_id || (request.strict && request.components.len() == 1)).then_some(entity)
 }
 
-/// Returns whether the entity matches every component of the filter and, with `strict`, has no other parts.
+/// Returns whether the entity matches every component of the filter and, with `strict`, has no
+/// other parts.
 fn matches_filter(request: &DescribeClientQuotasRequest, entity: &QuotaEntity) -> bool {
     let parts = entity.parts();
     let is_found = |component: &ComponentData| {

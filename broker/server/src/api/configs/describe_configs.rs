@@ -1,4 +1,5 @@
-//! DescribeConfigs (key 32): returns the configuration of resources, with the value, source and synonyms of each key.
+//! DescribeConfigs (key 32): returns the configuration of resources, with the value, source and
+//! synonyms of each key.
 
 use config::describe::{self, Described, DescribedSynonym};
 use engine::controller::ApiError;

@@ -1,4 +1,5 @@
-//! IncrementalAlterConfigs (key 44): sets, deletes, appends to and subtracts from single keys (KIP-339).
+//! IncrementalAlterConfigs (key 44): sets, deletes, appends to and subtracts from single keys
+//! (KIP-339).
 
 use std::sync::Arc;
 

@@ -36,7 +36,8 @@ impl Api for ListConfigResourcesRequest {
     }
 }
 
-/// Topics and brokers are listed if they exist; groups and subscriptions only if something is configured for them.
+/// Topics and brokers are listed if they exist; groups and subscriptions only if something is
+/// configured for them.
 fn resources(image: &Image, kind: ConfigResourceKind) -> Vec<ConfigResource> {
     let named = |name: String| {
         ConfigResource::default()

@@ -55,7 +55,8 @@ pub(super) fn resource(kind: i8, name: &str) -> Result<ConfigResource, ApiError>
     }
 }
 
-/// Authorizes an operation on a configuration. Brokers, loggers and client metrics count as the cluster.
+/// Authorizes an operation on a configuration. Brokers, loggers and client metrics count as the
+/// cluster.
 pub(super) fn authorize_resource(
     permissions: &Permissions,
     operation: Operation,

@@ -1,4 +1,5 @@
-//! AppendSchemaLog: appends a change that another broker's registry has decided on, unless `_schemas` has grown since.
+//! AppendSchemaLog: appends a change that another broker's registry has decided on, unless
+//! `_schemas` has grown since.
 
 use super::prelude::*;
 

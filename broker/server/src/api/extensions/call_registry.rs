@@ -1,4 +1,5 @@
-//! CallRegistry: answers a request of the schema registry's REST API, with the login of the connection.
+//! CallRegistry: answers a request of the schema registry's REST API, with the login of the
+//! connection.
 
 use super::prelude::*;
 use crate::schemas::Caller;

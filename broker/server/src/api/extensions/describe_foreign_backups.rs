@@ -1,4 +1,5 @@
-//! DescribeForeignBackups: returns what the object store loses once the backups of other clusters expire.
+//! DescribeForeignBackups: returns what the object store loses once the backups of other clusters
+//! expire.
 
 use super::prelude::*;
 

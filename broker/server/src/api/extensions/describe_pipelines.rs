@@ -12,7 +12,8 @@ impl Handler for DescribePipelines {
             } else {
                 from.broker.describe_writes(&self.topics)
             };
-            // Another broker gets all facts, as it does with QueryConsole. Its console restricts them for each visitor.
+            // Another broker gets all facts, as it does with QueryConsole. Its console restricts
+            // them for each visitor.
             let cluster = ResourceType::Cluster;
             if !from.permissions.may_see(Operation::ClusterAction, cluster, CLUSTER_NAME) {
                 let may_describe = |resource, name: &str| from.may_describe(resource, name);

@@ -1,4 +1,5 @@
-//! DescribeQueues: returns the unfinished records of a share group, in the topics that the user may describe.
+//! DescribeQueues: returns the unfinished records of a share group, in the topics that the user may
+//! describe.
 
 use super::prelude::*;
 

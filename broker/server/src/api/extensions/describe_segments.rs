@@ -1,4 +1,5 @@
-//! DescribeSegments: returns the segments of the partitions that this broker leads in topics with a budget.
+//! DescribeSegments: returns the segments of the partitions that this broker leads in topics with a
+//! budget.
 
 use super::prelude::*;
 

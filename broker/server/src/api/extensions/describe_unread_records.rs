@@ -1,9 +1,11 @@
-//! DescribeUnreadRecords: returns the records after committed offsets, for a group coordinator that measures the lag of its groups.
+//! DescribeUnreadRecords: returns the records after committed offsets, for a group coordinator that
+//! measures the lag of its groups.
 
 use super::prelude::*;
 
 impl Handler for DescribeUnreadRecords {
-    /// A request may list the committed offsets of all groups, so only its decoded size limits them.
+    /// A request may list the committed offsets of all groups, so only its decoded size limits
+    /// them.
     const ITEMS_MAX: usize = usize::MAX;
     const BYTES_MAX: usize = 32 << 20;
     const FOR_NODES: bool = true;

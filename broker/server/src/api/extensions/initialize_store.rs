@@ -1,4 +1,5 @@
-//! InitializeStore: makes an empty object store this cluster's, after the old one was emptied or replaced.
+//! InitializeStore: makes an empty object store this cluster's, after the old one was emptied or
+//! replaced.
 
 use super::prelude::*;
 

@@ -1,4 +1,5 @@
-//! ListClients: returns the clients of this broker, with their activity, and those that cannot log in.
+//! ListClients: returns the clients of this broker, with their activity, and those that cannot log
+//! in.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -30,8 +31,8 @@ impl Handler for ListClients {
     }
 }
 
-/// Adds the memory usage of their tenants to the clients. Returns a row for each other tenant that holds much, such as one whose first request
-/// has not arrived completely.
+/// Adds the memory usage of their tenants to the clients. Returns a row for each other tenant that
+/// holds much, such as one whose first request has not arrived completely.
 fn add_memory_usage(
     clients: &mut [ClientActivity],
     memory_pools: &MemoryPools,

@@ -1,6 +1,8 @@
-//! The requests that only Sapwood has, one file each. [`protocol::extension`] has their table and their encoding.
+//! The requests that only Sapwood has, one file each. [`protocol::extension`] has their table and
+//! their encoding.
 //!
-//! Each file implements [`Handler`], which makes its request an [`Api`]. So it passes the same pipeline as Kafka's requests.
+//! Each file implements [`Handler`], which makes its request an [`Api`]. So it passes the same
+//! pipeline as Kafka's requests.
 
 mod append_schema_log;
 mod call_registry;
@@ -67,7 +69,8 @@ macro_rules! rows {
 }
 protocol::with_extensions!(rows);
 
-/// The limits, the permissions and the handler of an extension. The items that [`Api`] has too mean the same here.
+/// The limits, the permissions and the handler of an extension. The items that [`Api`] has too mean
+/// the same here.
 trait Handler: Extension {
     const ITEMS_MAX: usize = call::ITEMS_MAX;
     const BYTES_MAX: usize = 4 << 20;
@@ -77,7 +80,8 @@ trait Handler: Extension {
     /// True if the connection's later requests wait for this one.
     const IS_ORDERED: bool = true;
 
-    /// Denies the whole request. The default is for a handler that checks the resources that it finds.
+    /// Denies the whole request. The default is for a handler that checks the resources that it
+    /// finds.
     fn authorize(&mut self, _: &mut Authorization<'_, Self>) -> Result<(), Denial> {
         Ok(())
     }
@@ -122,7 +126,8 @@ impl<E: Handler> Api for E {
     }
 }
 
-/// Returns the extension in the body of a DescribeCluster request, if there is one that this listener serves.
+/// Returns the extension in the body of a DescribeCluster request, if there is one that this
+/// listener serves.
 pub(super) fn carried(on: EndpointType, version: i16, body: &Bytes) -> Option<&'static Row> {
     let request: DescribeClusterRequest = codec::decode_request(version, &mut body.clone()).ok()?;
     let row =

@@ -1,4 +1,5 @@
-//! PurgeDeletedTopics: erases all of the topics that are in the trash, or none if the user lacks the permission for one.
+//! PurgeDeletedTopics: erases all of the topics that are in the trash, or none if the user lacks
+//! the permission for one.
 
 use std::collections::BTreeSet;
 

@@ -25,7 +25,8 @@ impl Sender {
         self.permissions.may_see(Operation::Delete, ResourceType::Topic, topic)
     }
 
-    /// Returns whether the sender may list and purge all deleted topics. Anyone else needs Delete on each of them.
+    /// Returns whether the sender may list and purge all deleted topics. Anyone else needs Delete
+    /// on each of them.
     pub(super) fn owns_trash(&self) -> bool {
         let may =
             |operation| self.permissions.may_see(operation, ResourceType::Cluster, CLUSTER_NAME);
@@ -54,7 +55,8 @@ pub(super) fn may_describe_links(permissions: &Permissions) -> Result<(), Denial
     )
 }
 
-/// Declares the limit and the permissions of a change to links. A link creates topics and ACLs, and changes quotas, so it takes two.
+/// Declares the limit and the permissions of a change to links. A link creates topics and ACLs, and
+/// changes quotas, so it takes two.
 macro_rules! changes_links {
     () => {
         const BYTES_MAX: usize = 1 << 20;

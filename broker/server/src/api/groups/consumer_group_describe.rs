@@ -55,7 +55,8 @@ impl Api for ConsumerGroupDescribeRequest {
     }
 }
 
-/// Removes the members of a group if they would reveal topics that the client may not see (KAFKA-18813).
+/// Removes the members of a group if they would reveal topics that the client may not see
+/// (KAFKA-18813).
 fn redact(permissions: &Permissions, group: &mut DescribedGroup) {
     permissions.narrow(&mut group.authorized_operations, ResourceType::Group, &group.group_id);
     let may_see = |member: &Member| {
@@ -97,7 +98,8 @@ fn described(
         .with_authorized_operations(allowed.bits())
 }
 
-/// The types of members in version 1: those of the classic protocol, and those of the consumer protocol.
+/// The types of members in version 1: those of the classic protocol, and those of the consumer
+/// protocol.
 const CLASSIC: i8 = 0;
 const CONSUMER: i8 = 1;
 

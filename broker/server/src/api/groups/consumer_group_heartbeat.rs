@@ -1,8 +1,9 @@
-//! ConsumerGroupHeartbeat (key 68): a member of the consumer protocol reports its subscription and partitions, and receives
-//! its assignment (KIP-848).
+//! ConsumerGroupHeartbeat (key 68): a member of the consumer protocol reports its subscription and
+//! partitions, and receives its assignment (KIP-848).
 //!
-//! A regex subscription selects the non-internal topics whose whole name matches and that the member is authorized to describe.
-//! The regex is resolved here, with the member's permissions, whenever it or the ACLs change, or topics are created or deleted.
+//! A regex subscription selects the non-internal topics whose whole name matches and that the
+//! member is authorized to describe. The regex is resolved here, with the member's permissions,
+//! whenever it or the ACLs change, or topics are created or deleted.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -106,7 +107,8 @@ impl Member {
         let heartbeat =
             ConsumerHeartbeat { epoch: first_reply.epoch, matched: Some(matched), ..heartbeat };
         let reply = match self.broker.call_group(&self.tenant, heartbeat).await {
-            // The new topics find no room. The member keeps its old ones, and its next heartbeat tries again.
+            // The new topics find no room. The member keeps its old ones, and its next heartbeat
+            // tries again.
             Err(refused) if refused.code == ErrorCode::CoordinatorLoadInProgress => {
                 return Ok(first_reply.clone());
             }
@@ -116,7 +118,8 @@ impl Member {
         Ok(ConsumerHeartbeatReply { assigned, ..reply })
     }
 
-    /// Returns the topics that match a pattern. The client chooses the pattern and the names, so the search waits for its tenant's turn.
+    /// Returns the topics that match a pattern. The client chooses the pattern and the names, so
+    /// the search waits for its tenant's turn.
     async fn resolve_pattern(
         &self,
         search: PatternSearch,

@@ -1,4 +1,5 @@
-//! DeleteGroups (key 42): deletes groups that have no members, with their committed offsets or their share state.
+//! DeleteGroups (key 42): deletes groups that have no members, with their committed offsets or
+//! their share state.
 
 use std::sync::Arc;
 

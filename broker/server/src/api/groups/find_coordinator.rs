@@ -1,8 +1,10 @@
-//! FindCoordinator (key 10): returns the broker that coordinates a group, a transactional id or a share-partition.
+//! FindCoordinator (key 10): returns the broker that coordinates a group, a transactional id or a
+//! share-partition.
 //!
-//! The name of a group hashes to a partition of `__consumer_offsets`, whose leader is the group's coordinator.
-//! Transactional ids and `__transaction_state` work the same way. The first request creates the topic. A broker names itself
-//! as the coordinator only once it is ready, because some clients pass a coordinator's first retriable error on to the application.
+//! The name of a group hashes to a partition of `__consumer_offsets`, whose leader is the group's
+//! coordinator. Transactional ids and `__transaction_state` work the same way. The first request
+//! creates the topic. A broker names itself as the coordinator only once it is ready, because some
+//! clients pass a coordinator's first retriable error on to the application.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -102,7 +104,8 @@ impl Api for FindCoordinatorRequest {
     }
 }
 
-/// The maximum time that the first request waits for newly created coordinators. They normally become ready within milliseconds.
+/// The maximum time that the first request waits for newly created coordinators. They normally
+/// become ready within milliseconds.
 const AVAILABLE_WAIT: Duration = Duration::from_secs(1);
 
 fn names(version: i16, request: &FindCoordinatorRequest) -> Vec<String> {

@@ -1,7 +1,8 @@
 //! Forwards version 0 of OffsetCommit and OffsetFetch to the group's coordinator.
 //!
-//! Kafka kept these offsets in ZooKeeper, so clients send the requests to any broker, and never look for a coordinator. The request is
-//! authorized here, and forwarded with this broker's credentials.
+//! Kafka kept these offsets in ZooKeeper, so clients send the requests to any broker, and never
+//! look for a coordinator. The request is authorized here, and forwarded with this broker's
+//! credentials.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -16,12 +17,14 @@ use tokio::time::{Instant, sleep};
 use crate::api::prelude::*;
 use crate::peers::Lane;
 
-/// The maximum time to wait for a coordinator that is being created, elected or loaded. These clients do not retry.
+/// The maximum time to wait for a coordinator that is being created, elected or loaded. These
+/// clients do not retry.
 const COORDINATOR_WAIT: Duration = Duration::from_secs(20);
 /// The first pause between two attempts. It doubles up to the maximum.
 const BACKOFF_MIN: Duration = Duration::from_millis(50);
 const BACKOFF_MAX: Duration = Duration::from_secs(2);
-/// The maximum size of a request, which suffices for 70,000 partitions. All clients share the connection to a coordinator.
+/// The maximum size of a request, which suffices for 70,000 partitions. All clients share the
+/// connection to a coordinator.
 const REQUEST_LEN_MAX: usize = 1 << 20;
 
 /// Passes the request to the coordinator of `group`, in the next version that has the same meaning.

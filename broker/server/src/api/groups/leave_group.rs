@@ -68,7 +68,8 @@ mod tests {
     use super::super::versions::in_every_version;
     use super::*;
 
-    /// Kafka lost the single member of an old request when it converted the request to a batch (KAFKA-15755).
+    /// Kafka lost the single member of an old request when it converted the request to a batch
+    /// (KAFKA-15755).
     #[test]
     fn a_request_names_one_member_before_version_3_and_several_since() {
         let old = LeaveGroupRequest::default().with_member_id(wire("m"));

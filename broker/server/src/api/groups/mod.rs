@@ -1,8 +1,9 @@
 //! The APIs of consumer groups and streams groups, one file each.
 //!
-//! Each file converts the client's request to a [`Request`](engine::group::Request), passes it to the group's coordinator, and
-//! converts the reply to the client's version. The group logic is in the state machine (`group`); the differences
-//! between versions are here. A field that a version lacks keeps its default, since the encoder rejects any other value.
+//! Each file converts the client's request to a [`Request`](engine::group::Request), passes it to
+//! the group's coordinator, and converts the reply to the client's version. The group logic is in
+//! the state machine (`group`); the differences between versions are here. A field that a version
+//! lacks keeps its default, since the encoder rejects any other value.
 
 mod consumer_group_describe;
 mod consumer_group_heartbeat;
@@ -53,7 +54,8 @@ pub(super) const APIS: &[Row] = &[
     row::<messages::SyncGroupRequest>(),
 ];
 
-/// Sends the request to its group's coordinator. `respond` converts its reply to the client's version.
+/// Sends the request to its group's coordinator. `respond` converts its reply to the client's
+/// version.
 fn call_coordinator<A: TypedRequest, R: Send + 'static>(
     call: &Call<'_>,
     request: A,
@@ -63,11 +65,12 @@ fn call_coordinator<A: TypedRequest, R: Send + 'static>(
     Stage::waiting(async move { respond(reply.await) })
 }
 
-/// The maximum number of coordinator requests in flight for one client request, to limit memory use.
+/// The maximum number of coordinator requests in flight for one client request, to limit memory
+/// use.
 const IN_FLIGHT_MAX: usize = 1_000;
 
-/// Sends the requests for many groups to their coordinators at once, so that their writes share one disk sync. `respond` gets the replies
-/// in request order.
+/// Sends the requests for many groups to their coordinators at once, so that their writes share one
+/// disk sync. `respond` gets the replies in request order.
 pub(super) fn call_coordinators<A: TypedRequest + Send + 'static, R: Send + 'static>(
     call: &Call<'_>,
     requests: impl Iterator<Item = A>,
@@ -114,7 +117,8 @@ pub(super) fn caller(
     }
 }
 
-/// Returns the topic with this name or, since version 10 of the offset APIs, with this id (KIP-848).
+/// Returns the topic with this name or, since version 10 of the offset APIs, with this id
+/// (KIP-848).
 fn find<'a>(image: &'a Image, topic: TopicRef<&str>) -> Result<&'a Arc<Topic>, ErrorCode> {
     match topic {
         TopicRef::Name(name) => image.topic(name).ok_or(ErrorCode::UnknownTopicOrPartition),
@@ -122,7 +126,8 @@ fn find<'a>(image: &'a Image, topic: TopicRef<&str>) -> Result<&'a Arc<Topic>, E
     }
 }
 
-/// Copies a string that must outlive the request. The original would keep the request's whole frame in memory.
+/// Copies a string that must outlive the request. The original would keep the request's whole frame
+/// in memory.
 fn copied<T: for<'a> From<&'a str>>(text: &StrBytes) -> T {
     T::from(text.as_str())
 }

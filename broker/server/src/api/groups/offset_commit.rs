@@ -1,4 +1,5 @@
-//! OffsetCommit (key 8): commits a group's offsets. Since version 10 a request names topics by id (KIP-848).
+//! OffsetCommit (key 8): commits a group's offsets. Since version 10 a request names topics by id
+//! (KIP-848).
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -55,7 +56,8 @@ impl Api for OffsetCommitRequest {
     }
 }
 
-/// Returns the commit request for the coordinator, and error results for the partitions that do not exist.
+/// Returns the commit request for the coordinator, and error results for the partitions that do not
+/// exist.
 fn commit(
     version: i16,
     request: &OffsetCommitRequest,
@@ -129,7 +131,8 @@ fn outcome(partition: i32, error: ErrorCode) -> OffsetCommitResponsePartition {
         .with_error_code(error.code())
 }
 
-/// Returns the response: first the partitions that do not exist, then the outcomes from the coordinator.
+/// Returns the response: first the partitions that do not exist, then the outcomes from the
+/// coordinator.
 fn response(
     version: i16,
     reply: OffsetCommitReply,

@@ -1,4 +1,5 @@
-//! OffsetDelete (key 47): deletes a group's committed offsets for topics that it no longer reads (KIP-496).
+//! OffsetDelete (key 47): deletes a group's committed offsets for topics that it no longer reads
+//! (KIP-496).
 
 use engine::group::{self, FetchTopic, OffsetDeleteReply};
 use engine::metadata::{Image, TopicRef};
@@ -27,8 +28,9 @@ impl Api for OffsetDeleteRequest {
     }
 }
 
-/// Returns the delete request for the coordinator, and error results for the partitions that do not exist, so that a mistyped name is
-/// reported. A deleted topic is reported as unknown too, since its offsets were deleted along with it.
+/// Returns the delete request for the coordinator, and error results for the partitions that do not
+/// exist, so that a mistyped name is reported. A deleted topic is reported as unknown too, since
+/// its offsets were deleted along with it.
 fn delete(
     request: &OffsetDeleteRequest,
     image: &Image,
@@ -94,7 +96,8 @@ mod tests {
     use super::super::versions::{image, in_every_version, logs};
     use super::*;
 
-    /// Regression test: `kafka-consumer-groups.sh --delete-offsets` reported a mistyped name as deleted.
+    /// Regression test: `kafka-consumer-groups.sh --delete-offsets` reported a mistyped name as
+    /// deleted.
     #[test]
     fn unknown_topics_and_partitions_are_reported() {
         let topic = |name: &str, partition| {

@@ -1,6 +1,7 @@
 //! OffsetFetch (key 9): returns the committed offsets of groups.
 //!
-//! Before version 8 a request names one group (KIP-709). Since version 10 it names topics by id (KIP-848).
+//! Before version 8 a request names one group (KIP-709). Since version 10 it names topics by id
+//! (KIP-848).
 
 use engine::group::{self, FetchTopic, FetchedPartition, FetchedTopic, OffsetFetchReply};
 use engine::metadata::{Image, TopicRef};
@@ -29,7 +30,8 @@ impl Api for OffsetFetchRequest {
         groups.topics.partitions.error_code
     );
 
-    /// Each group costs a request to its coordinator, as in DescribeGroups. A partition costs only a lookup.
+    /// Each group costs a request to its coordinator, as in DescribeGroups. A partition costs only
+    /// a lookup.
     fn descriptions(&self) -> usize {
         self.groups.len()
     }
@@ -130,8 +132,8 @@ fn report_missing(mut response: OffsetFetchResponse) -> OffsetFetchResponse {
     response
 }
 
-/// Returns whether a topic stays in the response, and the error that replaces its offsets. A topic that the client may not describe
-/// is left out, unless the client has named it.
+/// Returns whether a topic stays in the response, and the error that replaces its offsets. A topic
+/// that the client may not describe is left out, unless the client has named it.
 fn verdict(
     permissions: &Permissions,
     name: &str,
@@ -176,7 +178,8 @@ struct TopicResult {
     partitions: Vec<FetchedPartition>,
 }
 
-/// Returns the coordinator request for each group, with the results for any invalid topic names and unknown topic ids.
+/// Returns the coordinator request for each group, with the results for any invalid topic names and
+/// unknown topic ids.
 fn fetches<'a>(
     version: i16,
     request: &'a OffsetFetchRequest,
@@ -233,7 +236,8 @@ fn fetch(
     (fetch, refused)
 }
 
-/// Returns the name and id of a topic. An unknown name is not an error; the topic simply has no committed offsets.
+/// Returns the name and id of a topic. An unknown name is not an error; the topic simply has no
+/// committed offsets.
 fn identify(topic: TopicRef<&str>, image: &Image) -> Result<(TopicName, TopicId), ErrorCode> {
     match (find(image, topic), topic) {
         (Ok(known), _) => Ok((known.name.clone(), known.id)),
@@ -253,7 +257,8 @@ fn response(
     let mut replies = replies.map(|(mut reply, mut results)| {
         let known = std::mem::take(&mut reply.topics).into_iter();
         let known = known.map(|topic| topic_result(topic, image));
-        // Since version 10 topics are identified by id, and a deleted topic has no id, so it is left out.
+        // Since version 10 topics are identified by id, and a deleted topic has no id, so it is
+        // left out.
         results.extend(known.filter(|topic| version < 10 || topic.id != TopicId::ZERO));
         (reply, results)
     });
@@ -381,8 +386,9 @@ mod tests {
         });
     }
 
-    /// A response with no partitions and no error means that nothing is committed. If a loading coordinator sent such a response,
-    /// kafka-python 2.0.2, which uses version 1, would restart from the beginning of every partition.
+    /// A response with no partitions and no error means that nothing is committed. If a loading
+    /// coordinator sent such a response, kafka-python 2.0.2, which uses version 1, would restart
+    /// from the beginning of every partition.
     #[test]
     fn a_loading_coordinator_is_reported_in_every_version() {
         let loading = ErrorCode::CoordinatorLoadInProgress;

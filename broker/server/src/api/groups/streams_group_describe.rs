@@ -1,4 +1,5 @@
-//! StreamsGroupDescribe (key 89): describes streams groups, with their topologies, members and tasks (KIP-1071).
+//! StreamsGroupDescribe (key 89): describes streams groups, with their topologies, members and
+//! tasks (KIP-1071).
 
 use engine::group::streams::{StreamsGroup, StreamsSoftState, lay_out};
 use engine::group::{DescribeRoster, DescribedRoster};

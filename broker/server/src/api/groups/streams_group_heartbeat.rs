@@ -1,7 +1,8 @@
-//! StreamsGroupHeartbeat (key 88): an instance of a Kafka Streams application reports its topology and its tasks, and receives its
-//! assignment (KIP-1071).
+//! StreamsGroupHeartbeat (key 88): an instance of a Kafka Streams application reports its topology
+//! and its tasks, and receives its assignment (KIP-1071).
 //!
-//! The broker creates the internal topics of the topology, with the member's permissions and quotas.
+//! The broker creates the internal topics of the topology, with the member's permissions and
+//! quotas.
 
 use std::sync::Arc;
 use std::time::Duration;

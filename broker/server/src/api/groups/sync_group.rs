@@ -26,7 +26,8 @@ impl Api for SyncGroupRequest {
     }
 }
 
-/// Returns whether the request has the fields that its version requires: since version 5, the protocol's type and name.
+/// Returns whether the request has the fields that its version requires: since version 5, the
+/// protocol's type and name.
 fn is_complete(version: i16, request: &SyncGroupRequest) -> bool {
     version < 5 || (request.protocol_type.is_some() && request.protocol_name.is_some())
 }

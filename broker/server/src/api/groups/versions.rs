@@ -1,4 +1,5 @@
-//! Test helpers for these APIs: a check that responses encode in every version, and a cluster for them to describe.
+//! Test helpers for these APIs: a check that responses encode in every version, and a cluster for
+//! them to describe.
 
 use std::fmt::Debug;
 

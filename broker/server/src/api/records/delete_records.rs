@@ -1,8 +1,10 @@
-//! DeleteRecords (key 21): deletes the records before an offset, by advancing the log start offset (KIP-107).
+//! DeleteRecords (key 21): deletes the records before an offset, by advancing the log start offset
+//! (KIP-107).
 //!
-//! The response waits until all in-sync replicas have the new log start offset on disk, so that deleted
-//! records do not come back after a crash or a leader change. If a partition's replicas take longer than the
-//! request's timeout, the partition reports REQUEST_TIMED_OUT, but its records are still deleted on this broker.
+//! The response waits until all in-sync replicas have the new log start offset on disk, so that
+//! deleted records do not come back after a crash or a leader change. If a partition's replicas
+//! take longer than the request's timeout, the partition reports REQUEST_TIMED_OUT, but its records
+//! are still deleted on this broker.
 
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -71,7 +73,8 @@ struct Pending {
 }
 
 impl Pending {
-    /// Returns the result. If it is still pending, registers the signal with the partition and returns `None`.
+    /// Returns the result. If it is still pending, registers the signal with the partition and
+    /// returns `None`.
     fn outcome(&mut self, signal: &Arc<Signal>) -> Option<Result<Offset, ErrorCode>> {
         let mut partition = match self.hosted.lock() {
             Ok(partition) => partition,
@@ -107,7 +110,8 @@ async fn settle(
 ) -> DeleteRecordsResponse {
     let dirs: BTreeSet<_> = pending.iter().map(|one| one.hosted.log_dir()).collect();
     let write = move |broker: &Arc<Broker>| {
-        // A disk that is too full for the checkpoint deletes the segments first, and writes it then.
+        // A disk that is too full for the checkpoint deletes the segments first, and writes it
+        // then.
         let is_full = |dir| broker.partitions.dirs[dir].condition() == Condition::Full;
         dirs.into_iter().all(|dir| {
             broker.partitions.dirs[dir].is_responsive()

@@ -1,10 +1,12 @@
 //! Fetch sessions: a client names its partitions once, and then only what changes (KIP-227).
 //!
-//! A full fetch with epoch 0 creates a session. Incremental fetches continue it, each with the next epoch.
-//! It ends on a fetch with epoch −1, after [`IDLE_MAX`] without a fetch, or when the broker stops. Its tenant pays for its size, and
-//! loses sessions if it holds more than it may keep. A client that gets no session sends full fetches.
+//! A full fetch with epoch 0 creates a session. Incremental fetches continue it, each with the next
+//! epoch. It ends on a fetch with epoch −1, after [`IDLE_MAX`] without a fetch, or when the broker
+//! stops. Its tenant pays for its size, and loses sessions if it holds more than it may keep. A
+//! client that gets no session sends full fetches.
 //!
-//! Session ids are random, and a session belongs to the principal that created it. For everyone else it does not exist.
+//! Session ids are random, and a session belongs to the principal that created it. For everyone
+//! else it does not exist.
 
 mod session;
 
@@ -73,13 +75,15 @@ pub(crate) struct SessionRequest {
     pub(crate) principal: Arc<str>,
     /// True if the request names topics by their ids.
     pub(crate) uses_topic_ids: bool,
-    /// False if the requested partitions must not be cached in a session. The client then gets no session, or loses its current one.
+    /// False if the requested partitions must not be cached in a session. The client then gets no
+    /// session, or loses its current one.
     pub(crate) may_keep: bool,
     /// True for a follower.
     pub(crate) is_replica: bool,
 }
 
-/// All fetch sessions of the broker. A shard is never locked while a session is locked or dropped, since both can take long.
+/// All fetch sessions of the broker. A shard is never locked while a session is locked or dropped,
+/// since both can take long.
 #[derive(Debug)]
 pub(crate) struct Sessions {
     ids: Random,
@@ -305,7 +309,8 @@ mod tests {
         assert_eq!(pass(&session, true).0, [wanted(0, 6), wanted(2, 0)]);
     }
 
-    /// A new partition had to wait for a parked fetch that did not include it, which delayed its replication by half a second.
+    /// A new partition had to wait for a parked fetch that did not include it, which delayed its
+    /// replication by half a second.
     #[test]
     fn a_waiting_fetch_wakes_for_partitions_that_were_added_before_it_parked() {
         let sessions = Sessions::new(Random::seeded(1));
@@ -411,7 +416,8 @@ mod tests {
         assert_eq!(pass(&session, true).0, [wanted(0, 5)]);
     }
 
-    /// The long fetch of a follower took the high watermark of a partition that a later fetch had added. The follower ignored it.
+    /// The long fetch of a follower took the high watermark of a partition that a later fetch had
+    /// added. The follower ignored it.
     #[test]
     fn the_response_to_an_earlier_fetch_does_not_count_for_a_new_partition() {
         let sessions = Sessions::new(Random::seeded(1));
@@ -430,7 +436,8 @@ mod tests {
         assert!(!is_sent(1, 2));
     }
 
-    /// A follower ignores the response to a fetch with an earlier leader epoch. Without a resend, its high watermark would stay stale.
+    /// A follower ignores the response to a fetch with an earlier leader epoch. Without a resend,
+    /// its high watermark would stay stale.
     #[test]
     fn a_partition_is_repeated_in_a_new_leader_epoch() {
         let sessions = Sessions::new(Random::seeded(1));

@@ -1,5 +1,5 @@
-//! Leader hints (KIP-951): if a request reaches a broker that is not the partition's leader, the error response names the current leader,
-//! so that the client need not refresh its metadata.
+//! Leader hints (KIP-951): if a request reaches a broker that is not the partition's leader, the
+//! error response names the current leader, so that the client need not refresh its metadata.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -39,7 +39,8 @@ impl LeaderHints {
         }
     }
 
-    /// Returns the leader and leader epoch of a partition that failed with this code, if the leader is known and reachable.
+    /// Returns the leader and leader epoch of a partition that failed with this code, if the leader
+    /// is known and reachable.
     fn leader_of(
         &mut self,
         code: i16,
@@ -64,8 +65,9 @@ impl LeaderHints {
     }
 }
 
-/// Finds the leaders for a response to a member of a share group. `fill` passes the error, the topic and the index of each partition to
-/// the function that it gets. Returns the endpoints of the leaders.
+/// Finds the leaders for a response to a member of a share group. `fill` passes the error, the
+/// topic and the index of each partition to the function that it gets. Returns the endpoints of the
+/// leaders.
 pub(in crate::api) fn in_share(
     broker: &Broker,
     listener: &Arc<str>,
@@ -123,7 +125,8 @@ pub(super) fn in_produce(
     response.node_endpoints = hints.endpoints.iter().map(endpoint).collect();
 }
 
-/// Adds leader hints to a Fetch response: the leaders since version 12, and their endpoints since 16.
+/// Adds leader hints to a Fetch response: the leaders since version 12, and their endpoints
+/// since 16.
 pub(super) fn in_fetch(
     broker: &Broker,
     listener: &Arc<str>,

@@ -1,11 +1,14 @@
-//! ListOffsets (key 2): returns the earliest or latest offset of a partition, or the one for a timestamp.
+//! ListOffsets (key 2): returns the earliest or latest offset of a partition, or the one for a
+//! timestamp.
 //!
-//! A search by timestamp may read a segment that is not in memory, so it waits in `Partitions::searches`. The
-//! earliest and latest offsets are returned at once. Partitions with a history in the object store are searched first, many at a
-//! time, until the timeout of the request or `remote.list.offsets.request.timeout.ms` (KIP-1075).
+//! A search by timestamp may read a segment that is not in memory, so it waits in
+//! `Partitions::searches`. The earliest and latest offsets are returned at once. Partitions with a
+//! history in the object store are searched first, many at a time, until the timeout of the request
+//! or `remote.list.offsets.request.timeout.ms` (KIP-1075).
 //!
-//! Version 0 works differently: it returns a list of possible start offsets that precede the timestamp,
-//! newest first. The candidates are the log end offset and the base offsets of the segments.
+//! Version 0 works differently: it returns a list of possible start offsets that precede the
+//! timestamp, newest first. The candidates are the log end offset and the base offsets of the
+//! segments.
 
 use std::collections::BTreeMap;
 use std::io::ErrorKind;
@@ -66,7 +69,8 @@ const EARLIEST_LOCAL: i64 = -4;
 const LATEST_TIERED: i64 = -5;
 const EARLIEST_PENDING_UPLOAD: i64 = -6;
 
-/// Returns whether the version knows this timestamp. Each special timestamp has its own version (KIP-734, KIP-405, KIP-1005, KIP-1023).
+/// Returns whether the version knows this timestamp. Each special timestamp has its own version
+/// (KIP-734, KIP-405, KIP-1005, KIP-1023).
 fn is_supported(version: i16, timestamp: i64) -> bool {
     match timestamp {
         MAX_TIMESTAMP => version >= 7,
@@ -242,7 +246,8 @@ fn before(
             let at_time = wanted.clone().with_current_leader_epoch(LeaderEpoch::NONE.get());
             let first =
                 listed(broker, topic, &at_time, Isolation::ReadUncommitted, searched)?.offset;
-            // Count the segments that lie entirely before the timestamp: those whose successor starts at or before `first`.
+            // Count the segments that lie entirely before the timestamp: those whose successor
+            // starts at or before `first`.
             let later = places.iter().skip(1).filter(|place| **place <= first).count();
             if first == NOTHING.offset { places.len() } else { later }
         }

@@ -6,7 +6,8 @@ use protocol::zookeeper::{CLIENT_ID, LOG_TOPIC};
 
 use crate::api::call::Call;
 
-/// Decides which topics a request may change. It depends on the client id, so it prevents accidents, but does not replace ACLs.
+/// Decides which topics a request may change. It depends on the client id, so it prevents
+/// accidents, but does not replace ACLs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Writer {
     Client,

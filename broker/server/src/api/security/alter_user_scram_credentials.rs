@@ -1,6 +1,8 @@
-//! AlterUserScramCredentials (key 51): sets, changes and deletes the SCRAM passwords of users (KIP-554).
+//! AlterUserScramCredentials (key 51): sets, changes and deletes the SCRAM passwords of users
+//! (KIP-554).
 //!
-//! The request carries the salted password. Only the keys derived from it are stored. They are enough to verify a login, but not to log in.
+//! The request carries the salted password. Only the keys derived from it are stored. They are
+//! enough to verify a login, but not to log in.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -61,7 +63,8 @@ impl Api for AlterUserScramCredentialsRequest {
     }
 }
 
-/// Warns that a change does not revoke the password that the user has in the configuration. Kafka allows a user to have both.
+/// Warns that a change does not revoke the password that the user has in the configuration. Kafka
+/// allows a user to have both.
 fn warn_if_configured(broker: &Broker, user: &str) {
     let config = broker.config();
     let mut logins =
@@ -74,7 +77,8 @@ fn warn_if_configured(broker: &Broker, user: &str) {
     }
 }
 
-/// Groups the changes by user. If one of a user's changes is invalid, that user gets an error and none of the changes are applied.
+/// Groups the changes by user. If one of a user's changes is invalid, that user gets an error and
+/// none of the changes are applied.
 fn by_user(
     request: &AlterUserScramCredentialsRequest,
 ) -> BTreeMap<String, Result<Changes, ApiError>> {

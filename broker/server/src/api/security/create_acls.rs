@@ -1,4 +1,5 @@
-//! CreateAcls (key 30): adds entries to the access control lists. Adding an existing entry is not an error.
+//! CreateAcls (key 30): adds entries to the access control lists. Adding an existing entry is not
+//! an error.
 
 use std::sync::Arc;
 

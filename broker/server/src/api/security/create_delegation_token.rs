@@ -1,4 +1,5 @@
-//! CreateDelegationToken (key 38): issues a token that authenticates its bearer as the owner for a limited time (KIP-48, KIP-373).
+//! CreateDelegationToken (key 38): issues a token that authenticates its bearer as the owner for a
+//! limited time (KIP-48, KIP-373).
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,4 +1,5 @@
-//! DeleteAcls (key 31): deletes entries from the access control lists. The response lists what each filter has deleted.
+//! DeleteAcls (key 31): deletes entries from the access control lists. The response lists what each
+//! filter has deleted.
 
 use std::sync::Arc;
 

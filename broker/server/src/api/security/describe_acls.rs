@@ -1,6 +1,7 @@
 //! DescribeAcls (key 29): lists the entries of the access control lists that match a filter.
 //!
-//! Without an authorizer, it returns the same error as Kafka. Connect's MirrorMaker and several web consoles rely on that error.
+//! Without an authorizer, it returns the same error as Kafka. Connect's MirrorMaker and several web
+//! consoles rely on that error.
 
 use std::sync::Arc;
 

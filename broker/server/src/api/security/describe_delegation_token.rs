@@ -1,4 +1,5 @@
-//! DescribeDelegationToken (key 41): lists the delegation tokens that a client owns or may describe (KIP-48).
+//! DescribeDelegationToken (key 41): lists the delegation tokens that a client owns or may describe
+//! (KIP-48).
 
 use std::collections::BTreeSet;
 

@@ -1,5 +1,5 @@
-//! DescribeUserScramCredentials (key 50): lists the users that have SCRAM credentials, and their mechanisms (KIP-554). It never returns
-//! the passwords.
+//! DescribeUserScramCredentials (key 50): lists the users that have SCRAM credentials, and their
+//! mechanisms (KIP-554). It never returns the passwords.
 
 use engine::controller::ApiError;
 use engine::metadata::Credentials;

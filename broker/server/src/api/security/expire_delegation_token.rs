@@ -1,4 +1,5 @@
-//! ExpireDelegationToken (key 40): expires a token, either immediately or after a given period (KIP-48).
+//! ExpireDelegationToken (key 40): expires a token, either immediately or after a given period
+//! (KIP-48).
 
 use std::sync::Arc;
 
@@ -25,8 +26,8 @@ impl Api for ExpireDelegationTokenRequest {
     }
 }
 
-/// Sets the token with this secret to expire `period` milliseconds from now, or immediately if `period` is `None`.
-/// Only its owner, requester and renewers may do this.
+/// Sets the token with this secret to expire `period` milliseconds from now, or immediately if
+/// `period` is `None`. Only its owner, requester and renewers may do this.
 pub(super) fn set_expiry<R: Send + 'static>(
     call: &Call<'_>,
     secret: &[u8],

@@ -56,7 +56,8 @@ impl Api for SaslAuthenticateRequest {
     }
 }
 
-/// Evaluates a SASL token from the client, and returns the server's token as the result of [`LoginThrottle::attempt`].
+/// Evaluates a SASL token from the client, and returns the server's token as the result of
+/// [`LoginThrottle::attempt`].
 pub(in crate::api) fn log_in(
     broker: &Broker,
     peer: &mut ClientConnection,

@@ -1,7 +1,8 @@
 //! SaslHandshake (key 17): selects the SASL mechanism for a login.
 //!
 //! A client that uses SASL on a listener without SASL gets the same error as from Kafka's plaintext
-//! listeners. Clients show that error, whereas a closed connection would look like a firewall problem.
+//! listeners. Clients show that error, whereas a closed connection would look like a firewall
+//! problem.
 
 use protocol::messages::{SaslHandshakeRequest, SaslHandshakeResponse};
 

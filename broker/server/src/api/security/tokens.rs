@@ -8,7 +8,8 @@ use crate::api::convert::wire;
 use crate::api::forward::decide_one;
 use crate::api::peer::ClientConnection;
 
-/// Returns whether the client may use the delegation token APIs: it must have authenticated, but not with a delegation token.
+/// Returns whether the client may use the delegation token APIs: it must have authenticated, but
+/// not with a delegation token.
 pub(super) fn may_use_tokens(peer: &ClientConnection) -> bool {
     peer.is_authenticated()
         && !peer.login.session().is_some_and(|session| session.uses_delegation_token())

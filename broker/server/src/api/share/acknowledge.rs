@@ -1,6 +1,7 @@
 //! ShareAcknowledge (key 79): accepts, releases, rejects or renews records that a member holds.
 //!
-//! The acknowledgements of a partition are applied together or not at all. The response waits until they are stored.
+//! The acknowledgements of a partition are applied together or not at all. The response waits until
+//! they are stored.
 
 use protocol::ids::{PartitionIndex, TopicId};
 use protocol::messages::share::*;

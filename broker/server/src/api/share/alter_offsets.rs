@@ -1,6 +1,8 @@
-//! AlterShareGroupOffsets (key 91): sets the start offsets of a share group without members, and creates the group if needed.
+//! AlterShareGroupOffsets (key 91): sets the start offsets of a share group without members, and
+//! creates the group if needed.
 //!
-//! The group epoch rises and becomes the epoch of the new states. That fences the windows that leaders still have.
+//! The group epoch rises and becomes the epoch of the new states. That fences the windows that
+//! leaders still have.
 
 use std::sync::Arc;
 

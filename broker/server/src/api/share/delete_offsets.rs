@@ -1,4 +1,5 @@
-//! DeleteShareGroupOffsets (key 92): deletes the state of a share group without members in whole topics.
+//! DeleteShareGroupOffsets (key 92): deletes the state of a share group without members in whole
+//! topics.
 
 use std::sync::Arc;
 

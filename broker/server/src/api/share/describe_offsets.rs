@@ -1,6 +1,8 @@
-//! DescribeShareGroupOffsets (key 90): returns the first unfinished record of each partition of a share group, and its lag (KIP-1226).
+//! DescribeShareGroupOffsets (key 90): returns the first unfinished record of each partition of a
+//! share group, and its lag (KIP-1226).
 //!
-//! The lag is the number of offsets from that record to the end of the log, without those that are finished.
+//! The lag is the number of offsets from that record to the end of the log, without those that are
+//! finished.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -1,4 +1,5 @@
-//! The part that ShareFetch and ShareAcknowledge have in common: the session, and the acknowledgements.
+//! The part that ShareFetch and ShareAcknowledge have in common: the session, and the
+//! acknowledgements.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -22,7 +23,8 @@ use crate::queues::sessions::{Place, Session};
 pub(super) const OPEN: i32 = 0;
 pub(super) const CLOSE: i32 = -1;
 
-/// The number of write timeouts for which a response waits for the share coordinator. They are enough for it to move.
+/// The number of write timeouts for which a response waits for the share coordinator. They are
+/// enough for it to move.
 const WRITE_TIMEOUTS_MAX: u32 = 3;
 
 /// A request within a session.
@@ -32,11 +34,13 @@ pub(super) struct Exchange {
     pub(super) listener: Arc<str>,
     permissions: Permissions,
     authorized: BTreeMap<TopicId, Result<(), ErrorCode>>,
-    /// The results of the acknowledgements. Those that were applied wait for a round of their share-partition.
+    /// The results of the acknowledgements. Those that were applied wait for a round of their
+    /// share-partition.
     acknowledged: BTreeMap<Place, Result<(Arc<SharePartition>, u64), ApiError>>,
 }
 
-/// Authorizes the group. A session has partitions that the request does not name, so its topics are authorized as they are used.
+/// Authorizes the group. A session has partitions that the request does not name, so its topics are
+/// authorized as they are used.
 pub(super) fn authorize(permissions: &Permissions, group: Option<&StrBytes>) -> Result<(), Denial> {
     permissions.require(Operation::Read, ResourceType::Group, group.map_or("", |group| group))
 }

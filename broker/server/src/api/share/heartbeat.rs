@@ -1,7 +1,8 @@
-//! ShareGroupHeartbeat (key 76): a member of a share group reports its subscription, and receives its partitions.
+//! ShareGroupHeartbeat (key 76): a member of a share group reports its subscription, and receives
+//! its partitions.
 //!
-//! Only partitions with a state are assigned. A heartbeat that finds new ones creates their states and is then repeated, so the first
-//! member of a group gets its partitions in the first response.
+//! Only partitions with a state are assigned. A heartbeat that finds new ones creates their states
+//! and is then repeated, so the first member of a group gets its partitions in the first response.
 
 use std::sync::Arc;
 use std::time::Duration;

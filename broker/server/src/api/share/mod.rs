@@ -59,8 +59,8 @@ async fn administer(
         .await
 }
 
-/// Lets the share coordinators do a group's work, and tells the group coordinator of the topics in which all of it is done. Fails if some
-/// is left.
+/// Lets the share coordinators do a group's work, and tells the group coordinator of the topics in
+/// which all of it is done. Fails if some is left.
 async fn carry_out(
     broker: &Broker,
     group: &GroupId,

@@ -1,4 +1,5 @@
-//! The five requests of brokers to a share coordinator (keys 83 to 87). They differ only in what they say about each partition.
+//! The five requests of brokers to a share coordinator (keys 83 to 87). They differ only in what
+//! they say about each partition.
 
 use engine::share::{Key, Reply, Request, Stored};
 use protocol::ids::{PartitionIndex, TopicId};

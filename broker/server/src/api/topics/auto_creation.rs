@@ -11,8 +11,8 @@ use tracing::{info, warn};
 
 use crate::Broker;
 
-/// The maximum time that a response waits for the partitions of a new topic to be opened. That takes
-/// milliseconds. If it takes longer, the client is told to retry.
+/// The maximum time that a response waits for the partitions of a new topic to be opened. That
+/// takes milliseconds. If it takes longer, the client is told to retry.
 const HOSTED_WAIT: Duration = Duration::from_secs(5);
 
 /// The maximum number of topics that a line in the log names.
@@ -22,8 +22,8 @@ const NAMED_MAX: usize = 10;
 const DEFAULT: i32 = -1;
 
 impl Broker {
-    /// Creates missing topics that a client has requested, with the default settings. Returns those that
-    /// the controller has refused.
+    /// Creates missing topics that a client has requested, with the default settings. Returns those
+    /// that the controller has refused.
     pub(crate) async fn auto_create(&self, names: Vec<TopicName>) -> Vec<(String, ApiError)> {
         let new_topic = |name: &TopicName| match &**name {
             TopicName::CONSUMER_OFFSETS => self.offsets_topic(),
@@ -40,7 +40,8 @@ impl Broker {
     pub(crate) async fn await_hosted(&self, mut names: Vec<TopicName>) {
         let mut changed = self.partitions.registry.changed.subscribe();
         let hosted = changed.wait_for(|_| {
-            // Each pass of the reconciler wakes this, so a topic that is ready is not checked again.
+            // Each pass of the reconciler wakes this, so a topic that is ready is not checked
+            // again.
             while names.pop_if(|name| self.hosts(name)).is_some() {}
             names.is_empty()
         });
@@ -50,7 +51,8 @@ impl Broker {
         }
     }
 
-    /// Returns whether every partition of the topic that this broker should lead is served. True for a deleted topic.
+    /// Returns whether every partition of the topic that this broker should lead is served. True
+    /// for a deleted topic.
     fn hosts(&self, name: &TopicName) -> bool {
         let image = self.image();
         let Some(topic) = image.topic(name) else { return true };
@@ -62,8 +64,8 @@ impl Broker {
         })
     }
 
-    /// Creates topics, and logs one line for each kind of outcome: a client may ask for thousands at once.
-    /// Returns those that the controller has refused.
+    /// Creates topics, and logs one line for each kind of outcome: a client may ask for thousands
+    /// at once. Returns those that the controller has refused.
     pub(crate) async fn create(&self, topics: Vec<NewTopic>) -> Vec<(String, ApiError)> {
         let names: Vec<String> = topics.iter().map(|topic| topic.name.clone()).collect();
         let outcomes =
@@ -95,8 +97,9 @@ impl Broker {
         refused
     }
 
-    /// Returns the topic for committed offsets. It is compacted and kept forever, and has the configured number of partitions.
-    /// Its replication factor is capped at the number of brokers, so that a single broker needs no extra settings.
+    /// Returns the topic for committed offsets. It is compacted and kept forever, and has the
+    /// configured number of partitions. Its replication factor is capped at the number of brokers,
+    /// so that a single broker needs no extra settings.
     fn offsets_topic(&self) -> NewTopic {
         let groups = &self.config().groups;
         let partitions = groups.offsets_topic_num_partitions;
@@ -123,7 +126,8 @@ impl Broker {
         with_min_isr(topic, transactions.transaction_state_log_min_isr)
     }
 
-    /// Returns the topic for the state of share groups. Its records are changes, so it is never compacted: its coordinators prune it.
+    /// Returns the topic for the state of share groups. Its records are changes, so it is never
+    /// compacted: its coordinators prune it.
     fn share_state_topic(&self) -> NewTopic {
         let queues = &self.config().queues;
         let mut topic = self.coordinators_topic(
@@ -141,7 +145,8 @@ impl Broker {
         with_min_isr(topic, queues.state_topic_min_isr.into())
     }
 
-    /// Returns the topic of the schema registry. It has as many replicas as the committed offsets, and one of three may fail.
+    /// Returns the topic of the schema registry. It has as many replicas as the committed offsets,
+    /// and one of three may fail.
     pub(crate) fn schemas_topic(&self) -> NewTopic {
         let groups = &self.config().groups;
         let mut topic = self.coordinators_topic(
@@ -163,7 +168,8 @@ impl Broker {
         segment_bytes: usize,
     ) -> NewTopic {
         let brokers = i16::try_from(self.image().brokers().active().count()).unwrap_or(i16::MAX);
-        // 1 MiB is the smallest valid `segment.bytes`, and creating an internal topic must not fail.
+        // 1 MiB is the smallest valid `segment.bytes`, and creating an internal topic must not
+        // fail.
         let segment_bytes = segment_bytes.max(1 << 20);
         NewTopic {
             partitions,

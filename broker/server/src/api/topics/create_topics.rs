@@ -1,7 +1,7 @@
 //! CreateTopics (key 19): creates topics.
 //!
-//! The controller validates and creates them. The response waits until the new partitions on this broker accept
-//! writes, so that a script can create a topic and write to it at once.
+//! The controller validates and creates them. The response waits until the new partitions on this
+//! broker accept writes, so that a script can create a topic and write to it at once.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -94,7 +94,8 @@ impl Api for CreateTopicsRequest {
     }
 }
 
-/// Removes a new topic's configuration from the response unless the client may describe it, because it reveals the broker's settings.
+/// Removes a new topic's configuration from the response unless the client may describe it, because
+/// it reveals the broker's settings.
 fn redact(permissions: &Permissions, topic: &mut CreatableTopicResult) {
     if topic.error_code == 0
         && !permissions.may_see(Operation::DescribeConfigs, ResourceType::Topic, &topic.name)
@@ -146,7 +147,8 @@ fn result(
     }
 }
 
-/// The configurations of new topics. Most topics of a large request have the same values, which are described only once.
+/// The configurations of new topics. Most topics of a large request have the same values, which are
+/// described only once.
 struct Descriptions<'a> {
     broker: &'a Broker,
     known: BTreeMap<ConfigValues, Vec<CreatableTopicConfigs>>,
@@ -157,7 +159,8 @@ impl<'a> Descriptions<'a> {
         Self { broker, known: BTreeMap::new() }
     }
 
-    /// Describes a new topic. A topic that was only validated is not in the metadata, so the request supplies its values.
+    /// Describes a new topic. A topic that was only validated is not in the metadata, so the
+    /// request supplies its values.
     fn of(&mut self, creation: &CreatableTopic) -> Vec<CreatableTopicConfigs> {
         let requested = creation.configs.iter().filter_map(|config| {
             Some((config.name.as_str().into(), config.value.as_ref()?.trim().into()))

@@ -105,7 +105,8 @@ impl Api for DeleteTopicsRequest {
     }
 }
 
-/// Returns the requested topics: by name up to version 5, by name or id in later versions (KIP-516).
+/// Returns the requested topics: by name up to version 5, by name or id in later versions
+/// (KIP-516).
 fn requested(request: DeleteTopicsRequest, version: i16) -> Vec<TopicRef> {
     if version <= 5 {
         return request.topic_names.iter().map(|name| TopicRef::Name(name.to_string())).collect();

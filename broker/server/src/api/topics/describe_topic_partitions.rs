@@ -1,4 +1,5 @@
-//! DescribeTopicPartitions (key 75): describes topics and their partitions, one page at a time (KIP-966).
+//! DescribeTopicPartitions (key 75): describes topics and their partitions, one page at a time
+//! (KIP-966).
 
 use std::collections::BTreeSet;
 

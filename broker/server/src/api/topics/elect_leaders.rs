@@ -1,4 +1,5 @@
-//! ElectLeaders (key 43): elects the preferred leaders, or an unclean leader where no in-sync replica is alive (KIP-460).
+//! ElectLeaders (key 43): elects the preferred leaders, or an unclean leader where no in-sync
+//! replica is alive (KIP-460).
 
 use std::sync::Arc;
 

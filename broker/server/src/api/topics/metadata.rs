@@ -29,7 +29,8 @@ use crate::api::shape::{keep_first, push};
 use crate::peers::lease::Redirect;
 use crate::peers::recently_failed::SUSPICION;
 
-/// The first version that may name a topic by its id. Versions 10 and 11 have the field, but their responses need a name.
+/// The first version that may name a topic by its id. Versions 10 and 11 have the field, but their
+/// responses need a name.
 const IDS_SINCE: i16 = 12;
 
 /// A requested topic.
@@ -169,19 +170,21 @@ fn respond(call: &Call<'_>, request: MetadataRequest) -> Stage<MetadataResponse>
     })
 }
 
-/// Charges a new topic to the client's quota. Beyond the quota the topic stays missing, and the client asks again.
+/// Charges a new topic to the client's quota. Beyond the quota the topic stays missing, and the
+/// client asks again.
 fn is_within_quota(call: &Call<'_>) -> bool {
     let partitions = call.broker.config().topics.num_partitions.unsigned_abs() as usize;
     Meter::admit_mutations(Meter::of(call).as_ref(), partitions, true).is_ok()
 }
 
-/// Returns whether the client asks for the creation of missing topics. It cannot disable that before version 4.
+/// Returns whether the client asks for the creation of missing topics. It cannot disable that
+/// before version 4.
 fn wants_creation(request: &MetadataRequest, version: i16) -> bool {
     version < 4 || request.allow_auto_topic_creation
 }
 
-/// Records the missing topics for the health report, because a producer sends no records until it knows a leader. A tool that only looks for a
-/// topic has neither written it nor `wants_creation`.
+/// Records the missing topics for the health report, because a producer sends no records until it
+/// knows a leader. A tool that only looks for a topic has neither written it nor `wants_creation`.
 fn record_missing(
     broker: &Broker,
     activity: &Activity,
@@ -202,7 +205,8 @@ fn record_missing(
     }
 }
 
-/// Waits until the brokers that are suspected to have failed no longer lead any partition, or until `SUSPICION` has elapsed.
+/// Waits until the brokers that are suspected to have failed no longer lead any partition, or until
+/// `SUSPICION` has elapsed.
 async fn await_successors(broker: &Broker, suspected: &[NodeId]) {
     let mut images = broker.controller.subscribe();
     let is_settled =
@@ -217,7 +221,8 @@ struct Allowed {
     topic: Operations,
 }
 
-/// Returns the topics that a request names; `None` means all topics, for which version 0 uses an empty list.
+/// Returns the topics that a request names; `None` means all topics, for which version 0 uses an
+/// empty list.
 fn named(request: &MetadataRequest, version: i16) -> Option<&Vec<MetadataRequestTopic>> {
     request.topics.as_ref().filter(|topics| version > 0 || !topics.is_empty())
 }
@@ -241,7 +246,8 @@ fn requested(request: &MetadataRequest, version: i16) -> Option<Vec<RequestedTop
     Some(requested.collect())
 }
 
-/// Returns the name of a topic if it is missing and the client may create it. Marks it as denied if the client may not.
+/// Returns the name of a topic if it is missing and the client may create it. Marks it as denied if
+/// the client may not.
 fn to_create(
     image: &Image,
     permissions: &Permissions,
@@ -250,7 +256,8 @@ fn to_create(
     let RequestedTopic::Name(name) = requested else { return None };
     let missing = image.topic(name).is_none().then(|| TopicName::new(name).ok()).flatten()?;
     if missing.as_str() == LOG_TOPIC {
-        // The ZooKeeper service creates its log itself. The default replication factor may be too low for it.
+        // The ZooKeeper service creates its log itself. The default replication factor may be too
+        // low for it.
         return None;
     }
     let allowed = permissions.require_or_cluster(
@@ -300,7 +307,8 @@ fn to_response(
 }
 
 /// Omits the leaders that may have been replaced, and the brokers on this side of the cut, so that
-/// the client asks the other side. It names no new leader, because it does not know that one's epoch.
+/// the client asks the other side. It names no new leader, because it does not know that one's
+/// epoch.
 fn redirect_clients(redirect: &Redirect, image: &Image, response: &mut MetadataResponse) {
     let mut has_replaced = false;
     let mut leaders = BTreeSet::new();
@@ -325,7 +333,8 @@ fn redirect_clients(redirect: &Redirect, image: &Image, response: &mut MetadataR
     }
 }
 
-/// Returns the live brokers and the brokers in `just_died`, with the addresses that they advertise on the client's listener.
+/// Returns the live brokers and the brokers in `just_died`, with the addresses that they advertise
+/// on the client's listener.
 fn brokers(image: &Image, listener: &str, just_died: &[NodeId]) -> Vec<MetadataResponseBroker> {
     let is_listed = |id: NodeId| image.brokers().is_active(id) || just_died.contains(&id);
     let listed = image.brokers().iter().filter(|broker| is_listed(broker.id));
@@ -367,7 +376,8 @@ fn one_topic(
     }
 }
 
-/// Fills in the fields that a partition has in the responses of both Metadata and DescribeTopicPartitions.
+/// Fills in the fields that a partition has in the responses of both Metadata and
+/// DescribeTopicPartitions.
 macro_rules! describe_partition {
     ($result:ident, $image:expr, $index:expr, $partition:expr) => {{
         let leader = $partition.leader;

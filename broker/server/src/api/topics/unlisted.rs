@@ -27,7 +27,8 @@ pub(super) fn hide_leaders(
     }
 }
 
-/// Removes all replicas on unlisted brokers, for version 0. Its clients look up each replica in the list, and fail if one is missing.
+/// Removes all replicas on unlisted brokers, for version 0. Its clients look up each replica in the
+/// list, and fail if one is missing.
 pub(super) fn hide_replicas(response: &mut MetadataResponse) {
     let is_listed = |id: &BrokerId| response.brokers.iter().any(|broker| broker.node_id == *id);
     for partition in response.topics.iter_mut().flat_map(|topic| &mut topic.partitions) {

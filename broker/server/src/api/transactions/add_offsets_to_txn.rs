@@ -1,4 +1,5 @@
-//! AddOffsetsToTxn (key 25): adds the partition of `__consumer_offsets` that stores a group's offsets to a transaction.
+//! AddOffsetsToTxn (key 25): adds the partition of `__consumer_offsets` that stores a group's
+//! offsets to a transaction.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -32,7 +33,8 @@ impl Api for AddOffsetsToTxnRequest {
             let added = broker.coordinators.transactions.call(addition(&request, partition));
             return Stage::waiting(async move { respond(added.await) });
         }
-        // The topic may not exist yet: FindCoordinator creates it, and a client that has never committed has not sent that request.
+        // The topic may not exist yet: FindCoordinator creates it, and a client that has never
+        // committed has not sent that request.
         Stage::running(async move {
             broker.auto_create(vec![CoordinatorKind::Group.topic()]).await;
             match offsets_partition(&broker, &request) {

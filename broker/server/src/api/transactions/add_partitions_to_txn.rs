@@ -1,5 +1,6 @@
-//! AddPartitionsToTxn (key 24): adds partitions to a transaction before the producer writes to them. Producers send versions 0 to 3.
-//! Later versions come from brokers, which add partitions or verify that the producer has added them (KIP-890).
+//! AddPartitionsToTxn (key 24): adds partitions to a transaction before the producer writes to
+//! them. Producers send versions 0 to 3. Later versions come from brokers, which add partitions or
+//! verify that the producer has added them (KIP-890).
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -124,7 +125,8 @@ impl Api for AddPartitionsToTxnRequest {
     }
 }
 
-/// Returns the requested partitions if all of them exist. Otherwise, the error lists the missing ones, and no partition is added.
+/// Returns the requested partitions if all of them exist. Otherwise, the error lists the missing
+/// ones, and no partition is added.
 fn partitions(
     topics: &[AddPartitionsToTxnTopic],
     image: &Image,
@@ -136,7 +138,8 @@ fn partitions(
     if missing.is_empty() && named(topics).count() == count { Ok(existing) } else { Err(missing) }
 }
 
-/// Returns the error code for one partition of a request that was refused because some of its partitions do not exist.
+/// Returns the error code for one partition of a request that was refused because some of its
+/// partitions do not exist.
 fn refused(missing: &BTreeSet<TopicPartition>, one: &TopicPartition) -> ErrorCode {
     if missing.contains(one) {
         ErrorCode::UnknownTopicOrPartition
@@ -212,7 +215,8 @@ fn handle_inter_broker(
         };
         missing.map(move |missing| results(&topics, |one| code(one, &missing))).boxed()
     } else {
-        // Refuse topics that are not in this broker's metadata yet: the coordinator would treat them as deleted, and write no marker.
+        // Refuse topics that are not in this broker's metadata yet: the coordinator would treat
+        // them as deleted, and write no marker.
         match partitions(&topics, &broker.image()) {
             Ok(partitions) => {
                 let added = broker.coordinators.transactions.call(AddPartitions {

@@ -1,4 +1,5 @@
-//! InitProducerId (key 22): returns an id and an epoch for an idempotent or transactional producer (KIP-98, KIP-360).
+//! InitProducerId (key 22): returns an id and an epoch for an idempotent or transactional producer
+//! (KIP-98, KIP-360).
 //!
 //! A producer without a transactional id gets a new id each time, even if it sends its previous
 //! one: no other producer can be using the old id, so there is nothing to fence.

@@ -1,4 +1,5 @@
-//! ListTransactions (key 66): lists the transactional ids that this broker coordinates (KIP-664). Clients ask every broker.
+//! ListTransactions (key 66): lists the transactional ids that this broker coordinates (KIP-664).
+//! Clients ask every broker.
 
 use std::time::Duration;
 
@@ -22,7 +23,8 @@ impl Api for ListTransactionsRequest {
 
     shape!(error_code);
 
-    /// The handler lists only the ids that the client may see. It checks permissions before the pattern, which may be slower to match.
+    /// The handler lists only the ids that the client may see. It checks permissions before the
+    /// pattern, which may be slower to match.
     fn authorize(&mut self, _: &mut Authorization<'_, Self>) -> Result<(), Denial> {
         Ok(())
     }

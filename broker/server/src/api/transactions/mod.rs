@@ -1,6 +1,7 @@
 //! The transaction APIs, one file each.
 //!
-//! As with groups, the rules are in the state machine ([`txn`](engine::txn)), and the differences between versions are here.
+//! As with groups, the rules are in the state machine ([`txn`](engine::txn)), and the differences
+//! between versions are here.
 
 mod add_offsets_to_txn;
 mod add_partitions_to_txn;
@@ -33,7 +34,8 @@ fn producer(id: WireProducerId, epoch: i16) -> Producer {
     Producer { id: ProducerId(id.0), epoch: ProducerEpoch(epoch) }
 }
 
-/// Replaces PRODUCER_FENCED with INVALID_PRODUCER_EPOCH for clients that do not support the newer error (KIP-588).
+/// Replaces PRODUCER_FENCED with INVALID_PRODUCER_EPOCH for clients that do not support the newer
+/// error (KIP-588).
 fn compatible_error(error: ErrorCode, knows_fenced: bool) -> ErrorCode {
     match error {
         ErrorCode::ProducerFenced if !knows_fenced => ErrorCode::InvalidProducerEpoch,

@@ -39,7 +39,8 @@ impl Api for TxnOffsetCommitRequest {
         Stage::running(async move {
             match verify_partition(&broker, &tenant, &request, version >= TXN_V2_SINCE).await {
                 Ok(verified_at) => staged.verified_at = verified_at,
-                // TRANSACTION_ABORTABLE lets the client abort and continue, whereas INVALID_TXN_STATE is fatal.
+                // TRANSACTION_ABORTABLE lets the client abort and continue, whereas
+                // INVALID_TXN_STATE is fatal.
                 Err(ErrorCode::InvalidTxnState) if version >= ABORTABLE_SINCE => {
                     return respond(version, &request, |_, _| ErrorCode::TransactionAbortable);
                 }
@@ -54,11 +55,13 @@ impl Api for TxnOffsetCommitRequest {
 const LOADING_SINCE: i16 = 2;
 /// The first version whose clients understand TRANSACTION_ABORTABLE (KIP-890).
 const ABORTABLE_SINCE: i16 = 4;
-/// The first version whose producers add the offsets partition to a transaction implicitly (KIP-890).
+/// The first version whose producers add the offsets partition to a transaction implicitly
+/// (KIP-890).
 const TXN_V2_SINCE: i16 = 5;
 
-/// Makes sure that the transaction includes the partition that stores the group's offsets. Unless `adds` is set, returns a
-/// [`MarkerCursor`], which is used later to check whether the transaction may have ended in the meantime.
+/// Makes sure that the transaction includes the partition that stores the group's offsets. Unless
+/// `adds` is set, returns a [`MarkerCursor`], which is used later to check whether the transaction
+/// may have ended in the meantime.
 async fn verify_partition(
     broker: &Broker,
     tenant: &Tenant,
@@ -67,7 +70,8 @@ async fn verify_partition(
 ) -> Result<Option<MarkerCursor>, ErrorCode> {
     let place = broker.image().coordinator(TopicName::CONSUMER_OFFSETS, &request.group_id);
     let (place, _) = place.ok_or(ErrorCode::NotCoordinator)?;
-    // Producers that add partitions implicitly have a new epoch for each transaction, which fences late offsets.
+    // Producers that add partitions implicitly have a new epoch for each transaction, which fences
+    // late offsets.
     let cursor = if adds { None } else { Some(current_cursor(broker, place.partition)?) };
     let requested = VerifyPartitions {
         id: TransactionalId::new(&request.transactional_id),
@@ -151,7 +155,8 @@ fn respond(
     TxnOffsetCommitResponse::default().with_topics(topics.collect())
 }
 
-/// Returns the response. Partitions that do not exist were not passed to the coordinator, and are reported as unknown.
+/// Returns the response. Partitions that do not exist were not passed to the coordinator, and are
+/// reported as unknown.
 fn to_response(
     version: i16,
     request: &TxnOffsetCommitRequest,

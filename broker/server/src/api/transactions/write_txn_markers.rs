@@ -1,5 +1,6 @@
-//! WriteTxnMarkers (key 27): writes the outcome of a transaction to its partitions. A marker is appended like records
-//! with `acks=all`, and acknowledged once all replicas have it on disk: a completed transaction can never reopen.
+//! WriteTxnMarkers (key 27): writes the outcome of a transaction to its partitions. A marker is
+//! appended like records with `acks=all`, and acknowledged once all replicas have it on disk: a
+//! completed transaction can never reopen.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -26,7 +27,8 @@ use crate::api::prelude::*;
 use crate::api::records::produce::pending_acks::PendingAcks;
 use crate::api::shape::push;
 
-/// The maximum time to wait for replicas to acknowledge a marker. After a timeout, the coordinator retries.
+/// The maximum time to wait for replicas to acknowledge a marker. After a timeout, the coordinator
+/// retries.
 const WAIT_MAX: Duration = Duration::from_secs(10);
 
 impl Api for WriteTxnMarkersRequest {
@@ -50,7 +52,8 @@ impl Api for WriteTxnMarkersRequest {
         }
     }
 
-    /// Brokers write markers to end transactions. Administrators write them to abort hanging transactions (KIP-664).
+    /// Brokers write markers to end transactions. Administrators write them to abort hanging
+    /// transactions (KIP-664).
     fn authorize(&mut self, authorization: &mut Authorization<'_, Self>) -> Result<(), Denial> {
         authorization.permissions.require_or_cluster(
             Operation::ClusterAction,
@@ -73,7 +76,8 @@ impl Api for WriteTxnMarkersRequest {
                 let partitions = topic.partition_indexes.iter().enumerate().map(|(at, index)| {
                     let index = PartitionIndex(*index);
                     if topic.name.as_str() == TopicName::CONSUMER_OFFSETS {
-                        // The group coordinator must learn the outcome, and writes the marker itself.
+                        // The group coordinator must learn the outcome, and writes the marker
+                        // itself.
                         let ended = EndStaged {
                             producer: producer(marker.producer_id, marker.producer_epoch),
                             marker: end(marker),
@@ -141,7 +145,8 @@ fn append(
     let mut partition = hosted.lock()?;
     partition.leader_under(&broker.peers.lease.current())?;
     if partition.is_linked() {
-        // The transaction cannot have written here, and its coordinator would retry an error forever.
+        // The transaction cannot have written here, and its coordinator would retry an error
+        // forever.
         return Ok(());
     }
     let produced = hosted.write(|| partition.produce(vec![batch], now, origin, Some(all)));
@@ -157,7 +162,8 @@ fn append(
     Ok(())
 }
 
-/// Returns the results of the appends, grouped by marker in the same way as the coordinator's request.
+/// Returns the results of the appends, grouped by marker in the same way as the coordinator's
+/// request.
 fn to_response(markers: &[WritableTxnMarker], written: ProduceResponse) -> WriteTxnMarkersResponse {
     let mut topics = written.responses.into_iter();
     let markers = markers.iter().map(|marker| {

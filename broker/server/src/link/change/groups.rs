@@ -53,7 +53,8 @@ pub(in crate::link) async fn active_groups(
     Ok(groups)
 }
 
-/// Lists the transactional ids in these states, or all of them. A cluster before Kafka 3.0 cannot list any.
+/// Lists the transactional ids in these states, or all of them. A cluster before Kafka 3.0 cannot
+/// list any.
 async fn list_transactions(
     admin: &Admin,
     states: &[&str],

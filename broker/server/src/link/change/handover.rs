@@ -49,7 +49,8 @@ impl Scope {
             for (group, copied) in groups.iter().zip(join_all(copying).await) {
                 let Err(error) = copied else { continue };
                 match error.code() {
-                    // The group has members here. The switch checks afterwards that it lacks nothing.
+                    // The group has members here. The switch checks afterwards that it lacks
+                    // nothing.
                     Some(ErrorCode::UnknownMemberId) => {}
                     // The link cannot have copied a group that it may not describe.
                     Some(ErrorCode::GroupAuthorizationFailed) if !listed.contains(*group) => {}
@@ -60,7 +61,8 @@ impl Scope {
         Ok(())
     }
 
-    /// Copies the offsets of a group in the partitions that have these `ends`, and never beyond them.
+    /// Copies the offsets of a group in the partitions that have these `ends`, and never beyond
+    /// them.
     async fn copy_group(
         &self,
         group: &str,

@@ -75,7 +75,8 @@ async fn finish(broker: &Arc<Broker>, change: LinkChange) -> Result<Vec<LinkChec
     Ok(checks)
 }
 
-/// Returns what a link loses if it ends before the switch, as far as this cluster knows it without the source.
+/// Returns what a link loses if it ends before the switch, as far as this cluster knows it without
+/// the source.
 async fn abandoned_copies(broker: &Broker, link: &str) -> Vec<FailedPrecondition> {
     const SWITCH: &str = "Switch the link first.";
     let here = own_client(broker);

@@ -22,8 +22,8 @@ const OPEN: &[&str] = &["Ongoing", "PrepareCommit", "PrepareAbort", "PrepareEpoc
 const READING: [&str; 3] = ["consumer", "share", "streams"];
 
 impl Scope {
-    /// Observes the clients, then the logs at the source, then the logs here. A transaction that has ended in the first step therefore
-    /// has its markers in the second.
+    /// Observes the clients, then the logs at the source, then the logs here. A transaction that
+    /// has ended in the first step therefore has its markers in the second.
     pub(super) async fn observe(&self) -> Result<Observation, String> {
         let text = |error: Error| error.to_string();
         let members = Box::pin(self.members_at_source()).await.map_err(text)?;
@@ -129,7 +129,8 @@ impl Scope {
         Ok(FailedPrecondition::of(Check::Members, problem, members, remedy))
     }
 
-    /// Returns whether a group belongs to another schema registry, which could assign the same ids as ours after the switch.
+    /// Returns whether a group belongs to another schema registry, which could assign the same ids
+    /// as ours after the switch.
     fn is_rival_registry(&self, group: &GroupDescription) -> bool {
         group.group == REGISTRY_GROUP
             && self.broker.config().schemas.enable

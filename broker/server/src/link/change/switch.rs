@@ -1,4 +1,5 @@
-//! The switch: makes the copies of a link accept records, once the clients of the source have stopped.
+//! The switch: makes the copies of a link accept records, once the clients of the source have
+//! stopped.
 //!
 //! 1. Compare the clusters, and observe them until the source is at rest.
 //! 2. Fence the source, if the operator has asked for that.
@@ -97,7 +98,8 @@ impl Switch {
         if failed_preconditions.iter().any(prevents_observation) {
             return Err(failed_preconditions);
         }
-        // If the clusters differ, they are still observed, so that the operator sees all failed preconditions.
+        // If the clusters differ, they are still observed, so that the operator sees all failed
+        // preconditions.
         let is_dry_run = self.scope.change.dry_run;
         let wait = if is_dry_run || !failed_preconditions.is_empty() {
             Duration::ZERO
@@ -130,7 +132,8 @@ impl Switch {
         Ok(confirmed)
     }
 
-    /// Observes the clusters until two observations in a row show no failed precondition, or `wait` has passed.
+    /// Observes the clusters until two observations in a row show no failed precondition, or `wait`
+    /// has passed.
     async fn await_rest(&self, wait: Duration) -> Result<Observation, Vec<FailedPrecondition>> {
         let deadline = Instant::now() + wait;
         let mut earlier = Box::pin(self.scope.observe()).await.map_err(failure)?;
@@ -188,8 +191,9 @@ impl Switch {
         by_topic.into_iter().map(|(_, ends)| ends).collect()
     }
 
-    /// Waits until every active broker has seen the switch. One that has not rejects records with an
-    /// error that clients do not retry, and the operator starts them as soon as the command returns.
+    /// Waits until every active broker has seen the switch. One that has not rejects records with
+    /// an error that clients do not retry, and the operator starts them as soon as the command
+    /// returns.
     async fn await_brokers(&self) {
         let link = self.scope.change.link.as_str();
         let Ok(LinkVersion { topics, .. }) = LinkVersion::of(link, &self.scope.broker.image())

@@ -131,8 +131,8 @@ impl Scope {
         Ok(pairs)
     }
 
-    /// Finds the transactional ids whose producer ids Kafka assigned before this cluster was adopted.
-    /// Unlike other producers, they keep their id after a restart.
+    /// Finds the transactional ids whose producer ids Kafka assigned before this cluster was
+    /// adopted. Unlike other producers, they keep their id after a restart.
     pub(super) async fn of_transactional_ids(&self) -> Result<Option<FailedPrecondition>, Error> {
         if self.change.action != LinkAction::Switch {
             return Ok(None);

@@ -1,5 +1,5 @@
-//! Compares the logs of both clusters. Before the switch, the source must have the last batch of each
-//! copy. After it, the source's logs must not grow.
+//! Compares the logs of both clusters. Before the switch, the source must have the last batch of
+//! each copy. After it, the source's logs must not grow.
 
 use std::collections::BTreeMap;
 

@@ -1,5 +1,6 @@
-//! The comparison of both clusters that precedes every change of a link's state. It finds the failed preconditions to the command's
-//! [preconditions](engine::link::Command), except for those that a switch observes while it runs.
+//! The comparison of both clusters that precedes every change of a link's state. It finds the
+//! failed preconditions to the command's [preconditions](engine::link::Command), except for those
+//! that a switch observes while it runs.
 
 mod clients;
 pub(super) mod logs;
@@ -15,7 +16,8 @@ use tokio::time::sleep;
 use super::change::scope::Scope;
 use super::survey::SourceMetadata;
 
-/// The number of times that a command asks for a round of copying settings before it reports a difference.
+/// The number of times that a command asks for a round of copying settings before it reports a
+/// difference.
 const ROUNDS_MAX: u32 = 3;
 /// The time that it gives each round.
 const ROUND_WAIT: Duration = Duration::from_secs(1);
@@ -41,7 +43,8 @@ impl Scope {
         Ok(self.needed(self.differences(&survey).await?))
     }
 
-    /// Surveys the source. If it has changed since the link last copied its metadata, gives the link a moment to catch up.
+    /// Surveys the source. If it has changed since the link last copied its metadata, gives the
+    /// link a moment to catch up.
     async fn current_survey(&mut self) -> Result<SourceMetadata, String> {
         let is_copied =
             |it: &FailedPrecondition| matches!(it.check, Check::Topics | Check::Settings);

@@ -1,4 +1,5 @@
-//! Compares the share groups and the streams groups of both clusters. A switch moves them only while they have no members.
+//! Compares the share groups and the streams groups of both clusters. A switch moves them only
+//! while they have no members.
 
 use client::Error;
 use client::admin::ListedGroup;
@@ -10,7 +11,8 @@ use crate::link::change::scope::Scope;
 use crate::link::queues::{Pass, starts};
 
 impl Scope {
-    /// Returns the failed precondition that the ids are which only one cluster uses for a share group. Such groups cannot be compared or copied.
+    /// Returns the failed precondition that the ids are which only one cluster uses for a share
+    /// group. Such groups cannot be compared or copied.
     pub(super) async fn of_group_types(&self) -> Result<Option<FailedPrecondition>, Error> {
         let ours = listed_groups(&self.here, &self.source).await?;
         let theirs = listed_groups(&self.there, &self.source).await?;

@@ -1,7 +1,8 @@
 //! Alignment: makes the log here end at an offset from which the source's log continues it.
 //!
-//! The copy is truncated only if a new leader at the source explains the difference, some of the copy remains, and no uploaded
-//! record is lost. Otherwise, the topic may have been recreated, so copying stops and an operator decides.
+//! The copy is truncated only if a new leader at the source explains the difference, some of the
+//! copy remains, and no uploaded record is lost. Otherwise, the topic may have been recreated, so
+//! copying stops and an operator decides.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::Ordering;
@@ -39,7 +40,8 @@ impl Copier {
             let Some(work) = pending.remove(&partition) else { continue };
             match answer {
                 Ok(Some(end)) => self.compare(work, end).await,
-                // The source keeps no epochs, or is older than Kafka 2.3. A fetch still detects a log that is shorter than the copy.
+                // The source keeps no epochs, or is older than Kafka 2.3. A fetch still detects a
+                // log that is shorter than the copy.
                 Ok(None) | Err(client::Error::Unsupported { .. }) => self.record_aligned(work),
                 Err(error) => self.fail_at_source(work.0.hosted.key(), &error),
             }
@@ -52,7 +54,8 @@ impl Copier {
 
     async fn compare(&mut self, work: &Work, source: EpochEnd) {
         let (assigned, at) = work;
-        // The response may be late. Meanwhile, this broker may have followed another leader beyond the end that it names.
+        // The response may be late. Meanwhile, this broker may have followed another leader beyond
+        // the end that it names.
         let unchanged = assigned.hosted.lock().ok().filter(|it| it.copy_position() == Some(*at));
         let diverged = unchanged.map(|partition| {
             let offset = partition.diverges_at(source.epoch, source.end)?;
@@ -67,7 +70,8 @@ impl Copier {
         }
     }
 
-    /// Handles fetches that were outside the source's log. Each is either before its start or beyond its end.
+    /// Handles fetches that were outside the source's log. Each is either before its start or
+    /// beyond its end.
     pub(super) async fn out_of_range(&mut self, partitions: &[Work]) {
         let wanted: BTreeMap<TopicPartition, OffsetAt> =
             partitions.iter().map(|(one, _)| (one.hosted.id.clone(), OffsetAt::Start)).collect();

@@ -1,4 +1,5 @@
-//! Fetches from the source. They use no session (KIP-227), so every response has the source's current log start and high watermark.
+//! Fetches from the source. They use no session (KIP-227), so every response has the source's
+//! current log start and high watermark.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -22,7 +23,8 @@ use crate::logs::hosted::Key;
 /// The limit on the size of a response, unless the link sets its own.
 const FETCH_BYTES_DEFAULT: i32 = 8 << 20;
 
-/// The memory for a fetch while clients use the whole budget. Copying must not stop, or the source could delete records first.
+/// The memory for a fetch while clients use the whole budget. Copying must not stop, or the source
+/// could delete records first.
 const SHARE_BYTES_MIN: i64 = 64 << 10;
 
 /// The limit on the bytes of one partition in a response. Its lock is held while they are appended.
@@ -35,7 +37,8 @@ const BY_NAME_MAX: i16 = 12;
 const THROTTLE_WAIT_MAX: Duration = Duration::from_secs(1);
 
 impl Copier {
-    /// Fetches once, and appends the records. `wait` is the time for which the source may hold the request.
+    /// Fetches once, and appends the records. `wait` is the time for which the source may hold the
+    /// request.
     pub(super) async fn fetch(&mut self, mut partitions: Vec<Work>, wait: Duration) {
         let clock = self.broker.platform.clock;
         let rate = self.source.spec.bytes_per_second_max.map(|rate| rate as f64);
@@ -84,7 +87,8 @@ impl Copier {
         client::Error::check(response.error_code, None, doing).map(|()| response)
     }
 
-    /// Returns the limit on the size of the next response. The source exceeds it if the first batch is larger.
+    /// Returns the limit on the size of the next response. The source exceeds it if the first batch
+    /// is larger.
     fn bytes_max(&self) -> i32 {
         let spec = &self.source.spec;
         let broker = &self.broker;
@@ -127,7 +131,8 @@ impl Copier {
             .with_topics(topics.collect())
     }
 
-    /// Returns the number of bytes in the response, and the partitions whose offset is outside the source's log.
+    /// Returns the number of bytes in the response, and the partitions whose offset is outside the
+    /// source's log.
     async fn handle_response(
         &mut self,
         partitions: Vec<Work>,
@@ -159,7 +164,8 @@ impl Copier {
         (bytes, out_of_range)
     }
 
-    /// Returns fetched records as batches. The source's log may also have messages of formats 0 and 1.
+    /// Returns fetched records as batches. The source's log may also have messages of formats 0
+    /// and 1.
     async fn batches(&self, fetched: Bytes, from: Offset) -> Result<Bytes, String> {
         let needs_conversion = !fetched.is_empty() && BatchHeader::read(&fetched).is_err();
         let convert = move || fetched_to_batches(&fetched, from).map_err(|error| error.message);
@@ -240,7 +246,8 @@ fn last_producer(records: &Bytes) -> Option<ProducerId> {
     written.last().map(|batch| batch.header().producer_id)
 }
 
-/// Returns the memory for one fetch. Clients have priority: the copiers of all links share half of the budget that clients leave unused.
+/// Returns the memory for one fetch. Clients have priority: the copiers of all links share half of
+/// the budget that clients leave unused.
 fn memory_share(free: i64, copiers: i64) -> i64 {
     (free / 2 / copiers.max(1)).max(SHARE_BYTES_MIN)
 }

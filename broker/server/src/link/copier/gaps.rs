@@ -1,8 +1,9 @@
 //! Gaps: offsets that the source has compacted away before they were copied.
 //!
-//! A gap is harmless unless it held a tombstone or a transaction marker for a record that the copy has. That record would stay here for
-//! good, or be committed by the producer's next marker. The source keeps both for `delete.retention.ms`, so the copy may pass a gap only
-//! if it was complete within that time.
+//! A gap is harmless unless it held a tombstone or a transaction marker for a record that the copy
+//! has. That record would stay here for good, or be committed by the producer's next marker. The
+//! source keeps both for `delete.retention.ms`, so the copy may pass a gap only if it was complete
+//! within that time.
 
 use bytes::Bytes;
 use client::admin::{Admin, Resource};
@@ -25,7 +26,8 @@ impl Copier {
         let Some(kept_ms) = self.delete_retention_ms(&hosted.id.topic).await? else {
             return Ok(());
         };
-        // Every record of the copy was fetched after this time, or was compared with the source then.
+        // Every record of the copy was fetched after this time, or was compared with the source
+        // then.
         let since = self.broker.image().links().topic(hosted.topic_id).map(|it| it.since);
         let known = self.source.progress.lock().get(&hosted.key()).and_then(|it| it.complete_at);
         let complete_at = known.or(since).unwrap_or(TimestampMs(0));
@@ -41,7 +43,8 @@ impl Copier {
         Err(reason)
     }
 
-    /// Returns the source's current value, or `None` if it does not compact the topic. The copied value may be older than the gap.
+    /// Returns the source's current value, or `None` if it does not compact the topic. The copied
+    /// value may be older than the gap.
     async fn delete_retention_ms(&self, topic: &str) -> Result<Option<i64>, String> {
         let resource = [Resource::Topic(topic.to_owned())];
         let described = Admin::new(self.cluster.clone()).describe_configs(&resource).await;

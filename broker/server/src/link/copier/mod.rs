@@ -1,11 +1,14 @@
-//! A copier: copies partitions from one broker of the source, as a consumer that reads uncommitted records.
+//! A copier: copies partitions from one broker of the source, as a consumer that reads uncommitted
+//! records.
 //!
-//! A consumer sees only records below the source's high watermark, so the copy is never ahead of it. Whenever the leader epoch changes on
-//! either side, a partition passes three steps:
+//! A consumer sees only records below the source's high watermark, so the copy is never ahead of
+//! it. Whenever the leader epoch changes on either side, a partition passes three steps:
 //!
 //! 1. The controller raises the leader epoch here above the source's.
-//! 2. The source confirms that it still has the last record of the copy, or the copy is truncated ([`alignment`]).
-//! 3. Records are fetched ([`fetch`]). Each fetch names the source's leader epoch, so another leader rejects it (KIP-320).
+//! 2. The source confirms that it still has the last record of the copy, or the copy is truncated
+//!    ([`alignment`]).
+//! 3. Records are fetched ([`fetch`]). Each fetch names the source's leader epoch, so another
+//!    leader rejects it (KIP-320).
 
 mod alignment;
 mod fetch;
@@ -82,7 +85,8 @@ pub(super) struct Copier {
     /// Tells the router to refresh the source's metadata.
     is_stale: Arc<AtomicBool>,
     states: BTreeMap<Key, State>,
-    /// The number of times that a partition has received records. The order of a fetch rotates by it, so that none starves.
+    /// The number of times that a partition has received records. The order of a fetch rotates by
+    /// it, so that none starves.
     served: usize,
 }
 
@@ -127,7 +131,8 @@ impl Copier {
         }
     }
 
-    /// Decides on the next step of each partition, and forgets the partitions that are no longer assigned.
+    /// Decides on the next step of each partition, and forgets the partitions that are no longer
+    /// assigned.
     fn plan(&mut self, partitions: &[Assigned]) -> FetchPlan {
         let known = std::mem::take(&mut self.states);
         let now = Instant::now();
@@ -169,7 +174,8 @@ impl Copier {
         }
     }
 
-    /// Stops the topic, unless the copy has moved on. A response of the source says nothing about a later position.
+    /// Stops the topic, unless the copy has moved on. A response of the source says nothing about a
+    /// later position.
     async fn stop_if_unchanged(&self, (assigned, at): &Work, reason: &str) {
         let hosted = &assigned.hosted;
         if hosted.lock().is_ok_and(|partition| partition.copy_position() == Some(*at)) {

@@ -1,4 +1,5 @@
-//! The conditions of this broker's replicas: the one place that decides which of them cannot serve, whatever the cause.
+//! The conditions of this broker's replicas: the one place that decides which of them cannot serve,
+//! whatever the cause.
 
 use std::sync::Arc;
 
@@ -61,7 +62,8 @@ impl Partitions {
         let open = hosted.iter().map(|hosted| (hosted.key(), condition(hosted)));
 
         let pending = self.pending_folders.lock();
-        // A log that is leaving the trash has not failed. If it left the ISR, the other replicas would not compare their logs with it.
+        // A log that is leaving the trash has not failed. If it left the ISR, the other replicas
+        // would not compare their logs with it.
         let is_returning = |id: &TopicPartition| {
             pending.contains_key(id)
                 && image
@@ -82,7 +84,8 @@ impl Partitions {
         unhealthy.chain(closed.into_iter().filter_map(failed)).collect()
     }
 
-    /// Returns the partitions that are unverified or poisoned. They stay on the dirty set until that ends.
+    /// Returns the partitions that are unverified or poisoned. They stay on the dirty set until
+    /// that ends.
     fn troubled_partitions(&self) -> Vec<Arc<HostedPartition>> {
         let mut troubled = Vec::new();
         for work_item in self.all_visits(MaintenanceTask::Condition) {
@@ -96,7 +99,8 @@ impl Partitions {
     }
 }
 
-/// Returns whether a leader has records that its followers lack, and that it may have acknowledged with `acks=1`.
+/// Returns whether a leader has records that its followers lack, and that it may have acknowledged
+/// with `acks=1`.
 fn is_draining(hosted: &HostedPartition) -> bool {
     let leading = hosted.lock_briefly().ok().filter(|partition| partition.leader().is_ok());
     let offsets = leading.map(|partition| partition.offsets());

@@ -1,7 +1,8 @@
 //! Damage: finds replicas that cannot serve, and repairs them (docs/decisions/partial-failures.md).
 //!
-//! The [`scrubber`] reads all segments from time to time, and those that the [`read_checks`] suspect at once. It has them
-//! [repaired](repair), or else marks the replica as unverified, which is one of the [`conditions`] that the controller hears of.
+//! The [`scrubber`] reads all segments from time to time, and those that the [`read_checks`]
+//! suspect at once. It has them [repaired](repair), or else marks the replica as unverified, which
+//! is one of the [`conditions`] that the controller hears of.
 
 pub(crate) mod conditions;
 pub(crate) mod read_checks;

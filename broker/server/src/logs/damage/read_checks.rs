@@ -1,6 +1,8 @@
-//! Checks the records that fetches read, so that damage is repaired when a reader meets it, and not only by the scrubber's next round.
+//! Checks the records that fetches read, so that damage is repaired when a reader meets it, and not
+//! only by the scrubber's next round.
 //!
-//! Fetches normally do not touch the records. Every read is checked for a gap at its start, but checksums only within a budget.
+//! Fetches normally do not touch the records. Every read is checked for a gap at its start, but
+//! checksums only within a budget.
 
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::atomic::{AtomicU64, AtomicUsize};
@@ -48,7 +50,8 @@ pub(crate) struct ReadChecks {
 }
 
 impl ReadChecks {
-    /// Returns whether records that were read from this offset look intact. If not, alerts the scrubber.
+    /// Returns whether records that were read from this offset look intact. If not, alerts the
+    /// scrubber.
     pub(crate) fn pass(
         &self,
         hosted: &Arc<HostedPartition>,
@@ -92,7 +95,8 @@ impl ReadChecks {
 
     fn spend(&self, bytes: usize) -> bool {
         let second = self.began.get_or_init(Instant::now).elapsed().as_secs();
-        // All fetches share these counters, so the loads come first: most fetches then change neither.
+        // All fetches share these counters, so the loads come first: most fetches then change
+        // neither.
         if self.second.load(Relaxed) < second && self.second.fetch_max(second, Relaxed) < second {
             self.spent.store(0, Relaxed);
         }
@@ -100,7 +104,8 @@ impl ReadChecks {
             && self.spent.fetch_add(bytes, Relaxed) < BYTES_PER_SECOND
     }
 
-    /// Asks the scrubber to inspect the segment with this offset, unless it has found a flaw that it cannot repair.
+    /// Asks the scrubber to inspect the segment with this offset, unless it has found a flaw that
+    /// it cannot repair.
     pub(crate) fn suspect(&self, hosted: &Arc<HostedPartition>, offset: Option<Offset>) {
         let verification = *hosted.verification.lock();
         if verification == ReadVerification::Sample {

@@ -1,7 +1,8 @@
-//! Segment repair: rewrites a sealed segment that is corrupt on disk, using the records of another replica.
+//! Segment repair: rewrites a sealed segment that is corrupt on disk, using the records of another
+//! replica.
 //!
-//! A follower fetches from its leader as a consumer, so that its reported progress does not change. In-sync
-//! followers are sources too, and serve such fetches only to other replicas.
+//! A follower fetches from its leader as a consumer, so that its reported progress does not change.
+//! In-sync followers are sources too, and serve such fetches only to other replicas.
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -56,8 +57,8 @@ struct Source {
     epoch: LeaderEpoch,
 }
 
-/// Rewrites a segment and returns the replica that supplied the batches. `truncations` is the log's truncation count at
-/// the time when the caller obtained `segment`.
+/// Rewrites a segment and returns the replica that supplied the batches. `truncations` is the log's
+/// truncation count at the time when the caller obtained `segment`.
 pub(crate) async fn repair(
     partitions: &Arc<Partitions>,
     hosted: &Arc<HostedPartition>,
@@ -104,7 +105,8 @@ async fn repair_from(
     Ok(source.id)
 }
 
-/// Returns whether another replica has records in a gap of this one. One that cannot read there has none either.
+/// Returns whether another replica has records in a gap of this one. One that cannot read there has
+/// none either.
 pub(crate) async fn has_records(
     partitions: &Partitions,
     hosted: &HostedPartition,

@@ -111,7 +111,8 @@ fn rate(bytes: u64, interval: Duration) -> f64 {
     }
 }
 
-/// Orders the replicas by name, beginning at the position. The earlier segments of its partition come last.
+/// Orders the replicas by name, beginning at the position. The earlier segments of its partition
+/// come last.
 fn turns(
     mut hosted: Vec<Arc<HostedPartition>>,
     position: Option<ScrubPosition>,

@@ -1,10 +1,12 @@
-//! The scrubber: reads every segment from time to time, and at once if a fetch has found it suspicious.
+//! The scrubber: reads every segment from time to time, and at once if a fetch has found it
+//! suspicious.
 //!
-//! An old segment may not be read for months. Without the scrubber, its replicas could become corrupt one by one, and nobody
-//! would notice until the last one is needed.
+//! An old segment may not be read for months. Without the scrubber, its replicas could become
+//! corrupt one by one, and nobody would notice until the last one is needed.
 //!
-//! A sealed segment with a bad batch is replaced with a copy from another replica. After any other damage, the replica is in
-//! [doubt](UnverifiedReason): it gives up its role, and copies its log again from that segment on.
+//! A sealed segment with a bad batch is replaced with a copy from another replica. After any other
+//! damage, the replica is in [doubt](UnverifiedReason): it gives up its role, and copies its log
+//! again from that segment on.
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -44,7 +46,8 @@ struct Scrubber {
     partitions: Arc<Partitions>,
 }
 
-/// Starts its tasks. Each log dir has its own rounds, so that a slow disk does not delay the others.
+/// Starts its tasks. Each log dir has its own rounds, so that a slow disk does not delay the
+/// others.
 pub(in crate::logs) fn start(partitions: &Arc<Partitions>, tasks: &Tasks) {
     let scrubber = Scrubber { partitions: Arc::clone(partitions) };
     for log_dir in partitions.dirs.ids() {
@@ -97,7 +100,8 @@ impl Scrubber {
         self.partitions.config().log.verify_interval
     }
 
-    /// Checks the segments with these offsets, at once or in a round. Returns whether a flaw remains for good.
+    /// Checks the segments with these offsets, at once or in a round. Returns whether a flaw
+    /// remains for good.
     async fn scrub(
         &self,
         hosted: &Arc<HostedPartition>,

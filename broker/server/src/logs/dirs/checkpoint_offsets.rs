@@ -7,7 +7,8 @@ use storage::checkpoint::appendable::Changes;
 use storage::checkpoint::{Checkpoint, Offsets};
 use storage::dir::TrashedLog;
 
-/// The offsets, and their changes that no file has received yet. Both are in the order of [`Checkpoint::ALL`].
+/// The offsets, and their changes that no file has received yet. Both are in the order of
+/// [`Checkpoint::ALL`].
 #[derive(Debug)]
 pub(super) struct CheckpointOffsets {
     offsets: [Offsets; 4],

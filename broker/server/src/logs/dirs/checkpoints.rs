@@ -15,8 +15,8 @@ use super::checkpoint_offsets::CheckpointOffsets;
 use super::{LogDir, LogDirId, LogDirs};
 use crate::logs::hosted::HostedPartition;
 
-/// The order in which checkpoints are written. The log start offset comes first: without it, deleted records below the
-/// recovery point would count as lost.
+/// The order in which checkpoints are written. The log start offset comes first: without it,
+/// deleted records below the recovery point would count as lost.
 const ORDER: [Checkpoint; 4] = [
     Checkpoint::LogStart,
     Checkpoint::RecoveryPoint,
@@ -24,7 +24,8 @@ const ORDER: [Checkpoint; 4] = [
     Checkpoint::Cleaner,
 ];
 
-/// The number of partitions up to which a checkpoint is replaced for each change: it fills about one page.
+/// The number of partitions up to which a checkpoint is replaced for each change: it fills about
+/// one page.
 const SMALL_MAX: usize = 128;
 
 /// The state of a log dir's checkpoints.
@@ -32,8 +33,9 @@ const SMALL_MAX: usize = 128;
 pub(super) struct Checkpoints {
     /// Held while they are written.
     write_lock: Mutex<()>,
-    /// Their offsets, or those about to be written. Only the holder of a [`CheckpointGuard`] changes and writes them. This mutex is
-    /// never held during a disk write, because other threads lock it while they hold a partition's lock.
+    /// Their offsets, or those about to be written. Only the holder of a [`CheckpointGuard`]
+    /// changes and writes them. This mutex is never held during a disk write, because other threads
+    /// lock it while they hold a partition's lock.
     points: Mutex<CheckpointOffsets>,
     /// Their files, in [`ORDER`]. Only the holder of `write_lock` uses them.
     files: Mutex<[CheckpointFile; 4]>,
@@ -43,7 +45,8 @@ pub(super) struct Checkpoints {
     is_failing: AtomicBool,
     /// Notified when they should be written early.
     wanted: Notify,
-    /// True if the log start offsets matched their checksum at startup. `None` if Kafka has written them.
+    /// True if the log start offsets matched their checksum at startup. `None` if Kafka has written
+    /// them.
     pub(super) are_starts_intact: Option<bool>,
 }
 
@@ -88,7 +91,8 @@ impl Checkpoints {
     }
 }
 
-/// The lock for writing the checkpoints of a log dir. It must be acquired before a partition's lock. Its methods block.
+/// The lock for writing the checkpoints of a log dir. It must be acquired before a partition's
+/// lock. Its methods block.
 #[derive(Debug)]
 pub(crate) struct CheckpointGuard<'a> {
     dir: &'a LogDir,
@@ -96,8 +100,8 @@ pub(crate) struct CheckpointGuard<'a> {
 }
 
 impl CheckpointGuard<'_> {
-    /// Lowers any checkpointed offsets of a log that lie beyond its `end`. This must happen before the next append, or new
-    /// records would count as durable.
+    /// Lowers any checkpointed offsets of a log that lie beyond its `end`. This must happen before
+    /// the next append, or new records would count as durable.
     pub(crate) fn lower(&self, id: &TopicPartition, end: Offset) -> io::Result<()> {
         self.dir.points().lower(id, end);
         self.save()
@@ -143,7 +147,8 @@ impl CheckpointGuard<'_> {
         self.dir.checkpoints.wants_sweep.load(Ordering::Relaxed)
     }
 
-    /// Removes all logs except the `kept` ones, and makes the next save replace the files. The cleaner's may not be needed at all.
+    /// Removes all logs except the `kept` ones, and makes the next save replace the files. The
+    /// cleaner's may not be needed at all.
     pub(crate) fn sweep(&self, kept: &BTreeSet<TopicPartition>) {
         self.dir.points().keep_only(kept);
         let mut files = self.dir.checkpoints.files.lock();
@@ -183,7 +188,8 @@ impl LogDir {
         CheckpointGuard { dir: self, _held: self.checkpoints.write_lock.lock() }
     }
 
-    /// Requests an early write of the checkpoints, because a leader is waiting for a log start offset to reach the disk.
+    /// Requests an early write of the checkpoints, because a leader is waiting for a log start
+    /// offset to reach the disk.
     pub(crate) fn want_checkpoints(&self) {
         self.checkpoints.wanted.notify_one();
     }
@@ -227,8 +233,9 @@ impl LogDir {
         self.points().get(Checkpoint::Cleaner, id).unwrap_or(Offset::ZERO)
     }
 
-    /// Records that a log is clean up to `point`. Must be called under the log's lock, so that the point cannot apply to
-    /// a later log with the same name. The point becomes durable with the next call to [`Self::write_cleaner_points`].
+    /// Records that a log is clean up to `point`. Must be called under the log's lock, so that the
+    /// point cannot apply to a later log with the same name. The point becomes durable with the
+    /// next call to [`Self::write_cleaner_points`].
     pub(crate) fn record_cleaner_point(&self, id: &TopicPartition, point: Offset) {
         self.points().set(Checkpoint::Cleaner, id, Some(point));
     }
@@ -244,7 +251,8 @@ impl LogDir {
 }
 
 impl LogDirs {
-    /// Locks the checkpoints of the dir that contains a partition. The partition stays in that dir until the guard is dropped.
+    /// Locks the checkpoints of the dir that contains a partition. The partition stays in that dir
+    /// until the guard is dropped.
     pub(crate) fn lock_checkpoints_of(&self, hosted: &HostedPartition) -> CheckpointGuard<'_> {
         loop {
             let guard = self[hosted.log_dir()].lock_checkpoints();

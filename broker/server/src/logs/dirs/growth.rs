@@ -1,13 +1,17 @@
 //! Estimates how fast the logs of a log dir grow, to warn before the disk is full.
 //!
-//! The samples are the total size of the logs just after retention has run. They exclude preallocated space, which grows in steps.
-//! The size rises and falls even in a steady state, because retention deletes whole segments and traffic varies during the day. So the
-//! estimate follows the *peak*, the largest size of the last day, and reports growth only if the peak has risen in each of
-//! [`WINDOWS`] consecutive windows. The slowest window gives the rate, which a burst therefore cannot raise.
+//! The samples are the total size of the logs just after retention has run. They exclude
+//! preallocated space, which grows in steps. The size rises and falls even in a steady state,
+//! because retention deletes whole segments and traffic varies during the day. So the estimate
+//! follows the *peak*, the largest size of the last day, and reports growth only if the peak has
+//! risen in each of [`WINDOWS`] consecutive windows. The slowest window gives the rate, which a
+//! burst therefore cannot raise.
 //!
-//! Short windows detect a runaway producer in half an hour. Longer ones detect growth that pauses between deletions.
+//! Short windows detect a runaway producer in half an hour. Longer ones detect growth that pauses
+//! between deletions.
 //!
-//! The samples are kept in memory. After a restart, the rise before the first deletion is indistinguishable from growth.
+//! The samples are kept in memory. After a restart, the rise before the first deletion is
+//! indistinguishable from growth.
 
 use std::collections::VecDeque;
 

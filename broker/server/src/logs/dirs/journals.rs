@@ -37,8 +37,8 @@ pub(super) fn open(
 }
 
 impl LogDirs {
-    /// Removes the journal of the last process, unless a log that could not be opened may still need it. Until then, each log of the
-    /// dir syncs its own files. Blocks.
+    /// Removes the journal of the last process, unless a log that could not be opened may still
+    /// need it. Until then, each log of the dir syncs its own files. Blocks.
     pub(crate) fn finish_replay(&self, log_dir: LogDirId) {
         let LogDir { store: dir, journal, .. } = &self[log_dir];
         if journal.is_replaying()

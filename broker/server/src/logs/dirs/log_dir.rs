@@ -1,4 +1,5 @@
-//! A log dir, with everything that the broker keeps for it. No other dir waits for anything here, so a hung disk delays only its own work.
+//! A log dir, with everything that the broker keeps for it. No other dir waits for anything here,
+//! so a hung disk delays only its own work.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -49,11 +50,13 @@ pub struct LogDir {
     pub(crate) syncs: Arc<DirQueue>,
     /// Reads records that are not in memory.
     pub(crate) cold_reads: WorkQueue,
-    /// Held during a pass of retention. A disk under pressure must see its result before it deletes anything early.
+    /// Held during a pass of retention. A disk under pressure must see its result before it deletes
+    /// anything early.
     pub(crate) retention: Mutex<()>,
     /// The files of deleted segments.
     pub(crate) removals: Removals,
-    /// The topics that must give up their spare space, because it exceeds a storage quota. The maintenance takes them.
+    /// The topics that must give up their spare space, because it exceeds a storage quota. The
+    /// maintenance takes them.
     pub(crate) over_quota: ArcSwap<BTreeSet<TopicName>>,
     pub(super) checkpoints: Checkpoints,
     /// Its state, compared with how the last process left it.
@@ -132,7 +135,8 @@ impl LogDir {
         }
     }
 
-    /// Returns whether it was restored from an older copy, so that its logs may lack acknowledged records.
+    /// Returns whether it was restored from an older copy, so that its logs may lack acknowledged
+    /// records.
     pub(crate) fn is_outdated(&self) -> bool {
         self.freshness == Freshness::Outdated
     }

@@ -1,4 +1,5 @@
-//! Loss detection: how a broker notices that a log dir or a partition directory has changed since it last used it.
+//! Loss detection: how a broker notices that a log dir or a partition directory has changed since
+//! it last used it.
 //!
 //! | accident | evidence |
 //! |---|---|
@@ -16,8 +17,9 @@ use tracing::debug;
 use super::{LogDirId, LogDirs, LogsError};
 
 impl LogDirs {
-    /// Compares the dirs with their last known state, and records in each one which dirs belong together, so that a later start notices
-    /// a missing one. `has_replicas` is true if the metadata assigns this broker any replica. If not, an empty dir is not a loss.
+    /// Compares the dirs with their last known state, and records in each one which dirs belong
+    /// together, so that a later start notices a missing one. `has_replicas` is true if the
+    /// metadata assigns this broker any replica. If not, an empty dir is not a loss.
     pub(crate) fn record_siblings(
         &mut self,
         metadata_log_dir: &Path,
@@ -41,7 +43,8 @@ impl LogDirs {
             dir.freshness = freshness;
         }
         self.record_process(process, |freshness| freshness)?;
-        // The loss is now recorded, and must not be detected again once the replicas have caught up.
+        // The loss is now recorded, and must not be detected again once the replicas have caught
+        // up.
         for (dir, own) in self.stores().zip(&stored) {
             if own.of(dir) < known.of(dir) {
                 known = dir.next_generation(known)?;
@@ -50,12 +53,14 @@ impl LogDirs {
         let all: Vec<&LogDir> = self.stores().collect();
         known.outdate_others(&all);
         *self.generations.lock() = known;
-        // If a broker is unregistered, the controller forgets its last process. Only the generations can then reveal a restored backup.
+        // If a broker is unregistered, the controller forgets its last process. Only the
+        // generations can then reveal a restored backup.
         self.outdate_copies();
         Ok(dir::record_siblings(&all, metadata_log_dir, metadata_id)?)
     }
 
-    /// Marks the dirs as current for the next start, because the controller now knows which replicas are incomplete.
+    /// Marks the dirs as current for the next start, because the controller now knows which
+    /// replicas are incomplete.
     pub(crate) fn mark_dirs_current(&self, process: Process) -> io::Result<()> {
         if self.iter().all(|dir| dir.freshness == Freshness::Current) {
             Ok(())
@@ -72,7 +77,8 @@ impl LogDirs {
         self.iter().try_for_each(|dir| dir.store.record_process(process, freshness(dir.freshness)))
     }
 
-    /// Begins the next generation of a dir, if it has sibling dirs that can record the generation. Blocks.
+    /// Begins the next generation of a dir, if it has sibling dirs that can record the generation.
+    /// Blocks.
     pub(crate) fn next_generation(&self, log_dir: LogDirId) {
         let dir = &self[log_dir].store;
         if self.dirs.len() == 1 || dir.health().failure().is_some() {
@@ -87,8 +93,9 @@ impl LogDirs {
         }
     }
 
-    /// Makes every earlier copy of a dir detectable as outdated. Increments each dir's generation twice, so that in the
-    /// second round each dir stores the generations that the others reached in the first.
+    /// Makes every earlier copy of a dir detectable as outdated. Increments each dir's generation
+    /// twice, so that in the second round each dir stores the generations that the others reached
+    /// in the first.
     pub(crate) fn outdate_copies(&self) {
         self.outdate_copies_of(self.ids());
     }
@@ -100,7 +107,8 @@ impl LogDirs {
         }
     }
 
-    /// Returns whether at least one dir is current and none was restored, so that the checkpoints can be trusted.
+    /// Returns whether at least one dir is current and none was restored, so that the checkpoints
+    /// can be trusted.
     pub(crate) fn are_intact(&self) -> bool {
         self.iter().any(|dir| dir.freshness == Freshness::Current)
             && !self.iter().any(|dir| dir.is_outdated())

@@ -51,8 +51,9 @@ pub struct LogDirs {
     random: Random,
     /// The generations that the dirs have made durable.
     generations: Mutex<Generations>,
-    /// The logs that were found but could not be opened. Their files and checkpoints are left alone until a
-    /// retry succeeds: a new log in their place would start at 0, and its readers would lose their positions.
+    /// The logs that were found but could not be opened. Their files and checkpoints are left alone
+    /// until a retry succeeds: a new log in their place would start at 0, and its readers would
+    /// lose their positions.
     unopened: Mutex<BTreeMap<TopicPartition, Unopened>>,
     /// The logs of deleted topics, by partition and log dir.
     trash: Mutex<BTreeMap<(Key, LogDirId), TrashedCopy>>,
@@ -84,7 +85,8 @@ pub(crate) struct Found {
 }
 
 impl LogDirs {
-    /// Opens the log dirs, which must not belong to different clusters. `has_metadata` is true if this node's metadata log exists.
+    /// Opens the log dirs, which must not belong to different clusters. `has_metadata` is true if
+    /// this node's metadata log exists.
     pub(crate) fn open(
         platform: &Platform,
         config: &BrokerConfig,
@@ -166,8 +168,9 @@ impl LogDirs {
         self.iter().map(|dir| &dir.store)
     }
 
-    /// Returns every partition in the dirs, and finishes any deletions that were interrupted when the broker stopped. A partition
-    /// in two dirs is an error, unless one dir was restored from an older copy: then the restored replica is set aside.
+    /// Returns every partition in the dirs, and finishes any deletions that were interrupted when
+    /// the broker stopped. A partition in two dirs is an error, unless one dir was restored from an
+    /// older copy: then the restored replica is set aside.
     pub(crate) fn find(&self) -> io::Result<Found> {
         let mut found = Vec::<FoundLog>::new();
         let mut moves = Vec::new();
@@ -228,7 +231,8 @@ impl LogDirs {
             now,
         };
         let opened = self.open_log(dir, config, opening, &found.partition).and_then(|mut log| {
-            // Either the oldest segments are missing, or the checkpoint is damaged, or a crash has interrupted a deletion.
+            // Either the oldest segments are missing, or the checkpoint is damaged, or a crash has
+            // interrupted a deletion.
             let explained = dir
                 .checkpoints
                 .are_starts_intact
@@ -276,7 +280,8 @@ impl LogDirs {
             None if works(&log_dir) => log_dir,
             None => return Err(io::Error::other("every log dir has failed").into()),
         };
-        // Taking the lock ensures that no checkpoint write in progress can later store the offsets of an earlier log with this name.
+        // Taking the lock ensures that no checkpoint write in progress can later store the offsets
+        // of an earlier log with this name.
         self[id].lock_checkpoints().forget(partition)?;
         self[id].store.create_partition(partition)?;
         let opening = Opening {

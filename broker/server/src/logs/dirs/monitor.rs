@@ -1,11 +1,13 @@
-//! The disk monitor: notices a hung disk, and limits the threads that it can take with it (docs/decisions/partial-failures.md).
+//! The disk monitor: notices a hung disk, and limits the threads that it can take with it
+//! (docs/decisions/partial-failures.md).
 //!
-//! A hung disk reports no error. Appends, probes and cold reads therefore register their threads here, and a log dir hangs while one of
-//! these threads has been in the same [disk call](DiskCalls) for the broker session timeout. The time between calls never counts: a
-//! request could prolong a computation, or the wait for a lock or a thread, and so make a healthy disk look hung.
+//! A hung disk reports no error. Appends, probes and cold reads therefore register their threads
+//! here, and a log dir hangs while one of these threads has been in the same [disk call](DiskCalls)
+//! for the broker session timeout. The time between calls never counts: a request could prolong a
+//! computation, or the wait for a lock or a thread, and so make a healthy disk look hung.
 //!
-//! The threads read no clock. A call is timed from the moment at which it is first seen, and the disk watchdog looks at least twice a
-//! second.
+//! The threads read no clock. A call is timed from the moment at which it is first seen, and the
+//! disk watchdog looks at least twice a second.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
@@ -62,7 +64,8 @@ pub(crate) struct DiskMonitor {
 #[repr(align(128))]
 struct Shard(Mutex<Operations>);
 
-/// The writes that run without stepping aside. All log dirs share their limit, because several disks may hang at once.
+/// The writes that run without stepping aside. All log dirs share their limit, because several
+/// disks may hang at once.
 #[derive(Debug)]
 struct InlineWrites {
     running: AtomicUsize,
@@ -96,7 +99,8 @@ pub(crate) struct Operation<'a> {
 }
 
 impl DiskMonitor {
-    /// Creates the monitor of the first of `log_dirs` dirs, on a broker with this many network threads.
+    /// Creates the monitor of the first of `log_dirs` dirs, on a broker with this many network
+    /// threads.
     pub(crate) fn new(log_dirs: usize, timeout: Duration, threads: usize) -> Self {
         let has_several_dirs = log_dirs > 1;
         // The healthy dirs keep half of the threads.
@@ -121,7 +125,8 @@ impl DiskMonitor {
         }
     }
 
-    /// Starts timing the disk calls of this thread. Code outside `logs` can only time an append, with [`Self::write`].
+    /// Starts timing the disk calls of this thread. Code outside `logs` can only time an append,
+    /// with [`Self::write`].
     pub(in crate::logs) fn begin(&self) -> Operation<'_> {
         self.add(Some(DiskCalls::of_this_thread()), None)
     }
@@ -174,7 +179,8 @@ impl DiskMonitor {
         if inline.is_some() { write() } else { step_aside(write) }
     }
 
-    /// Takes a lock that is held during such writes. Returns `None` once the wait is too long, or the disk has been stuck for that long.
+    /// Takes a lock that is held during such writes. Returns `None` once the wait is too long, or
+    /// the disk has been stuck for that long.
     pub(crate) fn lock<'a, T>(
         &self,
         mutex: &'a Mutex<T>,

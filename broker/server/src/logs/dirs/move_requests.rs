@@ -17,10 +17,11 @@ use crate::logs::Partitions;
 use crate::logs::hosted::HostedPartition;
 
 impl Partitions {
-    /// Starts to move a replica to the log dir at `path`, and cancels a move to any other dir. `unique` must be random. Blocks.
+    /// Starts to move a replica to the log dir at `path`, and cancels a move to any other dir.
+    /// `unique` must be random. Blocks.
     ///
-    /// Fails with REPLICA_NOT_AVAILABLE if this broker has no such replica. If the broker is assigned the replica
-    /// later, it creates the replica in that dir.
+    /// Fails with REPLICA_NOT_AVAILABLE if this broker has no such replica. If the broker is
+    /// assigned the replica later, it creates the replica in that dir.
     pub(crate) fn move_replica(
         &self,
         id: &TopicPartition,
@@ -90,8 +91,8 @@ impl Partitions {
         Ok(())
     }
 
-    /// Queues a move that was left unfinished before the restart. If the original is missing or cannot be opened, sets the copy
-    /// aside: it may hold the only remaining records.
+    /// Queues a move that was left unfinished before the restart. If the original is missing or
+    /// cannot be opened, sets the copy aside: it may hold the only remaining records.
     pub(crate) fn resume_move(&self, folders: Move, target: LogDirId) -> io::Result<()> {
         let id = folders.partition();
         let dir = &self.dirs[target].store;

@@ -1,7 +1,8 @@
-//! The mover: copies replicas to other log dirs of this broker, one at a time, and switches them to their copies.
+//! The mover: copies replicas to other log dirs of this broker, one at a time, and switches them to
+//! their copies.
 //!
-//! A replica keeps its role throughout, and its requests wait only during the switch. `docs/decisions/moves-between-disks.md`
-//! explains the design.
+//! A replica keeps its role throughout, and its requests wait only during the switch.
+//! `docs/decisions/moves-between-disks.md` explains the design.
 
 use std::io;
 use std::sync::Arc;
@@ -21,10 +22,12 @@ use crate::logs::Partitions;
 use crate::logs::hosted::{Partition, PartitionGuard};
 use crate::scheduling::throttle::Backlog;
 
-/// The maximum number of bytes that one step copies, and that the switch copies under the partition's lock.
+/// The maximum number of bytes that one step copies, and that the switch copies under the
+/// partition's lock.
 const STEP_BYTES_MAX: u64 = 8 << 20;
 
-/// The minimum number of steps per second of a throttled move, so that a new rate takes effect soon.
+/// The minimum number of steps per second of a throttled move, so that a new rate takes effect
+/// soon.
 const STEPS_PER_SECOND: u64 = 4;
 
 /// The delay before a move tries again to begin or to switch.
@@ -45,7 +48,8 @@ pub(in crate::logs) async fn run(partitions: Arc<Partitions>) {
 /// Returns when the move has ended or was cancelled. After an error, the move is still pending.
 async fn carry_out(partitions: &Arc<Partitions>, pending: &Arc<PendingMove>) -> io::Result<()> {
     let is_pending = || partitions.moves.is_pending(pending);
-    // A compaction would rewrite segments that are already copied. A move that begins during a pause does not hold it up yet.
+    // A compaction would rewrite segments that are already copied. A move that begins during a
+    // pause does not hold it up yet.
     let _reserved = loop {
         match rate(partitions).and_then(|_| partitions.compactions.reserve(&pending.hosted)) {
             Some(reserved) => break reserved,
@@ -162,8 +166,8 @@ impl Job {
         Ok(step)
     }
 
-    /// Switches the replica to the copy, and returns the directory of the original. Returns `None` if it did not switch. Syncs must
-    /// be paused.
+    /// Switches the replica to the copy, and returns the directory of the original. Returns `None`
+    /// if it did not switch. Syncs must be paused.
     fn switch(&mut self) -> io::Result<Option<Folder>> {
         let partitions = Arc::clone(&self.partitions);
         let pending = Arc::clone(&self.pending);
@@ -180,7 +184,8 @@ impl Job {
             let released = lock(&partitions, &pending)?.flushed(flushed);
             released.into_iter().for_each(Waker::wake);
         }
-        // While these locks are held, the log is not truncated and no new log start offset is acknowledged.
+        // While these locks are held, the log is not truncated and no new log start offset is
+        // acknowledged.
         let [source, target] = partitions.dirs.lock_both_checkpoints([self.source, pending.target]);
         let switched = self.switch_locked(&guard, [&source, &target]);
         if pending.hosted.log_dir() != pending.target && !partitions.dirs.is_unopened(id) {
@@ -210,14 +215,16 @@ impl Job {
         match relocated {
             Ok(original) => {
                 guard.end();
-                // If this checkpoint write fails, the next one removes the partition's entries. They are harmless until then.
+                // If this checkpoint write fails, the next one removes the partition's entries.
+                // They are harmless until then.
                 drop(source.forget(id));
                 // A request to checkpoint a new log start offset may have gone to the old dir.
                 partitions.dirs[pending.target].want_checkpoints();
                 Ok(original)
             }
             Err(RelocateError::Copy(error)) => Err(error),
-            // The broker finds out at its next start whether the move was committed, so both dirs must keep their files and offsets.
+            // The broker finds out at its next start whether the move was committed, so both dirs
+            // must keep their files and offsets.
             Err(RelocateError::Rename(error)) => {
                 guard.end();
                 partitions.dirs.mark_unopened(id, pending.target);
@@ -241,7 +248,8 @@ impl Job {
         let relocated = partition.log_mut().relocate(&mut self.copy, &path, rename);
         // The log was flushed, so requests may be ready for their acknowledgement.
         partition.settle();
-        // If the target dir failed during the switch, this partition was not in it yet, and so was not taken offline with it.
+        // If the target dir failed during the switch, this partition was not in it yet, and so was
+        // not taken offline with it.
         let has_failed = partitions.dirs[hosted.log_dir()].has_failed();
         if has_failed || matches!(relocated, Err(RelocateError::Rename(_))) {
             partition.go_offline(ErrorCode::KafkaStorageError);
@@ -249,7 +257,8 @@ impl Job {
         relocated.map(|()| original)
     }
 
-    /// Passes a follower to the fetcher of its new dir, which tells the leader about the records that the switch has synced.
+    /// Passes a follower to the fetcher of its new dir, which tells the leader about the records
+    /// that the switch has synced.
     fn report_sync(&self) {
         self.partitions.following.refresh(&self.pending.hosted);
     }

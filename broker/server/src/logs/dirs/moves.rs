@@ -1,4 +1,5 @@
-//! The replicas that are moving between the log dirs of this broker. The [mover](super::mover) copies them.
+//! The replicas that are moving between the log dirs of this broker. The [mover](super::mover)
+//! copies them.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -12,7 +13,8 @@ use tokio::sync::Notify;
 use super::LogDirId;
 use crate::logs::hosted::HostedPartition;
 
-/// The maximum number of replicas that do not exist yet for which a requested log dir is remembered.
+/// The maximum number of replicas that do not exist yet for which a requested log dir is
+/// remembered.
 const PREFERENCES_MAX: usize = 100_000;
 
 /// The queue of replicas that are moving between this broker's log dirs.
@@ -74,7 +76,8 @@ impl Moves {
         self.pending.lock().get(&pending.hosted.id).is_some_and(|one| std::ptr::eq(&**one, pending))
     }
 
-    /// Prepares to end a move. Returns `None` if it was cancelled, or if another move is just beginning or ending.
+    /// Prepares to end a move. Returns `None` if it was cancelled, or if another move is just
+    /// beginning or ending.
     pub(crate) fn try_lock<'a>(&'a self, pending: &'a PendingMove) -> Option<MoveGuard<'a>> {
         let held = self.change_lock.try_lock()?;
         self.is_pending(pending).then_some(MoveGuard { moves: self, pending, _held: held })

@@ -1,6 +1,8 @@
-//! The disk probe: checks periodically that the disks still write and read, even while their partitions are idle.
+//! The disk probe: checks periodically that the disks still write and read, even while their
+//! partitions are idle.
 //!
-//! In a cluster, other brokers can take over the partitions that this broker cannot serve. A single broker does not probe its disks.
+//! In a cluster, other brokers can take over the partitions that this broker cannot serve. A single
+//! broker does not probe its disks.
 
 use std::io::{self, IoSlice};
 use std::sync::Arc;
@@ -19,7 +21,8 @@ const INTERVAL: Duration = Duration::from_secs(2);
 const PROBE_FILE: &str = ".pulse";
 /// The interval at which a network thread is woken during disk operations.
 const WAKE_INTERVAL: Duration = Duration::from_millis(500);
-/// The same interval with several log dirs. Requests for the healthy ones may wait this long when a disk begins to hang.
+/// The same interval with several log dirs. Requests for the healthy ones may wait this long when a
+/// disk begins to hang.
 const WAKE_INTERVAL_OF_SEVERAL: Duration = Duration::from_millis(100);
 
 /// Runs until the log dir fails.
@@ -49,8 +52,9 @@ fn probe(dir: &LogDir) -> io::Result<()> {
     read_exact_at(&file, &mut [0], 0)
 }
 
-/// Starts a thread that looks at the disk calls, and keeps the network threads awake. If the one that polls the sockets and timers gets
-/// stuck in an append, the others sleep until a task arrives from outside (tokio-rs/tokio#4730).
+/// Starts a thread that looks at the disk calls, and keeps the network threads awake. If the one
+/// that polls the sockets and timers gets stuck in an append, the others sleep until a task arrives
+/// from outside (tokio-rs/tokio#4730).
 pub(crate) fn start_watchdog(partitions: &Partitions, tasks: &Tasks) -> io::Result<()> {
     if partitions.services.platform.workers.are_simulated() {
         return Ok(());

@@ -1,8 +1,9 @@
 //! Tracks whether a log dir has free space for records.
 //!
-//! Below `storage.min.free.bytes` produce requests are refused, with an error that clients retry. The remaining
-//! space is reserved for offsets, metadata and deletions, which free space again. Produce requests are
-//! accepted again once free space is 25% above the limit, to avoid flapping. A file system without inodes is full too.
+//! Below `storage.min.free.bytes` produce requests are refused, with an error that clients retry.
+//! The remaining space is reserved for offsets, metadata and deletions, which free space again.
+//! Produce requests are accepted again once free space is 25% above the limit, to avoid flapping. A
+//! file system without inodes is full too.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -57,7 +58,8 @@ impl DiskSpace {
         self.growth.lock().record(at, bytes);
     }
 
-    /// Returns the sustained growth of the logs in the dir, or `None` if there is none or it is too early to tell.
+    /// Returns the sustained growth of the logs in the dir, or `None` if there is none or it is too
+    /// early to tell.
     pub fn growth_bytes_per_day(&self) -> Option<u64> {
         self.growth.lock().bytes_per_day()
     }
@@ -67,7 +69,8 @@ impl DiskSpace {
         self.enough.load(Ordering::Relaxed)
     }
 
-    /// Returns whether the file system of the dir is fuller than `log.dir.usage.max.percent` allows.
+    /// Returns whether the file system of the dir is fuller than `log.dir.usage.max.percent`
+    /// allows.
     pub fn is_under_pressure(&self) -> bool {
         self.is_under_pressure.load(Ordering::Relaxed)
     }
@@ -86,7 +89,8 @@ impl DiskSpace {
         self.is_squeezed.store(is_squeezed, Ordering::Relaxed);
     }
 
-    /// Returns the bytes and the inodes of the dir if it is under pressure, and logs when that begins and ends.
+    /// Returns the bytes and the inodes of the dir if it is under pressure, and logs when that
+    /// begins and ends.
     pub(crate) fn measure_pressure(
         &self,
         percent_max: u64,

@@ -55,7 +55,8 @@ impl LogDirs {
         self.trash.lock().range((key, LogDirId(0))..=(key, LogDirId(usize::MAX))).count()
     }
 
-    /// Adds a log that was found at startup. In a dir that was restored from a backup, it may be an earlier state of the log.
+    /// Adds a log that was found at startup. In a dir that was restored from a backup, it may be an
+    /// earlier state of the log.
     pub(super) fn found_in_trash(&self, log_dir: LogDirId, mut log: TrashedLog) -> io::Result<()> {
         if self[log_dir].is_outdated() && log.complete_at.is_some() {
             log = self[log_dir].store.distrust(&log)?;
@@ -113,7 +114,8 @@ impl LogDirs {
         erased
     }
 
-    /// Deletes the directories that were set aside in a log dir, and belong to topics that are now erased. Blocks.
+    /// Deletes the directories that were set aside in a log dir, and belong to topics that are now
+    /// erased. Blocks.
     pub(crate) fn erase_strays(&self, log_dir: LogDirId, trash: &Trash) -> io::Result<()> {
         let dir = &self[log_dir].store;
         for folder in dir.folders()?.iter().filter(|folder| matches!(folder, Folder::Stray(_))) {
@@ -125,7 +127,8 @@ impl LogDirs {
         Ok(())
     }
 
-    /// Takes a log out of the trash as `partition`, and opens it. This can be repeated after a failure. Blocks.
+    /// Takes a log out of the trash as `partition`, and opens it. This can be repeated after a
+    /// failure. Blocks.
     pub(crate) fn restore(
         &self,
         TrashedCopy { log_dir, log, .. }: &TrashedCopy,
@@ -133,7 +136,8 @@ impl LogDirs {
         (config, now): (LogConfig, TimestampMs),
     ) -> Result<Log, OpenError> {
         let dir = &self[*log_dir];
-        // Held throughout, because a sweep of the checkpoints would drop the offsets of a log that is neither hosted nor unopened.
+        // Held throughout, because a sweep of the checkpoints would drop the offsets of a log that
+        // is neither hosted nor unopened.
         let guard = dir.lock_checkpoints();
         guard.restore(partition, log)?;
         match self.begun(partition) {

@@ -10,7 +10,8 @@ use super::{FoundLog, LogDirs};
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Unopened {
     pub(super) log_dir: LogDirId,
-    /// True if the error came from the disk or the system, so that a retry may succeed. A damaged log stays damaged.
+    /// True if the error came from the disk or the system, so that a retry may succeed. A damaged
+    /// log stays damaged.
     is_transient: bool,
     /// True if its files are damaged or missing.
     is_damaged: bool,
@@ -58,7 +59,8 @@ impl LogDirs {
         self.unopened.lock().get(partition).map(|why| why.log_dir)
     }
 
-    /// Treats a log in a dir as unopened until the next start, so that the dir's checkpoints keep its offsets.
+    /// Treats a log in a dir as unopened until the next start, so that the dir's checkpoints keep
+    /// its offsets.
     pub(crate) fn mark_unopened(&self, partition: &TopicPartition, log_dir: LogDirId) {
         self.unopened.lock().insert(
             partition.clone(),

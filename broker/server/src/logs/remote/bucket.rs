@@ -19,7 +19,8 @@ use crate::telemetry::{Counter, Metrics};
 /// The shortest time between two warnings about failed requests.
 const WARNING_INTERVAL: Duration = Duration::from_secs(30);
 
-/// A [`Store`] whose requests are counted, and whose failures are logged. Each call makes one attempt.
+/// A [`Store`] whose requests are counted, and whose failures are logged. Each call makes one
+/// attempt.
 #[derive(Debug)]
 pub(crate) struct Bucket {
     store: Arc<dyn Store>,
@@ -42,8 +43,8 @@ impl Bucket {
         }
     }
 
-    /// Returns whether a backup of this cluster was last seen and read there, so that listings can be trusted. Otherwise the URL may be
-    /// wrong, the folder not mounted, or a permission missing.
+    /// Returns whether a backup of this cluster was last seen and read there, so that listings can
+    /// be trusted. Otherwise the URL may be wrong, the folder not mounted, or a permission missing.
     pub(crate) fn is_own(&self) -> bool {
         self.is_own.load(Ordering::Relaxed)
     }

@@ -1,9 +1,13 @@
-//! The cache through which all readers get the records of remote segments. It is in memory, and allocated on use.
+//! The cache through which all readers get the records of remote segments. It is in memory, and
+//! allocated on use.
 //!
-//! A reader never waits for a request of its own. It asks for a chunk of a remote segment, the loader gets that from the store, and the reader
-//! looks again when it has [arrived](LoadCompletion). So a load completes even if its reader has left, and all readers share it.
+//! A reader never waits for a request of its own. It asks for a chunk of a remote segment, the
+//! loader gets that from the store, and the reader looks again when it has
+//! [arrived](LoadCompletion). So a load completes even if its reader has left, and all readers
+//! share it.
 //!
-//! Readers get copies, for which their memory pools pay. A response that is never read thus keeps no chunk alive.
+//! Readers get copies, for which their memory pools pay. A response that is never read thus keeps
+//! no chunk alive.
 //!
 //! | module | subject |
 //! |---|---|
@@ -46,10 +50,12 @@ use crate::logs::{Partitions, Services};
 use crate::scheduling::Tenant;
 use crate::telemetry::Metrics;
 
-/// The minimum time between two log lines about missing remote segments. Consumers retry without end.
+/// The minimum time between two log lines about missing remote segments. Consumers retry without
+/// end.
 const WARNING_INTERVAL: Duration = Duration::from_secs(10);
 
-/// The size from which a copy would delay the other connections of a network thread. A fetch may make dozens in a row.
+/// The size from which a copy would delay the other connections of a network thread. A fetch may
+/// make dozens in a row.
 const LONG_COPY_BYTES: usize = 256 << 10;
 
 /// The chunks of remote segments that readers need, within `remote.cache.bytes`.
@@ -101,7 +107,8 @@ impl Cache {
         }
     }
 
-    /// Copies batches from `name`, the first remote segment of the plan. The result is empty only if the first batch exceeds the limits.
+    /// Copies batches from `name`, the first remote segment of the plan. The result is empty only
+    /// if the first batch exceeds the limits.
     pub(crate) fn read(
         &self,
         tenant: &Tenant,
@@ -132,7 +139,8 @@ impl Cache {
         Ok(copy)
     }
 
-    /// Returns an offset of a remote segment at or before its first record with at least this timestamp.
+    /// Returns an offset of a remote segment at or before its first record with at least this
+    /// timestamp.
     pub(crate) fn first_reaching(
         &self,
         tenant: &Tenant,
@@ -177,7 +185,8 @@ impl Cache {
         found
     }
 
-    /// Divides the cache among the tenants that read. An eighth stays for the next one, who should not have to wait for room.
+    /// Divides the cache among the tenants that read. An eighth stays for the next one, who should
+    /// not have to wait for room.
     fn limits(&self, state: &State) -> Limits {
         let capacity = self.settings.load().broker().remote.cache_bytes;
         Limits { capacity, share: (capacity - capacity / 8) / state.streams.tenants().max(1) }

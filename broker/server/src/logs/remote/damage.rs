@@ -1,4 +1,5 @@
-//! Checks of the objects in the store, and reports of their damage (docs/decisions/damaged-objects.md).
+//! Checks of the objects in the store, and reports of their damage
+//! (docs/decisions/damaged-objects.md).
 
 use std::time::Duration;
 
@@ -66,7 +67,8 @@ impl ObjectName {
         }
     }
 
-    /// Reads the whole object with one request, and checks its length and its checksum. An error leaves its state unknown.
+    /// Reads the whole object with one request, and checks its length and its checksum. An error
+    /// leaves its state unknown.
     pub(crate) async fn verify(
         self,
         store: &dyn Store,
@@ -105,7 +107,8 @@ impl ObjectName {
 }
 
 impl Partitions {
-    /// Commits findings to the metadata, where leaders and the backup coordinator act on them. Logs the damage that is new.
+    /// Commits findings to the metadata, where leaders and the backup coordinator act on them. Logs
+    /// the damage that is new.
     pub(crate) async fn report_damage(&self, report: ReportDamage) -> Result<(), ApiError> {
         let image = self.image();
         let mut found = report.found;

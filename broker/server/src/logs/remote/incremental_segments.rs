@@ -27,7 +27,8 @@ use super::upload::Uploader;
 use crate::logs::Partitions;
 use crate::logs::hosted::Key;
 
-/// The time after which the unfinished partitions are behind. The backup coordinator waits longer, so that it hears of the others.
+/// The time after which the unfinished partitions are behind. The backup coordinator waits longer,
+/// so that it hears of the others.
 const WRITE_LIMIT: Duration = Duration::from_secs(240);
 
 /// The number of partitions from which their plan takes too long for a network thread.
@@ -38,13 +39,15 @@ const LONG_PLAN: usize = 1_000;
 pub(crate) struct IncrementalSegments {
     series: Uuid,
     names: Vec<IncrementalSegmentName>,
-    /// The slice sequence of the partitions that had records after their remote segments in the last snapshot.
+    /// The slice sequence of the partitions that had records after their remote segments in the
+    /// last snapshot.
     sent: BTreeMap<Key, Sent>,
 }
 
 impl IncrementalSegments {
-    /// Writes the batches of these snapshots that the incremental series lacks. Returns the partitions that the store then has completely, and all incremental segments
-    /// of the incremental series. It is safe to cancel: the objects that were written still count.
+    /// Writes the batches of these snapshots that the incremental series lacks. Returns the
+    /// partitions that the store then has completely, and all incremental segments of the
+    /// incremental series. It is safe to cancel: the objects that were written still count.
     pub(crate) async fn write(
         &mut self,
         partitions: &Arc<Partitions>,
@@ -70,7 +73,8 @@ impl IncrementalSegments {
         (logs, self.names.clone())
     }
 
-    /// Gives each partition its slice sequence, and forgets all others. Returns the partitions, and the batches that their slice sequence lack.
+    /// Gives each partition its slice sequence, and forgets all others. Returns the partitions, and
+    /// the batches that their slice sequence lack.
     fn plan(
         &mut self,
         partitions: &Partitions,

@@ -42,7 +42,8 @@ impl Remote {
 }
 
 impl Partitions {
-    /// Returns whether the store is read-only. Such a broker takes no records, since it could not back them up.
+    /// Returns whether the store is read-only. Such a broker takes no records, since it could not
+    /// back them up.
     pub(crate) fn is_rehearsal(&self) -> bool {
         self.remote.as_ref().is_some_and(|remote| remote.bucket.is_read_only())
     }

@@ -1,7 +1,8 @@
-//! Proposals: a leader asks the controller to count its new remote segments and log starts, and follows the outcome in its image.
+//! Proposals: a leader asks the controller to count its new remote segments and log starts, and
+//! follows the outcome in its image.
 //!
-//! This never waits for the store, and writes to no log dir. A broker without a store needs it too, or the start of a log that another
-//! broker has uploaded could never move.
+//! This never waits for the store, and writes to no log dir. A broker without a store needs it too,
+//! or the start of a log that another broker has uploaded could never move.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -57,7 +58,8 @@ impl Proposals {
     }
 }
 
-/// Returns the epoch in which this broker leads a locked partition, if the image shows the same one.
+/// Returns the epoch in which this broker leads a locked partition, if the image shows the same
+/// one.
 pub(in crate::logs) fn current_epoch(
     image: &Image,
     hosted: &HostedPartition,
@@ -131,7 +133,8 @@ impl Partitions {
         let leader_epoch = partition.leader().ok()?.epoch();
         let offsets = partition.offsets();
         let gives_up = if is_compacted {
-            // Without further uploads, these remote segments would make the cleaner keep tombstones forever.
+            // Without further uploads, these remote segments would make the cleaner keep tombstones
+            // forever.
             !config.cleanup_policy.compact || !self.backs_up(hosted, config)
         } else {
             let is_unfit = !config.remote_backup_enable || config.cleanup_policy.compact;
@@ -141,7 +144,8 @@ impl Partitions {
         Some(RemoteProposal { partition: hosted.key(), leader_epoch, update })
     }
 
-    /// Lets the waiting partitions follow the image, and returns their remaining proposals. Those partitions keep waiting. Blocks.
+    /// Lets the waiting partitions follow the image, and returns their remaining proposals. Those
+    /// partitions keep waiting. Blocks.
     fn collect_proposals(&self) -> Vec<RemoteProposal> {
         let waiting = std::mem::take(&mut *self.proposals.waiting.lock());
         waiting.into_iter().filter_map(|key| self.collect_proposal(key)).collect()
@@ -155,7 +159,8 @@ impl Partitions {
             }
             return None;
         };
-        // The image is read under the lock, so that it cannot predate the leadership. In another epoch, the reconciler will take over.
+        // The image is read under the lock, so that it cannot predate the leadership. In another
+        // epoch, the reconciler will take over.
         let image = self.image();
         let epoch = current_epoch(&image, &hosted, &partition)?;
         let is_awaited = partition.tier()?.is_awaited();

@@ -1,4 +1,5 @@
-//! The takeover: a new leader compares its log with the remote one, and continues that. It needs no store.
+//! The takeover: a new leader compares its log with the remote one, and continues that. It needs no
+//! store.
 
 use engine::metadata::Image;
 use engine::partition::TruncationError;
@@ -11,7 +12,8 @@ use crate::logs::dirty_set::MaintenanceTask;
 use crate::logs::hosted::{HostedPartition, Partition};
 
 impl Partitions {
-    /// Discards the log of a replica that is about to lead in a new epoch, and conflicts with the remote log. Blocks.
+    /// Discards the log of a replica that is about to lead in a new epoch, and conflicts with the
+    /// remote log. Blocks.
     pub(crate) fn continue_remote(
         &self,
         hosted: &HostedPartition,
@@ -20,14 +22,16 @@ impl Partitions {
         if !self.dirs[hosted.log_dir()].is_responsive() {
             return Err(format!("the disk of {} is not responding", hosted.id));
         }
-        // Must be taken before the partition's lock, in the same order as when checkpoints are written.
+        // Must be taken before the partition's lock, in the same order as when checkpoints are
+        // written.
         let guard = self.dirs.lock_checkpoints_of(hosted);
         let mut partition = hosted.lock_briefly().map_err(|code| code.to_string())?;
         warn!(
             partition = %hosted.id, local_end = %partition.offsets().end, remote_end = %remote.end(),
             "this replica lacks records that the store has; it discards its log, and leads from the end of the uploaded records"
         );
-        // It may still lead in an old epoch, if it has missed those in which another broker has led.
+        // It may still lead in an old epoch, if it has missed those in which another broker has
+        // led.
         partition.go_offline(ErrorCode::LeaderNotAvailable);
         let continued = partition.continue_remote(remote, |end| guard.lower(&hosted.id, end));
         drop((partition, guard));

@@ -48,7 +48,8 @@ use crate::logs::dirs::LogDirId;
 use crate::logs::dirty_set::{MaintenanceTask, WorkItem};
 use crate::logs::hosted::{HostedPartition, Partition};
 
-/// The interval at which the partitions that have changed are examined, and at which a task that waits for the bucket checks it.
+/// The interval at which the partitions that have changed are examined, and at which a task that
+/// waits for the bucket checks it.
 const TICK: Duration = Duration::from_secs(1);
 
 /// The time that a new process has to find its backups in the store.
@@ -84,7 +85,8 @@ impl Uploads {
         }
     }
 
-    /// Notes that a leader has found no intact remote segment with these offsets. It reports that within a second.
+    /// Notes that a leader has found no intact remote segment with these offsets. It reports that
+    /// within a second.
     pub(crate) fn record_damage(&self, range: RemoteOffsetRange) {
         self.repairs.found.lock().insert(range);
     }
@@ -95,7 +97,8 @@ impl Uploads {
     }
 }
 
-/// Starts the tasks. Each log dir has its own visits, so that a hung disk does not delay the others.
+/// Starts the tasks. Each log dir has its own visits, so that a hung disk does not delay the
+/// others.
 pub(super) fn start(partitions: &Arc<Partitions>, remote: &Arc<Remote>, tasks: &Tasks) {
     let uploader = Uploader { partitions: Arc::clone(partitions), remote: Arc::clone(remote) };
     for log_dir in partitions.dirs.ids() {
@@ -119,7 +122,8 @@ impl Partitions {
             && is_uploaded(&hosted.id.topic, config)
     }
 
-    /// Returns whether a leader can expect to offload its records soon. A start or a short failure of the store does not end that hope.
+    /// Returns whether a leader can expect to offload its records soon. A start or a short failure
+    /// of the store does not end that hope.
     pub(in crate::logs) fn expects_offloads(
         &self,
         (hosted, partition): (&HostedPartition, &Partition),
@@ -144,7 +148,8 @@ impl Remote {
         partitions.services.platform.clock.instant().since(self.opened) < START_WAIT
     }
 
-    /// Reads an object and [checks](ObjectName::verify) it. Its memory comes from the budget of the uploads.
+    /// Reads an object and [checks](ObjectName::verify) it. Its memory comes from the budget of the
+    /// uploads.
     pub(crate) async fn verify(
         &self,
         partitions: &Partitions,
@@ -181,7 +186,8 @@ impl Uploader {
         result
     }
 
-    /// Waits until the bucket is confirmed. In a wrong one, or a folder that is not mounted, all remote segments would seem to be missing.
+    /// Waits until the bucket is confirmed. In a wrong one, or a folder that is not mounted, all
+    /// remote segments would seem to be missing.
     async fn await_own_bucket(&self) {
         while !self.remote.bucket.is_own() {
             self.partitions.ticks.wait(TICK).await;

@@ -44,7 +44,8 @@ pub(super) fn is_lowest_live_broker(partitions: &Partitions, image: &Image) -> b
     image.brokers().is_lowest_live_broker(partitions.services.node_id)
 }
 
-/// Sends a request to a broker. This broker calls `local` instead, since it may be unable to reach its own advertised address.
+/// Sends a request to a broker. This broker calls `local` instead, since it may be unable to reach
+/// its own advertised address.
 pub(super) async fn call<E: Extension>(
     partitions: &Arc<Partitions>,
     to: NodeId,
@@ -74,7 +75,8 @@ async fn enforce_budgets(partitions: &Arc<Partitions>, image: &Image, budgets: &
         call(partitions, *id, DescribeSegments {}, |partitions, _| partitions.describe_segments())
     }))
     .await;
-    // A partition whose leader does not respond counts as empty. One that a former leader reports too must count only once.
+    // A partition whose leader does not respond counts as empty. One that a former leader reports
+    // too must count only once.
     let mut topics = BTreeMap::<TopicId, BTreeMap<i32, (NodeId, PartitionSegments)>>::new();
     let mut reported: Vec<_> = ids
         .into_iter()

@@ -5,12 +5,15 @@
 //!        no log needs it ─► pause for log.cleaner.backoff.ms
 //! ```
 //!
-//! The compaction itself is in `storage::compact`. This module selects the logs, limits the number of rounds and their speed, and handles
-//! errors. No round starts while the clock cannot be trusted, because tombstones are deleted by their age. A log with a damaged batch is
-//! not compacted until the [scrubber](crate::logs::damage::scrubber) has repaired it: rewriting it would make the damage permanent.
+//! The compaction itself is in `storage::compact`. This module selects the logs, limits the number
+//! of rounds and their speed, and handles errors. No round starts while the clock cannot be
+//! trusted, because tombstones are deleted by their age. A log with a damaged batch is not
+//! compacted until the [scrubber](crate::logs::damage::scrubber) has repaired it: rewriting it
+//! would make the damage permanent.
 //!
-//! A log also stays as it is if a batch is too large to decompress in this broker's memory. A round must not skip that batch: it may
-//! have a tombstone whose older values would stay, or a value whose tombstone would go.
+//! A log also stays as it is if a batch is too large to decompress in this broker's memory. A round
+//! must not skip that batch: it may have a tombstone whose older values would stay, or a value
+//! whose tombstone would go.
 
 use std::cell::Cell;
 use std::collections::HashSet;
@@ -122,8 +125,9 @@ enum Outcome {
 }
 
 impl Compactions {
-    /// Prevents the compaction of a log while its segments are repaired or moved. Dropping the guard also clears the log's
-    /// damaged mark. Returns `None` if the log is being compacted or is already reserved.
+    /// Prevents the compaction of a log while its segments are repaired or moved. Dropping the
+    /// guard also clears the log's damaged mark. Returns `None` if the log is being compacted or is
+    /// already reserved.
     pub(in crate::logs) fn reserve(&self, hosted: &HostedPartition) -> Option<Reserved<'_>> {
         let log = hosted.key();
         let is_free = self.taken.lock().insert(log);
@@ -168,7 +172,8 @@ pub(super) async fn run(partitions: Arc<Partitions>) {
     }
 }
 
-/// Warns once if this broker leads a log that cannot be compacted, because only the store has its older records.
+/// Warns once if this broker leads a log that cannot be compacted, because only the store has its
+/// older records.
 fn warn_of_history(hosted: &HostedPartition) {
     let Ok(partition) = hosted.lock_briefly() else { return };
     let is_leader = partition.leader().is_ok();
@@ -210,7 +215,8 @@ impl Cleaner<'_> {
             if image.links().is_copy(work_item.hosted.topic_id) {
                 continue;
             }
-            // A tombstone must outlast the older values in a history. The leader gives those runs up once it has all records.
+            // A tombstone must outlast the older values in a history. The leader gives those runs
+            // up once it has all records.
             if image.remote().log(work_item.hosted.key()).is_none_or(|log| log.is_compacted) {
                 jobs.extend(self.job(&work_item));
             } else {
@@ -224,7 +230,8 @@ impl Cleaner<'_> {
         is_free.then_some(job)
     }
 
-    /// Examines a log. It stays on the dirty set unless only a change or a known time can make it need a round.
+    /// Examines a log. It stays on the dirty set unless only a change or a known time can make it
+    /// need a round.
     fn job(&self, work_item: &WorkItem) -> Option<Job> {
         let hosted = &work_item.hosted;
         let config = &work_item.config;
@@ -398,8 +405,8 @@ impl Cleaner<'_> {
         Outcome::Compacted
     }
 
-    /// Returns the offset from which a locked partition keeps its tombstones and markers. A replica that missed one would bring the
-    /// records back once it leads, and so would a restore.
+    /// Returns the offset from which a locked partition keeps its tombstones and markers. A replica
+    /// that missed one would bring the records back once it leads, and so would a restore.
     fn keeps_expired_from(
         &self,
         hosted: &HostedPartition,
@@ -432,7 +439,8 @@ impl Cleaner<'_> {
     }
 }
 
-/// Ends a round whose topic was deleted. By then, the files in the directory may belong to a new topic with the same name.
+/// Ends a round whose topic was deleted. By then, the files in the directory may belong to a new
+/// topic with the same name.
 fn is_served(hosted: &HostedPartition) -> Result<(), CompactError> {
     hosted.lock().map(drop).map_err(|_| CompactError::Stopped)
 }
@@ -445,7 +453,8 @@ fn policy(config: &TopicConfig) -> Policy {
     }
 }
 
-/// Limits a round to its share of `log.cleaner.io.max.bytes.per.second`, and ends it when the broker stops.
+/// Limits a round to its share of `log.cleaner.io.max.bytes.per.second`, and ends it when the
+/// broker stops.
 struct Throttle<'a> {
     partitions: &'a Partitions,
     bytes_per_second: f64,
@@ -532,7 +541,8 @@ mod tests {
         host(partition)
     }
 
-    /// Regression: a replica was never compacted again, although a truncation had removed the batch.
+    /// Regression: a replica was never compacted again, although a truncation had removed the
+    /// batch.
     #[test]
     fn the_mark_of_an_oversized_batch_lapses_with_a_truncation() {
         let dir = TempDir::new().expect("a directory");
@@ -546,8 +556,9 @@ mod tests {
         assert!(!hosted.oversized.applies_to(partition.log()));
     }
 
-    /// Regression test: the log dir went offline when a compacted topic was deleted and recreated during a round. The new log's file
-    /// was shorter than the round expected, which looked like a failing disk.
+    /// Regression test: the log dir went offline when a compacted topic was deleted and recreated
+    /// during a round. The new log's file was shorter than the round expected, which looked like a
+    /// failing disk.
     #[test]
     fn errors_after_the_topic_was_deleted_do_not_fail_the_log_dir() {
         let dir = TempDir::new().expect("a directory");

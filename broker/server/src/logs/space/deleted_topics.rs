@@ -42,7 +42,8 @@ impl Partitions {
         image.trash().oldest_first().into_iter().map(describe).collect()
     }
 
-    /// Returns the deleted topics whose copies on this broker hold some `amount`, oldest deletion first.
+    /// Returns the deleted topics whose copies on this broker hold some `amount`, oldest deletion
+    /// first.
     pub(crate) fn trash_usages<'a>(
         &self,
         image: &'a Image,

@@ -1,7 +1,9 @@
-//! Deletion: gathers the facts for the engine's [rule](engine::partition::Reason), applies it, and logs the result.
+//! Deletion: gathers the facts for the engine's [rule](engine::partition::Reason), applies it, and
+//! logs the result.
 //!
-//! Other brokers only propose deletions for budgets and disks. The leader checks each one itself, so that no record is deleted before its
-//! topic's promise ends, and all replicas keep one log start.
+//! Other brokers only propose deletions for budgets and disks. The leader checks each one itself,
+//! so that no record is deleted before its topic's promise ends, and all replicas keep one log
+//! start.
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -25,11 +27,13 @@ use crate::logs::topic::local_retention;
 /// The replica in a [`FreeSpace`] request that asks only for offloads.
 pub(super) const ONLY_OFFLOADS: NodeId = NodeId(-1);
 
-/// The number of a partition's oldest remote segments and segments that the planner of the budgets hears of.
+/// The number of a partition's oldest remote segments and segments that the planner of the budgets
+/// hears of.
 const DESCRIBED_MAX: usize = 1_000;
 
 impl Partitions {
-    /// Returns what a topic allows to be deleted. The broker's own topics and the audit log lose no record early.
+    /// Returns what a topic allows to be deleted. The broker's own topics and the audit log lose no
+    /// record early.
     pub fn policy(&self, name: &TopicName, config: &TopicConfig) -> Policy {
         let deletes = config.cleanup_policy.delete;
         let set = |value: i64| (deletes && value >= 0).then_some(value);
@@ -47,7 +51,8 @@ impl Partitions {
         }
     }
 
-    /// Returns the circumstances of a partition whose topic has this configuration. Only [`Self::free_space`] knows if it lacks room.
+    /// Returns the circumstances of a partition whose topic has this configuration. Only
+    /// [`Self::free_space`] knows if it lacks room.
     pub fn circumstances(&self, hosted: &HostedPartition, config: &TopicConfig) -> BrokerFacts {
         let image = self.image();
         let history = image.trash().history(hosted.topic_id);
@@ -61,7 +66,8 @@ impl Partitions {
         }
     }
 
-    /// Deletes the records of a locked partition that a reason allows, and returns their offsets. Blocks, except for a request.
+    /// Deletes the records of a locked partition that a reason allows, and returns their offsets.
+    /// Blocks, except for a request.
     pub(crate) fn delete_records(
         &self,
         (hosted, partition): (&HostedPartition, &mut Partition),
@@ -92,18 +98,21 @@ impl Partitions {
         Ok(deleted)
     }
 
-    /// Removes the local copies of uploaded records from a locked partition, as far as a reason asks for it. That loses nothing. Blocks.
+    /// Removes the local copies of uploaded records from a locked partition, as far as a reason
+    /// asks for it. That loses nothing. Blocks.
     pub(super) fn offload(
         &self,
         (hosted, partition): (&HostedPartition, &mut Partition),
         reason: Offload,
         circumstances: &BrokerFacts,
     ) {
-        // Without the feature, the controller would refuse each new log start of a partition that waits for uploads.
+        // Without the feature, the controller would refuse each new log start of a partition that
+        // waits for uploads.
         if circumstances.policy.local_retention.is_none() || !self.has_remote_logs() {
             return;
         }
-        // The settings may be newer than this leader epoch, which ends when the remote log is removed. Its remote segments are garbage then.
+        // The settings may be newer than this leader epoch, which ends when the remote log is
+        // removed. Its remote segments are garbage then.
         if current_epoch(&self.image(), hosted, partition).is_none() {
             return;
         }
@@ -124,7 +133,8 @@ impl Partitions {
         self.image().features().level(REMOTE_VERSION) > 0
     }
 
-    /// Returns the partitions of the expendable topics with a policy of this kind, each with its topic's configuration.
+    /// Returns the partitions of the expendable topics with a policy of this kind, each with its
+    /// topic's configuration.
     pub(crate) fn partitions_with(
         &self,
         is_wanted: impl Fn(Policy) -> bool,
@@ -141,7 +151,8 @@ impl Partitions {
         partitions.collect()
     }
 
-    /// Describes the partitions that this broker leads in topics with `retention.topic.bytes`. Blocks.
+    /// Describes the partitions that this broker leads in topics with `retention.topic.bytes`.
+    /// Blocks.
     pub(crate) fn describe_segments(&self) -> Vec<PartitionSegments> {
         let describe = |(hosted, config): (Arc<HostedPartition>, Arc<TopicConfig>)| {
             let partition = hosted.lock_briefly().ok()?;
@@ -174,7 +185,8 @@ impl Partitions {
         }
     }
 
-    /// Deletes records early for a replica whose disk is under pressure. Returns how far each partition may be deleted. Blocks.
+    /// Deletes records early for a replica whose disk is under pressure. Returns how far each
+    /// partition may be deleted. Blocks.
     pub(crate) fn free_space(&self, request: &FreeSpace) -> Vec<NewStart> {
         let image = self.image();
         let replica = NodeId(request.replica);
@@ -194,7 +206,8 @@ impl Partitions {
             }
             self.with_leader(wanted, |hosted, partition, config| {
                 let now = self.services.platform.clock.instant();
-                // A tiered topic must not lose its history for the sake of a few records that are on their way to the store.
+                // A tiered topic must not lose its history for the sake of a few records that are
+                // on their way to the store.
                 let awaits_upload = self.expects_offloads((hosted, &*partition), config);
                 let lacks_headroom =
                     partition.record_pressure(replica, config.min_insync_replicas, now)
@@ -252,7 +265,8 @@ impl Partitions {
         let topics = self.registry.topics();
         let topic = topics.by_id(TopicId(wanted.topic_id))?;
         let hosted = topic.partition(PartitionIndex(wanted.partition))?;
-        // The registry's configuration may lag behind the metadata, in which the topic may even be gone.
+        // The registry's configuration may lag behind the metadata, in which the topic may even be
+        // gone.
         let image = self.image();
         let config = self.resolve_topic(&image, &image.topics().by_id(topic.id)?.name);
         let mut partition = hosted.lock_briefly().ok()?;
@@ -261,8 +275,9 @@ impl Partitions {
     }
 }
 
-/// Describes the oldest of these segments. If there are more, a last one that fits into no excess makes the planner stop there, so that
-/// it does not take younger records from other partitions instead.
+/// Describes the oldest of these segments. If there are more, a last one that fits into no excess
+/// makes the planner stop there, so that it does not take younger records from other partitions
+/// instead.
 fn oldest_sizes<'a>(mut segments: impl Iterator<Item = &'a SegmentAge>) -> Vec<SegmentSize> {
     let oldest = segments.by_ref().take(DESCRIBED_MAX);
     let mut sizes = Vec::from_iter(oldest.map(|it| segment_size(it, it.live_bytes)));

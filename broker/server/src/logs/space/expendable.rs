@@ -1,5 +1,5 @@
-//! The expendable topics: those that may lose records early, because they have a budget or `retention.min.ms`, or local
-//! copies, because they are tiered.
+//! The expendable topics: those that may lose records early, because they have a budget or
+//! `retention.min.ms`, or local copies, because they are tiered.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -38,7 +38,8 @@ impl Expendable {
 }
 
 impl Partitions {
-    /// Returns the topics that may have the wanted kind of limit. The caller checks the [policy](Self::policy) of each. Blocks.
+    /// Returns the topics that may have the wanted kind of limit. The caller checks the
+    /// [policy](Self::policy) of each. Blocks.
     pub(super) fn expendable_topics<'a>(
         &self,
         image: &'a Image,
@@ -55,7 +56,8 @@ impl Partitions {
     }
 }
 
-/// Returns the limits that delete records early, as if the topic's name and cleanup policy allowed them.
+/// Returns the limits that delete records early, as if the topic's name and cleanup policy allowed
+/// them.
 fn early_limits(config: &TopicConfig) -> Policy {
     let set = |value: i64| (value >= 0).then_some(value);
     Policy {

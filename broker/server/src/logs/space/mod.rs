@@ -1,7 +1,8 @@
 //! Space: everything that frees it (docs/decisions/deletion.md).
 //!
-//! [`retention`], [`budgets`] and [`pressure`] propose to delete records, and [`deletion`] applies the engine's rule to each proposal. The
-//! [`trash`] erases deleted topics, and the [`cleaner`] compacts logs. [`quotas`] measures what each tenant takes.
+//! [`retention`], [`budgets`] and [`pressure`] propose to delete records, and [`deletion`] applies
+//! the engine's rule to each proposal. The [`trash`] erases deleted topics, and the [`cleaner`]
+//! compacts logs. [`quotas`] measures what each tenant takes.
 
 mod budgets;
 pub(super) mod cleaner;

@@ -1,9 +1,12 @@
-//! Disk pressure: frees bytes and inodes on a file system that is fuller than `log.dir.usage.max.percent`.
+//! Disk pressure: frees bytes and inodes on a file system that is fuller than
+//! `log.dir.usage.max.percent`.
 //!
-//! Regular retention runs first. Then tiered topics give up the segments that the store has, which loses nothing. Then the broker gives
-//! up its copies of deleted topics, and after those the oldest segments of the topics that have opted in with `retention.min.ms`, as far
-//! as their leaders agree. It deletes nothing unless that [helps](Capacity::relief). Space comes free a moment later, so each round
-//! counts the [purged logs](DeletedLogs) as free, and chooses the same segments as the last one.
+//! Regular retention runs first. Then tiered topics give up the segments that the store has, which
+//! loses nothing. Then the broker gives up its copies of deleted topics, and after those the oldest
+//! segments of the topics that have opted in with `retention.min.ms`, as far as their leaders
+//! agree. It deletes nothing unless that [helps](Capacity::relief). Space comes free a moment
+//! later, so each round counts the [purged logs](DeletedLogs) as free, and chooses the same
+//! segments as the last one.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -25,7 +28,8 @@ use crate::logs::dirty_set::MaintenanceTask;
 use crate::logs::hosted::Key;
 use crate::logs::topic::BUDGET_SEGMENT_BYTES_MIN;
 
-/// The number of checks after which a disk that stays under pressure is relieved again, unless that is urgent.
+/// The number of checks after which a disk that stays under pressure is relieved again, unless that
+/// is urgent.
 const PRESSURE_ROUNDS: u64 = 5;
 
 /// Partitions, each with its leader.
@@ -34,7 +38,8 @@ type Starts = Vec<(NodeId, NewStart)>;
 /// The local starts that tiered partitions are about to get.
 type Offloaded = BTreeMap<Key, i64>;
 
-/// Empties the trash of a log dir, and frees more while it is under pressure. Runs until the log dir fails.
+/// Empties the trash of a log dir, and frees more while it is under pressure. Runs until the log
+/// dir fails.
 pub(super) async fn run(partitions: Arc<Partitions>, log_dir: LogDirId) {
     let partitions = &partitions;
     let dir = &partitions.dirs[log_dir];
@@ -117,8 +122,8 @@ async fn free_bytes(
     ask_leaders(partitions, partitions.services.node_id, wanted).await;
 }
 
-/// Lets tiered topics give up their oldest segments, which the store has or is about to get. Returns the capacity as it will be
-/// afterwards, and their new starts.
+/// Lets tiered topics give up their oldest segments, which the store has or is about to get.
+/// Returns the capacity as it will be afterwards, and their new starts.
 async fn offload(
     partitions: &Arc<Partitions>,
     log_dir: LogDirId,
@@ -164,7 +169,8 @@ fn size_of_all(logs: &[Vec<SegmentSize>]) -> u64 {
     logs.iter().flatten().map(|segment| segment.bytes.unsigned_abs()).sum()
 }
 
-/// Returns the starts that free at least `excess` bytes of these partitions, if their segments in `logs` have that many.
+/// Returns the starts that free at least `excess` bytes of these partitions, if their segments in
+/// `logs` have that many.
 fn oldest_starts(limits: Starts, logs: &[Vec<SegmentSize>], excess: u64) -> Starts {
     let excess = Excess::AtLeast(excess as i64);
     let starts = oldest_segments(&Vec::from_iter(logs.iter().map(Vec::as_slice)), excess);
@@ -174,7 +180,8 @@ fn oldest_starts(limits: Starts, logs: &[Vec<SegmentSize>], excess: u64) -> Star
     wanted.collect()
 }
 
-/// Reports the pressure to the leaders of the partitions that have opted in, and returns the highest log starts that they would accept.
+/// Reports the pressure to the leaders of the partitions that have opted in, and returns the
+/// highest log starts that they would accept.
 async fn report(partitions: &Arc<Partitions>, log_dir: LogDirId) -> Starts {
     let opted_in =
         partitions.blocking(move |it| it.opted_in(log_dir, |it| it.min_ms.is_some())).await;
@@ -196,7 +203,8 @@ async fn ask_leaders(partitions: &Arc<Partitions>, replica: NodeId, starts: Star
 }
 
 impl Partitions {
-    /// Keeps the active segments of topics with `retention.min.ms` small, because only a whole segment grows old. Blocks.
+    /// Keeps the active segments of topics with `retention.min.ms` small, because only a whole
+    /// segment grows old. Blocks.
     fn roll_expendable(&self, log_dir: LogDirId) {
         for work_item in self.visits(MaintenanceTask::Rolling, log_dir) {
             if self.policy(&work_item.hosted.id.topic, &work_item.config).min_ms.is_none() {
@@ -214,7 +222,8 @@ impl Partitions {
         }
     }
 
-    /// Returns the partitions in a log dir whose topics have a policy of this kind, each with the start 0.
+    /// Returns the partitions in a log dir whose topics have a policy of this kind, each with the
+    /// start 0.
     fn opted_in(&self, log_dir: LogDirId, is_wanted: fn(Policy) -> bool) -> Starts {
         let image = self.image();
         let all = self.partitions_with(is_wanted);
@@ -229,7 +238,8 @@ impl Partitions {
         starts.collect()
     }
 
-    /// Rolls the large active segments that these starts reach into. Returns for each partition the end of its sealed segments. Blocks.
+    /// Rolls the large active segments that these starts reach into. Returns for each partition the
+    /// end of its sealed segments. Blocks.
     fn seal_all(&self, starts: Starts) -> Starts {
         let seal = |(leader, wanted): (NodeId, NewStart)| {
             let (hosted, _) = self.hosted_with_config(key_of(&wanted))?;
@@ -249,7 +259,8 @@ impl Partitions {
         starts.into_iter().filter_map(seal).collect()
     }
 
-    /// Returns the partitions that are open here, and for each one the local segments below its limit that are not offloaded. Blocks.
+    /// Returns the partitions that are open here, and for each one the local segments below its
+    /// limit that are not offloaded. Blocks.
     fn expendable_segments(
         &self,
         limits: Starts,

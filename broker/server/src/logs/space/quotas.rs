@@ -6,9 +6,11 @@
 //! | trashed | deleted topics | the trash purges the oldest |
 //! | needed | the segments of live topics | writes are refused, and segments are rewritten without their deleted records |
 //!
-//! Each kind yields to those below it, so a tenant is never refused for space that the broker can free.
+//! Each kind yields to those below it, so a tenant is never refused for space that the broker can
+//! free.
 //!
-//! A round measures only the logs that have changed. After a change of the storage quotas, it starts over.
+//! A round measures only the logs that have changed. After a change of the storage quotas, it
+//! starts over.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -25,7 +27,8 @@ use crate::logs::dirs::TrashedCopy;
 use crate::logs::dirty_set::MaintenanceTask;
 use crate::logs::hosted::Topics;
 
-/// The number of files that even a log with one segment may have. The quota of partitions limits those.
+/// The number of files that even a log with one segment may have. The quota of partitions limits
+/// those.
 const FILES_OF_ANY_LOG: u64 = 16;
 
 /// The space that counts against each storage quota, as of the last round.
@@ -59,7 +62,8 @@ struct QuotaUsage {
 }
 
 impl Partitions {
-    /// Publishes the needed bytes for each storage quota, and has the log dirs free the spare space that exceeds one. Blocks.
+    /// Publishes the needed bytes for each storage quota, and has the log dirs free the spare space
+    /// that exceeds one. Blocks.
     pub(crate) fn check_storage_quotas(&self, ledger: &mut StorageLedger, stored: &StoredBytes) {
         let is_new = self.follow_quotas(ledger);
         let mut changed = std::mem::take(&mut ledger.exceeded);
@@ -185,7 +189,8 @@ impl StorageLedger {
         &before | &self.with_trash
     }
 
-    /// Returns the topics whose spare space exceeds a quota. Only quotas that have `changed`, or have files to remove, can have any.
+    /// Returns the topics whose spare space exceeds a quota. Only quotas that have `changed`, or
+    /// have files to remove, can have any.
     fn over_quota(
         &mut self,
         mut changed: BTreeSet<QuotaEntity>,
@@ -217,7 +222,8 @@ impl StorageLedger {
     }
 }
 
-/// Returns the space that a log in the trash takes. Each of its files ends with a partly used block.
+/// Returns the space that a log in the trash takes. Each of its files ends with a partly used
+/// block.
 pub(super) fn trashed_bytes(copy: &TrashedCopy) -> u64 {
     copy.bytes + copy.inodes.saturating_sub(FILES_OF_ANY_LOG) * Footprint::BLOCK_BYTES
 }

@@ -1,5 +1,6 @@
-//! Reclaiming: a full disk or an exceeded quota rewrites the oldest segment of a partition without its deleted records. Otherwise, only whole segments leave
-//! the disk. A trim cannot be undone, so the broker also predicts what both will free.
+//! Reclaiming: a full disk or an exceeded quota rewrites the oldest segment of a partition without
+//! its deleted records. Otherwise, only whole segments leave the disk. A trim cannot be undone, so
+//! the broker also predicts what both will free.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -18,7 +19,8 @@ use crate::logs::hosted::HostedPartition;
 /// The minimum size of the deleted records for which a full disk rewrites a segment.
 const RECLAIMED_MIN: u64 = 1 << 20;
 
-/// Returns whether a full disk with `free` bytes rewrites a segment of which only the `live` bytes remain.
+/// Returns whether a full disk with `free` bytes rewrites a segment of which only the `live` bytes
+/// remain.
 fn is_rewritten(live: &Range<u64>, free: u64) -> bool {
     live.start >= RECLAIMED_MIN && live.end - live.start <= free / 2
 }
@@ -46,15 +48,17 @@ impl Shortage {
     }
 }
 
-/// The effect of a trim on a replica, and the segment that would keep deleted records, with its live bytes.
+/// The effect of a trim on a replica, and the segment that would keep deleted records, with its
+/// live bytes.
 struct Prediction {
     effect: TrimEffect,
     shared: Option<(SharedSegment, Range<u64>)>,
 }
 
 impl Partitions {
-    /// Frees the deleted records in the oldest segment of a partition, if its other records fit into half of the free
-    /// space. The active segment needs two calls. Returns `None` if it does nothing.
+    /// Frees the deleted records in the oldest segment of a partition, if its other records fit
+    /// into half of the free space. The active segment needs two calls. Returns `None` if it does
+    /// nothing.
     pub(super) fn reclaim(&self, hosted: &Arc<HostedPartition>, shortage: Shortage) -> Option<()> {
         let mut partition = hosted.lock_blocking().ok().filter(|it| !it.has_unwritten_start())?;
         let mut log = partition.log_mut();
@@ -146,7 +150,8 @@ impl Partitions {
     }
 }
 
-/// Returns an offset from which a segment of this size frees space. `free` is the free space of a full disk.
+/// Returns an offset from which a segment of this size frees space. `free` is the free space of a
+/// full disk.
 fn better_start(segment: &SharedSegment, size: u64, free: Option<u64>) -> Offset {
     // A third instead of a half, because the free space may shrink until the next trim.
     let position = free.map(|free| size.saturating_sub(free / 3).max(RECLAIMED_MIN));

@@ -1,7 +1,7 @@
 //! The room that deleted topics take in a log dir.
 //!
-//! Logs enter and leave the trash one by one, which can take much longer than their creation. A purge that overlooked the logs on their
-//! way in or out would take other topics in their place.
+//! Logs enter and leave the trash one by one, which can take much longer than their creation. A
+//! purge that overlooked the logs on their way in or out would take other topics in their place.
 
 use std::collections::BTreeMap;
 
@@ -41,7 +41,8 @@ impl DeletedLogs {
         sum.written += headroom.written;
     }
 
-    /// Returns the bytes and the inodes of the log dir as they will be when the needless logs are erased.
+    /// Returns the bytes and the inodes of the log dir as they will be when the needless logs are
+    /// erased.
     pub(super) fn after_erasure(&self, [bytes, inodes]: [Capacity; 2]) -> [Capacity; 2] {
         [(bytes, self.needless.bytes), (inodes, self.needless.inodes)].map(|(it, freed)| Capacity {
             used: it.used.saturating_sub(freed),

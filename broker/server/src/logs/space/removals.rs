@@ -1,5 +1,6 @@
-//! Pending removals: files of deleted and rewritten segments. The log no longer refers to them, but readers may still
-//! use them. Each log dir has its own list, so that a hung disk does not delay the others.
+//! Pending removals: files of deleted and rewritten segments. The log no longer refers to them, but
+//! readers may still use them. Each log dir has its own list, so that a hung disk does not delay
+//! the others.
 
 use engine::machine::Instant;
 use parking_lot::Mutex;
@@ -29,7 +30,8 @@ impl Removals {
         self.0.lock().iter().map(|due| (due.topic.clone(), due.removal.bytes)).collect()
     }
 
-    /// Takes the removals that are due. If space `is_scarce` for a topic, all of its are: a reader whose file is gone tries again.
+    /// Takes the removals that are due. If space `is_scarce` for a topic, all of its are: a reader
+    /// whose file is gone tries again.
     pub(crate) fn due(&self, now: Instant, is_scarce: impl Fn(&TopicName) -> bool) -> Vec<Removal> {
         let mut noted = self.0.lock();
         let due = noted.extract_if(.., |due| is_scarce(&due.topic) || due.at <= now);

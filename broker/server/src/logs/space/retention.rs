@@ -1,6 +1,7 @@
-//! Retention: deletes old segments, and the local copies of uploaded ones. It runs at its interval, after a trim or a change of
-//! configuration, and every second while a disk of the cluster is full, because only a leader can let its followers delete records. It
-//! visits only the logs that have changed, or whose deadline has come.
+//! Retention: deletes old segments, and the local copies of uploaded ones. It runs at its interval,
+//! after a trim or a change of configuration, and every second while a disk of the cluster is full,
+//! because only a leader can let its followers delete records. It visits only the logs that have
+//! changed, or whose deadline has come.
 
 use std::sync::Arc;
 
@@ -19,7 +20,8 @@ use crate::logs::hosted::{HostedPartition, Partition};
 /// A deadline that has always passed.
 const NEXT_PASS: TimestampMs = TimestampMs(i64::MIN);
 
-/// Checks the free space, and frees as much as possible if a disk is full. `is_wanted` requests retention in any case.
+/// Checks the free space, and frees as much as possible if a disk is full. `is_wanted` requests
+/// retention in any case.
 pub(in crate::logs) async fn manage_space(
     partitions: &Arc<Partitions>,
     log_dir: LogDirId,
@@ -110,7 +112,8 @@ impl Partitions {
         }
     }
 
-    /// Applies the topic's retention if this is the original of a partition, and deletes the segments before the log start.
+    /// Applies the topic's retention if this is the original of a partition, and deletes the
+    /// segments before the log start.
     ///
     /// Returns the time at which there may be more to do, even if the partition does not change.
     fn retain(

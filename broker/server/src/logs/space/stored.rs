@@ -7,7 +7,8 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use arc_swap::ArcSwap;
 use engine::metadata::{ChunkedMap, QuotaEntity};
 
-/// The last measurements, which requests read without a lock. Clones share them, and one task writes them.
+/// The last measurements, which requests read without a lock. Clones share them, and one task
+/// writes them.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct StoredBytes(Arc<Shared>);
 

@@ -1,4 +1,5 @@
-//! The end of deleted topics: they are purged when their time is up, or earlier if live topics need their room.
+//! The end of deleted topics: they are purged when their time is up, or earlier if live topics need
+//! their room.
 //!
 //! The controller checks every request, so two brokers may make the same one.
 
@@ -27,16 +28,19 @@ const INTERVAL: Duration = Duration::from_secs(2);
 /// The time for which a round waits for the controller.
 const CONTROLLER_WAIT: Duration = Duration::from_secs(2);
 
-/// The minimum time for which an undeleted topic waits for its old transactions, and for its owner to raise `retention.ms`.
+/// The minimum time for which an undeleted topic waits for its old transactions, and for its owner
+/// to raise `retention.ms`.
 const SETTLING: Duration = Duration::from_secs(3_600);
 
-/// The time for which the clocks must have agreed before the date of a deletion counts. A broker that has seen it corrects it meanwhile.
+/// The time for which the clocks must have agreed before the date of a deletion counts. A broker
+/// that has seen it corrects it meanwhile.
 const CORRECTION_WAIT: Duration = Duration::from_secs(15);
 
 /// A topic, and the time of its last deletion.
 type Deletion = (TopicId, TimestampMs);
 
-/// A deletion, and the date from which its delay counts. That is the time of the deletion, unless it has been corrected.
+/// A deletion, and the date from which its delay counts. That is the time of the deletion, unless
+/// it has been corrected.
 type DatedDeletion = (Deletion, TimestampMs);
 
 /// The ages of deletions or undeletions, by the monotonic clock.
@@ -52,7 +56,8 @@ impl Ages {
         self.first_seen = current.map(first_seen).collect();
     }
 
-    /// Returns those of `current` that this process has known for at least `age`, and forgets the ones that have ended.
+    /// Returns those of `current` that this process has known for at least `age`, and forgets the
+    /// ones that have ended.
     fn older_than(
         &mut self,
         now: Instant,
@@ -65,16 +70,19 @@ impl Ages {
     }
 }
 
-/// The expiry of deleted topics. Their dates come from the clock of one broker, which may have been wrong. So only a deletion from before
-/// this process goes by its date: frequent restarts would otherwise keep it for good.
+/// The expiry of deleted topics. Their dates come from the clock of one broker, which may have been
+/// wrong. So only a deletion from before this process goes by its date: frequent restarts would
+/// otherwise keep it for good.
 struct Expiry {
     ages: Ages,
-    /// The deletions from before this process. Those that a backup has brought lack a date, and count as new.
+    /// The deletions from before this process. Those that a backup has brought lack a date, and
+    /// count as new.
     inherited: BTreeSet<Deletion>,
     /// The instant since which the wall clock has been trusted.
     trusted_since: Option<Instant>,
     deletions: Vec<DatedDeletion>,
-    /// The first one to expire by its age, the first to expire by its date, and the one whose date is the most too early.
+    /// The first one to expire by its age, the first to expire by its date, and the one whose date
+    /// is the most too early.
     firsts: Vec<DatedDeletion>,
 }
 
@@ -105,7 +113,8 @@ impl Expiry {
         self.deletions = deletions;
     }
 
-    /// Returns the deletions that are at least `delay` old. `date` is `None` while the wall clock cannot be trusted.
+    /// Returns the deletions that are at least `delay` old. `date` is `None` while the wall clock
+    /// cannot be trusted.
     fn expired(
         &mut self,
         now: Instant,
@@ -124,7 +133,8 @@ impl Expiry {
         })
     }
 
-    /// Returns the deletions that this process has seen happen, and whose dates are too early. Each comes with the right one.
+    /// Returns the deletions that this process has seen happen, and whose dates are too early. Each
+    /// comes with the right one.
     fn misdated(&self, now: Instant, date: TimestampMs) -> Vec<DatedDeletion> {
         self.select(|(deletion, at)| {
             let right = date.get() - now.since(self.ages.first_seen[&deletion]).as_millis() as i64;
@@ -134,7 +144,8 @@ impl Expiry {
         })
     }
 
-    /// Returns the results of `choose`. It looks at all deletions only if it has chosen one of the first.
+    /// Returns the results of `choose`. It looks at all deletions only if it has chosen one of the
+    /// first.
     fn select<T>(&self, choose: impl Fn(DatedDeletion) -> Option<T>) -> Vec<T> {
         if self.firsts.iter().all(|first| choose(*first).is_none()) {
             return Vec::new();
@@ -229,8 +240,8 @@ async fn limit_storage(
     for deletion in keys(&trash_usages) {
         trashed_in_round.insert(deletion, known.get(&deletion).copied().unwrap_or(rounds));
     }
-    // Until a whole round of measurements has followed its deletion, a topic may also count as live.
-    // Counted twice, it would be purged although it fits.
+    // Until a whole round of measurements has followed its deletion, a topic may also count as
+    // live. Counted twice, it would be purged although it fits.
     trash_usages.retain(|(it, _)| rounds >= trashed_in_round[&(it.topic.id, it.deleted_at)] + 2);
     let has_unmeasured = trash_usages.len() < trashed_in_round.len();
     let used = |entity: &QuotaEntity| stored.of(entity).unwrap_or(0);
@@ -239,8 +250,8 @@ async fn limit_storage(
     has_unmeasured || !beyond.is_empty()
 }
 
-/// Keeps the partitions in the trash within the quotas of their tenants, and within the limit for all. Returns whether they have exceeded
-/// either.
+/// Keeps the partitions in the trash within the quotas of their tenants, and within the limit for
+/// all. Returns whether they have exceeded either.
 async fn limit_partitions(partitions: &Partitions) -> bool {
     let beyond = keys(&eviction::beyond_partition_quotas(&partitions.image()));
     let exceeds_quota = !beyond.is_empty();
@@ -275,7 +286,8 @@ async fn purge(partitions: &Partitions, topics: Vec<Deletion>) -> Vec<DeletedTop
         .unwrap_or_default()
 }
 
-/// Gives up this broker's copies of deleted topics. The controller purges those that cannot return without them.
+/// Gives up this broker's copies of deleted topics. The controller purges those that cannot return
+/// without them.
 pub(super) async fn drop_copies(
     partitions: &Partitions,
     trash_usages: &[TrashUsage<'_>],
@@ -310,7 +322,8 @@ pub(super) struct Eraser {
     revision: TrashRevision,
     /// The last purge for which the strays were searched.
     swept: u64,
-    /// True if the last call has found logs that it may have failed to erase, or that a reassignment can make needless.
+    /// True if the last call has found logs that it may have failed to erase, or that a
+    /// reassignment can make needless.
     has_found: bool,
 }
 
@@ -346,7 +359,8 @@ mod tests {
     const LAST_WEEK: TimestampMs = TimestampMs(TODAY.0 - 7 * 86_400_000);
     const DELETION: Deletion = (TopicId::ZERO, LAST_WEEK);
 
-    /// Regression: a clock that was behind had dated the deletion, and a broker that started right after it purged the topic.
+    /// Regression: a clock that was behind had dated the deletion, and a broker that started right
+    /// after it purged the topic.
     #[test]
     fn a_starting_broker_waits_until_a_witness_has_corrected_the_date() {
         let misdated = [(DELETION, LAST_WEEK)];

@@ -1,4 +1,5 @@
-//! Undeleted partitions: their leaders end the transactions that were open at the deletion, as the topic's history says.
+//! Undeleted partitions: their leaders end the transactions that were open at the deletion, as the
+//! topic's history says.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -23,7 +24,8 @@ pub(super) async fn run(partitions: Arc<Partitions>) {
 }
 
 impl Partitions {
-    /// Writes the markers that a locked partition has missed in the trash, and remembers it if some are still to come. Blocks.
+    /// Writes the markers that a locked partition has missed in the trash, and remembers it if some
+    /// are still to come. Blocks.
     pub(crate) fn end_old_transactions(
         &self,
         image: &Image,
@@ -43,7 +45,8 @@ impl Partitions {
             tracing::info!(partition = %hosted.id, markers, "ended the transactions that were open when the topic was deleted");
             self.flush_queue.enqueue(hosted);
         }
-        // A full disk may take the marker later. A failed one has fenced the log, which the maintenance reports.
+        // A full disk may take the marker later. A failed one has fenced the log, which the
+        // maintenance reports.
         if !are_ended.unwrap_or(false) {
             self.undeleted.lock().insert(hosted.id.clone(), Arc::clone(hosted));
             self.events.undeleted_waits.notify_one();

@@ -85,7 +85,8 @@ impl Lane {
 }
 
 impl FlushQueue {
-    /// Combines the queues of all log dirs. Their flushers pass the tasks that they wake to `wakes`.
+    /// Combines the queues of all log dirs. Their flushers pass the tasks that they wake to
+    /// `wakes`.
     pub(crate) fn new(queues: Vec<Arc<DirQueue>>, wakes: Vec<Arc<WakeQueue>>) -> Self {
         Self {
             queues,
@@ -96,7 +97,8 @@ impl FlushQueue {
         }
     }
 
-    /// Requests a sync of everything that the partition contains now. Call it after all appends of a request, so that they share one.
+    /// Requests a sync of everything that the partition contains now. Call it after all appends of
+    /// a request, so that they share one.
     pub(crate) fn enqueue(&self, hosted: &Arc<HostedPartition>) {
         if hosted.mark_for_sync() {
             self.push(Arc::clone(hosted));
@@ -156,8 +158,8 @@ impl FlushQueue {
             .push(QueuePosition::First, SyncRequest { hosted, since: Instant::now() });
     }
 
-    /// Passes a request to the segment flushers. The coordinators' partitions come first. Other topics take turns, and those that share
-    /// the quotas of a prefix count as one.
+    /// Passes a request to the segment flushers. The coordinators' partitions come first. Other
+    /// topics take turns, and those that share the quotas of a prefix count as one.
     pub(crate) fn request_flush(&self, request: SyncRequest, image: &Image) {
         let topic = &request.hosted.id.topic;
         let turn = match image.quotas().prefixes_of(topic).next() {

@@ -1,13 +1,15 @@
-//! The flushers: threads that make appended records durable, so that requests do not wait for a disk on their own threads. Each log
-//! dir has its own, because a hung disk blocks all threads that write to it.
+//! The flushers: threads that make appended records durable, so that requests do not wait for a
+//! disk on their own threads. Each log dir has its own, because a hung disk blocks all threads that
+//! write to it.
 //!
 //! ```text
 //! flush queue ─► journal writer ─► small appends: one write to the journal ─► later, the checkpointer syncs their segments
 //!                               └► large appends, new segments, a full journal ─► segment flushers, each with one partition
 //! ```
 //!
-//! A partition is queued only once, and a sync covers everything that was appended before it began (group commit). If records are
-//! appended meanwhile, the partition is queued again when that sync is done. An acknowledgement therefore takes two syncs at most.
+//! A partition is queued only once, and a sync covers everything that was appended before it began
+//! (group commit). If records are appended meanwhile, the partition is queued again when that sync
+//! is done. An acknowledgement therefore takes two syncs at most.
 
 use std::io;
 use std::sync::Arc;
@@ -26,12 +28,14 @@ use crate::logs::Partitions;
 use crate::logs::dirs::{Journal, LogDir, LogDirId};
 use crate::logs::hosted::HostedPartition;
 
-/// The number of segment flushers for each log dir. More would not help, since the file system can only merge so many syncs.
+/// The number of segment flushers for each log dir. More would not help, since the file system can
+/// only merge so many syncs.
 const SEGMENT_FLUSHERS: usize = 4;
 
 /// A disk whose write to the journal takes this long may have used up its budget of operations.
 const STALL: Duration = Duration::from_millis(20);
-/// The interval between writes to the journal of such a disk, which then gets fewer and larger ones.
+/// The interval between writes to the journal of such a disk, which then gets fewer and larger
+/// ones.
 const PACE: Duration = Duration::from_millis(1);
 /// The time for which that applies.
 const PACED_FOR: Duration = Duration::from_secs(30);
@@ -49,7 +53,8 @@ enum Role {
     SegmentFlusher,
 }
 
-/// Starts the threads of all log dirs. They end after [`FlushQueue::close`]. Returns a receiver for each, which fires when it ends.
+/// Starts the threads of all log dirs. They end after [`FlushQueue::close`]. Returns a receiver for
+/// each, which fires when it ends.
 pub(crate) fn start(
     partitions: &Arc<Partitions>,
     tasks: &Tasks,
@@ -103,7 +108,8 @@ impl Flusher {
             if began.elapsed() >= STALL {
                 paced_until = began + PACED_FOR;
             }
-            // A single producer that waits for each acknowledgement would gain nothing from a pause.
+            // A single producer that waits for each acknowledgement would gain nothing from a
+            // pause.
             let is_paced = began < paced_until && self.dir().syncs.has_next_round();
             if is_paced && began.elapsed() < PACE {
                 sleep_until(began + PACE).await;
@@ -111,7 +117,8 @@ impl Flusher {
         }
     }
 
-    /// Makes the small appends durable with one sync, and passes the other requests to the segment flushers.
+    /// Makes the small appends durable with one sync, and passes the other requests to the segment
+    /// flushers.
     async fn write_journal(&self, requests: Vec<SyncRequest>) {
         let mut taken = Vec::new();
         let mut tasks = Vec::new();
@@ -247,7 +254,8 @@ impl Flusher {
     fn flush_failed(&self, hosted: &Arc<HostedPartition>, failure: &SyncError) {
         self.partitions.services.metrics.totals.flush_failures.increment();
         if let SyncError::NoSpace { .. } = failure {
-            // Nothing is lost, but acknowledgements may have to wait until there is space. Housekeeping requests the sync again.
+            // Nothing is lost, but acknowledgements may have to wait until there is space.
+            // Housekeeping requests the sync again.
             warn!(partition = %hosted.id, %failure, "cannot sync a log until there is more disk space");
             self.queue().note(hosted);
         } else {

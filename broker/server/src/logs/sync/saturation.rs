@@ -1,4 +1,5 @@
-//! The saturation of a disk: the share of the time in which appends wait for slow syncs, as in Linux's pressure stall information.
+//! The saturation of a disk: the share of the time in which appends wait for slow syncs, as in
+//! Linux's pressure stall information.
 
 use std::time::Duration;
 

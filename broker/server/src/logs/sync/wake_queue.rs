@@ -1,9 +1,10 @@
 //! The wake queue: lets a flusher's thread wake many tasks of the runtime at the cost of one wake.
 //!
-//! A waker that is used outside the runtime puts its task into the shared queue of the workers, and wakes a worker to
-//! check that queue. That worker finds the task, assumes that there are more, and wakes the next one. With few cores,
-//! these needless wake-ups cost more than the response itself. So the flushers only store the wakers here and write to
-//! a pipe. The worker that polls the sockets sees that as one more event, and wakes the tasks from within the runtime.
+//! A waker that is used outside the runtime puts its task into the shared queue of the workers, and
+//! wakes a worker to check that queue. That worker finds the task, assumes that there are more, and
+//! wakes the next one. With few cores, these needless wake-ups cost more than the response itself.
+//! So the flushers only store the wakers here and write to a pipe. The worker that polls the
+//! sockets sees that as one more event, and wakes the tasks from within the runtime.
 //!
 //! Each log dir has its own queue, so that several workers can wake tasks at once.
 

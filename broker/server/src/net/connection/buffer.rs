@@ -1,7 +1,8 @@
 //! The receive buffer of a connection, and the headroom that its tenant pays for it.
 //!
-//! A request that outgrows the small buffer reserves its whole size before more of it is read. If it paid as its bytes arrive,
-//! half-received requests would fill the headroom, and none could finish. The memory itself is still allocated as the bytes arrive.
+//! A request that outgrows the small buffer reserves its whole size before more of it is read. If
+//! it paid as its bytes arrive, half-received requests would fill the headroom, and none could
+//! finish. The memory itself is still allocated as the bytes arrive.
 
 use std::task::Context;
 use std::time::Duration;
@@ -12,12 +13,13 @@ use tokio::time::Instant;
 
 use super::{Connection, PartialRequest, SMALL_BUFFER};
 
-/// The time for which a larger buffer is kept for the next request. A client's requests tend to have similar
-/// sizes, and newly allocated memory costs a page fault for each page.
+/// The time for which a larger buffer is kept for the next request. A client's requests tend to
+/// have similar sizes, and newly allocated memory costs a page fault for each page.
 const BUFFER_KEPT: Duration = Duration::from_secs(1);
 
 impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
-    /// Makes space for the next read. Returns `false` if the connection must wait for headroom; then `cx` is woken later.
+    /// Makes space for the next read. Returns `false` if the connection must wait for headroom;
+    /// then `cx` is woken later.
     pub(super) fn poll_buffer(&mut self, cx: &mut Context<'_>) -> bool {
         if let Some(len) = self.frames.announced().filter(|len| *len > self.uncharged_input()) {
             return self.poll_large_buffer(len, cx);
@@ -52,7 +54,8 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
     }
 
     fn poll_large_buffer(&mut self, len: usize, cx: &mut Context<'_>) -> bool {
-        // The surplus pays for the decoded form of most requests, which then need not wait a second time.
+        // The surplus pays for the decoded form of most requests, which then need not wait a second
+        // time.
         let whole = len + self.memory.allowance();
         if whole > self.buffer_bytes {
             if self.has_spare_buffer() && !self.try_headroom(whole) {
@@ -65,7 +68,8 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
         }
         self.arrival.get_or_insert_with(|| PartialRequest::new(len, Instant::now()));
         let _ = self.frames.space();
-        // Growth can double a buffer, but the excess stays untouched. An even larger one is the memory of an earlier request.
+        // Growth can double a buffer, but the excess stays untouched. An even larger one is the
+        // memory of an earlier request.
         if self.frames.reserved() > 2 * self.buffer_bytes {
             self.buffer_bytes = self.frames.reserved();
             self.settle();
@@ -73,7 +77,8 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
         true
     }
 
-    /// Ends the arrival of a large request. It gives up its spare buffer rather than wait for headroom a second time.
+    /// Ends the arrival of a large request. It gives up its spare buffer rather than wait for
+    /// headroom a second time.
     pub(super) fn end_arrival(&mut self, cost: usize) {
         self.memory.restart_time_slice();
         if self.has_spare_buffer() && !self.try_headroom(self.large_buffer_bytes() + cost) {
@@ -102,7 +107,8 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
         self.settle();
     }
 
-    /// Releases the buffer of a quiet connection. A large one is kept for a moment, if no other connection needs the memory.
+    /// Releases the buffer of a quiet connection. A large one is kept for a moment, if no other
+    /// connection needs the memory.
     pub(super) fn release_idle_buffer(&mut self) {
         if self.frames.buffered() > 0 {
             return;

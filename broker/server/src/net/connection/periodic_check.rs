@@ -1,4 +1,5 @@
-//! The periodic check of a connection that holds memory: once a second, it must show that it keeps none from others without need.
+//! The periodic check of a connection that holds memory: once a second, it must show that it keeps
+//! none from others without need.
 
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::time::Instant;
@@ -7,7 +8,8 @@ use super::{CHECK_INTERVAL, Closed, Connection, SMALL_BUFFER};
 use crate::scheduling::OversizePermit;
 
 impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
-    /// Gives up what the connection need not hold, and plans the next periodic check. Returns an error if the connection must end.
+    /// Gives up what the connection need not hold, and plans the next periodic check. Returns an
+    /// error if the connection must end.
     pub(super) fn periodic_check(&mut self, now: Instant) -> Result<(), Closed> {
         let is_held_up = !self.may_read() && self.is_waiting();
         if is_held_up && let Some(arrival) = &mut self.arrival {
@@ -76,7 +78,8 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
         }
     }
 
-    /// Returns whether it holds memory beyond its tenant's headroom, other than requests that wait for the broker, such as a JoinGroup.
+    /// Returns whether it holds memory beyond its tenant's headroom, other than requests that wait
+    /// for the broker, such as a JoinGroup.
     pub(super) fn withholds_memory(&self) -> bool {
         if !self.in_flight.is_empty() && self.outbox.is_empty() {
             self.memory.has_excess_responses()

@@ -1,6 +1,7 @@
 //! Counts the locks of a whole broker or log dir that requests take.
 //!
-//! The client and its connection run on the thread of the test, and all other tasks elsewhere. So that thread's count is the requests'.
+//! The client and its connection run on the thread of the test, and all other tasks elsewhere. So
+//! that thread's count is the requests'.
 
 use std::net::{Ipv4Addr, SocketAddr};
 
@@ -27,7 +28,8 @@ use crate::lifecycle::{Node, OpenedNode};
 use crate::net::permit::{ConnectionCounts, ConnectionLimits};
 
 const REQUESTS: u64 = 500;
-/// The locks that a producer takes in a second, whatever its rate: one for the rhythm of its topic, and two for lazy syncs.
+/// The locks that a producer takes in a second, whatever its rate: one for the rhythm of its topic,
+/// and two for lazy syncs.
 const LOCKS_PER_SECOND: u64 = 3;
 
 async fn start(dir: &TempDir) -> Node {
@@ -97,7 +99,8 @@ impl Client {
         has_records(&self.call(12, &fetch_from(0)).await)
     }
 
-    /// Opens a fetch session at this offset, and returns its next request, which names no partition.
+    /// Opens a fetch session at this offset, and returns its next request, which names no
+    /// partition.
     async fn open_session(&mut self, offset: i64) -> FetchRequest {
         let id = self.call(12, &fetch_from(offset).with_session_epoch(0)).await.session_id;
         assert_ne!(id, 0, "the broker keeps a session");
@@ -141,7 +144,8 @@ fn has_records(response: &FetchResponse) -> bool {
     response.responses[0].partitions[0].records.as_ref().is_some_and(|it| !it.is_empty())
 }
 
-/// Repeats a request. Returns the number of locks taken, and how many of them the passing of time may explain.
+/// Repeats a request. Returns the number of locks taken, and how many of them the passing of time
+/// may explain.
 async fn count(mut request: impl AsyncFnMut() -> bool) -> (u64, u64) {
     let began = Instant::now();
     let before = shared_locks_taken();

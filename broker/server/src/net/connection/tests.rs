@@ -1,4 +1,5 @@
-//! Tests of a connection over an in-memory pipe: the order of responses, and the reasons for closing.
+//! Tests of a connection over an in-memory pipe: the order of responses, and the reasons for
+//! closing.
 
 use std::net::{IpAddr, Ipv4Addr};
 
@@ -190,7 +191,8 @@ async fn a_request_may_wait_for_the_broker_while_its_tenant_has_no_room() {
     served.receives(&oversized("w")).await;
 }
 
-/// A query that had arrived in pieces still counted as half-sent while it waited for an earlier request.
+/// A query that had arrived in pieces still counted as half-sent while it waited for an earlier
+/// request.
 #[tokio::test(start_paused = true)]
 async fn a_complete_query_may_wait_for_its_turn_while_slots_are_scarce() {
     let (tell, awaited) = oneshot::channel();
@@ -323,7 +325,8 @@ impl Served {
     }
 }
 
-/// Half-received requests filled the headroom, and the broker closed the connections that it had paused.
+/// Half-received requests filled the headroom, and the broker closed the connections that it had
+/// paused.
 #[tokio::test(start_paused = true)]
 async fn slow_senders_that_exceed_the_budget_together_all_finish() {
     for memory_pools in [addresses(30), vec![memory_pool(); 30]] {
@@ -386,7 +389,8 @@ async fn half_sent_requests_and_unread_responses_within_the_allowance_are_charge
     assert!(memory_pool.held(MemoryCategory::Responses) >= 30_000);
 }
 
-/// The periodic check that an earlier request had planned closed the connection, however young the response was.
+/// The periodic check that an earlier request had planned closed the connection, however young the
+/// response was.
 #[tokio::test(start_paused = true)]
 async fn a_surplus_response_has_a_whole_second_to_be_sent() {
     for (unread_for, is_closed) in [(CHECK_INTERVAL / 2, false), (CHECK_INTERVAL + SHORT, true)] {

@@ -1,7 +1,8 @@
 //! Balances the brokers. The live broker with the lowest id is in charge.
 //!
-//! It makes one plan and carries it out in small batches. Planning again after each batch could undo earlier moves, because some
-//! moves only make sense together. It abandons the plan if the brokers change, or if a batch is refused or cancelled.
+//! It makes one plan and carries it out in small batches. Planning again after each batch could
+//! undo earlier moves, because some moves only make sense together. It abandons the plan if the
+//! brokers change, or if a batch is refused or cancelled.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
@@ -43,7 +44,8 @@ impl BrokerBalancer {
         !self.waiting.is_empty() || !self.started.is_empty()
     }
 
-    /// Continues the current plan, or looks for an imbalance if a check is due. The cluster must be settled.
+    /// Continues the current plan, or looks for an imbalance if a check is due. The cluster must be
+    /// settled.
     pub(super) async fn step(&mut self, broker: &Arc<Broker>) {
         let image = broker.image();
         let clock = broker.platform.clock;
@@ -65,8 +67,8 @@ impl BrokerBalancer {
         }
     }
 
-    /// Reports a batch that takes long, and cancels its moves to brokers that no longer accept records. Such a move would block all
-    /// further balancing.
+    /// Reports a batch that takes long, and cancels its moves to brokers that no longer accept
+    /// records. Such a move would block all further balancing.
     pub(super) async fn supervise(&mut self, broker: &Broker) {
         let image = broker.image();
         let now = broker.platform.clock.instant();
@@ -124,7 +126,8 @@ impl BrokerBalancer {
         }
     }
 
-    /// Completes the latest batch, and starts the next one. An error says why the plan is out of date.
+    /// Completes the latest batch, and starts the next one. An error says why the plan is out of
+    /// date.
     async fn advance(&mut self, broker: &Broker, image: &Image) -> Result<(), String> {
         conclude(broker, image, &std::mem::take(&mut self.started)).await?;
         if self.waiting.is_empty() {
@@ -187,7 +190,8 @@ fn live(image: &Image) -> impl Iterator<Item = NodeId> {
     image.brokers().iter().filter(|one| one.may_lead()).map(|one| one.id)
 }
 
-/// Surveys the live brokers, without the partitions. Returns `None` if one of them does not respond.
+/// Surveys the live brokers, without the partitions. Returns `None` if one of them does not
+/// respond.
 async fn survey(broker: &Broker, image: &Image) -> Option<Survey> {
     let each = live(image).map(async |id| {
         let mut surveyed = super::survey(broker, id).await?;

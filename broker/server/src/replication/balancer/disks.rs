@@ -1,4 +1,5 @@
-//! Balances the log dirs of this broker. It queues a whole plan at once, because the mover copies only one replica at a time.
+//! Balances the log dirs of this broker. It queues a whole plan at once, because the mover copies
+//! only one replica at a time.
 
 use std::path::Path;
 use std::sync::Arc;

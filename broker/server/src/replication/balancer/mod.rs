@@ -1,7 +1,9 @@
-//! Automatic balancing (`cluster.balance=auto`): moves replicas in the background, with the planners of `sapwood cluster balance`.
+//! Automatic balancing (`cluster.balance=auto`): moves replicas in the background, with the
+//! planners of `sapwood cluster balance`.
 //!
-//! One broker balances the [`brokers`], and each broker balances its own [`disks`]. Both act only while the cluster is settled, and
-//! a [`pace::BalanceSchedule`] keeps them from oscillating. All their state is soft. `docs/decisions/balancing.md` explains the design.
+//! One broker balances the [`brokers`], and each broker balances its own [`disks`]. Both act only
+//! while the cluster is settled, and a [`pace::BalanceSchedule`] keeps them from oscillating. All
+//! their state is soft. `docs/decisions/balancing.md` explains the design.
 
 mod brokers;
 mod disks;

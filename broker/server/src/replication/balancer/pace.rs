@@ -9,16 +9,17 @@ use protocol::ids::NodeId;
 /// The number of intervals for which a balancer rests after a plan.
 const REST_INTERVALS: u32 = 30;
 
-/// The number of checks in a row that must find the same broker overloaded. At the default interval, they take longer than a burst
-/// stays in the measured traffic.
+/// The number of checks in a row that must find the same broker overloaded. At the default
+/// interval, they take longer than a burst stays in the measured traffic.
 const OVERLOAD_CHECKS: u32 = 15;
 
-/// Lets a plan start only if two checks in a row have found an imbalance, and not soon after the previous plan. `T` names a place for
-/// replicas: a broker or a log dir.
+/// Lets a plan start only if two checks in a row have found an imbalance, and not soon after the
+/// previous plan. `T` names a place for replicas: a broker or a log dir.
 #[derive(Debug)]
 pub(super) struct BalanceSchedule<T> {
     checked_at: Option<Instant>,
-    /// The places at the last check. A change ends the rest, so that a new broker or disk is filled promptly.
+    /// The places at the last check. A change ends the rest, so that a new broker or disk is filled
+    /// promptly.
     places: Vec<T>,
     was_uneven: bool,
     rests_since: Option<Instant>,
@@ -67,7 +68,8 @@ impl<T: PartialEq> BalanceSchedule<T> {
 pub(super) struct Overloads(BTreeMap<NodeId, u32>);
 
 impl Overloads {
-    /// Notes the result of a check, and returns whether an overload has lasted long enough to act on it.
+    /// Notes the result of a check, and returns whether an overload has lasted long enough to act
+    /// on it.
     pub(super) fn note(&mut self, overloaded: BTreeSet<NodeId>) -> bool {
         let checks = |id| (id, self.0.get(&id).map_or(1, |checks| checks.saturating_add(1)));
         self.0 = overloaded.into_iter().map(checks).collect();

@@ -7,12 +7,14 @@ use tokio::time::timeout;
 
 use super::{MemoryPool, Reservation};
 
-/// The time for which an overcommit may keep another tenant waiting. Clients give up after 30 seconds, and lose their place.
+/// The time for which an overcommit may keep another tenant waiting. Clients give up after 30
+/// seconds, and lose their place.
 pub(crate) const OVERCOMMIT_TIME_SLICE: Duration = Duration::from_secs(10);
 
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
-/// The limit of the overcommit that a reservation has, if it has one. It does not borrow the reservation, so the work may own that.
+/// The limit of the overcommit that a reservation has, if it has one. It does not borrow the
+/// reservation, so the work may own that.
 #[derive(Debug)]
 pub(crate) struct OvercommitLimit {
     memory_pool: MemoryPool,
@@ -25,7 +27,8 @@ impl OvercommitLimit {
         Self { memory_pool: reservation.memory_pool.clone(), ticket: reservation.ticket }
     }
 
-    /// Runs the work, but drops it if the overcommit has lasted a whole turn and another tenant waits. The caller must then drop the reservation.
+    /// Runs the work, but drops it if the overcommit has lasted a whole turn and another tenant
+    /// waits. The caller must then drop the reservation.
     pub(crate) async fn run<T>(self, work: impl Future<Output = T>) -> Option<T> {
         let mut work = pin!(work);
         loop {

@@ -71,8 +71,8 @@ impl Units {
 }
 
 impl MemoryPool {
-    /// Waits until the tenant may build a response of `bytes` beyond its headroom. Returns `None` after
-    /// a few seconds.
+    /// Waits until the tenant may build a response of `bytes` beyond its headroom. Returns `None`
+    /// after a few seconds.
     pub(crate) async fn acquire_oversize_permit(&self, bytes: usize) -> Option<OversizePermit> {
         let memory_pools = &self.0.memory_pools;
         let units = bytes.div_ceil(memory_pools.budget().div_ceil(BROKER_UNITS as usize));

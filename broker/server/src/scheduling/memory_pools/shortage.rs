@@ -41,7 +41,8 @@ impl MemoryPool {
         );
     }
 
-    /// Warns, now and then, that a connection of this tenant is closed for the memory that it holds.
+    /// Warns, now and then, that a connection of this tenant is closed for the memory that it
+    /// holds.
     pub(crate) fn report_closing(&self, now: Instant) {
         let memory_pools = &self.0.memory_pools;
         self.record_refusal(Limit::Requests, self.total(), memory_pools.budget() / 2);

@@ -1,4 +1,5 @@
-//! Splits a segment into batches like Kafka's reader does, using only the length and the magic byte.
+//! Splits a segment into batches like Kafka's reader does, using only the length and the magic
+//! byte.
 
 use std::fs::File;
 use std::io;
@@ -10,7 +11,8 @@ use protocol::batch::{LOG_OVERHEAD, MAGIC, RecordBatch};
 
 use super::paths::cannot_read;
 
-/// The number of bytes up to and including the magic byte. Kafka's reader stops when fewer bytes remain.
+/// The number of bytes up to and including the magic byte. Kafka's reader stops when fewer bytes
+/// remain.
 const UP_TO_MAGIC: u64 = 17;
 /// The smallest size that a batch may declare: the overhead of a record in the oldest format.
 const OVERHEAD_MIN: i32 = 14;
@@ -26,7 +28,8 @@ pub(super) struct Batches {
 
 /// A batch.
 pub(super) enum Framed {
-    /// A batch parsed as format 2. As in Kafka, any magic byte other than 0 and 1 counts as this format.
+    /// A batch parsed as format 2. As in Kafka, any magic byte other than 0 and 1 counts as this
+    /// format.
     Present { batch: RecordBatch, magic: i8 },
     /// The bytes of a batch in a format before Kafka 0.11.
     Old(Vec<u8>),
@@ -60,7 +63,8 @@ impl Batches {
         self.end
     }
 
-    /// Returns the next batch, or `None` if no complete batch is left or only preallocated zeros remain.
+    /// Returns the next batch, or `None` if no complete batch is left or only preallocated zeros
+    /// remain.
     pub(super) fn next(&mut self) -> Result<Option<Framed>, JavaException> {
         let left = self.end.saturating_sub(self.position);
         if left <= UP_TO_MAGIC {

@@ -112,7 +112,8 @@ fn cluster_metadata(record: &Record) -> String {
         Ok((decoded, version)) => {
             let json = decoded.to_json(version).to_string();
             let MetadataRecord::ClientQuota(quota) = decoded else { return json };
-            // Java prints large numbers with an exponent. The quotes keep the pattern from matching inside a name.
+            // Java prints large numbers with an exponent. The quotes keep the pattern from matching
+            // inside a name.
             let field = |number: String| format!(r#""value":{number},"#);
             let value = quota.value.get();
             json.replace(&field(json!(value).to_string()), &field(double(value)))

@@ -103,7 +103,8 @@ fn batch_line(batch: &RecordBatch, magic: i8, position: u64) -> String {
     )
 }
 
-/// Formats a batch of format 0 or 1. Field sizes in bytes: offset 8, size 4, CRC 4, magic 1, attributes 1, timestamp 8 (format 1 only).
+/// Formats a batch of format 0 or 1. Field sizes in bytes: offset 8, size 4, CRC 4, magic 1,
+/// attributes 1, timestamp 8 (format 1 only).
 fn old_line(bytes: &[u8], position: u64) -> String {
     let long = |at: usize| {
         let field = bytes.get(at..).and_then(<[u8]>::first_chunk).copied();

@@ -6,7 +6,8 @@ use cli::kafka_scripts::{Output, hash_map_order};
 
 type Pairs = Vec<(i64, i64)>;
 
-/// The findings for each file, keyed by its absolute path, in the order in which the files were read.
+/// The findings for each file, keyed by its absolute path, in the order in which the files were
+/// read.
 #[derive(Debug)]
 struct ByFile<T>(Vec<(String, T)>);
 
@@ -32,11 +33,13 @@ impl<T: Default> ByFile<T> {
 pub(super) struct Mismatches {
     /// Offsets in an index that differ from the log, each with the offset found in the log.
     index: ByFile<BTreeMap<i64, i64>>,
-    /// Timestamps in a time index that differ from the log, each with the timestamp found in the log.
+    /// Timestamps in a time index that differ from the log, each with the timestamp found in the
+    /// log.
     timestamps: ByFile<Pairs>,
     /// Out-of-order timestamps in a time index, each with its predecessor.
     disorder: ByFile<Pairs>,
-    /// Offsets in a time index that are missing from the log, each with the offset that was found instead.
+    /// Offsets in a time index that are missing from the log, each with the offset that was found
+    /// instead.
     missing: ByFile<Pairs>,
     /// Offsets that are not consecutive.
     holes: ByFile<BTreeMap<i64, i64>>,

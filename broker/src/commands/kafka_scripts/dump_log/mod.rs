@@ -1,7 +1,9 @@
-//! `kafka-dump-log`: prints segments, indexes, time indexes, transaction indexes and producer snapshots, like Kafka's DumpLogSegments.
+//! `kafka-dump-log`: prints segments, indexes, time indexes, transaction indexes and producer
+//! snapshots, like Kafka's DumpLogSegments.
 //!
-//! One difference is deliberate: this tool treats zeros after the last batch as the end of the segment, because a running broker
-//! preallocates that space. Kafka's tool reports them as a damaged batch.
+//! One difference is deliberate: this tool treats zeros after the last batch as the end of the
+//! segment, because a running broker preallocates that space. Kafka's tool reports them as a
+//! damaged batch.
 //!
 //! Batches from before Kafka 0.11 are printed without their records.
 

@@ -213,8 +213,8 @@ fn make(
     }
 }
 
-/// Formats the bootstrap records as Kafka's tool prints them, since scripts may expect that output. Sapwood's metadata log actually begins
-/// with different records.
+/// Formats the bootstrap records as Kafka's tool prints them, since scripts may expect that output.
+/// Sapwood's metadata log actually begins with different records.
 fn bootstrap(wanted: &FormatOptions) -> String {
     let (_, level, features) = wanted.release;
     let record = |name: &str, level: i16| {

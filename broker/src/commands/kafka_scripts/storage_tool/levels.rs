@@ -6,8 +6,8 @@ use engine::metadata::{KNOWN_FEATURES, METADATA_VERSION, MetadataVersion};
 use super::releases::{self, terse};
 use crate::migration::kraft::releases::{FEATURES, LATEST, Release};
 
-/// Kafka features whose level is fixed in Sapwood, with the levels that `format` accepts. Both levels of `kraft.version` are accepted,
-/// because static and dynamic quorums are always supported.
+/// Kafka features whose level is fixed in Sapwood, with the levels that `format` accepts. Both
+/// levels of `kraft.version` are accepted, because static and dynamic quorums are always supported.
 const FIXED: [(&str, &[i16]); 2] =
     [("kraft.version", &[0, 1]), ("eligible.leader.replicas.version", &[1])];
 

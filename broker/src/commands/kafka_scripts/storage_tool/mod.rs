@@ -1,7 +1,8 @@
 //! `kafka-storage`: formats log dirs, and shows their state.
 //!
-//! Our broker formats an empty log dir by itself, so this tool is not needed. It exists for guides and scripts that
-//! use it. It writes each dir's `meta.properties` as the broker would, but with the given cluster id.
+//! Our broker formats an empty log dir by itself, so this tool is not needed. It exists for guides
+//! and scripts that use it. It writes each dir's `meta.properties` as the broker would, but with
+//! the given cluster id.
 
 mod dirs;
 mod levels;

@@ -7,8 +7,8 @@ use crate::migration::kraft::releases::{self, FEATURES, RELEASES, Release};
 /// The highest level of each of [`FEATURES`].
 const HIGHEST: [i16; 6] = [1, 2, 1, 1, 2, 1];
 
-/// Returns the release with this name: `4.0`, `4.0.1` and `4.0-IV3` are equivalent. A log dir cannot be formatted with a release
-/// after [`releases::LATEST`].
+/// Returns the release with this name: `4.0`, `4.0.1` and `4.0-IV3` are equivalent. A log dir
+/// cannot be formatted with a release after [`releases::LATEST`].
 pub(super) fn release(name: &str, for_format: bool) -> Result<Release, JavaException> {
     let known = if for_format { releases::stable() } else { RELEASES };
     releases::named(known, name).ok_or_else(|| {

@@ -28,7 +28,8 @@ use printer::{Printer, Style};
                         a broker preallocates space, and releases it when it stops."
 )]
 pub struct Dump {
-    /// Partition directories, log dirs, or individual files (segments, indexes, snapshots, checkpoints)
+    /// Partition directories, log dirs, or individual files (segments, indexes, snapshots,
+    /// checkpoints)
     #[arg(required = true, value_name = "PATH")]
     paths: Vec<PathBuf>,
     /// Also print the records, with their keys and values
@@ -72,7 +73,8 @@ impl Dump {
         }
     }
 
-    /// Returns the style of the output. Rejects `-o csv` and `-o name`, because files of different kinds have no columns in common.
+    /// Returns the style of the output. Rejects `-o csv` and `-o name`, because files of different
+    /// kinds have no columns in common.
     fn style(&self) -> Result<Style, Failure> {
         match self.output.format {
             OutputFormat::Table | OutputFormat::Wide => {

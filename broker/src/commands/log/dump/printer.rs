@@ -1,4 +1,5 @@
-//! The printer: prints each item immediately, as text, JSON or YAML, because a segment may be too large to buffer.
+//! The printer: prints each item immediately, as text, JSON or YAML, because a segment may be too
+//! large to buffer.
 
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
@@ -50,7 +51,8 @@ impl<'a> Printer<'a> {
         writeln!(self.out, "{gap}{}", file.display())
     }
 
-    /// Prints an item: as indented `text`, or as a JSON or YAML object with the file name, the `kind` and the `fields`.
+    /// Prints an item: as indented `text`, or as a JSON or YAML object with the file name, the
+    /// `kind` and the `fields`.
     pub(super) fn item(
         &mut self,
         kind: &str,

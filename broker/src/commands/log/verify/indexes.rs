@@ -12,8 +12,8 @@ use super::report::Problem;
 use super::scan::{BatchSummary, Scan};
 use crate::commands::log::entries::Entries;
 
-/// The indexes of a segment. They are read before its batches, so that every entry refers to a batch that the scan will see, even if a
-/// broker is appending.
+/// The indexes of a segment. They are read before its batches, so that every entry refers to a
+/// batch that the scan will see, even if a broker is appending.
 #[derive(Debug)]
 pub(super) struct Indexes {
     offsets: Option<Entries<OffsetEntry>>,
@@ -75,7 +75,8 @@ fn structure<E: Entry>(index: &Entries<E>, path: &Path) -> Vec<Problem> {
     problems
 }
 
-/// Reports the first entry that does not match its batch. Later mismatches usually have the same cause, so they are only counted.
+/// Reports the first entry that does not match its batch. Later mismatches usually have the same
+/// cause, so they are only counted.
 fn entries<E: Entry>(
     index: &Entries<E>,
     path: &Path,

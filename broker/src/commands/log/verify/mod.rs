@@ -1,8 +1,9 @@
 //! `sapwood log verify`: checks partitions on disk, and reports what is wrong and where.
 //!
-//! It reads everything that a broker relies on: every batch with its checksum and its records, the order of offsets and epochs,
-//! every index entry with its batch, snapshots, and checkpoints. It writes nothing and takes no lock, so a broker may be running:
-//! files that disappear meanwhile are skipped, and anything that looks wrong is read again before it is reported ([`segment`]).
+//! It reads everything that a broker relies on: every batch with its checksum and its records, the
+//! order of offsets and epochs, every index entry with its batch, snapshots, and checkpoints. It
+//! writes nothing and takes no lock, so a broker may be running: files that disappear meanwhile are
+//! skipped, and anything that looks wrong is read again before it is reported ([`segment`]).
 
 mod epochs;
 mod indexes;
@@ -54,7 +55,8 @@ impl Verify {
                 Ok(Some(partition)) => report.partitions.push(partition),
                 // The partition was deleted in the meantime.
                 Ok(None) => {}
-                // Continue with the other directories: on a failing disk, their results matter all the more.
+                // Continue with the other directories: on a failing disk, their results matter all
+                // the more.
                 Err(error) => unread = unread.and(Err(cannot_read(dir, &error))),
             }
         }
@@ -68,7 +70,8 @@ impl Verify {
     }
 }
 
-/// Returns the partitions that a path refers to. For a log dir, this also checks the files that its partitions share.
+/// Returns the partitions that a path refers to. For a log dir, this also checks the files that its
+/// partitions share.
 fn partitions(path: &Path, report: &mut Report) -> Result<Vec<PathBuf>, Failure> {
     if !std::fs::metadata(path).map_err(|error| cannot_read(path, &error))?.is_dir() {
         let what = format!("{} is a file", path.display());

@@ -93,7 +93,8 @@ fn of_kind(files: &[(FileName, PathBuf)], kind: FileKind) -> impl Iterator<Item 
     files.map(|(name, path)| (name.base, path.as_path()))
 }
 
-/// Checks the epochs, and retries once on a mismatch: a running broker writes the checkpoint shortly after the batch.
+/// Checks the epochs, and retries once on a mismatch: a running broker writes the checkpoint
+/// shortly after the batch.
 fn checked_epochs(dir: &Path, first_offsets: &[FirstOffset]) -> io::Result<Option<Problem>> {
     if epochs::verify(dir, first_offsets)?.is_none() {
         return Ok(None);

@@ -22,7 +22,8 @@ pub(super) struct BatchSummary {
     pub(super) max_timestamp: TimestampMs,
 }
 
-/// The state after the batches that have been read so far. It carries over from one segment to the next.
+/// The state after the batches that have been read so far. It carries over from one segment to the
+/// next.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct ScanState {
     /// The last offset of the last batch.
@@ -45,11 +46,13 @@ pub(super) struct Scan {
     pub(super) problems: Vec<Problem>,
 }
 
-/// The number of retries at the end of the newest segment, and the pause between them: a running broker may be writing there.
+/// The number of retries at the end of the newest segment, and the pause between them: a running
+/// broker may be writing there.
 const RETRIES: u32 = 25;
 const PAUSE: Duration = Duration::from_millis(40);
 
-/// Reads the segment at `path`, whose base offset is `base`. `state` is the state at the end of the previous segment.
+/// Reads the segment at `path`, whose base offset is `base`. `state` is the state at the end of the
+/// previous segment.
 pub(super) fn scan(
     path: &Path,
     base: Offset,

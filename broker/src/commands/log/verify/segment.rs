@@ -1,5 +1,6 @@
-//! Checks one segment with its indexes and its snapshot. If anything looks wrong, the segment is read
-//! once more before that is reported: a running broker may have replaced it with a compacted one.
+//! Checks one segment with its indexes and its snapshot. If anything looks wrong, the segment is
+//! read once more before that is reported: a running broker may have replaced it with a compacted
+//! one.
 
 use std::fmt::Display;
 use std::io;

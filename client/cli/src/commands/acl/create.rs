@@ -31,7 +31,8 @@ pub struct Create {
     /// All operations that are needed to consume the topics as a member of the groups
     #[arg(long, conflicts_with = "operation")]
     consumer: bool,
-    /// All operations on the topics, schemas, groups and transactional ids whose names begin with this prefix, and on their dead-letter topics
+    /// All operations on the topics, schemas, groups and transactional ids whose names begin with
+    /// this prefix, and on their dead-letter topics
     #[arg(
         long,
         value_name = "PREFIX",
@@ -112,7 +113,8 @@ impl Create {
         acls
     }
 
-    /// Returns the operations to allow or deny on a kind of resource. Write and Read imply Describe.
+    /// Returns the operations to allow or deny on a kind of resource. Write and Read imply
+    /// Describe.
     fn operations(&self, resource: ResourceType) -> Vec<Operation> {
         let mut operations = self.operation.clone();
         match resource {

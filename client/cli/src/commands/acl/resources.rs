@@ -39,7 +39,8 @@ impl ResourceArgs {
         all
     }
 
-    /// Returns one copy of the filter `all` per resource, restricted to that resource. Returns just `all` if there are no resources.
+    /// Returns one copy of the filter `all` per resource, restricted to that resource. Returns just
+    /// `all` if there are no resources.
     pub(super) fn filters(
         &self,
         all: AclFilter,
@@ -55,7 +56,8 @@ impl ResourceArgs {
         if filters.is_empty() { vec![all] } else { filters }
     }
 
-    /// Returns the pattern type for a kind of resource. The cluster resource has a fixed name, so it is never prefixed.
+    /// Returns the pattern type for a kind of resource. The cluster resource has a fixed name, so
+    /// it is never prefixed.
     pub(super) fn pattern(&self, kind: ResourceType) -> PatternType {
         if self.prefixed && kind != ResourceType::Cluster {
             PatternType::Prefixed

@@ -31,9 +31,11 @@ pub struct Backups {
 enum Action {
     /// List the backups, oldest first (the default)
     List(List),
-    /// After a restore: declare that the old cluster is gone, so that its backups expire like this cluster's own
+    /// After a restore: declare that the old cluster is gone, so that its backups expire like this
+    /// cluster's own
     Claim(Change),
-    /// Give up the backups of clusters that this one was not restored from, and the records that only they have
+    /// Give up the backups of clusters that this one was not restored from, and the records that
+    /// only they have
     Discard(Change),
     /// Begin again in an empty store, after the objects of the old one were lost
     Init(Change),
@@ -104,7 +106,8 @@ impl List {
 }
 
 impl Change {
-    /// Lets the foreign backups expire. Without `discards`, only if this cluster was restored from them.
+    /// Lets the foreign backups expire. Without `discards`, only if this cluster was restored from
+    /// them.
     async fn claim(self, discards: bool, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
         let admin = self.brokers.admin()?;
         let mut keys = BTreeSet::new();
@@ -177,7 +180,8 @@ impl Change {
     }
 }
 
-/// Returns the backups that any broker sees. A store that looks empty to only some of them is not the right one.
+/// Returns the backups that any broker sees. A store that looks empty to only some of them is not
+/// the right one.
 async fn list_on_all_brokers(admin: &Admin) -> Result<Vec<ListedBackup>, Failure> {
     let listed = admin.ask_all(&ListBackups {}, "list the backups").await?;
     if let Some(error) = listed.error {

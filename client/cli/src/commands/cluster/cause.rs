@@ -46,7 +46,8 @@ fn certificate(survey: &Survey) -> Option<Finding> {
     })
 }
 
-/// Finds partitions that wait for an unclean election: all their replicas are online, but none is eligible to lead.
+/// Finds partitions that wait for an unclean election: all their replicas are online, but none is
+/// eligible to lead.
 fn lost_replicas(survey: &Survey) -> Option<Finding> {
     let is_lost =
         |one: &Partition| one.leader.is_none() && one.in_sync.is_empty() && one.offline.is_empty();

@@ -14,9 +14,11 @@ use crate::commands::placement;
 use crate::commands::topic::facts::TopicConfigs;
 use crate::output::{shortened, size};
 
-/// A file system is nearly full if its free space is below both 1/20 of its size and `FREE_ENOUGH` bytes.
+/// A file system is nearly full if its free space is below both 1/20 of its size and `FREE_ENOUGH`
+/// bytes.
 const FREE_FRACTION_MIN: i64 = 20;
-/// A file system with this many free bytes never counts as nearly full: 5% of a large disk lasts for days.
+/// A file system with this many free bytes never counts as nearly full: 5% of a large disk lasts
+/// for days.
 const FREE_ENOUGH: i64 = 10 << 30;
 
 /// The result of a check.
@@ -44,7 +46,8 @@ pub(crate) async fn all(admin: &Admin, survey: &Survey) -> Result<Vec<Check>, Er
     Ok(checks)
 }
 
-/// Checks that the records which only an object store has can be read. A cluster without a store has no such check.
+/// Checks that the records which only an object store has can be read. A cluster without a store
+/// has no such check.
 async fn of_stores(admin: &Admin, survey: &Survey) -> Option<Check> {
     let stores = stores::describe(admin, survey).await;
     stores.iter().find(|store| store.state.is_some())?;
@@ -106,7 +109,8 @@ pub(crate) fn of_nodes(survey: &Survey) -> Vec<Check> {
 /// Checks the leaders and replicas of all partitions.
 pub(crate) async fn of_partitions(admin: &Admin, survey: &Survey) -> Result<Vec<Check>, Error> {
     let is_down = |id| survey.is_stale(id);
-    // Only fetch the configurations of under-replicated topics. The others meet any min.insync.replicas.
+    // Only fetch the configurations of under-replicated topics. The others meet any
+    // min.insync.replicas.
     let mut suspects = Vec::new();
     for topic in survey.view.topics.values() {
         let mut all = topic.partitions.iter().map(|one| survey.reassignments.replicas(topic, one));
@@ -128,7 +132,8 @@ pub(crate) async fn of_partitions(admin: &Admin, survey: &Survey) -> Result<Vec<
     ])
 }
 
-/// Lists the partitions with a problem: the first ones by name, the others as a count. Internal topics come last.
+/// Lists the partitions with a problem: the first ones by name, the others as a count. Internal
+/// topics come last.
 fn partitions(survey: &Survey, is_affected: impl Fn(&Topic, Replicas<'_>) -> bool) -> Vec<String> {
     let mut topics: Vec<&Topic> = survey.view.topics.values().map(AsRef::as_ref).collect();
     topics.sort_by_key(|topic| topic.internal);
@@ -143,7 +148,8 @@ fn partitions(survey: &Survey, is_affected: impl Fn(&Topic, Replicas<'_>) -> boo
     shortened(named)
 }
 
-/// Checks that this broker can stop without affecting clients, for scripts that restart brokers one at a time.
+/// Checks that this broker can stop without affecting clients, for scripts that restart brokers one
+/// at a time.
 pub(crate) async fn can_stop(admin: &Admin, id: NodeId) -> Result<Vec<Check>, Error> {
     let view = admin.cluster().refresh(TopicSelection::All).await?;
     let configs = TopicConfigs::of(admin, view.topics.keys()).await?;
@@ -188,7 +194,8 @@ pub(crate) async fn can_stop(admin: &Admin, id: NodeId) -> Result<Vec<Check>, Er
     ])
 }
 
-/// Checks that a majority of the voters remains if node `id` stops. A broker that is not a voter needs it too, to hand over its partitions.
+/// Checks that a majority of the voters remains if node `id` stops. A broker that is not a voter
+/// needs it too, to hand over its partitions.
 pub(super) fn controllers_left(quorum: &Quorum, id: NodeId) -> Check {
     let left = quorum.voters.iter().filter(|voter| {
         voter.node != id && (survey::is_heard(quorum, voter) || quorum.leader == Some(voter.node))

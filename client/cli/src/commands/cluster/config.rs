@@ -1,4 +1,5 @@
-//! `sapwood cluster config …`: the settings of one or all brokers, and the log levels of a single broker.
+//! `sapwood cluster config …`: the settings of one or all brokers, and the log levels of a single
+//! broker.
 
 use clap::Args;
 use client::admin::{Admin, ConfigSource, Resource};

@@ -1,4 +1,5 @@
-//! `sapwood cluster cordon` and `uncordon`: close a broker or some of its log directories to new replicas, and open them again (KIP-1066).
+//! `sapwood cluster cordon` and `uncordon`: close a broker or some of its log directories to new
+//! replicas, and open them again (KIP-1066).
 
 use std::collections::BTreeMap;
 use std::io::Write;
@@ -94,7 +95,8 @@ pub(super) async fn changed_list(
     Ok(dirs.iter().map(|(path, _)| path.as_str()).filter(stays).collect::<Vec<_>>().join(","))
 }
 
-/// Sets a broker's `cordoned.log.dirs`. If the broker is up, waits briefly until it has applied the value, for the next command to see.
+/// Sets a broker's `cordoned.log.dirs`. If the broker is up, waits briefly until it has applied the
+/// value, for the next command to see.
 pub(super) async fn set(admin: &Admin, id: NodeId, value: &str, is_up: bool) -> Result<(), Error> {
     let resource = Resource::Broker(Some(id));
     let change = if value.is_empty() && !(is_up && is_in_file(admin, &resource).await?) {
@@ -122,7 +124,8 @@ fn covers(value: &str, path: &str) -> bool {
     value.split(',').map(str::trim).any(|one| one == ALL || Path::new(one) == Path::new(path))
 }
 
-/// Returns whether the broker's configuration file has a cordon, which deleting the dynamic value would not lift.
+/// Returns whether the broker's configuration file has a cordon, which deleting the dynamic value
+/// would not lift.
 async fn is_in_file(admin: &Admin, broker: &Resource) -> Result<bool, Error> {
     let entries = admin.describe_configs_with_synonyms(broker).await?;
     let mut values = entries.into_iter().filter(|one| one.name == KEY).flat_map(|one| one.synonyms);

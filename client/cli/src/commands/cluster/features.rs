@@ -1,7 +1,8 @@
 //! `sapwood cluster features` and `upgrade`: the feature levels of a cluster.
 //!
-//! A new release runs alongside the old one, and only writes data that the old one can read until an operator raises
-//! the feature levels. So an upgrade has two steps, and can be reverted until the feature levels are raised.
+//! A new release runs alongside the old one, and only writes data that the old one can read until
+//! an operator raises the feature levels. So an upgrade has two steps, and can be reverted until
+//! the feature levels are raised.
 
 use std::collections::BTreeMap;
 use std::io::Write;

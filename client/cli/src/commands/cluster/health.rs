@@ -24,7 +24,8 @@ pub struct Health {
     /// With --watch: stop as soon as the cluster is healthy
     #[arg(short, long, requires = "watch")]
     exit_when_healthy: bool,
-    /// Check instead that this broker can stop without affecting clients, for scripts that do rolling restarts
+    /// Check instead that this broker can stop without affecting clients, for scripts that do
+    /// rolling restarts
     #[arg(long, value_name = "NODE-ID")]
     can_stop: Option<i32>,
     /// Print nothing, and only set the exit code
@@ -68,7 +69,8 @@ impl Health {
         cluster: &mut Cluster,
         out: &mut (dyn Write + Send),
     ) -> Result<(usize, usize), Failure> {
-        // Each round has new connections, since an open connection does not show that its broker still responds.
+        // Each round has new connections, since an open connection does not show that its broker
+        // still responds.
         let admin = responsive_admin(cluster).await;
         *cluster = admin.cluster().clone();
         let (causes, mut checks) = match self.can_stop {

@@ -1,4 +1,5 @@
-//! `sapwood cluster moves`: shows and controls all moves of replicas, regardless of the tool that started them.
+//! `sapwood cluster moves`: shows and controls all moves of replicas, regardless of the tool that
+//! started them.
 
 use std::collections::BTreeMap;
 use std::io::Write;
@@ -185,7 +186,8 @@ impl Cancel {
             &self.brokers,
             &format!("cancel {count} and discard the {copied} copied so far?"),
         )?;
-        // Some moves may have finished while the user was deciding. Cancelling a finished move between disks would reverse it.
+        // Some moves may have finished while the user was deciding. Cancelling a finished move
+        // between disks would reverse it.
         let now = Moving::all(&admin).await?;
         moves.retain(|one| {
             now.iter().any(|now| (&now.partition, &now.route) == (&one.partition, &one.route))

@@ -1,4 +1,5 @@
-//! A plan of `drain` or `balance`: the moves between brokers, and between the log directories of each broker.
+//! A plan of `drain` or `balance`: the moves between brokers, and between the log directories of
+//! each broker.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Write};
@@ -12,7 +13,8 @@ use crate::commands::placement;
 use crate::failure::{Failure, Outcome};
 use crate::output::{Cell, Column, Listing, counted, size, table};
 
-/// The maximum number of moves between log directories in one request. Brokers reject requests that are too large.
+/// The maximum number of moves between log directories in one request. Brokers reject requests that
+/// are too large.
 const DISK_MOVES_MAX: usize = 1_000;
 
 const MOVE_COLUMNS: &[Column] = &[
@@ -54,7 +56,8 @@ impl<'a> Plan<'a> {
         Self { survey, before: planner.loads(), planner, disks: BTreeMap::new() }
     }
 
-    /// Balances the brokers, and then the replicas that stay on each broker over its log directories.
+    /// Balances the brokers, and then the replicas that stay on each broker over its log
+    /// directories.
     pub(super) fn balance(&mut self) {
         self.planner.balance();
         let moves = self.planner.moves();
@@ -68,7 +71,8 @@ impl<'a> Plan<'a> {
         self.disks.retain(|_, moves| !moves.is_empty());
     }
 
-    /// Empties the log directories of a broker that `leaves` accepts. Fails with a replica that fits into no other directory.
+    /// Empties the log directories of a broker that `leaves` accepts. Fails with a replica that
+    /// fits into no other directory.
     pub(super) fn drain_disks(
         &mut self,
         id: NodeId,
@@ -97,7 +101,8 @@ impl<'a> Plan<'a> {
         Some(format!("{action} and copy {}", size(bytes)))
     }
 
-    /// Describes the time that the busiest broker needs at this rate, in a phrase that follows [`Self::action`].
+    /// Describes the time that the busiest broker needs at this rate, in a phrase that follows
+    /// [`Self::action`].
     pub(super) fn duration(&self, rate: u64) -> String {
         let mut incoming = BTreeMap::<NodeId, u64>::new();
         for one in self.planner.moves() {

@@ -16,7 +16,8 @@ use crate::output::{counted, size};
 /// The period over which speeds are measured.
 const WINDOW: Duration = Duration::from_secs(30);
 
-/// The minimum period for measuring the speed of copying, which comes in bursts. Until then, the estimate uses the throttle.
+/// The minimum period for measuring the speed of copying, which comes in bursts. Until then, the
+/// estimate uses the throttle.
 const WINDOW_MIN: Duration = Duration::from_secs(5);
 
 /// The minimum period over which the bytes left must have grown before the moves count as outpaced.
@@ -102,7 +103,8 @@ impl Moving {
     }
 }
 
-/// The copies that share a throttle: those of one broker, from other brokers (`false`) or between its disks (`true`).
+/// The copies that share a throttle: those of one broker, from other brokers (`false`) or between
+/// its disks (`true`).
 type Lane = (NodeId, bool);
 
 /// The size of each partition in each lane, and the bytes that are left to copy.
@@ -121,7 +123,8 @@ pub(super) enum Outlook {
     Left(Duration),
     /// Their speed is not known.
     Unknown,
-    /// Producers write this many bytes per second to the partitions that a broker copies, which is more than it has copied.
+    /// Producers write this many bytes per second to the partitions that a broker copies, which is
+    /// more than it has copied.
     Outpaced { written: u64, broker: NodeId },
     /// They are paused.
     Paused,
@@ -167,7 +170,8 @@ fn outlook(lane: Lane, samples: [&Sample; 2], period: Duration, rate: Option<u64
     let written = per_second(grown.sum());
     let [before, left] = [first, last].map(|all| all.values().map(|(_, left)| left).sum::<u64>());
     let measured = per_second(before.saturating_sub(left));
-    // Moves that have begun since the first sample add to the bytes left, but say nothing about the speed.
+    // Moves that have begun since the first sample add to the bytes left, but say nothing about the
+    // speed.
     let has_fallen_behind = left > before && last.keys().all(|id| first.contains_key(id));
     let speed = match rate {
         _ if period >= WINDOW_MIN && measured > 0 => measured,
@@ -225,7 +229,8 @@ mod tests {
 
     use super::*;
 
-    /// Returns the outlook after samples of (second, size, copied bytes), with a throttle of 100 bytes per second.
+    /// Returns the outlook after samples of (second, size, copied bytes), with a throttle of 100
+    /// bytes per second.
     fn after(samples: &[(u64, u64, u64)]) -> Option<Outlook> {
         let mut estimator = Estimator::default();
         let start = Instant::now();

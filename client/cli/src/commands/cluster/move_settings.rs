@@ -1,4 +1,5 @@
-//! The cluster-wide settings that govern all moves of replicas: their throttle, their pause, and automatic balancing.
+//! The cluster-wide settings that govern all moves of replicas: their throttle, their pause, and
+//! automatic balancing.
 
 use std::fmt;
 use std::str::FromStr;

@@ -1,4 +1,5 @@
-//! `sapwood cluster drain`, `balance` and `forget`: moving partitions between brokers, and removing brokers.
+//! `sapwood cluster drain`, `balance` and `forget`: moving partitions between brokers, and removing
+//! brokers.
 
 use std::collections::BTreeMap;
 use std::io::Write;
@@ -57,7 +58,8 @@ struct MoveArgs {
     /// Wait until all new replicas are in sync and the old ones are removed, and show the progress
     #[arg(long)]
     wait: bool,
-    /// Bytes per second that each broker may copy, such as 50MB; or off; or default. Also applies to later moves
+    /// Bytes per second that each broker may copy, such as 50MB; or off; or default. Also applies
+    /// to later moves
     #[arg(long, value_name = "RATE")]
     throttle: Option<Throttle>,
     #[command(flatten)]
@@ -233,7 +235,8 @@ impl Balance {
 }
 
 impl MoveArgs {
-    /// Shows a plan, and asks for confirmation if it moves anything or cordons something. Returns false for a dry run.
+    /// Shows a plan, and asks for confirmation if it moves anything or cordons something. Returns
+    /// false for a dry run.
     async fn approve(
         &self,
         admin: &Admin,
@@ -277,8 +280,9 @@ impl MoveArgs {
         Ok(!self.confirm.dry_run)
     }
 
-    /// Starts the moves. With `--wait`, waits for them and for earlier ones, which the plan has assumed to be complete.
-    /// Returns false if they have ended without the result that `is_done` expects.
+    /// Starts the moves. With `--wait`, waits for them and for earlier ones, which the plan has
+    /// assumed to be complete. Returns false if they have ended without the result that `is_done`
+    /// expects.
     async fn carry_out(
         &self,
         admin: &Admin,
@@ -298,7 +302,8 @@ impl MoveArgs {
         if self.wait && !(wait_until(admin, is_done).await? && plan.are_disks_done(admin).await?) {
             return Ok(false);
         }
-        // Without `--wait`, the controller's periodic check elects the leaders of partitions that are still moving.
+        // Without `--wait`, the controller's periodic check elects the leaders of partitions that
+        // are still moving.
         let elections = admin.elect_leaders(Election::Preferred, None).await?;
         if elections.iter().any(|(_, elected)| elected.as_ref().is_err_and(Election::is_pending)) {
             terminal::note(
@@ -312,7 +317,8 @@ impl MoveArgs {
     }
 }
 
-/// Waits until no moves are in progress, and shows their progress. Moves can take hours, so it outlasts the restart of a broker.
+/// Waits until no moves are in progress, and shows their progress. Moves can take hours, so it
+/// outlasts the restart of a broker.
 async fn wait(admin: &Admin) -> Result<(), Failure> {
     let mut estimator = Estimator::default();
     let mut status = Status::default();
@@ -332,7 +338,8 @@ async fn wait(admin: &Admin) -> Result<(), Failure> {
     }
 }
 
-/// Waits for all moves, and returns whether the metadata then meets a condition. It tries again, since a broker's metadata may lag.
+/// Waits for all moves, and returns whether the metadata then meets a condition. It tries again,
+/// since a broker's metadata may lag.
 async fn wait_until(admin: &Admin, is_met: impl Fn(&ClusterView) -> bool) -> Result<bool, Failure> {
     for _ in 0..ATTEMPTS_MAX {
         wait(admin).await?;

@@ -1,4 +1,5 @@
-//! The checks of `sapwood server can-stop`, which a node's machine makes with the node's own credentials.
+//! The checks of `sapwood server can-stop`, which a node's machine makes with the node's own
+//! credentials.
 
 use client::admin::Admin;
 use client::cluster::{EndpointType, TopicSelection};
@@ -7,13 +8,15 @@ use protocol::ids::NodeId;
 use super::checks::{self, Check};
 use crate::failure::Failure;
 
-/// Checks that node `id` can stop without affecting clients, or that it is the only node of its cluster.
+/// Checks that node `id` can stop without affecting clients, or that it is the only node of its
+/// cluster.
 pub async fn node_can_stop(admin: &Admin, id: NodeId) -> Result<(), Failure> {
     let quorum = admin.quorum().await?;
     let checks = if admin.cluster().options().endpoint_type == EndpointType::Controllers {
         vec![checks::controllers_left(&quorum, id)]
     } else {
-        // The list includes brokers that are down, so the last survivor of a cluster does not count as its only node.
+        // The list includes brokers that are down, so the last survivor of a cluster does not count
+        // as its only node.
         let brokers = admin.describe_cluster().await?.brokers;
         let voters = quorum.voters.iter().map(|voter| voter.node);
         if brokers.iter().map(|broker| broker.id).chain(voters).all(|node| node == id) {
@@ -32,7 +35,8 @@ pub async fn node_can_stop(admin: &Admin, id: NodeId) -> Result<(), Failure> {
         .because(reasons.join("; ")))
 }
 
-/// Fails if broker `id` stores a topic that this client may not describe. The checks would overlook that topic.
+/// Fails if broker `id` stores a topic that this client may not describe. The checks would overlook
+/// that topic.
 async fn require_visible_topics(admin: &Admin, id: NodeId) -> Result<(), Failure> {
     let own = admin.log_dirs().await?.into_iter().find(|(broker, _)| *broker == id);
     let dirs = own.map(|(_, dirs)| dirs).transpose()?.unwrap_or_default();

@@ -1,4 +1,5 @@
-//! `sapwood cluster plan`: computes the resources that each broker needs for a workload. docs/operating/capacity.md explains the figures.
+//! `sapwood cluster plan`: computes the resources that each broker needs for a workload.
+//! docs/operating/capacity.md explains the figures.
 
 mod store;
 
@@ -19,7 +20,8 @@ const MIB: f64 = 1024.0 * 1024.0;
 const RECORD_OVERHEAD_BYTES: f64 = 10.0;
 /// The write rate of a partition that one consumer can usually keep up with.
 const PARTITION_BYTES_PER_SECOND: f64 = 10.0 * MIB;
-/// The defaults of `segment.bytes` and `segment.ms`. Retention deletes whole segments, so a replica may keep one segment too many.
+/// The defaults of `segment.bytes` and `segment.ms`. Retention deletes whole segments, so a replica
+/// may keep one segment too many.
 const SEGMENT_BYTES: f64 = 1024.0 * MIB;
 const SEGMENT_SECONDS: f64 = 7.0 * 86_400.0;
 /// Keeps a fifth of each disk free.
@@ -33,7 +35,8 @@ const REPLICA_BYTES: f64 = 8.0 * 1024.0;
 /// Consumers that lag by less than this time read from the page cache.
 const CACHED_SECONDS: f64 = 60.0;
 
-/// Small appends go to the journal and to their segment. With padding and the file system's own writes, that is below three times.
+/// Small appends go to the journal and to their segment. With padding and the file system's own
+/// writes, that is below three times.
 const WRITE_AMPLIFICATION: f64 = 3.0;
 /// The rate of the journal's syncs on a busy disk that takes a millisecond for each.
 const SYNCS_PER_SECOND: f64 = 1000.0;
@@ -50,7 +53,8 @@ pub struct Plan {
     /// Records that producers write per second, such as 5000 or 1.5M
     #[arg(long, value_name = "RATE", value_parser = positive)]
     records_per_second: f64,
-    /// Average size of a record's key, value and headers before compression, such as 200, 1KB or 1KiB
+    /// Average size of a record's key, value and headers before compression, such as 200, 1KB or
+    /// 1KiB
     #[arg(long, value_name = "BYTES", value_parser = bytes)]
     record_size: f64,
     /// Time for which records are kept, such as 12h or 7d
@@ -68,7 +72,8 @@ pub struct Plan {
     /// Size of the records before compression, divided by their size after it
     #[arg(long, value_name = "RATIO", default_value = "1", value_parser = ratio)]
     compression_ratio: f64,
-    /// Total number of partitions [default: one per 10 MiB/s, rounded up to a multiple of the brokers]
+    /// Total number of partitions [default: one per 10 MiB/s, rounded up to a multiple of the
+    /// brokers]
     #[arg(long, value_name = "N", value_parser = value_parser!(u32).range(1..))]
     partitions: Option<u32>,
     #[command(flatten)]

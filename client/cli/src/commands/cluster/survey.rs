@@ -1,7 +1,8 @@
 //! The survey of a cluster: its metadata, compared with the brokers that actually respond.
 //!
-//! Only the active controller changes the metadata. Without one, a broker keeps describing the cluster as it was before the failure,
-//! with dead brokers as leaders and in-sync replicas. The survey then counts the brokers that do not respond as down.
+//! Only the active controller changes the metadata. Without one, a broker keeps describing the
+//! cluster as it was before the failure, with dead brokers as leaders and in-sync replicas. The
+//! survey then counts the brokers that do not respond as down.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -20,7 +21,8 @@ use tokio::time::timeout;
 
 use crate::commands::topic::facts::Reassignments;
 
-/// The time after which a broker that does not respond counts as down. A health check must not hang on such a broker.
+/// The time after which a broker that does not respond counts as down. A health check must not hang
+/// on such a broker.
 pub(crate) const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
 /// The time after which a silent voter counts as down. Voters fetch several times per second.
 const VOTER_SILENT_MS: i64 = 3_000;
@@ -134,8 +136,9 @@ impl Survey {
         matches!(self.controller, Ok(None))
     }
 
-    /// Returns whether a broker is down although the metadata lists it as live. With an active controller the metadata is current, and
-    /// the broker may only be unreachable from this machine.
+    /// Returns whether a broker is down although the metadata lists it as live. With an active
+    /// controller the metadata is current, and the broker may only be unreachable from this
+    /// machine.
     pub(crate) fn is_stale(&self, broker: NodeId) -> bool {
         self.lacks_controller() && self.unreachable.contains_key(&broker)
     }
@@ -247,8 +250,9 @@ pub(crate) async fn responsive_admin(cluster: &Cluster) -> Admin {
     Admin::new(Cluster::lazily(options))
 }
 
-/// Returns a new client that begins with the first address to respond, among the bootstrap addresses and the brokers that `cluster`
-/// knows. A client tries its addresses in order, and would wait for each broker that hangs.
+/// Returns a new client that begins with the first address to respond, among the bootstrap
+/// addresses and the brokers that `cluster` knows. A client tries its addresses in order, and would
+/// wait for each broker that hangs.
 async fn first_responding(cluster: &Cluster) -> Admin {
     let given = cluster.options();
     let view = cluster.view();

@@ -65,8 +65,8 @@ fn shown(config: &ConfigEntry) -> Cell {
     }
 }
 
-/// Returns the settings with these keys in the given order, or all if there are no keys. An unknown key is an error
-/// with suggestions.
+/// Returns the settings with these keys in the given order, or all if there are no keys. An unknown
+/// key is an error with suggestions.
 pub(super) fn chosen<'a>(
     all: &'a [ConfigEntry],
     keys: &[String],

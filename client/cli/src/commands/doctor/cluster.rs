@@ -22,7 +22,8 @@ const NEEDED: &[ApiKey] = &[
     ApiKey::OffsetCommit,
 ];
 
-/// Checks each broker and the cluster's health. Returns the causes of an outage, and the other findings.
+/// Checks each broker and the cluster's health. Returns the causes of an outage, and the other
+/// findings.
 pub(super) async fn all(cluster: &Cluster) -> (Vec<Finding>, Vec<Finding>) {
     let admin = responsive_admin(cluster).await;
     let survey = match Survey::of(&admin).await {
@@ -73,7 +74,8 @@ pub(super) async fn all(cluster: &Cluster) -> (Vec<Finding>, Vec<Finding>) {
     (causes, findings)
 }
 
-/// Finds a broker whose own login the others refuse, which looks like a broken network to all other checks.
+/// Finds a broker whose own login the others refuse, which looks like a broken network to all other
+/// checks.
 fn refused_login(survey: &Survey) -> Option<Finding> {
     for (id, failures) in &survey.peer_failures {
         let refusal = failures.iter().find(|failure| failure.is_login_refused);
@@ -96,7 +98,8 @@ fn finding(Check { name, problems }: Check) -> Finding {
     }
 }
 
-/// Checks that a broker is reachable at its advertised address, and supports the APIs that are needed.
+/// Checks that a broker is reachable at its advertised address, and supports the APIs that are
+/// needed.
 async fn advertised(cluster: &Cluster, survey: &Survey, broker: &Broker) -> Finding {
     let check = format!("broker {} at {}", broker.id, broker.address);
     if let Some(Unreachable { detail, advice, .. }) = survey.unreachable.get(&broker.id) {

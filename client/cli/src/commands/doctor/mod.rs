@@ -1,8 +1,9 @@
 //! `sapwood doctor`: checks everything that a working cluster depends on, and reports problems.
 //!
-//! It checks this machine's limits and disk, the host names, ports and protocol of the given brokers, the advertised addresses, the
-//! health of the cluster and of its pipelines, the rules of [`client::warnings`], the object store, hanging transactions, and share
-//! groups. It prints the cause of an outage first, then the other problems, the warnings, and the checks that passed.
+//! It checks this machine's limits and disk, the host names, ports and protocol of the given
+//! brokers, the advertised addresses, the health of the cluster and of its pipelines, the rules of
+//! [`client::warnings`], the object store, hanging transactions, and share groups. It prints the
+//! cause of an outage first, then the other problems, the warnings, and the checks that passed.
 
 mod cluster;
 mod disks;
@@ -30,7 +31,8 @@ use finding::{CheckStatus, Finding, RIGHTS};
 /// The arguments of `sapwood doctor`.
 #[derive(Debug, Args)]
 pub struct Doctor {
-    /// Data directory of a broker on this machine; checks that it is writable and measures its sync time
+    /// Data directory of a broker on this machine; checks that it is writable and measures its sync
+    /// time
     #[arg(long, value_name = "DIR")]
     dir: Option<PathBuf>,
     #[command(flatten)]
@@ -60,7 +62,8 @@ impl Doctor {
             None => self.output.print(out, &listing(&findings))?,
         }
         match findings.iter().filter(|finding| finding.verdict == CheckStatus::Error).count() {
-            // The command fails, so that a script does not mistake an unchecked cluster for a healthy one.
+            // The command fails, so that a script does not mistake an unchecked cluster for a
+            // healthy one.
             0 if findings.iter().any(|finding| finding.check == RIGHTS) => {
                 Err(Failure::failed("some checks were left out")
                     .because("this user may not describe the cluster"))

@@ -1,4 +1,5 @@
-//! Checks share groups: their dead letters, the failures and limits that stop them, and the retention of delayed records.
+//! Checks share groups: their dead letters, the failures and limits that stop them, and the
+//! retention of delayed records.
 
 use std::collections::BTreeSet;
 

@@ -1,4 +1,5 @@
-//! The report for a terminal: the health report, a paragraph for each problem, and a few lines for the checks that have passed.
+//! The report for a terminal: the health report, a paragraph for each problem, and a few lines for
+//! the checks that have passed.
 
 use client::untrusted::printable;
 
@@ -10,7 +11,8 @@ use crate::output::{Tone, counted, paint, wrap};
 const INDENT: usize = 9;
 /// The widest text that is comfortable to read.
 const WIDTH_MAX: usize = 110;
-/// Stands for the spaces in a command while the text is wrapped, so that the command stays on one line.
+/// Stands for the spaces in a command while the text is wrapped, so that the command stays on one
+/// line.
 const UNBROKEN_SPACE: &str = "\u{a0}";
 
 /// Renders findings, which must be sorted with the worst first.

@@ -1,6 +1,8 @@
-//! Collects the facts for [`client::warnings`] from the brokers that respond. The disks have a check of their own.
+//! Collects the facts for [`client::warnings`] from the brokers that respond. The disks have a
+//! check of their own.
 //!
-//! Errors are ignored: other checks report brokers that fail, and the user may not be authorized to read settings.
+//! Errors are ignored: other checks report brokers that fail, and the user may not be authorized to
+//! read settings.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -102,7 +104,8 @@ fn loads(survey: &Survey) -> Vec<Load> {
     replicas.into_iter().map(load).collect()
 }
 
-/// Returns the PLAINTEXT listeners of a broker. DescribeConfigs does not show whether an SSL listener requires client certificates.
+/// Returns the PLAINTEXT listeners of a broker. DescribeConfigs does not show whether an SSL
+/// listener requires client certificates.
 async fn plaintext_listeners(admin: &Admin, broker: &Broker) -> Option<Vec<Listener>> {
     let mut described = admin.describe_configs(&[Resource::Broker(Some(broker.id))]).await.ok()?;
     let configs: Vec<ConfigEntry> = described.pop()?.1.ok()?;

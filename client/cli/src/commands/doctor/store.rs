@@ -15,7 +15,8 @@ use crate::commands::cluster::survey::Survey;
 /// The number of partitions whose lost records get a finding.
 const LOST_LISTED_MAX: usize = 10;
 
-/// Returns nothing for a cluster without a store. Other checks report the brokers that fail to respond.
+/// Returns nothing for a cluster without a store. Other checks report the brokers that fail to
+/// respond.
 pub(super) async fn all(admin: &Admin, survey: &Survey) -> Vec<Finding> {
     let stores = stores::describe(admin, survey).await;
     let probed = join_all(stores.iter().map(|store| probe(admin, store))).await;
@@ -26,7 +27,8 @@ pub(super) async fn all(admin: &Admin, survey: &Survey) -> Vec<Finding> {
     findings
 }
 
-/// A trim deletes all earlier records too, so the advice saves those first. It is about the first gap; the next one shows afterwards.
+/// A trim deletes all earlier records too, so the advice saves those first. It is about the first
+/// gap; the next one shows afterwards.
 fn of_lost_records(lost: &LostRecords) -> Finding {
     let LostRecords { topic, partition, log_start, offsets } = lost;
     let trim =

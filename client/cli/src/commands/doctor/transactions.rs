@@ -1,4 +1,5 @@
-//! Checks for hanging transactions: they block consumers that read committed records, and no client reports why.
+//! Checks for hanging transactions: they block consumers that read committed records, and no client
+//! reports why.
 
 use client::admin::{Admin, open_transactions};
 use client::error::Error;
@@ -10,7 +11,8 @@ use crate::commands::cluster::survey::Survey;
 
 const CHECK: &str = "hanging transactions";
 
-/// An open transaction counts as old after this much idle time, which exceeds the default `transaction.max.timeout.ms`.
+/// An open transaction counts as old after this much idle time, which exceeds the default
+/// `transaction.max.timeout.ms`.
 const IDLE_MS: i64 = 20 * 60 * 1000;
 
 /// Checks every partition. `is_served` is false if a leader or coordinator has failed its probe.

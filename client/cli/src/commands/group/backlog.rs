@@ -5,7 +5,8 @@ use protocol::extension::{Backlog, DescribeBacklogs};
 
 use crate::output::{Cell, Column};
 
-/// The time for which a broker reuses its last measurement, which lacks a group that has only just committed.
+/// The time for which a broker reuses its last measurement, which lacks a group that has only just
+/// committed.
 const REUSED_FOR: std::time::Duration = std::time::Duration::from_secs(1);
 
 /// The columns of [`backlog_cells`].

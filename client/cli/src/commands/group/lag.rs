@@ -33,7 +33,8 @@ pub struct Lag {
     /// Fail (exit code 10) if the lag of a group exceeds this number of records, or is unknown
     #[arg(long, value_name = "RECORDS", conflicts_with = "watch")]
     max: Option<i64>,
-    /// Fail (exit code 10) if the oldest unread record of a group is older than this, such as 5m, or if its age is unknown
+    /// Fail (exit code 10) if the oldest unread record of a group is older than this, such as 5m,
+    /// or if its age is unknown
     #[arg(long, value_name = "TIME", conflicts_with = "watch")]
     max_age: Option<DurationArg>,
     #[command(flatten)]
@@ -115,7 +116,8 @@ impl Sum {
         (self.unknown == 0).then_some(number)
     }
 
-    /// Returns the cells for the partitions, the lag and the worst lag. Only the coordinator knows the lag where offsets are missing.
+    /// Returns the cells for the partitions, the lag and the worst lag. Only the coordinator knows
+    /// the lag where offsets are missing.
     fn cells(&self, backlog: Option<&Backlog>) -> [Cell; 3] {
         let measured = backlog.filter(|it| it.uncommitted_lag > 0).map(|it| it.lag);
         let lag = self.of_all(self.lag).or(measured);
@@ -242,7 +244,8 @@ mod tests {
 
     #[test]
     fn an_unknown_lag_is_not_accepted() {
-        // Regression test: `--max 0` accepted groups without committed offsets, or with leaderless partitions.
+        // Regression test: `--max 0` accepted groups without committed offsets, or with leaderless
+        // partitions.
         let known = Sum { partitions: 2, lag: 5, worst: 3, ..Sum::default() };
         let unknown = Sum { unknown: 1, ..known };
         assert_eq!((known.excess("g", 5), known.of_all(known.lag)), (None, Some(5)));

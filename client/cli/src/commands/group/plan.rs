@@ -33,8 +33,8 @@ pub(super) struct Move {
     pub(super) note: Option<&'static str>,
 }
 
-/// Computes the new offset of each partition. An out-of-range offset is clamped to the partition's start or end, with a
-/// note that says so.
+/// Computes the new offset of each partition. An out-of-range offset is clamped to the partition's
+/// start or end, with a note that says so.
 pub(super) async fn plan(
     admin: &Admin,
     wanted: &[TopicPartition],

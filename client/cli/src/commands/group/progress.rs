@@ -44,7 +44,8 @@ impl<'a> Progress<'a> {
         let cluster = admin.cluster();
         let wanted = TopicSelection::Topics(Vec::from_iter(topics));
         let view = cluster.retrying(|| cluster.refresh(wanted.clone())).await?;
-        // Leave out offline partitions, because asking for their offsets would take until the timeout.
+        // Leave out offline partitions, because asking for their offsets would take until the
+        // timeout.
         let is_online =
             |of: &&TopicPartition| view.partition(of).is_none_or(|known| known.leader.is_some());
         let online: Vec<&TopicPartition> = partitions.iter().copied().filter(is_online).collect();

@@ -1,7 +1,8 @@
-//! `sapwood group seek`: changes the committed offsets of a group, or the start offsets of a share group.
+//! `sapwood group seek`: changes the committed offsets of a group, or the start offsets of a share
+//! group.
 //!
-//! Without `--execute`, it only shows the new offsets. The group must not have members, since they would continue at
-//! their own positions and overwrite the offsets.
+//! Without `--execute`, it only shows the new offsets. The group must not have members, since they
+//! would continue at their own positions and overwrite the offsets.
 
 use std::collections::BTreeMap;
 use std::io::Write;
@@ -29,7 +30,8 @@ pub struct Seek {
     /// Id of the group
     #[arg(add = complete::groups())]
     group: String,
-    /// New position: start, end, an offset, -10 for ten before the end, +10 for ten after the start, @2026-01-31T12:00, @-1h
+    /// New position: start, end, an offset, -10 for ten before the end, +10 for ten after the
+    /// start, @2026-01-31T12:00, @-1h
     #[arg(long, value_name = "WHERE", allow_hyphen_values = true)]
     to: Option<OffsetArg>,
     /// Number of records to move forward, or backward if negative
@@ -38,10 +40,12 @@ pub struct Seek {
     /// Use the offsets of this group
     #[arg(long, value_name = "GROUP", add = complete::groups())]
     to_group: Option<String>,
-    /// Use the offsets in this file, with lines of topic,partition,offset as written by kafka-consumer-groups.sh --export
+    /// Use the offsets in this file, with lines of topic,partition,offset as written by
+    /// kafka-consumer-groups.sh --export
     #[arg(long, value_name = "FILE")]
     to_file: Option<PathBuf>,
-    /// Only these topics, or single partitions as TOPIC:N [default: all that the group has offsets for]
+    /// Only these topics, or single partitions as TOPIC:N [default: all that the group has offsets
+    /// for]
     #[arg(short, long, value_name = "TOPIC[:N],…", value_delimiter = ',')]
     topics: Vec<PartitionsArg>,
     /// If the group does not exist, create a share group instead of a consumer group
@@ -89,8 +93,8 @@ impl Seek {
         Ok(())
     }
 
-    /// Checks that the group has no members, and returns whether it is a share group. An unknown group is accepted if topics are given,
-    /// since the change creates it.
+    /// Checks that the group has no members, and returns whether it is a share group. An unknown
+    /// group is accepted if topics are given, since the change creates it.
     async fn check_idle(&self, admin: &Admin) -> Result<bool, Failure> {
         let cannot = || Failure::failed(format!("cannot move group \"{}\"", self.group));
         match admin.describe_any_group(&self.group).await {
@@ -129,8 +133,9 @@ impl Seek {
         }
     }
 
-    /// Returns the partitions to change. These are the partitions selected by `--topics`, if it is given. Otherwise, they are the
-    /// partitions that `--to-group` or `--to-file` provides offsets for, or else those for which the group has offsets.
+    /// Returns the partitions to change. These are the partitions selected by `--topics`, if it is
+    /// given. Otherwise, they are the partitions that `--to-group` or `--to-file` provides offsets
+    /// for, or else those for which the group has offsets.
     async fn wanted(
         &self,
         admin: &Admin,

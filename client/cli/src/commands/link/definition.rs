@@ -20,7 +20,8 @@ pub(super) struct Definition {
     /// Bootstrap brokers of the source [default: bootstrap.servers in --source-config]
     #[arg(long, value_name = "HOST:PORT,…")]
     source: Option<String>,
-    /// File with client settings for the source; the link stores the certificates and keys that it names
+    /// File with client settings for the source; the link stores the certificates and keys that it
+    /// names
     #[arg(long, value_name = "FILE")]
     source_config: Option<PathBuf>,
     /// Client setting for the source; may be given more than once
@@ -80,7 +81,8 @@ impl Definition {
         Ok(spec)
     }
 
-    /// Sets the address and the client settings. A file replaces all settings, and `--source-setting` replaces one.
+    /// Sets the address and the client settings. A file replaces all settings, and
+    /// `--source-setting` replaces one.
     fn apply_connection(&self, spec: &mut LinkSpec) -> Result<(), Failure> {
         let mut given = Settings::default();
         if let Some(path) = &self.source_config {

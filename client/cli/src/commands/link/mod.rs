@@ -1,4 +1,5 @@
-//! `sapwood link …`, except for `link users`, which reads Kafka's files and is therefore part of the broker.
+//! `sapwood link …`, except for `link users`, which reads Kafka's files and is therefore part of
+//! the broker.
 
 mod create;
 mod definition;

@@ -94,7 +94,8 @@ pub(super) async fn submit(admin: &Admin, change: LinkChange) -> Result<Vec<Link
     })
 }
 
-/// Repeats the checks until they pass or the time is up. The change itself then runs them once more.
+/// Repeats the checks until they pass or the time is up. The change itself then runs them once
+/// more.
 async fn await_checks(admin: &Admin, change: &LinkChange, limit: Duration) -> Result<(), Failure> {
     let started = Instant::now();
     let mut reported = String::new();

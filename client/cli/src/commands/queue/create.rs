@@ -1,6 +1,8 @@
-//! `sapwood queue create`: creates a topic, a share group and a dead letter topic that fit together.
+//! `sapwood queue create`: creates a topic, a share group and a dead letter topic that fit
+//! together.
 //!
-//! It checks everything before it changes anything. Each step then adds only what is missing, so it can be repeated.
+//! It checks everything before it changes anything. Each step then adds only what is missing, so it
+//! can be repeated.
 
 use std::collections::BTreeMap;
 use std::io::Write;
@@ -50,10 +52,12 @@ pub struct Create {
     /// Setting of the topic, such as retention.ms=14d; may be given more than once
     #[arg(short, long = "config", value_name = "KEY=VALUE", value_parser = setting)]
     configs: Vec<(String, String)>,
-    /// Time that a worker has for a job [default: the cluster's group.share.record.lock.duration.ms]
+    /// Time that a worker has for a job [default: the cluster's
+    /// group.share.record.lock.duration.ms]
     #[arg(long, value_name = "DURATION")]
     lock_duration: Option<DurationArg>,
-    /// Number of deliveries after which a job becomes a dead letter [default: the cluster's group.share.delivery.count.limit]
+    /// Number of deliveries after which a job becomes a dead letter [default: the cluster's
+    /// group.share.delivery.count.limit]
     #[arg(long, value_name = "N")]
     delivery_limit: Option<u16>,
     /// Wait before the second delivery of a job; it doubles for each further one [default: 1s]
@@ -147,7 +151,8 @@ impl Create {
         }
     }
 
-    /// Returns the settings that the group lacks. An option must not contradict one that it has, and a default yields to it.
+    /// Returns the settings that the group lacks. An option must not contradict one that it has,
+    /// and a default yields to it.
     async fn missing_settings(&self, admin: &Admin, current: &Settings) -> Result<Values, Failure> {
         let mut values = self.given()?;
         for (key, value) in &values {
@@ -206,7 +211,8 @@ impl Create {
         admin.alter_configs(&self.resource(), &changes, is_check).await
     }
 
-    /// Puts the group at the first record of each partition in which it has no position. That creates the group.
+    /// Puts the group at the first record of each partition in which it has no position. That
+    /// creates the group.
     async fn start(&self, admin: &Admin, topic: &TopicName) -> Result<(), Error> {
         let view = admin.cluster().require(std::slice::from_ref(topic)).await?;
         let known = match admin.share_offsets(self.group()).await {
@@ -260,7 +266,8 @@ impl Create {
     }
 }
 
-/// Returns the safe settings of a group. Each end of the backoff adapts to the other one, if that is set.
+/// Returns the safe settings of a group. Each end of the backoff adapts to the other one, if that
+/// is set.
 fn defaults(
     backoff_ms: Option<u64>,
     backoff_max_ms: Option<u64>,
@@ -277,7 +284,8 @@ fn defaults(
     ]
 }
 
-/// Returns the prefix of dead letter topics. A user that may not see it gets the default, which the broker then checks.
+/// Returns the prefix of dead letter topics. A user that may not see it gets the default, which the
+/// broker then checks.
 async fn prefix(admin: &Admin) -> String {
     let read = async {
         let view = admin.cluster().refresh(TopicSelection::Brokers).await.ok()?;

@@ -11,13 +11,16 @@ pub(super) struct EntityArgs {
     /// User; * for users without their own limit
     #[arg(long, value_name = "USER")]
     user: Option<String>,
-    /// Client, by its client.id; * for clients without their own limit. With --user, only that user's client
+    /// Client, by its client.id; * for clients without their own limit. With --user, only that
+    /// user's client
     #[arg(long, value_name = "CLIENT-ID")]
     client: Option<String>,
-    /// Clients from this IP address; * for addresses without their own limit. Supports only the --connections limit
+    /// Clients from this IP address; * for addresses without their own limit. Supports only the
+    /// --connections limit
     #[arg(long, value_name = "IP", conflicts_with_all = ["user", "client", "topic"])]
     address: Option<String>,
-    /// Clients of this topic; * for topics without their own limit; a prefix such as 'team-a.*' for all its topics together
+    /// Clients of this topic; * for topics without their own limit; a prefix such as 'team-a.*' for
+    /// all its topics together
     #[arg(long, value_name = "TOPIC", conflicts_with_all = ["user", "client"])]
     topic: Option<String>,
 }

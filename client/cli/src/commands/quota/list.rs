@@ -13,7 +13,8 @@ use crate::output::{Cell, Column, Listing, OutputArgs, Tone};
 /// The arguments of `sapwood quota list`.
 #[derive(Debug, Args)]
 pub struct List {
-    /// Show how much of each quota is used on each broker, and for how long it has held clients back
+    /// Show how much of each quota is used on each broker, and for how long it has held clients
+    /// back
     #[arg(long)]
     usage: bool,
     #[command(flatten)]

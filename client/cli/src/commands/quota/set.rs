@@ -30,7 +30,8 @@ pub struct Set {
     /// Connections per second that may be opened from an --address
     #[arg(long, value_name = "RATE", value_parser = number)]
     connections: Option<f64>,
-    /// Bytes that a --topic may store on each broker, such as 200GiB; above it, writes are refused and retried
+    /// Bytes that a --topic may store on each broker, such as 200GiB; above it, writes are refused
+    /// and retried
     #[arg(long, value_name = "BYTES", value_parser = bytes, requires = "topic")]
     storage: Option<u64>,
     /// Number of partitions that a --topic may have

@@ -89,7 +89,8 @@ impl Endpoint {
         serde_json::from_value(self.call("GET", target, None).await?).map_err(unexpected)
     }
 
-    /// Returns the subjects that begin with `prefix`. Without one, a registry lists those of all contexts.
+    /// Returns the subjects that begin with `prefix`. Without one, a registry lists those of all
+    /// contexts.
     pub(super) async fn subjects(
         &self,
         prefix: Option<&str>,
@@ -97,7 +98,8 @@ impl Endpoint {
     ) -> Result<BTreeSet<String>, RegistryError> {
         let prefix = prefix.map(|it| format!("&subjectPrefix={}", escape(it))).unwrap_or_default();
         let mut subjects = BTreeSet::new();
-        // Some registries limit the length of a list. Others ignore the offset, and repeat the list.
+        // Some registries limit the length of a list. Others ignore the offset, and repeat the
+        // list.
         loop {
             let offset = subjects.len();
             let target = format!("/subjects?deleted={with_deleted}&offset={offset}{prefix}");
@@ -117,7 +119,8 @@ impl Endpoint {
         self.get(&format!("{}/versions?deleted={with_deleted}", subject_path(subject))).await
     }
 
-    /// Converts an error to a failure. If the subject does not exist, suggests the most similar names.
+    /// Converts an error to a failure. If the subject does not exist, suggests the most similar
+    /// names.
     pub(super) async fn explain(&self, subject: &str, error: RegistryError) -> Failure {
         explain(&self.registry, subject, error).await
     }

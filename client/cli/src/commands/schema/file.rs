@@ -24,7 +24,8 @@ pub(super) struct FileArgs {
     /// Format of the schema: avro, json or protobuf [default: guessed from the file]
     #[arg(long = "type", value_name = "TYPE", value_parser = format, requires = "file")]
     schema_type: Option<Format>,
-    /// A schema that this one refers to, by its type name, URL or file name; may be given more than once
+    /// A schema that this one refers to, by its type name, URL or file name; may be given more than
+    /// once
     #[arg(long = "reference", value_name = "NAME=SUBJECT[:VERSION]", value_parser = reference, requires = "file")]
     references: Vec<(String, SubjectArg)>,
     /// Normalize the schema, so that the order of its properties does not matter
@@ -77,7 +78,8 @@ fn read(path: &Path) -> io::Result<String> {
     Ok(text)
 }
 
-/// Guesses the format of a schema. Avro files are often named `.json`, so that name only settles a tie.
+/// Guesses the format of a schema. Avro files are often named `.json`, so that name only settles a
+/// tie.
 fn guess(path: &Path, text: &str) -> Format {
     let extension = path.extension().and_then(|extension| extension.to_str());
     match (extension, serde_json::from_str::<Value>(text)) {

@@ -62,13 +62,15 @@ impl fmt::Display for VersionArg {
     }
 }
 
-/// Returns the context with which a subject begins, such as `:.staging:`. It is empty if there is none.
+/// Returns the context with which a subject begins, such as `:.staging:`. It is empty if there is
+/// none.
 pub(super) fn context_of(subject: &str) -> &str {
     let length = subject.strip_prefix(":.").and_then(|rest| rest.find(':'));
     length.map_or("", |length| &subject[..length + ":.:".len()])
 }
 
-/// Returns the whole name of a subject that `referrer` refers to. A name without a context is in that of `referrer`.
+/// Returns the whole name of a subject that `referrer` refers to. A name without a context is in
+/// that of `referrer`.
 pub(super) fn referenced(referrer: &str, subject: &str) -> String {
     let context = if context_of(subject).is_empty() { context_of(referrer) } else { "" };
     let whole = format!("{context}{subject}");

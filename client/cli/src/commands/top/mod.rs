@@ -1,7 +1,9 @@
-//! `sapwood top`: a live view of the busiest topics and clients, and of the groups that are furthest behind.
+//! `sapwood top`: a live view of the busiest topics and clients, and of the groups that are
+//! furthest behind.
 //!
-//! On a terminal, a [`session`] joins four parts: [`poll`] asks the brokers, [`state`] applies their reports and the user's keys,
-//! [`draw`] renders that state, and [`screen`] owns the terminal. Pipes and `--once` get plain tables.
+//! On a terminal, a [`session`] joins four parts: [`poll`] asks the brokers, [`state`] applies
+//! their reports and the user's keys, [`draw`] renders that state, and [`screen`] owns the
+//! terminal. Pipes and `--once` get plain tables.
 
 mod draw;
 mod poll;

@@ -1,4 +1,5 @@
-//! The screen: the terminal in raw mode, with its keys and signals. It is restored however the command ends.
+//! The screen: the terminal in raw mode, with its keys and signals. It is restored however the
+//! command ends.
 
 use std::io::{self, IsTerminal, Stdout};
 use std::mem::ManuallyDrop;
@@ -53,7 +54,8 @@ pub(super) fn is_available() -> bool {
 }
 
 impl Screen {
-    /// Takes over the terminal. The signal handlers come first, so that no signal can leave it in raw mode.
+    /// Takes over the terminal. The signal handlers come first, so that no signal can leave it in
+    /// raw mode.
     pub(super) fn open() -> io::Result<Self> {
         let (sender, events) = mpsc::channel(64);
         let mut screen = Self {
@@ -100,7 +102,8 @@ impl Screen {
         }
     }
 
-    /// Returns the terminal to the shell, and stops the job until the shell continues it. Without job control, it does not stop.
+    /// Returns the terminal to the shell, and stops the job until the shell continues it. Without
+    /// job control, it does not stop.
     pub(super) fn suspend(&mut self) -> io::Result<()> {
         leave();
         kill_current_process_group(process::Signal::TSTP)?;
@@ -136,7 +139,8 @@ fn leave() {
     }
 }
 
-/// Lets a panic on any thread restore the terminal, print its message where it stays visible, and end the process.
+/// Lets a panic on any thread restore the terminal, print its message where it stays visible, and
+/// end the process.
 fn leave_on_panic() {
     let print = std::panic::take_hook();
     std::panic::set_hook(Box::new(move |panic| {

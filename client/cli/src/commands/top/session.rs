@@ -1,4 +1,5 @@
-//! A session: the loop that waits for keys, reports and the clock at once, so that none of them holds up another.
+//! A session: the loop that waits for keys, reports and the clock at once, so that none of them
+//! holds up another.
 
 use std::io;
 use std::time::Duration;
@@ -20,7 +21,8 @@ const INTERVAL_MAX: Duration = Duration::from_secs(3_600);
 /// The longest time between two frames, so that the age of old figures counts up.
 const TICK_MAX: Duration = Duration::from_secs(1);
 
-/// Shows the screen until the user quits. Fails if the first request does; later failures appear on the screen.
+/// Shows the screen until the user quits. Fails if the first request does; later failures appear on
+/// the screen.
 pub(super) async fn run(brokers: &BrokerArgs, interval: Duration) -> Result<(), Failure> {
     let interval = interval.clamp(INTERVAL_MIN, INTERVAL_MAX);
     let mut app = App::new(brokers.bootstrap()?, interval, Instant::now());

@@ -1,7 +1,8 @@
 //! `sapwood topic add-partitions`: adds partitions to topics.
 //!
-//! This cannot be undone. A partitioner that takes the key's hash modulo the number of partitions then maps most keys to
-//! a different partition, so the records of a key are no longer in order. The command warns about this.
+//! This cannot be undone. A partitioner that takes the key's hash modulo the number of partitions
+//! then maps most keys to a different partition, so the records of a key are no longer in order.
+//! The command warns about this.
 
 use std::io::Write;
 

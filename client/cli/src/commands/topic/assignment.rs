@@ -4,7 +4,8 @@ use std::str::FromStr;
 
 use protocol::ids::NodeId;
 
-/// An assignment such as `0:1,1:0`, which lists the brokers of each partition, the preferred leader first.
+/// An assignment such as `0:1,1:0`, which lists the brokers of each partition, the preferred leader
+/// first.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Assignment(pub(super) Vec<Vec<NodeId>>);
 

@@ -1,4 +1,5 @@
-//! The candidates for an unclean election: the records that each replica has, and those that would be lost.
+//! The candidates for an unclean election: the records that each replica has, and those that would
+//! be lost.
 
 use std::collections::BTreeMap;
 

@@ -39,9 +39,9 @@ pub struct Consume {
     /// Names of the topics
     #[arg(required = true, value_name = "TOPIC", add = complete::topics())]
     topics: Vec<String>,
-    /// Where to start reading: start, end, an offset, -10 for the last ten, +10 to skip ten, @2026-01-31T12:00, @-1h,
-    /// or a range such as 5:20 or @-1h:end
-    /// [default: start; in a group, its committed offset]
+    /// Where to start reading: start, end, an offset, -10 for the last ten, +10 to skip ten,
+    /// @2026-01-31T12:00, @-1h, or a range such as 5:20 or @-1h:end [default: start; in a group,
+    /// its committed offset]
     #[arg(short, long, value_name = "WHERE", allow_hyphen_values = true)]
     offset: Option<OffsetRange>,
     /// Stop after this many records
@@ -223,7 +223,8 @@ impl Consume {
         let mut options =
             ConsumerOptions { reset: Some(OffsetAt::Start), ..ConsumerOptions::default() };
         self.brokers.settings()?.apply_to_consumer(&mut options);
-        // Command-line arguments override settings. The consumer only joins a group that is given as an argument.
+        // Command-line arguments override settings. The consumer only joins a group that is given
+        // as an argument.
         options.group.clone_from(&self.group);
         if let Some(begin) = self.begin() {
             options.reset = Some(match begin {
@@ -239,9 +240,10 @@ impl Consume {
         Ok(options)
     }
 
-    /// Rejects start positions that a group cannot use. A group resumes from its committed offsets, and `start` or
-    /// `end` only apply to partitions without one. Reading the wrong records would be worse than reading none.
-    /// Also rejects `--to`, which reads on past the records that are too new.
+    /// Rejects start positions that a group cannot use. A group resumes from its committed offsets,
+    /// and `start` or `end` only apply to partitions without one. Reading the wrong records would
+    /// be worse than reading none. Also rejects `--to`, which reads on past the records that are
+    /// too new.
     fn check_group(&self) -> Result<(), Failure> {
         match (&self.group, self.begin()) {
             (Some(_), _) if self.filter.to.is_some() => {
@@ -309,7 +311,8 @@ impl Consume {
                     }
                 }
                 (OffsetArg::End, ..) => consumer.seek_to(of, OffsetAt::End),
-                // The start and end offsets were not fetched because they are not needed, or the partition has no leader yet.
+                // The start and end offsets were not fetched because they are not needed, or the
+                // partition has no leader yet.
                 _ => consumer.seek_to(of, OffsetAt::Start),
             }
         }

@@ -29,7 +29,8 @@ pub struct Create {
     /// Number of replicas of each partition [default: the cluster's default.replication.factor]
     #[arg(short, long, visible_alias = "replication-factor", value_name = "N", value_parser = clap::value_parser!(i16).range(1..))]
     replicas: Option<i16>,
-    /// Brokers of each partition, the preferred leader first: 1:2,2:1 creates two partitions with two replicas
+    /// Brokers of each partition, the preferred leader first: 1:2,2:1 creates two partitions with
+    /// two replicas
     #[arg(long, value_name = "ID:ID,…", conflicts_with_all = ["partitions", "replicas"])]
     replica_assignment: Option<Assignment>,
     /// Setting, such as retention.ms=86400000; may be given more than once

@@ -9,7 +9,8 @@ use crate::filter::FilterArgs;
 use crate::output::counted;
 use crate::terminal::note;
 
-/// Turns keys and values with a known schema into JSON. It sends no request until a record names a schema.
+/// Turns keys and values with a known schema into JSON. It sends no request until a record names a
+/// schema.
 #[derive(Debug, Default)]
 pub(super) struct Decoding {
     /// `None` if nothing is decoded.
@@ -35,7 +36,8 @@ impl Decoding {
         }
     }
 
-    /// Records that the filters have left out a record. `decoded` is the result of [`Self::decode`].
+    /// Records that the filters have left out a record. `decoded` is the result of
+    /// [`Self::decode`].
     pub(super) fn record_mismatch(&mut self, record: &Record, decoded: Option<&Record>) {
         let Some(decoder) = &self.decoder else { return };
         if let Some(why) = why_undecoded(decoder, &self.inspected_parts, record, decoded) {
@@ -73,7 +75,8 @@ impl Decoding {
         }
     }
 
-    /// Returns the record with JSON, if its key or value decodes. Warns of the first one that does not fit its schema.
+    /// Returns the record with JSON, if its key or value decodes. Warns of the first one that does
+    /// not fit its schema.
     pub(super) fn decode(&mut self, record: &Record) -> Option<Record> {
         let decoder = self.decoder.as_ref()?;
         let decoded = decoder.as_json(record);

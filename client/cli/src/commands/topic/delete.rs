@@ -103,7 +103,8 @@ async fn explain_trash(
     )?)
 }
 
-/// Fails if a topic has `deletion.protection`. The controller enforces it, but DeleteTopics has no dry run.
+/// Fails if a topic has `deletion.protection`. The controller enforces it, but DeleteTopics has no
+/// dry run.
 pub(crate) async fn check_unprotected(admin: &Admin, topics: &[TopicName]) -> Result<(), Failure> {
     let settings = facts::TopicConfigs::of(admin, topics.iter()).await.unwrap_or_default();
     let is_set =
@@ -116,7 +117,8 @@ pub(crate) async fn check_unprotected(admin: &Admin, topics: &[TopicName]) -> Re
     }
 }
 
-/// Describes each topic, with what its deletion destroys. The number of requests does not depend on the number of topics.
+/// Describes each topic, with what its deletion destroys. The number of requests does not depend on
+/// the number of topics.
 pub(crate) async fn losses(admin: &Admin, topics: &[TopicName]) -> Result<Vec<String>, Failure> {
     let view = require(admin.cluster(), topics).await?;
     let topics =

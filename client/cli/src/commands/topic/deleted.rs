@@ -1,4 +1,5 @@
-//! `sapwood topic undelete`, `topic purge` and `topic list --deleted`: the topics that were deleted, but are still on disk.
+//! `sapwood topic undelete`, `topic purge` and `topic list --deleted`: the topics that were
+//! deleted, but are still on disk.
 
 use std::io::Write;
 
@@ -190,7 +191,8 @@ impl Purge {
     }
 }
 
-/// Waits until each partition of a topic has a leader that responds. Another broker may not know the topic yet.
+/// Waits until each partition of a topic has a leader that responds. Another broker may not know
+/// the topic yet.
 async fn await_leaders(admin: &Admin, name: &TopicName) -> Result<(), client::Error> {
     let cluster = admin.cluster();
     let view = cluster.retrying(|| cluster.require(std::slice::from_ref(name))).await?;

@@ -37,7 +37,8 @@ pub struct Describe {
     brokers: BrokerArgs,
 }
 
-/// The columns without the size and the rates, for which a broker has to check each segment of a partition.
+/// The columns without the size and the rates, for which a broker has to check each segment of a
+/// partition.
 const PARTITIONS: &[Column] = WITH_RATES.split_at(WITH_RATES.len() - 3).0;
 const WITH_SIZES: &[Column] = WITH_RATES.split_at(WITH_RATES.len() - 2).0;
 const WITH_RATES: &[Column] = &[
@@ -57,7 +58,8 @@ const WITH_RATES: &[Column] = &[
 
 /// The write rate below which no partition counts as hot, in bytes per second.
 const HOT_RATE_MIN: u64 = 16 << 10;
-/// The number of topics beyond which the brokers are asked for the writes to all topics, so that the request stays small.
+/// The number of topics beyond which the brokers are asked for the writes to all topics, so that
+/// the request stays small.
 const NAMED_TOPICS_MAX: usize = 10_000;
 
 impl Describe {
@@ -130,7 +132,8 @@ impl Describe {
         Ok(page)
     }
 
-    /// Returns the settings to print. Tables omit defaults unless the user asks for them; other formats include all settings.
+    /// Returns the settings to print. Tables omit defaults unless the user asks for them; other
+    /// formats include all settings.
     fn shown<'a>(&self, all: &'a [ConfigEntry]) -> impl Iterator<Item = &'a ConfigEntry> {
         let is_table = [OutputFormat::Table, OutputFormat::Wide].contains(&self.output.format);
         let everything = self.configs || !is_table;
@@ -203,7 +206,8 @@ impl Describe {
     }
 }
 
-/// Returns whether a partition is written more than twice as fast as the others of its topic, on average.
+/// Returns whether a partition is written more than twice as fast as the others of its topic, on
+/// average.
 fn is_hot(rate: u64, of_topic: u64, partitions: usize) -> bool {
     let of_others = (of_topic - rate).checked_div(partitions as u64 - 1);
     rate >= HOT_RATE_MIN && of_others.is_some_and(|mean| rate > 2 * mean)
@@ -219,7 +223,8 @@ async fn last_stable(
     Ok(listed.into_iter().filter_map(|(of, at)| Some((of, at.ok()?.offset?))).collect())
 }
 
-/// Adds the time since the last write, if the brokers know it. The plain table in a pipe keeps its lines.
+/// Adds the time since the last write, if the brokers know it. The plain table in a pipe keeps its
+/// lines.
 fn with_last_write(page: Page, ms: Option<i64>) -> Page {
     let Some(ms) = ms else { return page };
     let cell = Cell::shown(ms, format!("{:#} ago", jiff::SignedDuration::from_secs(ms / 1000)));

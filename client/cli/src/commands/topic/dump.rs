@@ -51,7 +51,8 @@ pub struct Dump {
     /// Only these partitions
     #[arg(short, long, value_name = "N,…", value_delimiter = ',')]
     partitions: Vec<i32>,
-    /// Range of each partition to dump, as in `topic consume`: 5:20, -10 for the last ten, @-1h:end [default: start:end]
+    /// Range of each partition to dump, as in `topic consume`: 5:20, -10 for the last ten, @-1h:end
+    /// [default: start:end]
     #[arg(short, long, value_name = "WHERE", allow_hyphen_values = true)]
     offset: Option<OffsetRange>,
     #[command(flatten)]
@@ -164,7 +165,8 @@ impl Dump {
         Ok(usize::try_from(count).unwrap_or(usize::MAX))
     }
 
-    /// Returns the offsets at which the dump begins and ends. Warns if an open transaction makes it end early.
+    /// Returns the offsets at which the dump begins and ends. Warns if an open transaction makes it
+    /// end early.
     async fn range(
         &self,
         admin: &Admin,
@@ -240,7 +242,8 @@ impl Dump {
     }
 }
 
-/// Returns an offset of every partition. Fails if one is unknown, because a dump must not lack a partition.
+/// Returns an offset of every partition. Fails if one is unknown, because a dump must not lack a
+/// partition.
 async fn offsets(
     admin: &Admin,
     partitions: &[TopicPartition],
@@ -256,7 +259,8 @@ async fn offsets(
     known.collect()
 }
 
-/// Returns the offset of the first record from this time on in every partition, or its end if there is none before that.
+/// Returns the offset of the first record from this time on in every partition, or its end if there
+/// is none before that.
 async fn first_from(admin: &Admin, time: TimestampMs, ends: &Ends) -> Result<Ends, Failure> {
     let wanted = ends.keys().map(|of| (of.clone(), OffsetAt::Timestamp(time))).collect();
     let mut listed = admin.list_offsets(&wanted, Isolation::ReadCommitted).await?;

@@ -1,4 +1,5 @@
-//! `sapwood topic elect`: elects the preferred leaders, or runs an unclean election for partitions without a live in-sync replica.
+//! `sapwood topic elect`: elects the preferred leaders, or runs an unclean election for partitions
+//! without a live in-sync replica.
 
 use std::io::Write;
 
@@ -23,7 +24,8 @@ pub struct Elect {
     /// Only these partitions
     #[arg(short, long, value_name = "N,…", value_delimiter = ',')]
     partitions: Vec<i32>,
-    /// For partitions without a leader, elect one even if it lacks records, which are then permanently lost
+    /// For partitions without a leader, elect one even if it lacks records, which are then
+    /// permanently lost
     #[arg(long)]
     unclean: bool,
     #[command(flatten)]

@@ -80,8 +80,8 @@ fn by_leader(topics: &[&Topic]) -> BTreeMap<NodeId, Vec<TopicPartition>> {
     led
 }
 
-/// Returns the replica of each partition on its leader. Replicas that a broker does not report are left out, since the
-/// rest is still worth printing.
+/// Returns the replica of each partition on its leader. Replicas that a broker does not report are
+/// left out, since the rest is still worth printing.
 pub(crate) async fn on_leaders(
     admin: &Admin,
     topics: &[&Topic],
@@ -118,7 +118,8 @@ pub(super) async fn sizes_with_history(
     sizes
 }
 
-/// Returns the committed offsets or start offsets of all groups that the user may describe. Groups that cannot be read are left out.
+/// Returns the committed offsets or start offsets of all groups that the user may describe. Groups
+/// that cannot be read are left out.
 pub(super) async fn committed(admin: &Admin) -> Vec<(String, TopicPartition, Offset)> {
     let groups = admin.list_groups().await.unwrap_or_default();
     let mut all = Vec::new();
@@ -134,7 +135,8 @@ pub(super) async fn committed(admin: &Admin) -> Vec<(String, TopicPartition, Off
     all
 }
 
-/// Returns a clause such as `; 2 groups would lose offsets (a, b)`, or nothing if there are no groups.
+/// Returns a clause such as `; 2 groups would lose offsets (a, b)`, or nothing if there are no
+/// groups.
 pub(super) fn affected<'a>(groups: impl Iterator<Item = &'a String>, effect: &str) -> String {
     let names = Vec::from_iter(BTreeSet::from_iter(groups).into_iter().cloned());
     match names.len() {
@@ -145,7 +147,8 @@ pub(super) fn affected<'a>(groups: impl Iterator<Item = &'a String>, effect: &st
     }
 }
 
-/// Returns the size of each topic on disk. Records errors from individual brokers and directories in `outcome`.
+/// Returns the size of each topic on disk. Records errors from individual brokers and directories
+/// in `outcome`.
 pub(crate) async fn sizes(
     admin: &Admin,
     outcome: &mut Outcome,
@@ -165,7 +168,8 @@ pub(crate) struct Replica {
     pub(crate) on_disk: LogDirPartition,
 }
 
-/// Returns every replica on disk. Records errors from individual brokers and directories in `outcome`.
+/// Returns every replica on disk. Records errors from individual brokers and directories in
+/// `outcome`.
 pub(crate) async fn replicas(admin: &Admin, outcome: &mut Outcome) -> Result<Vec<Replica>, Error> {
     let mut all = Vec::new();
     for (broker, dirs) in admin.log_dirs().await? {
@@ -187,8 +191,9 @@ impl Reassignments {
     /// Kafka forwards the request to the controller, and does not respond while there is none.
     const TIMEOUT: Duration = Duration::from_secs(5);
 
-    /// Fetches the reassignments, unless every replica of interest is in sync. If the request fails, for example because the user is
-    /// not authorized, a replica that is being added counts as out of sync.
+    /// Fetches the reassignments, unless every replica of interest is in sync. If the request
+    /// fails, for example because the user is not authorized, a replica that is being added counts
+    /// as out of sync.
     pub(crate) async fn unless(all_in_sync: bool, admin: &Admin) -> Self {
         if all_in_sync {
             return Self::default();

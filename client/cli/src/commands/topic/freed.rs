@@ -1,4 +1,5 @@
-//! The disk space that a trim frees. Brokers remove whole segments, so it can be much less than the size of the deleted records.
+//! The disk space that a trim frees. Brokers remove whole segments, so it can be much less than the
+//! size of the deleted records.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -28,7 +29,8 @@ pub(super) struct Forecast {
 }
 
 impl Forecast {
-    /// Asks the brokers what these start offsets would free. Returns `None` if none of them tells, as with Kafka.
+    /// Asks the brokers what these start offsets would free. Returns `None` if none of them tells,
+    /// as with Kafka.
     pub(super) async fn of(
         admin: &Admin,
         view: &ClusterView,
@@ -63,7 +65,8 @@ impl Forecast {
         format!("would free {}{}", amount(freed, &self.effects), remainder(freed, &self.effects))
     }
 
-    /// Waits until the brokers have freed what they can in the `trimmed` partitions, and says what that was.
+    /// Waits until the brokers have freed what they can in the `trimmed` partitions, and says what
+    /// that was.
     pub(super) async fn outcome(
         mut self,
         admin: &Admin,

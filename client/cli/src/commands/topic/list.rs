@@ -39,7 +39,8 @@ pub struct List {
     /// Only topics with leaderless partitions
     #[arg(long)]
     unavailable: bool,
-    /// Only topics with fewer in-sync replicas than min.insync.replicas, which reject writes with acks=all
+    /// Only topics with fewer in-sync replicas than min.insync.replicas, which reject writes with
+    /// acks=all
     #[arg(long)]
     under_min_isr: bool,
     /// Only topics with exactly min.insync.replicas in-sync replicas

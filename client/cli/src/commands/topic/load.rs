@@ -97,7 +97,8 @@ impl Load {
         ))
     }
 
-    /// Makes sure that the topic can take the records unchanged, and returns the options for writing to it.
+    /// Makes sure that the topic can take the records unchanged, and returns the options for
+    /// writing to it.
     async fn prepare(
         &self,
         admin: &Admin,

@@ -21,10 +21,12 @@ use crate::output::{Column, Listing, OutputArgs};
 pub struct Offsets {
     #[command(flatten)]
     topics: Selection,
-    /// Offset to show: earliest, latest, max-timestamp, or a time such as @2026-01-31T12:00 or @-1h [default: earliest and latest]
+    /// Offset to show: earliest, latest, max-timestamp, or a time such as @2026-01-31T12:00 or @-1h
+    /// [default: earliest and latest]
     #[arg(long, value_name = "WHEN", allow_hyphen_values = true)]
     time: Option<When>,
-    /// Show the last stable offset, where read_committed consumers stop, instead of the latest offset
+    /// Show the last stable offset, where read_committed consumers stop, instead of the latest
+    /// offset
     #[arg(long)]
     read_committed: bool,
     #[command(flatten)]
@@ -139,7 +141,8 @@ impl Offsets {
         let mut listing = Listing::new(EXTENTS);
         for (of, start) in starts {
             let end = ends.remove(&of);
-            // If one offset is missing because of an error, the other is probably missing for the same reason.
+            // If one offset is missing because of an error, the other is probably missing for the
+            // same reason.
             let Some(start) = outcome.note(start) else { continue };
             let end: Option<Offset> = end.and_then(|end| end.ok()?.offset);
             listing.row([(&of.topic).into(), of.partition.into(), start.offset.into(), end.into()]);

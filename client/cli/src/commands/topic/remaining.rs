@@ -27,7 +27,8 @@ pub(super) struct Remaining {
 }
 
 impl Remaining {
-    /// Returns whether every partition has been read to its end. In a group, only this member's partitions count.
+    /// Returns whether every partition has been read to its end. In a group, only this member's
+    /// partitions count.
     pub(super) async fn is_at_end(&self, consumer: &Consumer) -> Result<bool, Failure> {
         let Some(ends) = &self.ends else { return Ok(false) };
         let assigned = consumer.assignment();
@@ -64,7 +65,8 @@ impl Remaining {
 pub(super) struct Group {
     admin: Admin,
     name: String,
-    /// True if this member has received an assignment, even an empty one, since the last revocation.
+    /// True if this member has received an assignment, even an empty one, since the last
+    /// revocation.
     has_assigned: Arc<AtomicBool>,
 }
 
@@ -73,8 +75,9 @@ impl Group {
         Self { admin, name, has_assigned: Arc::default() }
     }
 
-    /// Returns whether all partitions are assigned to other members. In a cooperative rebalance, a new member gets its partitions only
-    /// after their previous owners have revoked them (KIP-429). Until then, some partitions are unassigned, and this member waits.
+    /// Returns whether all partitions are assigned to other members. In a cooperative rebalance, a
+    /// new member gets its partitions only after their previous owners have revoked them (KIP-429).
+    /// Until then, some partitions are unassigned, and this member waits.
     async fn assigned_all_to_others(&self, all: &Ends) -> Result<bool, Failure> {
         if !self.has_assigned.load(Ordering::Relaxed) {
             return Ok(false);
@@ -97,8 +100,9 @@ impl RebalanceListener for Group {
     }
 }
 
-/// Returns the offset in each partition at which reading stops. This is at most the current end offset, since the command
-/// never waits for new records when it reads a range. It does not wait for leaderless partitions either, which are left out.
+/// Returns the offset in each partition at which reading stops. This is at most the current end
+/// offset, since the command never waits for new records when it reads a range. It does not wait
+/// for leaderless partitions either, which are left out.
 ///
 /// `list` fetches offsets with this `isolation`.
 pub(super) async fn ends(
@@ -111,7 +115,8 @@ pub(super) async fn ends(
         Isolation::ReadUncommitted => {
             extents.iter().filter_map(|(of, extent)| Some((of.clone(), extent.end?))).collect()
         }
-        // A read_committed consumer stops at the first open transaction, so use the last stable offset as the end.
+        // A read_committed consumer stops at the first open transaction, so use the last stable
+        // offset as the end.
         Isolation::ReadCommitted => list(OffsetAt::End).await?,
     };
     match stop {
@@ -135,7 +140,8 @@ mod tests {
 
     #[tokio::test]
     async fn read_committed_stops_at_the_last_stable_offset() {
-        // Regression test: read_committed waited at the first open transaction, because the end included its records.
+        // Regression test: read_committed waited at the first open transaction, because the end
+        // included its records.
         let topic = TopicName::new("t").expect("a valid name");
         let of = TopicPartition { topic, partition: PartitionIndex(0) };
         let extent = Extent { start: Some(Offset(0)), end: Some(Offset(10)) };

@@ -13,7 +13,8 @@ use crate::failure::Failure;
 /// The maximum number of partitions in one request.
 const MOVES_PER_REQUEST: usize = 1_000;
 
-/// Changes the number of replicas of each partition of these topics, with one survey of the cluster for all of them.
+/// Changes the number of replicas of each partition of these topics, with one survey of the cluster
+/// for all of them.
 pub(crate) async fn replicate(
     admin: &Admin,
     names: &[TopicName],

@@ -1,4 +1,5 @@
-//! The records that a change of settings would delete, so that each command that changes them can ask first.
+//! The records that a change of settings would delete, so that each command that changes them can
+//! ask first.
 
 use std::collections::BTreeMap;
 use std::io::Write;
@@ -29,7 +30,8 @@ const KEYS: [(&str, Option<&str>); 5] = [
 /// The values of those settings, by the keys of a topic.
 type Values = BTreeMap<&'static str, String>;
 
-/// Asks before these changes of the resources delete records, and names their amount. A dry run only prints it.
+/// Asks before these changes of the resources delete records, and names their amount. A dry run
+/// only prints it.
 ///
 /// The resources are topics, or else one of another kind. Partitions without a leader are left out.
 pub(in crate::commands) async fn confirm_loss(
@@ -125,7 +127,8 @@ async fn loss(
     Ok(Some(trim::loss(admin, &view, &cuts).await))
 }
 
-/// Returns the records that a topic loses when its settings change. A partition may be listed twice.
+/// Returns the records that a topic loses when its settings change. A partition may be listed
+/// twice.
 async fn cuts_of(
     admin: &Admin,
     topic: &Topic,
@@ -170,7 +173,8 @@ fn parse_limit(value: impl AsRef<str>) -> Option<i64> {
     value.as_ref().parse().ok().filter(|limit| *limit >= 0)
 }
 
-/// Returns the value that applies to a topic once the setting in effect is removed, in the unit of the topic's key.
+/// Returns the value that applies to a topic once the setting in effect is removed, in the unit of
+/// the topic's key.
 fn default_of(entry: &ConfigEntry) -> Option<String> {
     let mut defaults = entry.synonyms.iter().filter(|synonym| synonym.source != entry.source);
     let (name, value) =

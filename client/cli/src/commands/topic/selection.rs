@@ -21,8 +21,8 @@ pub(super) struct Selection {
 }
 
 impl Selection {
-    /// Returns the names of the selected topics. Without `--regex`, does not check that the topics exist. With `--regex`,
-    /// skips internal topics, and fails if no topic matches.
+    /// Returns the names of the selected topics. Without `--regex`, does not check that the topics
+    /// exist. With `--regex`, skips internal topics, and fails if no topic matches.
     pub(super) async fn names(&self, cluster: &Cluster) -> Result<Vec<TopicName>, Failure> {
         if !self.regex {
             return names(&self.topics);
@@ -49,14 +49,16 @@ fn whole(text: &str) -> Result<Regex, Failure> {
     })
 }
 
-/// Returns the last line of a parser error, which gives the reason. The preceding lines only point at the position.
+/// Returns the last line of a parser error, which gives the reason. The preceding lines only point
+/// at the position.
 fn last_line(error: &regex::Error) -> String {
     let text = error.to_string();
     let line = text.lines().last().unwrap_or_default();
     line.trim_start_matches("error: ").to_owned()
 }
 
-/// Returns the partitions with these numbers in each topic, or all partitions if `numbers` is empty. Fails if a partition does not exist.
+/// Returns the partitions with these numbers in each topic, or all partitions if `numbers` is
+/// empty. Fails if a partition does not exist.
 pub(super) fn chosen(
     view: &ClusterView,
     topics: &[TopicName],

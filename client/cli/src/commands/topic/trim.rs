@@ -26,7 +26,8 @@ const WHOLE_SEGMENTS: &str = "would free only the segments that hold no later re
 pub struct Trim {
     #[command(flatten)]
     topics: Selection,
-    /// First record to keep: an offset, end to keep none, -10 for the last ten, @2026-01-31T12:00, @-1h
+    /// First record to keep: an offset, end to keep none, -10 for the last ten, @2026-01-31T12:00,
+    /// @-1h
     #[arg(short, long, value_name = "WHERE", allow_hyphen_values = true)]
     offset: OffsetArg,
     /// Only these partitions
@@ -90,7 +91,8 @@ impl Trim {
         outcome.done()
     }
 
-    /// Returns the records to delete, by partition. Leaves out partitions that already start at or after the requested offset.
+    /// Returns the records to delete, by partition. Leaves out partitions that already start at or
+    /// after the requested offset.
     async fn plan(
         &self,
         admin: &Admin,
@@ -130,7 +132,8 @@ impl Trim {
     }
 }
 
-/// Describes what the cuts destroy. The size assumes that the records of a partition are equally large.
+/// Describes what the cuts destroy. The size assumes that the records of a partition are equally
+/// large.
 pub(super) async fn loss(
     admin: &Admin,
     view: &ClusterView,

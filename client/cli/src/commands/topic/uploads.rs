@@ -1,4 +1,5 @@
-//! The parts of topics that are in the object store. Other clusters, and those without a store, report none.
+//! The parts of topics that are in the object store. Other clusters, and those without a store,
+//! report none.
 
 use std::collections::BTreeSet;
 
@@ -22,7 +23,8 @@ const PARTITIONS: &[Column] = &[
     Column::number("upload_lag_bytes").essential(),
 ];
 
-/// Returns all partitions, each with its leader. Records in `outcome` if only some brokers report theirs.
+/// Returns all partitions, each with its leader. Records in `outcome` if only some brokers report
+/// theirs.
 pub(super) async fn of_all(
     admin: &Admin,
     outcome: &mut Outcome,
@@ -51,7 +53,8 @@ pub(super) async fn of_topic(admin: &Admin, topic: &Topic) -> Vec<PartitionUploa
     all
 }
 
-/// Returns the cells `backed_up`, `remote_bytes` and `upload_lag_bytes` for some partitions of one topic. Without any, they are unknown.
+/// Returns the cells `backed_up`, `remote_bytes` and `upload_lag_bytes` for some partitions of one
+/// topic. Without any, they are unknown.
 pub(super) fn totals(partitions: &[PartitionUploads]) -> [Cell; 3] {
     let known = Some(partitions).filter(|all| !all.is_empty());
     [

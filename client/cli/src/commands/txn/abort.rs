@@ -1,7 +1,8 @@
 //! `sapwood txn abort`: aborts a transaction in one partition.
 //!
-//! The command bypasses the coordinator. A coordinator that still tracks the transaction may commit it in other
-//! partitions, so the command prints a warning if `--start-offset` selects such a transaction.
+//! The command bypasses the coordinator. A coordinator that still tracks the transaction may commit
+//! it in other partitions, so the command prints a warning if `--start-offset` selects such a
+//! transaction.
 
 use std::io::Write;
 
@@ -66,7 +67,8 @@ impl Abort {
         Ok(writeln!(out, "aborted {what}")?)
     }
 
-    /// Returns the selected transaction. With `--start-offset`, also returns its transactional id if a coordinator still tracks it.
+    /// Returns the selected transaction. With `--start-offset`, also returns its transactional id
+    /// if a coordinator still tracks it.
     async fn transaction(
         &self,
         admin: &Admin,

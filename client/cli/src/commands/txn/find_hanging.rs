@@ -1,4 +1,5 @@
-//! `sapwood txn find-hanging`: finds transactions that are open in a partition, and that no coordinator will end.
+//! `sapwood txn find-hanging`: finds transactions that are open in a partition, and that no
+//! coordinator will end.
 
 use std::io::Write;
 use std::time::Duration;
@@ -16,7 +17,8 @@ use crate::failure::{Failure, Outcome};
 use crate::output::{Cell, Column, Listing, OutputArgs};
 use crate::{clock, complete};
 
-/// The time for which a healthy transaction may be idle: the brokers' default maximum transaction timeout.
+/// The time for which a healthy transaction may be idle: the brokers' default maximum transaction
+/// timeout.
 const RECENT: Duration = Duration::from_secs(15 * 60);
 
 /// The arguments of `sapwood txn find-hanging`.
@@ -58,7 +60,8 @@ impl FindHanging {
             Some(target) => require(admin.cluster(), &[target.topic().clone()]).await?,
             None => admin.cluster().refresh(TopicSelection::All).await?,
         };
-        // Fail if the partition does not exist. Otherwise, a typo would give an empty result, as if no transaction were hanging.
+        // Fail if the partition does not exist. Otherwise, a typo would give an empty result, as if
+        // no transaction were hanging.
         self.topic.iter().try_for_each(|target| selected(&view, target).map(drop))?;
         let partitions = view.topics.values().flat_map(|topic| {
             let replicated = topic.partitions.iter().zip(topic.topic_partitions());

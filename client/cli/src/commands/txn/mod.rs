@@ -20,7 +20,8 @@ use crate::failure::Failure;
 /// Manage transactions.
 #[derive(Debug, Subcommand)]
 pub enum Txn {
-    /// List transactional ids, with the state of their transactions and how long they have been open
+    /// List transactional ids, with the state of their transactions and how long they have been
+    /// open
     #[command(visible_alias = "ls")]
     List(list::List),
     /// Describe transactional ids
@@ -48,7 +49,8 @@ impl Txn {
     }
 }
 
-/// Returns whether a transaction in this state has begun and is still open in at least one partition.
+/// Returns whether a transaction in this state has begun and is still open in at least one
+/// partition.
 fn is_open(state: &str) -> bool {
     state == "Ongoing" || state.starts_with("Prepare")
 }

@@ -1,4 +1,5 @@
-//! `sapwood txn terminate`: makes the coordinator abort an open transaction, and fences its producer.
+//! `sapwood txn terminate`: makes the coordinator abort an open transaction, and fences its
+//! producer.
 
 use std::io::Write;
 

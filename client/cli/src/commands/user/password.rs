@@ -20,7 +20,8 @@ const FILE_BYTES_MAX: u64 = 1 << 20;
 /// The arguments.
 #[derive(Clone, Debug, Args)]
 pub(super) struct PasswordArgs {
-    /// Password; other users of this machine can see it while the command runs [default: generate and print one]
+    /// Password; other users of this machine can see it while the command runs [default: generate
+    /// and print one]
     #[arg(long, value_name = "PASSWORD", conflicts_with = "password_file")]
     password: Option<String>,
     /// File with the password on its first line; - for standard input

@@ -22,7 +22,8 @@ pub(super) struct Entry {
 }
 
 impl Entry {
-    /// Combines this entry with a resource into an ACL. Returns `None` if `target` lacks a resource type or a name.
+    /// Combines this entry with a resource into an ACL. Returns `None` if `target` lacks a resource
+    /// type or a name.
     pub(super) fn of(&self, target: &AclFilter, pattern: PatternType) -> Option<Acl> {
         Some(Acl {
             resource: target.resource?,
@@ -121,8 +122,8 @@ pub(super) fn targets(parsed: &Parsed) -> Result<Vec<AclFilter>, JavaException> 
     Ok(targets)
 }
 
-/// Returns the resources on the command line with their entries. With `--producer` or `--consumer`, omits the resources
-/// on which a producer or consumer needs no permissions.
+/// Returns the resources on the command line with their entries. With `--producer` or `--consumer`,
+/// omits the resources on which a producer or consumer needs no permissions.
 pub(super) fn targets_with_entries(parsed: &Parsed) -> Result<Vec<(AclFilter, Vec<Entry>)>, Stop> {
     let targets = targets(parsed)?;
     if targets.is_empty() {
@@ -180,7 +181,8 @@ fn of_role(parsed: &Parsed, resource: ResourceType) -> Vec<Operation> {
     operations
 }
 
-/// Returns the operations on the command line, or a usage error if the resource does not support them.
+/// Returns the operations on the command line, or a usage error if the resource does not support
+/// them.
 fn operations(parsed: &Parsed, resource: ResourceType) -> Result<Vec<Operation>, Stop> {
     let known = |name: &String| {
         let operation = Operation::from_name(name.trim());

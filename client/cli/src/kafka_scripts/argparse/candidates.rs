@@ -6,7 +6,8 @@ const SUBSTITUTION: usize = 2;
 const ADDITION: usize = 1;
 const DELETION: usize = 3;
 
-/// Returns the candidates nearest to `word`. Each of `candidates` is a pair of the text to compare and the text to show.
+/// Returns the candidates nearest to `word`. Each of `candidates` is a pair of the text to compare
+/// and the text to show.
 pub(super) fn nearest<'a>(
     word: &str,
     candidates: impl Iterator<Item = (&'a str, &'a str)>,

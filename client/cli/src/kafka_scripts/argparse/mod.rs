@@ -1,8 +1,9 @@
 //! An emulation of argparse4j 0.7 as Kafka's tools use it, for command lines and help pages.
 //!
-//! A tool has a table of [`Arg`]s, optionally in [`Group`]s, or one such table for each [`Command`]. A [`Parser`] with
-//! these tables prints usage, help and errors like argparse4j, and returns the parsed arguments. Long names can be
-//! abbreviated if they stay unambiguous. Lines are as wide as COLUMNS allows, or 75 characters.
+//! A tool has a table of [`Arg`]s, optionally in [`Group`]s, or one such table for each
+//! [`Command`]. A [`Parser`] with these tables prints usage, help and errors like argparse4j, and
+//! returns the parsed arguments. Long names can be abbreviated if they stay unambiguous. Lines are
+//! as wide as COLUMNS allows, or 75 characters.
 
 mod candidates;
 mod page;

@@ -10,7 +10,8 @@ const TITLE_MAX: usize = 21;
 /// The number of columns left empty at the right edge of the terminal.
 const MARGIN: usize = 5;
 const DEFAULT_WIDTH: usize = 75;
-/// If `usage: ` and the program name are longer than this together, the arguments start on the next line.
+/// If `usage: ` and the program name are longer than this together, the arguments start on the next
+/// line.
 const USAGE_MAX: usize = 30;
 
 /// Returns the maximum line length.
@@ -151,7 +152,8 @@ impl<'a> Level<'a> {
         page
     }
 
-    /// Returns the placeholder for a command: the list of command names, or `COMMAND` if commands are listed under their own title.
+    /// Returns the placeholder for a command: the list of command names, or `COMMAND` if commands
+    /// are listed under their own title.
     fn any_command(self) -> String {
         if self.parser.titles_commands {
             "COMMAND".into()

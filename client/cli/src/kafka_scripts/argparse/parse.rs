@@ -16,7 +16,8 @@ pub struct Parsed {
     given: BTreeMap<&'static str, Vec<String>>,
 }
 
-/// The reason why a command line is not executed. The parser has already printed the message, and the tool chooses the exit code.
+/// The reason why a command line is not executed. The parser has already printed the message, and
+/// the tool chooses the exit code.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Refused {
     /// Help was requested.
@@ -58,7 +59,8 @@ impl Parser {
         self.parse_with(args, output, |state, invalid| state.complaint(invalid))
     }
 
-    /// Like [`Parser::parse`], for tools that print errors as a single sentence. `sentence` converts argparse4j's message to that form.
+    /// Like [`Parser::parse`], for tools that print errors as a single sentence. `sentence`
+    /// converts argparse4j's message to that form.
     pub fn parse_tersely(
         &self,
         args: &[String],
@@ -118,7 +120,8 @@ struct State<'a> {
     parsed: Parsed,
     /// The arguments that have been given on this level.
     used: BTreeSet<&'static str>,
-    /// The error message for a missing argument, and its level. It is reported only if there is no other error.
+    /// The error message for a missing argument, and its level. It is reported only if there is no
+    /// other error.
     deferred: Option<(String, Level<'a>)>,
 }
 
@@ -146,7 +149,8 @@ impl State<'_> {
         Err(Invalid::with_message(message))
     }
 
-    /// Selects the command that `word` names, so that the following words are parsed as its arguments.
+    /// Selects the command that `word` names, so that the following words are parsed as its
+    /// arguments.
     fn enter(&mut self, word: &str) -> Result<(), Stop> {
         let commands = self.level.commands();
         let exact = commands.iter().find(|command| command.name == word);
@@ -258,7 +262,8 @@ impl State<'_> {
         }
     }
 
-    /// Records a deferred error if a required argument is missing. If several are missing, the error names the last one.
+    /// Records a deferred error if a required argument is missing. If several are missing, the
+    /// error names the last one.
     fn check_required(&mut self) {
         if self.deferred.is_some() {
             return;

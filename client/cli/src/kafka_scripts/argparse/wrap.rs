@@ -2,7 +2,8 @@
 
 use crate::kafka_scripts::jopt::pieces;
 
-/// Wraps a string. The first line begins at the column `offset`, and the others are indented by `indent`.
+/// Wraps a string. The first line begins at the column `offset`, and the others are indented by
+/// `indent`.
 pub(super) fn wrap(text: &str, width: usize, offset: usize, indent: &str) -> String {
     let mut wrapped = String::new();
     let mut line = String::new();
@@ -28,8 +29,8 @@ pub(super) fn wrap(text: &str, width: usize, offset: usize, indent: &str) -> Str
     wrapped + &line
 }
 
-/// Trims a line, and widens the gaps between its words to fill the width. If the gaps cannot all be equal, those in
-/// the middle get one extra space.
+/// Trims a line, and widens the gaps between its words to fill the width. If the gaps cannot all be
+/// equal, those in the middle get one extra space.
 fn justified(line: &str, width: usize, length: usize) -> String {
     let trimmed = line.trim_matches(' ');
     let missing =

@@ -33,8 +33,8 @@ const COMMAND_CONFIG: Opt = Opt::value(
 const PARSER: Parser =
     Parser::new("kafka-broker-api-versions", &[COMMAND_CONFIG, BOOTSTRAP_SERVER]);
 
-/// The APIs of Kafka's client, as `key<TAB>name<TAB>oldest<TAB>latest<TAB>client`. The last column is `-` for APIs that
-/// only brokers and controllers use.
+/// The APIs of Kafka's client, as `key<TAB>name<TAB>oldest<TAB>latest<TAB>client`. The last column
+/// is `-` for APIs that only brokers and controllers use.
 const API_KEYS: &str = include_str!("api_keys.tsv");
 
 /// A row of `API_KEYS`.

@@ -53,7 +53,8 @@ pub(super) async fn alter(
     Ok(())
 }
 
-/// Checks that all loggers in `changes` exist on the broker. The error lists the unknown loggers, those of `--delete-config` first.
+/// Checks that all loggers in `changes` exist on the broker. The error lists the unknown loggers,
+/// those of `--delete-config` first.
 async fn check_loggers(
     resource: &Resource,
     changes: &[(String, ConfigChange)],

@@ -1,4 +1,5 @@
-//! SCRAM credentials, which `kafka-configs` treats like settings: `SCRAM-SHA-256=[iterations=8192,password=secret]`.
+//! SCRAM credentials, which `kafka-configs` treats like settings:
+//! `SCRAM-SHA-256=[iterations=8192,password=secret]`.
 
 use std::num::NonZeroU32;
 

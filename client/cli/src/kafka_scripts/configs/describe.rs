@@ -64,7 +64,8 @@ async fn exists(
         || (of_type == "groups" && configured_groups(client).await?.is_none()))
 }
 
-/// Returns the groups that have settings, or `None` if the cluster cannot list them or does not allow it.
+/// Returns the groups that have settings, or `None` if the cluster cannot list them or does not
+/// allow it.
 async fn configured_groups(client: &LazyAdmin) -> Result<Option<Vec<String>>, Error> {
     match client.admin.config_resources(ConfigResourceKind::Group).await {
         Err(Error::Unsupported { .. }) => Ok(None),

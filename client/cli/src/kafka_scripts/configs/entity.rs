@@ -1,4 +1,5 @@
-//! The entities on the command line of `kafka-configs`, given either as `--entity-type topics --entity-name t` or as `--topic t`.
+//! The entities on the command line of `kafka-configs`, given either as
+//! `--entity-type topics --entity-name t` or as `--topic t`.
 
 use super::options::{
     BROKER, BROKER_DEFAULTS, BROKER_LOGGER, CLIENT, CLIENT_DEFAULTS, CLIENT_METRICS,

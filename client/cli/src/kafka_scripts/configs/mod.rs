@@ -1,4 +1,5 @@
-//! `kafka-configs`: shows and changes the settings of topics, brokers, users, clients, IP addresses, groups and client metrics.
+//! `kafka-configs`: shows and changes the settings of topics, brokers, users, clients, IP
+//! addresses, groups and client metrics.
 
 mod alter;
 mod changes;
@@ -78,7 +79,8 @@ async fn configs(args: &[String], output: &mut Output) -> Result<(), Stop> {
     Ok(())
 }
 
-/// Returns the config resource for an entity, or `None` for users, clients and IP addresses, which have quotas instead.
+/// Returns the config resource for an entity, or `None` for users, clients and IP addresses, which
+/// have quotas instead.
 fn resource(of_type: &str, name: &str) -> Result<Option<Resource>, JavaException> {
     let broker = || {
         let message = format!(

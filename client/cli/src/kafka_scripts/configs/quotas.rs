@@ -16,7 +16,8 @@ fn kind(of_type: &str) -> (&'static str, &'static str) {
     }
 }
 
-/// Returns the quotas of the entities on the command line. An empty name stands for the default entity.
+/// Returns the quotas of the entities on the command line. An empty name stands for the default
+/// entity.
 async fn find(
     entities: &Entities,
     client: &LazyAdmin,

@@ -1,4 +1,5 @@
-//! Deserializers, which format bytes in the same way as Kafka's Java deserializers of the same names.
+//! Deserializers, which format bytes in the same way as Kafka's Java deserializers of the same
+//! names.
 
 use crate::kafka_scripts::JavaException;
 
@@ -53,7 +54,8 @@ impl Deserializer {
     }
 }
 
-/// Formats a number. `Debug` prints floating-point numbers like Java, unless they are very large or very small.
+/// Formats a number. `Debug` prints floating-point numbers like Java, unless they are very large or
+/// very small.
 fn number<const N: usize, T: std::fmt::Debug>(
     class: &str,
     bytes: &[u8],

@@ -21,7 +21,8 @@ pub(super) enum Formatter {
 }
 
 impl Formatter {
-    /// Creates the formatter with this class name. If the class is unknown, returns its name as the message of a usage error.
+    /// Creates the formatter with this class name. If the class is unknown, returns its name as the
+    /// message of a usage error.
     pub(super) fn new(
         class: &str,
         properties: &Properties,
@@ -29,7 +30,8 @@ impl Formatter {
     ) -> Result<Self, String> {
         let name = PACKAGES.iter().find_map(|package| class.strip_prefix(package));
         match name {
-            // LoggingMessageFormatter also logs each record, but at a level that the tools do not show.
+            // LoggingMessageFormatter also logs each record, but at a level that the tools do not
+            // show.
             Some("DefaultMessageFormatter" | "LoggingMessageFormatter") => {
                 Ok(Self::Default(Columns::new(properties, output)))
             }

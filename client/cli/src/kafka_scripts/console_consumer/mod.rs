@@ -180,7 +180,8 @@ impl Job {
         Ok(End::Enough)
     }
 
-    /// Prints the records of a poll. Returns whether that succeeded. Records that were not printed are not committed.
+    /// Prints the records of a poll. Returns whether that succeeded. Records that were not printed
+    /// are not committed.
     fn print(
         &self,
         records: &[Record],
@@ -196,14 +197,15 @@ impl Job {
         if is_written {
             put_back(consumer, rest)
         } else {
-            // There is no way to know how many of the records were written, so put all of them back.
+            // There is no way to know how many of the records were written, so put all of them
+            // back.
             put_back(consumer, records)
         }
         shown.map(|()| is_written)
     }
 
-    /// Prints records. A record that cannot be formatted stops the tool, but counts as consumed: as with Kafka's tool,
-    /// a restart resumes after it.
+    /// Prints records. A record that cannot be formatted stops the tool, but counts as consumed: as
+    /// with Kafka's tool, a restart resumes after it.
     fn show<'a>(
         &self,
         records: impl Iterator<Item = &'a Record>,

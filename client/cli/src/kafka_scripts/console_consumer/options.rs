@@ -322,8 +322,8 @@ pub(super) fn formatter(parsed: &Parsed, output: &mut Output) -> Result<Formatte
     Formatter::new(&class, &properties, output).map_err(Stop::Usage)
 }
 
-/// Prints Kafka's recommendation to try the KIP-848 protocol. If `group.protocol` is set to anything but `classic`, instead
-/// prints a warning that the setting is ignored.
+/// Prints Kafka's recommendation to try the KIP-848 protocol. If `group.protocol` is set to
+/// anything but `classic`, instead prints a warning that the setting is ignored.
 pub(super) fn recommend_protocol(config: &Properties, output: &mut Output) {
     let protocol = config.get("group.protocol");
     match protocol.filter(|protocol| !protocol.eq_ignore_ascii_case("classic")) {

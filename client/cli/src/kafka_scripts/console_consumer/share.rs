@@ -1,4 +1,5 @@
-//! `kafka-console-share-consumer`: prints the records that a share group delivers, and acknowledges them.
+//! `kafka-console-share-consumer`: prints the records that a share group delivers, and acknowledges
+//! them.
 
 use std::pin::pin;
 use std::time::Duration;

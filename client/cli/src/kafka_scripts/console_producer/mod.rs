@@ -57,8 +57,9 @@ fn prepare(args: &[String], output: &mut Output) -> Result<(Parsed, LineReader, 
     Ok((parsed, reader, producer))
 }
 
-/// Returns the properties of the producer. From lowest to highest precedence, the sources are: option defaults, the properties
-/// file, `key=value` arguments, and explicit options. `compression.type` always comes from the options.
+/// Returns the properties of the producer. From lowest to highest precedence, the sources are:
+/// option defaults, the properties file, `key=value` arguments, and explicit options.
+/// `compression.type` always comes from the options.
 fn producer_properties(parsed: &Parsed) -> Result<Properties, Stop> {
     let file = parsed.value(options::COMMAND_CONFIG)?.or(parsed.value(options::PRODUCER_CONFIG)?);
     let mut config = command_config(file.as_deref())?;
@@ -77,21 +78,23 @@ fn producer_properties(parsed: &Parsed) -> Result<Properties, Stop> {
             config.set(key, parsed.value(*option)?.unwrap_or_default());
         }
     }
-    // `max.block.ms` limits the time for fetching metadata. In this client, the API timeout sets that limit.
+    // `max.block.ms` limits the time for fetching metadata. In this client, the API timeout sets
+    // that limit.
     if let Some(ms) = config.get("max.block.ms").map(within_an_int) {
         config.set("default.api.timeout.ms", ms);
     }
     Ok(config)
 }
 
-/// Clamps `max.block.ms` to the largest valid timeout. That is almost 25 days, so the difference does not matter.
+/// Clamps `max.block.ms` to the largest valid timeout. That is almost 25 days, so the difference
+/// does not matter.
 fn within_an_int(text: &str) -> String {
     let number = text.trim().parse::<i64>();
     number.map_or_else(|_| text.to_owned(), |ms| ms.min(i32::MAX.into()).to_string())
 }
 
-/// Produces records until the input ends or a signal arrives, and returns the exit code. In both cases, waits for
-/// pending records before returning, like Kafka's tool.
+/// Produces records until the input ends or a signal arrives, and returns the exit code. In both
+/// cases, waits for pending records before returning, like Kafka's tool.
 async fn write(
     parsed: &Parsed,
     reader: LineReader,
@@ -183,7 +186,8 @@ impl Sent {
         !self.deliveries.is_empty()
     }
 
-    /// Processes the completed deliveries at the front of the queue, and waits for the oldest ones if too many are pending.
+    /// Processes the completed deliveries at the front of the queue, and waits for the oldest ones
+    /// if too many are pending.
     async fn settle_ready(&mut self, output: &mut Output) {
         while self.deliveries.len() > DELIVERIES_MAX {
             self.settle_first(output).await;

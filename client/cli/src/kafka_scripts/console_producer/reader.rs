@@ -64,7 +64,8 @@ impl LineReader {
         Ok(reader)
     }
 
-    /// Checks that the three header separators differ from each other, and that `null.marker` differs from every separator.
+    /// Checks that the three header separators differ from each other, and that `null.marker`
+    /// differs from every separator.
     fn check(&self) -> Result<(), JavaException> {
         let delimiter = &self.headers_delimiter;
         let separator = &self.headers_separator;

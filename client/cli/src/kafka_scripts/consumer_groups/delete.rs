@@ -22,7 +22,8 @@ impl Call<'_> {
         self.delete_groups(groups, Vec::new(), output).await.map(drop)
     }
 
-    /// Splits the selected groups into the empty ones of the tool's family, and the others with their exceptions.
+    /// Splits the selected groups into the empty ones of the tool's family, and the others with
+    /// their exceptions.
     pub(super) async fn deletable(
         &self,
         output: &mut Output,
@@ -54,7 +55,8 @@ impl Call<'_> {
         Ok((empty, failed))
     }
 
-    /// Deletes groups, and reports them together with those that have already failed. Returns the deleted ones.
+    /// Deletes groups, and reports them together with those that have already failed. Returns the
+    /// deleted ones.
     pub(super) async fn delete_groups(
         &self,
         groups: Vec<String>,
@@ -121,7 +123,8 @@ impl Call<'_> {
         Ok(())
     }
 
-    /// Returns the given partitions, and all partitions of the given topics. Unknown topics are added to `outcomes`.
+    /// Returns the given partitions, and all partitions of the given topics. Unknown topics are
+    /// added to `outcomes`.
     async fn offsets_to_delete(
         &self,
         outcomes: &mut Outcomes,

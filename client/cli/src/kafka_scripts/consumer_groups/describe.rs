@@ -61,7 +61,8 @@ impl Call<'_> {
         each.into_iter().map(found).collect()
     }
 
-    /// Formats a table as lines. Leaves out the columns with these headings, unless `--verbose` is given.
+    /// Formats a table as lines. Leaves out the columns with these headings, unless `--verbose` is
+    /// given.
     pub(super) fn table_lines(
         &self,
         layout: &[(&str, Width)],
@@ -166,7 +167,8 @@ pub(super) fn or_missing(value: Option<impl ToString>) -> String {
     value.map_or_else(|| MISSING.into(), |value| value.to_string())
 }
 
-/// Converts an error. For a group that does not exist, uses Kafka's message instead of the broker's.
+/// Converts an error. For a group that does not exist, uses Kafka's message instead of the
+/// broker's.
 fn not_found(name: &str, error: client::error::Error) -> JavaException {
     let exception = JavaException::from(error);
     if exception.is_a("GroupIdNotFoundException") {

@@ -40,7 +40,8 @@ impl Call<'_> {
         Ok(())
     }
 
-    /// Prints the names of share or streams groups, or a table with their states, which are among `valid`.
+    /// Prints the names of share or streams groups, or a table with their states, which are among
+    /// `valid`.
     pub(super) async fn list_in_states(
         &self,
         valid: &'static [&'static str],

@@ -1,7 +1,7 @@
 //! `kafka-consumer-groups`: lists, describes and deletes groups, and resets their offsets.
 //!
-//! Like Kafka's tool, the command exits with code 0 even if the cluster refused the request, and with 1 only if the
-//! command line is invalid. To detect a failure, scripts must check the output.
+//! Like Kafka's tool, the command exits with code 0 even if the cluster refused the request, and
+//! with 1 only if the command line is invalid. To detect a failure, scripts must check the output.
 //!
 //! The tools for [`share`] groups and [`streams`] groups are variants of this one.
 

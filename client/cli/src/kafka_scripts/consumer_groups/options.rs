@@ -293,7 +293,8 @@ pub(super) fn check_execution(parsed: &Parsed) -> Result<(), Stop> {
     refuse(count == 0, "Option [reset-offsets] takes the option: [execute] or [dry-run]")
 }
 
-/// Checks the options of `--describe` for share and streams groups. `parts` are the alternatives, sorted by name.
+/// Checks the options of `--describe` for share and streams groups. `parts` are the alternatives,
+/// sorted by name.
 pub(super) fn check_parts(parsed: &Parsed, parts: &[Opt]) -> Result<(), Stop> {
     refuse(
         parsed.count(&[GROUP, ALL_GROUPS]) == 0,

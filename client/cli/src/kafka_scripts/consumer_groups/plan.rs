@@ -11,7 +11,8 @@ use crate::kafka_scripts::{JavaException, Output, hash_order, partition_hash};
 /// The new offset of each partition.
 pub(super) type Plan = BTreeMap<TopicPartition, Offset>;
 
-/// Kafka writes CSV with Jackson, which always quotes strings longer than this, and other strings only if they contain special characters.
+/// Kafka writes CSV with Jackson, which always quotes strings longer than this, and other strings
+/// only if they contain special characters.
 const UNQUOTED_LENGTH_MAX: usize = 24;
 
 /// Returns the rows of a plan in the same order as Kafka's tool.
@@ -57,7 +58,8 @@ fn field(text: &str) -> String {
     if plain { text.to_owned() } else { format!("\"{}\"", text.replace('"', "\"\"")) }
 }
 
-/// Parses a CSV file, and returns the plans by group. Lines without a group column belong to the group named by `single`.
+/// Parses a CSV file, and returns the plans by group. Lines without a group column belong to the
+/// group named by `single`.
 pub(super) fn parse(
     text: &str,
     single: Option<&str>,

@@ -46,8 +46,8 @@ impl Row {
 }
 
 impl Call<'_> {
-    /// Returns the rows of a group. Assigned partitions come first, grouped by member, starting with the member that has the most
-    /// partitions. Unassigned partitions follow.
+    /// Returns the rows of a group. Assigned partitions come first, grouped by member, starting
+    /// with the member that has the most partitions. Unassigned partitions follow.
     pub(super) async fn rows(&self, group: &GroupDescription) -> Result<Vec<Row>, JavaException> {
         let committed = self.committed(&group.group).await?;
         let mut members: Vec<&GroupMember> =
@@ -115,8 +115,8 @@ impl Call<'_> {
         Ok(partitions.into_iter().map(row).collect())
     }
 
-    /// Returns each partition's offset at the start, at the end or at a timestamp. The offset is `None` if all records are
-    /// older than the timestamp.
+    /// Returns each partition's offset at the start, at the end or at a timestamp. The offset is
+    /// `None` if all records are older than the timestamp.
     pub(super) async fn offsets_at(
         &self,
         partitions: &[TopicPartition],

@@ -7,7 +7,8 @@ use crate::kafka_scripts::JavaException;
 
 const NANOS_PER_MS: i32 = 1_000_000;
 
-/// Parses a time such as `2024-01-31T23:59:59.999`, optionally followed by `Z` or `+01:00`, to milliseconds since 1970.
+/// Parses a time such as `2024-01-31T23:59:59.999`, optionally followed by `Z` or `+01:00`, to
+/// milliseconds since 1970.
 pub(super) fn datetime(text: &str) -> Result<i64, JavaException> {
     let failed =
         |message: String| JavaException::new("java.text.ParseException", message).in_runtime();

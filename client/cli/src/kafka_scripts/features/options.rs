@@ -26,8 +26,8 @@ pub(super) const NODE_ID: Arg = Arg::value(
      controller/broker.",
 )
 .of(Type::Integer);
-/// Several commands declare this argument and the next four, with different help texts. Values are stored by argument name, so
-/// these constants retrieve the values for all of those commands.
+/// Several commands declare this argument and the next four, with different help texts. Values are
+/// stored by argument name, so these constants retrieve the values for all of those commands.
 pub(super) const METADATA: Arg = metadata(
     "DEPRECATED -- The level to which we should upgrade the metadata. For example, 3.3-IV3.",
 );

@@ -1,6 +1,7 @@
 //! The feature levels of Kafka's releases, and the dependencies between features.
 //!
-//! This data describes Kafka and not the connected cluster: Sapwood's brokers only support `metadata.version`.
+//! This data describes Kafka and not the connected cluster: Sapwood's brokers only support
+//! `metadata.version`.
 
 use crate::kafka_scripts::{JavaException, Output};
 
@@ -21,11 +22,12 @@ const LATEST: &str = "4.4-IV2";
 /// A feature other than `metadata.version`.
 struct Feature {
     name: &'static str,
-    /// The default levels for new clusters, as pairs of a `metadata.version` level and the default that applies from that version on.
-    /// Before the first listed version, the default is 0.
+    /// The default levels for new clusters, as pairs of a `metadata.version` level and the default
+    /// that applies from that version on. Before the first listed version, the default is 0.
     defaults: &'static [(i16, i16)],
     last: i16,
-    /// A dependency, as a pair: a level of this feature, and the `metadata.version` that this level requires.
+    /// A dependency, as a pair: a level of this feature, and the `metadata.version` that this level
+    /// requires.
     needs: Option<(i16, i16)>,
 }
 
@@ -55,7 +57,8 @@ pub(super) fn metadata_version(level: i16) -> Option<&'static str> {
     METADATA_VERSIONS.get(number).copied()
 }
 
-/// Returns the `metadata.version` level of a release. For example, `4.0`, `4.0.1` and `4.0-IV3` are equivalent.
+/// Returns the `metadata.version` level of a release. For example, `4.0`, `4.0.1` and `4.0-IV3` are
+/// equivalent.
 pub(super) fn metadata_level(release: &str) -> Result<i16, String> {
     let mut parts = release.splitn(3, '.');
     let short = match (parts.next(), parts.next(), parts.next()) {
@@ -75,7 +78,8 @@ pub(super) fn metadata_level(release: &str) -> Result<i16, String> {
     })
 }
 
-/// Returns the default level of each feature in a new cluster with this `metadata.version`, including features whose level is 0.
+/// Returns the default level of each feature in a new cluster with this `metadata.version`,
+/// including features whose level is 0.
 pub(super) fn defaults(metadata: i16) -> impl Iterator<Item = (&'static str, i16)> {
     FEATURES.iter().map(move |feature| (feature.name, feature.default_at(metadata)))
 }

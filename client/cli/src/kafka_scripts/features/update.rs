@@ -10,7 +10,8 @@ use super::releases::{self, METADATA_VERSION};
 use crate::kafka_scripts::argparse::Parsed;
 use crate::kafka_scripts::{JavaException, LazyAdmin, Output, hash_map_order};
 
-/// Returns the requested feature levels, which are either given individually or derived from `--release-version`.
+/// Returns the requested feature levels, which are either given individually or derived from
+/// `--release-version`.
 pub(super) fn wanted(
     command: &str,
     parsed: &Parsed,

@@ -76,7 +76,8 @@ fn time(parsed: &Parsed) -> Result<OffsetAt, JavaException> {
     Ok(OffsetAt::Timestamp(TimestampMs(number)))
 }
 
-/// Returns the partitions that match the filter, with topics in Java's `HashMap` order, so that errors are ordered as in Kafka's tool.
+/// Returns the partitions that match the filter, with topics in Java's `HashMap` order, so that
+/// errors are ordered as in Kafka's tool.
 async fn partitions(
     parsed: &Parsed,
     filter: &Filter,

@@ -6,8 +6,8 @@ use protocol::ErrorCode;
 
 use client::error::Error;
 
-/// The exception class and default message of each error code: `code<TAB>class<TAB>message`. Classes without a package
-/// are in `org.apache.kafka.common.errors`.
+/// The exception class and default message of each error code: `code<TAB>class<TAB>message`.
+/// Classes without a package are in `org.apache.kafka.common.errors`.
 const ERRORS: &str = include_str!("errors.tsv");
 const ERRORS_PACKAGE: &str = "org.apache.kafka.common.errors.";
 
@@ -44,7 +44,8 @@ impl JavaException {
         Self::new("org.apache.kafka.tools.TerseException", message)
     }
 
-    /// Converts an error and wraps it in an `ExecutionException`, as a future of Kafka's admin client does.
+    /// Converts an error and wraps it in an `ExecutionException`, as a future of Kafka's admin
+    /// client does.
     pub(crate) fn wrapped(error: Error) -> Self {
         Self::from(error).in_execution()
     }

@@ -1,8 +1,9 @@
 //! The iteration order of a `java.util.HashMap` with string keys.
 //!
-//! Several of Kafka's tools print entries in the iteration order of a map, which depends on hash codes. That order is the
-//! same in every run, so scripts may rely on it. It is also easy to compute: an entry's bucket is `hash ^ (hash >> 16)`
-//! modulo the table size. Within a bucket, entries are in insertion order.
+//! Several of Kafka's tools print entries in the iteration order of a map, which depends on hash
+//! codes. That order is the same in every run, so scripts may rely on it. It is also easy to
+//! compute: an entry's bucket is `hash ^ (hash >> 16)` modulo the table size. Within a bucket,
+//! entries are in insertion order.
 
 use std::collections::HashSet;
 use std::hash::Hash;
@@ -14,8 +15,8 @@ const FULL: (usize, usize) = (3, 4);
 /// The default size of a table.
 const DEFAULT_CAPACITY: usize = 16;
 
-/// Returns the items in the iteration order of a `HashMap`, after inserting them in the given order. `key` returns the
-/// key of an item, which must be unique.
+/// Returns the items in the iteration order of a `HashMap`, after inserting them in the given
+/// order. `key` returns the key of an item, which must be unique.
 pub fn hash_map_order<T>(items: Vec<T>, key: impl Fn(&T) -> String) -> Vec<T> {
     hash_order(items, |item| string_hash(&key(item)))
 }
@@ -33,7 +34,8 @@ pub(crate) fn sized_order<T>(items: Vec<T>, capacity: usize, hash: impl Fn(&T) -
     }
     let mut filed: Vec<(usize, T)> =
         items.into_iter().map(|item| (bucket(hash(&item), table), item)).collect();
-    // The sort must be stable, since resizing the table preserves the insertion order within buckets.
+    // The sort must be stable, since resizing the table preserves the insertion order within
+    // buckets.
     filed.sort_by_key(|(bucket, _)| *bucket);
     filed.into_iter().map(|(_, item)| item).collect()
 }

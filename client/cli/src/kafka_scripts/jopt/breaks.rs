@@ -1,9 +1,10 @@
 //! An emulation of Java's `BreakIterator`, which determines the line breaks of help pages.
 //!
-//! A line can only break between pieces. A piece has up to three parts: opening brackets or quotes, then a core (a number,
-//! or a run of letters and most symbols), then dashes or closing punctuation. Pieces that are joined by `'` or `$` stay
-//! together. Trailing spaces and at most one tab belong to the preceding piece.
-//! Only ASCII is handled precisely, since help pages contain nothing else.
+//! A line can only break between pieces. A piece has up to three parts: opening brackets or quotes,
+//! then a core (a number, or a run of letters and most symbols), then dashes or closing
+//! punctuation. Pieces that are joined by `'` or `$` stay together. Trailing spaces and at most one
+//! tab belong to the preceding piece. Only ASCII is handled precisely, since help pages contain
+//! nothing else.
 
 fn is_blank(c: u8) -> bool {
     c == b' ' || c == b'\n'
@@ -71,7 +72,8 @@ fn piece_end(text: &[u8]) -> usize {
     end + usize::from(text.get(end).is_some_and(|c| is_break(*c)))
 }
 
-/// Returns the end of the longest word. Its core is either letters and symbols, or a number with periods and commas.
+/// Returns the end of the longest word. Its core is either letters and symbols, or a number with
+/// periods and commas.
 fn word_end(text: &[u8], from: usize) -> usize {
     let plain = suffix_end(text, run(text, run(text, from, opens), is_core));
     number_end(text, from).map_or(plain, |end| plain.max(suffix_end(text, end)))

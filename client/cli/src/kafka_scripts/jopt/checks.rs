@@ -4,7 +4,8 @@ use super::{HELP, Opt, Parsed, VERSION};
 use crate::kafka_scripts::Stop;
 
 impl Parsed {
-    /// Stops with `message` and the help page if there are no arguments or `--help` is given. Also stops for `--version`.
+    /// Stops with `message` and the help page if there are no arguments or `--help` is given. Also
+    /// stops for `--version`.
     pub fn help_or_version(&self, message: &str) -> Result<(), Stop> {
         if self.arg_count == 0 || self.has(HELP) {
             return Err(Stop::Usage(message.into()));

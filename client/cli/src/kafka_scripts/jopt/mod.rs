@@ -1,8 +1,10 @@
-//! An emulation of joptsimple as Kafka's tools use it, and of the checks in Kafka's `CommandLineUtils`.
+//! An emulation of joptsimple as Kafka's tools use it, and of the checks in Kafka's
+//! `CommandLineUtils`.
 //!
-//! A tool has a table of [`Opt`]s and a [`Parser`] for it, which adds `--help` and `--version` like Kafka's
-//! `CommandDefaultOptions`. Names cannot be abbreviated, since Kafka has disabled that. A single dash also works
-//! (`-list`), since joptsimple treats such words as short options with long names.
+//! A tool has a table of [`Opt`]s and a [`Parser`] for it, which adds `--help` and `--version` like
+//! Kafka's `CommandDefaultOptions`. Names cannot be abbreviated, since Kafka has disabled that. A
+//! single dash also works (`-list`), since joptsimple treats such words as short options with long
+//! names.
 
 mod breaks;
 mod checks;
@@ -24,7 +26,8 @@ pub enum Kind {
     Integer,
     /// `java.lang.Long`.
     Long,
-    /// A Java class whose values the tool parses itself. The string is the name of the type on the help page.
+    /// A Java class whose values the tool parses itself. The string is the name of the type on the
+    /// help page.
     Other(&'static str),
 }
 
@@ -68,13 +71,15 @@ pub struct Opt {
     argument: &'static str,
     /// The default value.
     default: Option<&'static str>,
-    /// True if the parser itself requires the option, like joptsimple's `required()`. The help page marks such options.
+    /// True if the parser itself requires the option, like joptsimple's `required()`. The help page
+    /// marks such options.
     required: bool,
     /// The separator between several values in one argument.
     separator: Option<char>,
     /// True if required options may be omitted when this one is given, as with `--help`.
     for_help: bool,
-    /// This option is only allowed together with at least one of these. If the list is empty, it is always allowed.
+    /// This option is only allowed together with at least one of these. If the list is empty, it is
+    /// always allowed.
     available_if: &'static [&'static str],
 }
 

@@ -10,7 +10,8 @@ const GAP: usize = 2;
 const INDENT: &str = "  ";
 
 impl Parser {
-    /// Returns the help page, sorted by option name. Like joptsimple, pads both columns to their widths.
+    /// Returns the help page, sorted by option name. Like joptsimple, pads both columns to their
+    /// widths.
     pub fn page(&self) -> String {
         let mut options: Vec<Opt> = self.all().collect();
         options.sort_by_key(|option| option.name);

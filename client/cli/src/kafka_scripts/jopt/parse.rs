@@ -61,7 +61,8 @@ impl Parser {
         Ok(parsed)
     }
 
-    /// Parses `name` or `name=value`. As in joptsimple, the error for an unknown name after a single dash shows only its first letter.
+    /// Parses `name` or `name=value`. As in joptsimple, the error for an unknown name after a
+    /// single dash shows only its first letter.
     fn option_word<'a>(
         &self,
         word: &str,
@@ -116,7 +117,8 @@ impl Parser {
         if unavailable.is_empty() {
             return Ok(());
         }
-        // In joptsimple, each key of the map is a list with one name, so use the hash code of such a list.
+        // In joptsimple, each key of the map is a list with one name, so use the hash code of such
+        // a list.
         let listed = |name: &&str| string_hash(name).wrapping_add(31);
         let unavailable = hash_order(unavailable, listed).join(", ");
         let message = format!(
@@ -126,7 +128,8 @@ impl Parser {
     }
 }
 
-/// Returns whether an option with an optional value takes the next word as its value. A numeric option accepts negative numbers.
+/// Returns whether an option with an optional value takes the next word as its value. A numeric
+/// option accepts negative numbers.
 fn is_argument(option: Opt, next: &str) -> bool {
     let looks_like_an_option = next.starts_with('-') && next != "-" && next != "--";
     let is_number = matches!(option.kind, super::Kind::Integer | super::Kind::Long);

@@ -1,4 +1,5 @@
-//! Assignments: JSON files that list the replicas of partitions, and optionally their log directories.
+//! Assignments: JSON files that list the replicas of partitions, and optionally their log
+//! directories.
 
 use std::collections::BTreeMap;
 use std::fmt;

@@ -172,7 +172,8 @@ pub(super) async fn cancel(
     }
 }
 
-/// Sends the reassignments to the controller. Failures are listed below a heading, which `headline` builds from their count.
+/// Sends the reassignments to the controller. Failures are listed below a heading, which `headline`
+/// builds from their count.
 async fn change(
     client: &LazyAdmin,
     targets: Vec<(TopicPartition, Target)>,

@@ -1,7 +1,8 @@
 //! `--generate`: proposes an assignment for the partitions of some topics.
 //!
-//! Kafka's tool creates a new random assignment each time. Sapwood's tool uses the same planner as `sapwood cluster balance`, and
-//! leaves replicas where they are if the result is balanced. Like Kafka's tool, it ignores the sizes of partitions.
+//! Kafka's tool creates a new random assignment each time. Sapwood's tool uses the same planner as
+//! `sapwood cluster balance`, and leaves replicas where they are if the result is balanced. Like
+//! Kafka's tool, it ignores the sizes of partitions.
 
 use std::collections::BTreeSet;
 
@@ -73,7 +74,8 @@ fn held(view: &ClusterView) -> Replicas {
     placement::partitions(view).into_iter().map(|one| (one.id, one.replicas)).collect()
 }
 
-/// Clears the racks if rack awareness is disabled. Otherwise, either all brokers or none must have a rack.
+/// Clears the racks if rack awareness is disabled. Otherwise, either all brokers or none must have
+/// a rack.
 fn arrange_racks(view: &mut ClusterView, matter: bool) -> Result<(), JavaException> {
     if !matter {
         for broker in view.brokers.values_mut() {

@@ -76,7 +76,8 @@ pub(super) async fn moving(
     Ok(locations.filter_map(|(replica, location)| Some((replica, location.current?))).collect())
 }
 
-/// Starts the moves. A reassignment may still have to create a replica, so missing replicas are retried until the timeout.
+/// Starts the moves. A reassignment may still have to create a replica, so missing replicas are
+/// retried until the timeout.
 pub(super) async fn start_moves(
     client: &LazyAdmin,
     mut pending: BTreeMap<Replica, String>,

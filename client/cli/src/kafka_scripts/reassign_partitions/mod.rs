@@ -1,7 +1,7 @@
 //! `kafka-reassign-partitions`: moves partitions between brokers.
 //!
-//! `--generate` proposes an assignment, `--execute` starts it, `--verify` shows its progress and removes throttles, and
-//! `--list` and `--cancel` show and cancel current reassignments.
+//! `--generate` proposes an assignment, `--execute` starts it, `--verify` shows its progress and
+//! removes throttles, and `--list` and `--cancel` show and cancel current reassignments.
 
 mod assignment;
 mod execute;

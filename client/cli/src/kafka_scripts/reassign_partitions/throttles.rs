@@ -1,7 +1,7 @@
 //! Throttles: limits for replication during a reassignment (KIP-73).
 //!
-//! Topic settings list the throttled replicas, and broker settings limit the rate. `--execute` sets both, and
-//! `--verify` removes them when all reassignments have ended.
+//! Topic settings list the throttled replicas, and broker settings limit the rate. `--execute` sets
+//! both, and `--verify` removes them when all reassignments have ended.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -25,7 +25,8 @@ struct Copying {
     to: BTreeSet<NodeId>,
 }
 
-/// Throttles replication for the moves from `current` to `targets`, and for reassignments in progress.
+/// Throttles replication for the moves from `current` to `targets`, and for reassignments in
+/// progress.
 pub(super) async fn limit_copies(
     client: &LazyAdmin,
     ongoing: &BTreeMap<TopicPartition, Reassignment>,
@@ -100,8 +101,8 @@ fn copies(
     copies
 }
 
-/// Removes all throttles from the topics of these partitions. Also removes the rate limits from every broker, since the
-/// source brokers are no longer known.
+/// Removes all throttles from the topics of these partitions. Also removes the rate limits from
+/// every broker, since the source brokers are no longer known.
 pub(super) async fn clear(
     client: &LazyAdmin,
     partitions: &Replicas,

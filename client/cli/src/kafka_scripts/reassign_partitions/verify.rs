@@ -8,7 +8,8 @@ use super::options::{PRESERVE_THROTTLES, REASSIGNMENT_JSON_FILE};
 use super::{log_dirs, throttles};
 use crate::kafka_scripts::{JavaException, LazyAdmin, Output, Parsed, broker_ids, json};
 
-/// Shows whether each partition in the file has its new replicas. Removes throttles when all reassignments have ended.
+/// Shows whether each partition in the file has its new replicas. Removes throttles when all
+/// reassignments have ended.
 pub(super) async fn verify(
     parsed: &Parsed,
     client: &LazyAdmin,

@@ -20,7 +20,8 @@ pub(super) const SCRIPT: Script = Script {
     run: |args| super::start(async move |output| topics(&args, output).await),
 };
 
-/// Runs the tool. Usage errors go to standard error, and errors from the action go to standard output.
+/// Runs the tool. Usage errors go to standard error, and errors from the action go to standard
+/// output.
 async fn topics(args: &[String], output: &mut Output) -> u8 {
     let (parsed, client) = match prepare(args, output) {
         Ok(prepared) => prepared,

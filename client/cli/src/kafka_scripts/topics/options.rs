@@ -141,7 +141,8 @@ pub(super) const PARSER: Parser = Parser::new(
 /// The actions, of which exactly one is required.
 const ACTIONS: &[Opt] = &[CREATE, LIST, ALTER, DESCRIBE, DELETE];
 
-/// The options that are only valid for some actions. Each row has an option, its valid actions, and the options that it conflicts with.
+/// The options that are only valid for some actions. Each row has an option, its valid actions, and
+/// the options that it conflicts with.
 const ALLOWED: &[(Opt, &[Opt], &[Opt])] = &[
     (CONFIG, &[ALTER, CREATE], &[]),
     (PARTITIONS, &[ALTER, CREATE], &[]),

@@ -2,7 +2,8 @@
 
 use crate::kafka_scripts::JavaException;
 
-/// The settings of topics: `name<TAB>type<TAB>rule`. A rule is `any`, `among A, B`, `range LOW [HIGH [OR]]` or `replicas`.
+/// The settings of topics: `name<TAB>type<TAB>rule`. A rule is `any`, `among A, B`,
+/// `range LOW [HIGH [OR]]` or `replicas`.
 const SETTINGS: &str = include_str!("settings.tsv");
 
 /// The format of lists of throttled replicas.

@@ -58,7 +58,8 @@ fn why(what: String, error: Error) -> String {
     failed(what, JavaException::from(error).message())
 }
 
-/// Returns the partitions of the given topic, or of all topics. If a broker is given, returns only those with a replica on it.
+/// Returns the partitions of the given topic, or of all topics. If a broker is given, returns only
+/// those with a replica on it.
 async fn partitions(
     parsed: &Parsed,
     client: &LazyAdmin,

@@ -1,4 +1,5 @@
-//! `kafka-transactions`: lists, describes and aborts transactions, and finds hanging ones (KIP-664).
+//! `kafka-transactions`: lists, describes and aborts transactions, and finds hanging ones
+//! (KIP-664).
 
 mod find_hanging;
 mod messages;

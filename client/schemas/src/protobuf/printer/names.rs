@@ -30,7 +30,8 @@ impl Names {
         Self(names)
     }
 
-    /// Returns the shortest name for a type in `scope`. A type of another package keeps its package.
+    /// Returns the shortest name for a type in `scope`. A type of another package keeps its
+    /// package.
     pub(super) fn shortest(&self, scope: &str, package: &str, full_name: &str) -> String {
         let bases = scopes(scope).filter(|base| base.len() >= package.len() || base.is_empty());
         let mut candidates = bases.filter_map(|base| Some((base, within(base, full_name)?)));

@@ -143,7 +143,8 @@ impl Run {
         self.note(format!("commit of {end}: {outcome:?}"));
         match outcome {
             Ok(()) if is_promised => drop(self.ledger.offsets.insert(topic, (home, end))),
-            // A consumer that has stayed at the source has read further. Either offset is right then.
+            // A consumer that has stayed at the source has read further. Either offset is right
+            // then.
             Ok(()) if home == Side::Here => drop(self.ledger.offsets.remove(topic)),
             Ok(()) | Err(_) => {}
         }
@@ -233,7 +234,8 @@ impl Run {
         }
     }
 
-    /// Checks the access between two commands. Until the switch, the operator's own grants are exempt.
+    /// Checks the access between two commands. Until the switch, the operator's own grants are
+    /// exempt.
     async fn probe(&mut self) {
         if self.coordinator() == Side::Source {
             sleep(

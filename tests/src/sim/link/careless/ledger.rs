@@ -87,7 +87,8 @@ impl Ledger {
         }
     }
 
-    /// Gives up the promises of a cluster that is retired. If that is the source, the other cluster takes its place.
+    /// Gives up the promises of a cluster that is retired. If that is the source, the other cluster
+    /// takes its place.
     pub(super) fn retire(&mut self, side: Side) {
         self.records.retain(|_, entry| entry.home != side);
         self.offsets.retain(|_, (home, _)| *home != side);

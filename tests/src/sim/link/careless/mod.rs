@@ -1,7 +1,8 @@
 //! A careless operator: link commands in any order, mixed with changes to both clusters.
 //!
-//! A run is a random sequence of [actions](actions). The [`Ledger`] remembers what clients were promised, and is checked after every command
-//! that succeeds. When a link ends or is abandoned, the run continues with the next cluster: a chain, or a second attempt.
+//! A run is a random sequence of [actions](actions). The [`Ledger`] remembers what clients were
+//! promised, and is checked after every command that succeeds. When a link ends or is abandoned,
+//! the run continues with the next cluster: a chain, or a second attempt.
 
 mod actions;
 mod commands;
@@ -100,7 +101,8 @@ impl Run {
         run
     }
 
-    /// Replaces the cluster on one side. If that is the source, the cluster here becomes the source of the next link.
+    /// Replaces the cluster on one side. If that is the source, the cluster here becomes the source
+    /// of the next link.
     async fn replace(&mut self, side: Side) {
         let Some(name) = self.unused.pop() else { return self.is_over = true };
         let is_secured = self.source.is_secured && self.rng.random_bool(0.9);

@@ -1,4 +1,5 @@
-//! The archive: all remote segments and incremental segments that were ever sent to the store. It reads a backup as a restore would, but with its own code.
+//! The archive: all remote segments and incremental segments that were ever sent to the store. It
+//! reads a backup as a restore would, but with its own code.
 
 use std::collections::BTreeMap;
 use std::ops::Range;

@@ -1,4 +1,5 @@
-//! The audit of a cluster: reads every backup that it sends to the store, and checks that it loses no object.
+//! The audit of a cluster: reads every backup that it sends to the store, and checks that it loses
+//! no object.
 
 use std::time::Duration;
 
@@ -31,7 +32,8 @@ struct Kept {
     name: BackupName,
     began: Instant,
     needs: Vec<String>,
-    /// True if it has arrived before the next round. A later backup, such as a deposed backup coordinator's, may miss a garbage collection.
+    /// True if it has arrived before the next round. A later backup, such as a deposed backup
+    /// coordinator's, may miss a garbage collection.
     is_protected: bool,
 }
 
@@ -94,7 +96,8 @@ impl Audit {
         let needs = self.archive.needs_of(&backup)?;
         let contents = self.archive.contents_of(&backup)?;
         if name.kind == BackupKind::Consistent {
-            // A backup coordinator lists the backups just before its first attempt, and may do so again once the round has begun.
+            // A backup coordinator lists the backups just before its first attempt, and may do so
+            // again once the round has begun.
             let age = Duration::from_millis(world.date().get().abs_diff(name.time.get()));
             let began = upload.listed_at.into_iter().flatten().find(|at| at.elapsed() > age);
             let began = began.context("its backup coordinator has not listed the backups")?;
@@ -105,7 +108,8 @@ impl Audit {
     }
 }
 
-/// Checks that the store has these objects. If a PUT is repeated after a compaction, either of its two remote segments will do.
+/// Checks that the store has these objects. If a PUT is repeated after a compaction, either of its
+/// two remote segments will do.
 pub(super) fn check_presence(world: &World, keys: &[String]) -> Result<()> {
     let place = |key: &str| {
         RemoteSegmentName::parse(key).map(|it| {

@@ -1,4 +1,5 @@
-//! The clients of a cluster. They note in its ledger what they are told, start over after any error, and run until they are aborted.
+//! The clients of a cluster. They note in its ledger what they are told, start over after any
+//! error, and run until they are aborted.
 
 use std::time::Duration;
 
@@ -29,7 +30,8 @@ const PAUSE: Duration = Duration::from_millis(500);
 const RECORD_BYTES: usize = 100;
 /// The size of a value in the table. Its remote segments are due only by their size.
 const VALUE_BYTES: usize = 2_000;
-/// The number of keys in the table. Most values are in a remote segment before their tombstones are written.
+/// The number of keys in the table. Most values are in a remote segment before their tombstones are
+/// written.
 const KEYS: u32 = 60;
 
 pub(super) struct Client {
@@ -181,7 +183,8 @@ impl Client {
         }
     }
 
-    /// Returns a consumer at the offsets of a group. A deposed coordinator may return older ones than those that are `done`.
+    /// Returns a consumer at the offsets of a group. A deposed coordinator may return older ones
+    /// than those that are `done`.
     async fn resume(
         &self,
         group: &str,

@@ -18,7 +18,8 @@ use crate::sim::process::Crash;
 use crate::sim::replicas::out_of_sync;
 use crate::sim::store::Gate;
 
-/// The number of times that an operator begins a restore while the original lets its backups expire.
+/// The number of times that an operator begins a restore while the original lets its backups
+/// expire.
 const ATTEMPTS: usize = 5;
 
 /// Carries out the disaster of a case. `second` has the new machines.
@@ -78,7 +79,8 @@ async fn come_back(scene: &mut Scene<'_>, second: &mut Stage) -> Result<()> {
     scene.watch(PROMPTLY, |_| false).await.map(drop)
 }
 
-/// Holds up a garbage collection of the original, until a restored cluster has remote segments of its own.
+/// Holds up a garbage collection of the original, until a restored cluster has remote segments of
+/// its own.
 async fn restore_during_gc(scene: &mut Scene<'_>, second: &mut Stage) -> Result<()> {
     let bucket = scene.stage.world.bucket.clone();
     bucket.heal();
@@ -96,7 +98,8 @@ async fn restore_during_gc(scene: &mut Scene<'_>, second: &mut Stage) -> Result<
     scene.watch(PROMPTLY, |_| false).await.map(drop)
 }
 
-/// Holds up the announcement of a restore, while the original expires the chosen backup and garbage collections.
+/// Holds up the announcement of a restore, while the original expires the chosen backup and garbage
+/// collections.
 async fn gc_during_restore(scene: &mut Scene<'_>, second: &mut Stage) -> Result<()> {
     let bucket = second.world.bucket.clone();
     bucket.heal();
@@ -113,7 +116,8 @@ async fn gc_during_restore(scene: &mut Scene<'_>, second: &mut Stage) -> Result<
     scene.watch(PROMPTLY, |_| false).await.map(drop)
 }
 
-/// Restores a cluster whose store is read-only. The original may delete what it needs, so it is not audited.
+/// Restores a cluster whose store is read-only. The original may delete what it needs, so it is not
+/// audited.
 async fn rehearse(scene: &mut Scene<'_>, second: &mut Stage) -> Result<()> {
     scene.stage.world.bucket.heal();
     Box::pin(scene.await_backups()).await?;
@@ -133,7 +137,8 @@ async fn rehearse(scene: &mut Scene<'_>, second: &mut Stage) -> Result<()> {
     Ok(())
 }
 
-/// Starts a copy of the disks after the original has written another backup. The original has collected garbage meanwhile, so only it is audited.
+/// Starts a copy of the disks after the original has written another backup. The original has
+/// collected garbage meanwhile, so only it is audited.
 async fn copy_disks(scene: &mut Scene<'_>, second: &mut Stage) -> Result<()> {
     scene.crash_all(Crash::Killed)?;
     let world = scene.stage.world.clone();

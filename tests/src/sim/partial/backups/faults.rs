@@ -78,7 +78,8 @@ async fn stall_connections(scene: &mut Scene<'_>) -> Result<()> {
     Ok(())
 }
 
-/// Lets one broker take each step later than the others, at times after the delay of commits has ended.
+/// Lets one broker take each step later than the others, at times after the delay of commits has
+/// ended.
 async fn delay_steps(scene: &mut Scene<'_>) -> Result<()> {
     scene.count("slow steps");
     let late = follower(scene);
@@ -99,7 +100,8 @@ async fn delay_markers(scene: &mut Scene<'_>) -> Result<()> {
     scene.watch(PROMPTLY, |_| false).await.map(drop)
 }
 
-/// Replaces a leader or a coordinator that has lost the controllers. It still answers the backup coordinator.
+/// Replaces a leader or a coordinator that has lost the controllers. It still answers the backup
+/// coordinator.
 async fn depose(scene: &mut Scene<'_>) -> Result<()> {
     scene.count("deposed leader");
     let rng = &mut scene.stage.rng;

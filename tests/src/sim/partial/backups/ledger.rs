@@ -1,4 +1,5 @@
-//! The ledger of a cluster: all that its clients were told, and the laws that the contents of a consistent backup must obey.
+//! The ledger of a cluster: all that its clients were told, and the laws that the contents of a
+//! consistent backup must obey.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -93,7 +94,8 @@ impl Contents {
         entry.is_some_and(|entry| entry.mark == Some(ack.mark))
     }
 
-    /// Checks that the second stage has one output for each input that it has committed, and no other.
+    /// Checks that the second stage has one output for each input that it has committed, and no
+    /// other.
     fn check_invoices(&self) -> Result<()> {
         let orders = BTreeSet::from_iter(self.marks(ORDERS).map(|(_, _, mark)| mark));
         let mut converted = self.consumed(CONVERTERS, ORDERS);
@@ -180,7 +182,8 @@ impl Ledger {
         Mark { writer: self.writers, number: 0 }
     }
 
-    /// Checks the contents of a consistent backup. It must have all that was acknowledged before `began`.
+    /// Checks the contents of a consistent backup. It must have all that was acknowledged before
+    /// `began`.
     pub(super) fn check(&self, contents: &Contents, began: Instant) -> Result<()> {
         self.check_transactions(contents)?;
         contents.check_invoices()?;
@@ -227,7 +230,8 @@ impl Ledger {
         Ok(())
     }
 
-    /// Returns a number of changes, `least` or more, after which the table had the state that it has in these contents.
+    /// Returns a number of changes, `least` or more, after which the table had the state that it
+    /// has in these contents.
     fn find_prefix(&self, contents: &Contents, least: usize) -> Result<usize> {
         let log = contents.logs.get(&partition(TABLE, 0));
         let mut found = log.map(Log::to_table).unwrap_or_default();

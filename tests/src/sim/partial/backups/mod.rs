@@ -1,7 +1,9 @@
-//! Backups and restores: each consistent backup is a state that the cluster could have had (docs/decisions/tiered-storage.md).
+//! Backups and restores: each consistent backup is a state that the cluster could have had
+//! (docs/decisions/tiered-storage.md).
 //!
-//! [Clients](clients) fill a [ledger], while [faults] strike three brokers and their store. The [audit] reads every backup from an
-//! [archive] of the store's objects. Each remote segment ends with one of the [disasters], and with the [recovery] on new machines.
+//! [Clients](clients) fill a [ledger], while [faults] strike three brokers and their store. The
+//! [audit] reads every backup from an [archive] of the store's objects. Each remote segment ends
+//! with one of the [disasters], and with the [recovery] on new machines.
 
 mod archive;
 mod audit;

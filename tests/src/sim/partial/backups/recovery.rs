@@ -44,8 +44,9 @@ pub(in crate::sim::partial) fn new_machines(
     Stage::on(original.elsewhere(shape), settings)
 }
 
-/// Restores the newest consistent backup that is complete, as an operator would, and returns it. A running original may expire it
-/// meanwhile; the operator then begins again, up to `attempts` times.
+/// Restores the newest consistent backup that is complete, as an operator would, and returns it. A
+/// running original may expire it meanwhile; the operator then begins again, up to `attempts`
+/// times.
 pub(super) async fn restore_all(stage: &mut Stage, attempts: usize) -> Result<Source> {
     let brokers = Vec::from_iter(stage.world.shape.brokers().into_iter().map(|id| (id, None)));
     let mut errors = Vec::new();
@@ -92,7 +93,8 @@ async fn choose_backup(world: &World) -> Result<Source> {
     bail!("no backup among {names:?} can be restored: {refusals:?}")
 }
 
-/// Restores a node. Its power fails after each of these numbers of changes, and once more when it is done.
+/// Restores a node. Its power fails after each of these numbers of changes, and once more when it
+/// is done.
 async fn restore_node(process: &mut Process, request: &Request, cuts: Vec<u64>) -> Result<()> {
     for changes in cuts {
         process.disk.cut_power_after(changes);
@@ -186,7 +188,8 @@ impl Survivor {
         Some(Self { producer, route, first })
     }
 
-    /// Tries to write the second half to the restored cluster, and to commit. The audit shows whether that has done harm.
+    /// Tries to write the second half to the restored cluster, and to commit. The audit shows
+    /// whether that has done harm.
     pub(super) async fn finish(self, world: &World, ledger: &SharedLedger) -> Option<()> {
         *self.route.0.lock() = world.network.ways_of("client");
         send(&self.producer, partition(ORDERS, 1), Mark { number: 1, ..self.first }).await?;

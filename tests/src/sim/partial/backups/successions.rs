@@ -1,7 +1,9 @@
-//! Scripted changes of a leader. The next backup must have a record that only the end of the successor's log shows.
+//! Scripted changes of a leader. The next backup must have a record that only the end of the
+//! successor's log shows.
 //!
-//! The record is the first of its partition. A wrong cut is then empty and needs no incremental segment. With an incremental segment, the checks of the reads would
-//! drop that cut, and the backup would merely be inconsistent.
+//! The record is the first of its partition. A wrong cut is then empty and needs no incremental
+//! segment. With an incremental segment, the checks of the reads would drop that cut, and the
+//! backup would merely be inconsistent.
 
 use std::time::Duration;
 
@@ -45,8 +47,8 @@ pub(super) async fn strike(scene: &mut Scene<'_>) -> Result<()> {
     Box::pin(scene.await_backups()).await
 }
 
-/// Lets the store refuse a backup and all later requests. Once it heals, the backup coordinator lists the backups and takes one before any other
-/// round.
+/// Lets the store refuse a backup and all later requests. Once it heals, the backup coordinator
+/// lists the backups and takes one before any other round.
 async fn stop_backup_coordinator(scene: &mut Scene<'_>) -> Result<()> {
     let bucket = scene.stage.world.bucket.clone();
     bucket.close(Gate::Backup, 0);
@@ -56,7 +58,8 @@ async fn stop_backup_coordinator(scene: &mut Scene<'_>) -> Result<()> {
     Ok(())
 }
 
-/// Elects the backup coordinator before it learns that the record is committed, and keeps its high watermark from advancing.
+/// Elects the backup coordinator before it learns that the record is committed, and keeps its high
+/// watermark from advancing.
 async fn elect_laggard(scene: &mut Scene<'_>, of: &TopicPartition, leader: NodeId) -> Result<()> {
     let world = scene.stage.world.clone();
     let delay = Trouble::Delay(Duration::from_millis(100));
@@ -79,7 +82,8 @@ async fn elect_laggard(scene: &mut Scene<'_>, of: &TopicPartition, leader: NodeI
     Ok(())
 }
 
-/// Replaces a leader that has the last round, but hears nothing more until it has noted its next cut.
+/// Replaces a leader that has the last round, but hears nothing more until it has noted its next
+/// cut.
 async fn depose_unawares(scene: &mut Scene<'_>, of: &TopicPartition, leader: NodeId) -> Result<()> {
     cut_off_controllers(scene, leader);
     scene.stage.avoided = Some(leader);

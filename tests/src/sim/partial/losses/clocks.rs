@@ -1,4 +1,5 @@
-//! One clock is wrong, and the times of files change. No record expires early, now or after the clock is corrected.
+//! One clock is wrong, and the times of files change. No record expires early, now or after the
+//! clock is corrected.
 
 use anyhow::{Result, ensure};
 use client::admin::{Election, NewTopic};

@@ -1,4 +1,5 @@
-//! The ledger: topics whose owners have chosen different limits, and the invariant that every lost record has such a reason.
+//! The ledger: topics whose owners have chosen different limits, and the invariant that every lost
+//! record has such a reason.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -95,7 +96,8 @@ impl Ledger {
         Ok(())
     }
 
-    /// Checks that each record that any replica has deleted has a reason that its topic's owner chose.
+    /// Checks that each record that any replica has deleted has a reason that its topic's owner
+    /// chose.
     pub(super) fn check(&mut self, stage: &Stage) -> Result<()> {
         for (name, _, allows) in CHOICES {
             let Some(Offsets { start, end, .. }) = offsets(stage, name) else { continue };

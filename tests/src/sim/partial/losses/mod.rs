@@ -1,6 +1,8 @@
-//! Losses: every record that disappears has a reason that its topic's owner chose (docs/decisions/deletion.md).
+//! Losses: every record that disappears has a reason that its topic's owner chose
+//! (docs/decisions/deletion.md).
 //!
-//! Each case tempts the brokers with one kind of fault, while the [ledger] watches topics with all kinds of limits.
+//! Each case tempts the brokers with one kind of fault, while the [ledger] watches topics with all
+//! kinds of limits.
 
 mod clocks;
 mod ledger;
@@ -21,7 +23,8 @@ use crate::sim::shape::Role::Both;
 
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Case {
-    /// Clocks are behind or ahead, while a node runs or from its boot on, and files get other times.
+    /// Clocks are behind or ahead, while a node runs or from its boot on, and files get other
+    /// times.
     Clocks,
     /// Another program's file fills some disks.
     ForeignFile,
@@ -79,7 +82,8 @@ fn log_dir(stage: &Stage) -> std::path::PathBuf {
     stage.world.shape.dirs().next().expect("a node has a log dir")
 }
 
-/// Resizes another program's file, so that the disk of a node is just above `log.dir.usage.max.percent`.
+/// Resizes another program's file, so that the disk of a node is just above
+/// `log.dir.usage.max.percent`.
 pub(super) fn press(stage: &Stage, id: NodeId) -> Result<()> {
     space::fill(stage, id, space::Depth::Slight)
 }
@@ -98,7 +102,8 @@ pub(super) async fn halt(stage: &mut Stage, id: NodeId) {
     }
 }
 
-/// An undeleted topic keeps its old records until its owner sets `retention.ms`, but its size stays limited.
+/// An undeleted topic keeps its old records until its owner sets `retention.ms`, but its size stays
+/// limited.
 async fn limits(stage: &mut Stage, ledger: &mut Ledger) -> Result<()> {
     let names = ["brief", "capped", "budget"];
     let mut ids = Vec::new();
@@ -127,7 +132,8 @@ async fn limits(stage: &mut Stage, ledger: &mut Ledger) -> Result<()> {
     Ok(())
 }
 
-/// A purge erases every copy, also that of a broker that was down during the purge, or during the deletion too.
+/// A purge erases every copy, also that of a broker that was down during the purge, or during the
+/// deletion too.
 async fn purge(stage: &mut Stage) -> Result<()> {
     let victim = any_node(stage);
     let is_alone = stage.world.shape.brokers().len() == 1;

@@ -1,4 +1,5 @@
-//! Bytes, inodes and quotas run short. An early deletion is needed, helps, and is reported; and the trash yields to live topics.
+//! Bytes, inodes and quotas run short. An early deletion is needed, helps, and is reported; and the
+//! trash yields to live topics.
 
 use std::time::Duration;
 
@@ -117,8 +118,8 @@ async fn create(stage: &Stage, name: &str, partitions: i32) -> Result<()> {
     Ok(created.into_iter().try_for_each(|(_, it)| it.map(drop))?)
 }
 
-/// A tenant creates and deletes topics within its quotas. Its deleted topics count against those quotas, and never push
-/// another tenant's topics out of the trash.
+/// A tenant creates and deletes topics within its quotas. Its deleted topics count against those
+/// quotas, and never push another tenant's topics out of the trash.
 pub(super) async fn tenant(stage: &mut Stage, ledger: &mut Ledger) -> Result<()> {
     ledger.put_in_trash(stage, "team-a.deleted").await?;
     let (key, limit) =

@@ -1,4 +1,5 @@
-//! A topic is deleted and undeleted while transactions write to it and to a witness. Each transaction has one outcome in both.
+//! A topic is deleted and undeleted while transactions write to it and to a witness. Each
+//! transaction has one outcome in both.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -43,7 +44,8 @@ impl Application {
         Ok(Self { id, producer, count: 0, is_open: false, written: BTreeSet::new() })
     }
 
-    /// Begins a transaction with one value in the witness, and in `name` if there is one. Returns the value if both have taken it.
+    /// Begins a transaction with one value in the witness, and in `name` if there is one. Returns
+    /// the value if both have taken it.
     async fn begin(&mut self, name: Option<&str>) -> Option<String> {
         self.count += 1;
         self.is_open = self.producer.begin_transaction().is_ok();
@@ -114,7 +116,8 @@ pub(super) async fn run(stage: &mut Stage) -> Result<()> {
     Ok(())
 }
 
-/// Deletes the topic, lets some transactions end and others begin, and undeletes it. Returns its new name.
+/// Deletes the topic, lets some transactions end and others begin, and undeletes it. Returns its
+/// new name.
 async fn pass_through_trash(
     stage: &mut Stage,
     applications: &mut [Application],

@@ -1,7 +1,7 @@
 //! The ledger: the history of each job as the clients have seen it, and the rules for it.
 //!
-//! A client knows only a period in which the broker has acted. A rule against early deliveries uses the beginning of that period, and a
-//! rule against late ones uses its end.
+//! A client knows only a period in which the broker has acted. A rule against early deliveries uses
+//! the beginning of that period, and a rule against late ones uses its end.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -20,7 +20,8 @@ use crate::sim::world::World;
 
 /// The longest time for which a record may wait while a worker is idle.
 const WAIT_MAX: Duration = Duration::from_secs(2);
-/// The time within which a broker learns of a verdict, of the end of a session, or of a new setting.
+/// The time within which a broker learns of a verdict, of the end of a session, or of a new
+/// setting.
 const NOTICE: Duration = Duration::from_millis(700);
 
 pub(super) struct Ledger {
@@ -30,7 +31,8 @@ pub(super) struct Ledger {
     entries: Vec<Entry>,
     /// The workers without a job, and the times since which they have asked for one.
     idle: BTreeMap<u32, Instant>,
-    /// The times at which a worker ended during a fetch. Its response may have had any record that was ready.
+    /// The times at which a worker ended during a fetch. Its response may have had any record that
+    /// was ready.
     lost_fetches: Vec<Instant>,
     /// The end of the last planned move; `None` during one.
     pub(super) moved_at: Option<Instant>,
@@ -243,7 +245,8 @@ impl Ledger {
         self.count(kind);
     }
 
-    /// Checks that each finished job was accepted or has a dead letter, unless it may have been given up while no topic was named.
+    /// Checks that each finished job was accepted or has a dead letter, unless it may have been
+    /// given up while no topic was named.
     pub(super) fn check_outcomes(&mut self) {
         let unnamed = self.unnamed.clone().map(|it| it.start..it.end + NOTICE);
         let mut waited = 0;

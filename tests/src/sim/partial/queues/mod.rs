@@ -1,6 +1,8 @@
-//! A queue hands out work as its guide promises, in runs where only workers fail (docs/guides/queues.md).
+//! A queue hands out work as its guide promises, in runs where only workers fail
+//! (docs/guides/queues.md).
 //!
-//! [Workers](worker) do [jobs], and an [operator] makes planned changes. The [ledger] checks these rules, except for the third ([reload]):
+//! [Workers](worker) do [jobs], and an [operator] makes planned changes. The [ledger] checks these
+//! rules, except for the third ([reload]):
 //!
 //! 1. A worker never gets more records than it has asked for.
 //! 2. No record waits while a worker is idle.

@@ -61,7 +61,8 @@ pub(super) async fn move_leaders(stage: &mut Stage, queue: &Queue) -> Result<()>
     Ok(())
 }
 
-/// Makes a move, and waits until all replicas are back in sync. A restart concerns the leader of the first partition.
+/// Makes a move, and waits until all replicas are back in sync. A restart concerns the leader of
+/// the first partition.
 pub(super) async fn carry_out(
     stage: &mut Stage,
     queue: &Queue,

@@ -88,7 +88,8 @@ impl Session {
         Self { broker, is_fetching: false, address, member, connection: None, epoch: OPEN, places }
     }
 
-    /// Sends verdicts, and fetches from the wanted partitions if there are any. A failure ends the session.
+    /// Sends verdicts, and fetches from the wanted partitions if there are any. A failure ends the
+    /// session.
     pub(super) async fn exchange(
         &mut self,
         options: &ClusterOptions,

@@ -1,7 +1,8 @@
 //! A worker: a member that does one job at a time, and fetches when it has none.
 //!
-//! It sends its own requests, so that the ledger learns of each response at once. Like Java's client, it may fetch from all leaders at the
-//! same time. Like librdkafka, it may also ask one after the other.
+//! It sends its own requests, so that the ledger learns of each response at once. Like Java's
+//! client, it may fetch from all leaders at the same time. Like librdkafka, it may also ask one
+//! after the other.
 
 use std::cell::RefCell;
 use std::collections::{BTreeSet, VecDeque};

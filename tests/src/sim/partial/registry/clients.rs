@@ -100,7 +100,8 @@ impl<'a> Client<'a> {
         }
     }
 
-    /// Deletes a subject only after its registration is acknowledged, because an unanswered one may still arrive.
+    /// Deletes a subject only after its registration is acknowledged, because an unanswered one may
+    /// still arrive.
     async fn register_and_purge(&mut self, subject: String) {
         if self.register(&subject).await.is_some()
             && self.delete(&subject, false).await

@@ -69,7 +69,8 @@ async fn strike(stage: &mut Stage, of: &TopicPartition) -> Result<()> {
     stage.start_stopped().await
 }
 
-/// Lets one replica fall behind, and destroys the others. The operator then elects a leader that lacks acknowledged schemas.
+/// Lets one replica fall behind, and destroys the others. The operator then elects a leader that
+/// lacks acknowledged schemas.
 async fn lose_in_sync_replicas(stage: &mut Stage, of: &TopicPartition) -> Result<()> {
     count(stage, "unclean election");
     let survivor = any_node(stage);

@@ -1,6 +1,8 @@
-//! The schema registry keeps its schemas, and never gives one id to two of them (docs/decisions/schema-registry.md).
+//! The schema registry keeps its schemas, and never gives one id to two of them
+//! (docs/decisions/schema-registry.md).
 //!
-//! [Clients](clients) fill a [ledger], while [faults] strike the brokers. At the end, each broker must agree with the ledger.
+//! [Clients](clients) fill a [ledger], while [faults] strike the brokers. At the end, each broker
+//! must agree with the ledger.
 
 mod clients;
 mod faults;

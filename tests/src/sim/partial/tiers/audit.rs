@@ -1,4 +1,5 @@
-//! The audit of a topic: compares its ledger with the metadata, the bucket and the running replicas.
+//! The audit of a topic: compares its ledger with the metadata, the bucket and the running
+//! replicas.
 
 use std::collections::BTreeSet;
 
@@ -164,7 +165,8 @@ pub(super) fn running_replicas(stage: &Stage, ledger: &Ledger) -> Vec<Replica> {
     found.collect()
 }
 
-/// Returns whether an incremental segment in the bucket has batches of a topic. One that cannot be read may have some.
+/// Returns whether an incremental segment in the bucket has batches of a topic. One that cannot be
+/// read may have some.
 pub(super) fn is_in_an_incremental_segment(world: &World, topic: TopicId) -> bool {
     world.bucket.objects(INCREMENTAL_SEGMENTS_PREFIX).iter().any(|(key, content)| {
         let bytes = IncrementalSegmentName::parse(key)

@@ -1,4 +1,5 @@
-//! The clients of uploaded topics. They note in the ledgers what they are told, and start over after any error.
+//! The clients of uploaded topics. They note in the ledgers what they are told, and start over
+//! after any error.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -119,7 +120,8 @@ impl Client {
         Producer::new(self.world.cluster(self.id), options).expect("the options are valid")
     }
 
-    /// Sends a batch, and adds its marks to those of its transaction. Returns whether it was acknowledged.
+    /// Sends a batch, and adds its marks to those of its transaction. Returns whether it was
+    /// acknowledged.
     async fn send_some(
         &mut self,
         producer: &Producer,
@@ -165,7 +167,8 @@ impl Client {
         }
     }
 
-    /// Reads from the beginning while it `wants` the next offset. Returns false if something else has ended the pass.
+    /// Reads from the beginning while it `wants` the next offset. Returns false if something else
+    /// has ended the pass.
     async fn read(
         &mut self,
         is_committed_only: bool,
@@ -230,7 +233,8 @@ impl Client {
         Ok(())
     }
 
-    /// Accepts records in the share group. It joins late, when the first ones are only in the store.
+    /// Accepts records in the share group. It joins late, when the first ones are only in the
+    /// store.
     pub(super) async fn share(mut self) {
         sleep(Duration::from_millis(self.rng.random_range(0..8_000))).await;
         let cluster = self.world.cluster(self.id);

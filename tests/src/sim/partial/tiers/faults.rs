@@ -23,7 +23,8 @@ use crate::sim::world::PORT;
 const HOUR: Duration = Duration::from_secs(3_600);
 /// The error of a wrong clock: more than the brokers tolerate, and far more than any retention.
 const CLOCK_ERROR_MS: i64 = 150_000;
-/// The number of records that only a cut-off leader takes. Its log then reaches beyond the first remote segments of its successor.
+/// The number of records that only a cut-off leader takes. Its log then reaches beyond the first
+/// remote segments of its successor.
 const STRAY_RECORDS: usize = 40;
 
 /// Carries out one fault. All nodes run again afterwards, but a fault of the store may last.
@@ -67,7 +68,8 @@ async fn write_without_store(scene: &mut Scene<'_>) -> Result<()> {
     Ok(())
 }
 
-/// Audits the topics before a fault that may take records which readers have seen, but which were not acknowledged.
+/// Audits the topics before a fault that may take records which readers have seen, but which were
+/// not acknowledged.
 fn announce_upheaval(scene: &mut Scene<'_>, kind: &'static str) -> Result<()> {
     scene.count(kind);
     for audit in scene.audits.iter() {
@@ -102,7 +104,8 @@ async fn set_wrong_clock(scene: &mut Scene<'_>) -> Result<()> {
     Ok(())
 }
 
-/// Cuts a leader off from all but the store. It goes on uploading, and its proposals arrive after it is deposed.
+/// Cuts a leader off from all but the store. It goes on uploading, and its proposals arrive after
+/// it is deposed.
 async fn isolate_leader(scene: &mut Scene<'_>) -> Result<()> {
     let ledger = scene.choose(|_| true);
     let Some(leader) = ledger.and_then(|it| scene.stage.partition(&it.of).leader) else {
@@ -136,9 +139,11 @@ async fn replace_disk(scene: &mut Scene<'_>) -> Result<()> {
     await_replicas(scene).await
 }
 
-/// Deletes all replicas of a topic, or all but one whose log has diverged. An unclean election then keeps the remote log.
+/// Deletes all replicas of a topic, or all but one whose log has diverged. An unclean election then
+/// keeps the remote log.
 async fn lose_replicas(scene: &mut Scene<'_>, keeps_stray: bool) -> Result<()> {
-    // A lost marker leaves a transaction open, a share group remembers lost offsets, and a toggled topic may have no remote log.
+    // A lost marker leaves a transaction open, a share group remembers lost offsets, and a toggled
+    // topic may have no remote log.
     let has_queue = scene.has_queue;
     let suits = |it: &Ledger| {
         !(it.has_transactions || it.kind == Kind::Toggled || (has_queue && it.kind == Kind::Kept))
@@ -163,7 +168,8 @@ async fn lose_replicas(scene: &mut Scene<'_>, keeps_stray: bool) -> Result<()> {
     elect_uncleanly(scene, &ledger).await
 }
 
-/// Lets a leader take records that no follower gets, kills it, and gives its successor time to upload others at their offsets.
+/// Lets a leader take records that no follower gets, kills it, and gives its successor time to
+/// upload others at their offsets.
 async fn diverge(scene: &mut Scene<'_>, ledger: &Ledger, leader: NodeId) -> Result<()> {
     let world = scene.stage.world.clone();
     let followers = world.shape.brokers().into_iter().filter(|id| *id != leader);

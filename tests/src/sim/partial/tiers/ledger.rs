@@ -13,7 +13,8 @@ use crate::sim::history::Mark;
 
 /// The padding of every record. Equal sizes let the ledger count records instead of bytes.
 pub(super) const RECORD_BYTES: usize = 4_000;
-/// The number of records that [`Kind::Capped`] keeps. One record fewer is below its limit, even with the headers.
+/// The number of records that [`Kind::Capped`] keeps. One record fewer is below its limit, even
+/// with the headers.
 pub(super) const CAPPED_RECORDS: i64 = 12;
 /// The retention of [`Kind::Brief`].
 pub(super) const BRIEFLY: Duration = Duration::from_secs(6);
@@ -73,7 +74,8 @@ pub(super) struct Book {
     sent: u32,
     /// The number of acknowledgements.
     pub(super) acks: u32,
-    /// The acknowledged records that the log must still have, and the times at which they were sent.
+    /// The acknowledged records that the log must still have, and the times at which they were
+    /// sent.
     acknowledged: BTreeMap<Offset, (Mark, Instant)>,
     pub(super) uncommitted: BTreeMap<Mark, Uncommitted>,
     /// The records of all remote segments that have ever counted. Transaction markers have no mark.
@@ -90,7 +92,8 @@ pub(super) struct Book {
     pub(super) released: Offset,
     /// The highest log start that DeleteRecords has confirmed.
     pub(super) trimmed: Offset,
-    /// The number of faults that may have taken records which were visible, but not acknowledged. Readers then start over.
+    /// The number of faults that may have taken records which were visible, but not acknowledged.
+    /// Readers then start over.
     pub(super) upheavals: u32,
 }
 
@@ -145,7 +148,8 @@ impl Book {
         self.acknowledged.keys().next_back().map_or(self.start, |last| last.next())
     }
 
-    /// Checks that the owner has chosen the loss of each record before the log start, and that readers have missed no other.
+    /// Checks that the owner has chosen the loss of each record before the log start, and that
+    /// readers have missed no other.
     pub(super) fn settle(&mut self, kind: Kind) -> Result<()> {
         let kept = self.acknowledged.split_off(&self.start);
         for (offset, (_, sent)) in std::mem::replace(&mut self.acknowledged, kept) {
@@ -166,7 +170,8 @@ impl Book {
         Ok(())
     }
 
-    /// Gives up the records from the end of the remote log on, because no replica has them any more.
+    /// Gives up the records from the end of the remote log on, because no replica has them any
+    /// more.
     pub(super) fn lose_from(&mut self, remote_end: Offset) {
         self.acknowledged.retain(|offset, _| *offset < remote_end);
         self.start = self.start.min(remote_end);

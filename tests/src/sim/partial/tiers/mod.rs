@@ -1,7 +1,9 @@
-//! Tiers: topics whose old records are in an object store lose none, whatever fails (docs/decisions/tiered-storage.md).
+//! Tiers: topics whose old records are in an object store lose none, whatever fails
+//! (docs/decisions/tiered-storage.md).
 //!
-//! [Clients](clients) fill a [ledger] for each topic, while [faults] strike the nodes and the store, and the topics' [owner] changes
-//! them. An [audit] compares each ledger with the metadata, the bucket and the replicas, ten times a second.
+//! [Clients](clients) fill a [ledger] for each topic, while [faults] strike the nodes and the
+//! store, and the topics' [owner] changes them. An [audit] compares each ledger with the metadata,
+//! the bucket and the replicas, ten times a second.
 
 mod audit;
 mod clients;
@@ -28,12 +30,14 @@ use self::ledger::{Kind, Ledger};
 use super::stage::Stage;
 use crate::sim::shape::Role::Both;
 
-/// One seed in this many loses its store for an hour. It has a single broker, because an hour of three takes too long.
+/// One seed in this many loses its store for an hour. It has a single broker, because an hour of
+/// three takes too long.
 pub(super) const CASES: usize = 48;
 
 /// The time between two audits.
 const STEP: Duration = Duration::from_millis(100);
-/// The time limit for all that must happen eventually. It includes the time by which a wrong clock may have dated a marker ahead.
+/// The time limit for all that must happen eventually. It includes the time by which a wrong clock
+/// may have dated a marker ahead.
 const EVENTUALLY: Duration = Duration::from_secs(300);
 
 const SETTINGS: &[&str] = &[

@@ -1,4 +1,5 @@
-//! The owner of the topics: creates them, deletes records, changes settings and replicas, and deletes, undeletes and purges them.
+//! The owner of the topics: creates them, deletes records, changes settings and replicas, and
+//! deletes, undeletes and purges them.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -70,7 +71,8 @@ pub(super) async fn act(scene: &mut Scene<'_>) -> Result<()> {
     }
 }
 
-/// Prepares the final checks: the toggled topic is tiered again, and every other run purges a topic.
+/// Prepares the final checks: the toggled topic is tiered again, and every other run purges a
+/// topic.
 pub(super) async fn conclude(scene: &mut Scene<'_>) -> Result<()> {
     if let Some(ledger) = scene.choose(|it| it.kind == Kind::Toggled) {
         Box::pin(toggle(scene, &ledger, Mode::Tiered)).await?;
@@ -155,7 +157,8 @@ async fn delete(scene: &mut Scene<'_>, ledger: &Ledger) -> Result<()> {
     insist(scene, delete, |image| image.topics().by_id(ledger.id).is_none()).await
 }
 
-/// Leaves a topic in the trash, at times for long enough that its backups expire, and brings it back.
+/// Leaves a topic in the trash, at times for long enough that its backups expire, and brings it
+/// back.
 async fn undelete(scene: &mut Scene<'_>, ledger: &Ledger) -> Result<()> {
     scene.count("undelete");
     delete(scene, ledger).await?;
@@ -171,7 +174,8 @@ async fn purge(scene: &mut Scene<'_>, ledger: &Ledger) -> Result<()> {
     insist(scene, purge, |image| image.trash().get(ledger.id).is_none()).await
 }
 
-/// Repeats a request until the metadata shows its effect. The cluster may still be recovering from a fault.
+/// Repeats a request until the metadata shows its effect. The cluster may still be recovering from
+/// a fault.
 async fn insist(
     scene: &mut Scene<'_>,
     request: impl AsyncFn(&Admin) -> Result<(), client::Error>,

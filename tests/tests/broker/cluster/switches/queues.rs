@@ -59,7 +59,8 @@ impl Linked {
     }
 }
 
-/// Switches both groups. The share group has finished offsets 0 and 1, and the streams group has committed 3.
+/// Switches both groups. The share group has finished offsets 0 and 1, and the streams group has
+/// committed 3.
 async fn switch((link, [source, _]): &Pair) {
     set(&link.source, WORKERS, EARLIEST).await;
     set(&link.source, WORKERS, (LIMIT_KEY, "9")).await;
@@ -150,7 +151,8 @@ async fn start_offsets_follow_the_source_and_groups_that_would_lose_them_are_nam
     link.set_start_offset(&link.source, WORKERS, 1).await;
     link.await_start_offset(WORKERS, 1).await;
 
-    // A group that only reads other topics does not block the switch, unless its id has another type at the source.
+    // A group that only reads other topics does not block the switch, unless its id has another
+    // type at the source.
     let other = link.here.create(NewTopic::new("__other").partitions(1)).await.expect("a topic");
     let local = [(partition(&other, 0), Offset(0))].into();
     link.here.admin().alter_share_offsets("both", &local).await.expect("a group");

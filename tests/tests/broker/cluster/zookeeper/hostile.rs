@@ -159,7 +159,8 @@ fn valid_frames() -> Vec<Vec<u8>> {
     frames.into_iter().map(Writer::into_frame).collect()
 }
 
-/// Returns a frame with one random change after its first field, or with none. Its declared length stays correct.
+/// Returns a frame with one random change after its first field, or with none. Its declared length
+/// stays correct.
 fn mutated(frame: &[u8], rng: &mut StdRng) -> Vec<u8> {
     let mut body = frame[4..].to_vec();
     let at = rng.random_range(4..body.len());

@@ -133,7 +133,8 @@ async fn share_groups_and_streams_groups_are_not_listed_as_consumers() {
     assert!(client.set("/consumers/workers/offsets/t/0", "1", -1).is_err());
 }
 
-/// Burrow discards offsets that seem old, and previously found no consumers, because all times were 0.
+/// Burrow discards offsets that seem old, and previously found no consumers, because all times
+/// were 0.
 #[tokio::test]
 async fn an_offset_has_the_time_of_its_commit() {
     let broker = broker();

@@ -87,7 +87,8 @@ fn all_obstacles_are_listed_at_once_and_a_real_run_changes_nothing() {
     assert!(contents(&data) == before, "a refused run has changed the directory");
 }
 
-/// Regression: the checks read only the first batch of a segment, and recovery cut off a later message as damage.
+/// Regression: the checks read only the first batch of a segment, and recovery cut off a later
+/// message as damage.
 #[test]
 fn an_old_message_in_the_middle_of_a_segment_is_not_cut_off() {
     let mut broker = Sapwood::start().expect("a broker");
@@ -218,7 +219,8 @@ fn java_with(dir: &Path, file: &Path) -> Child {
     java
 }
 
-/// A controller that knew no other one would found a cluster of its own, with a copy of the log that may be outdated.
+/// A controller that knew no other one would found a cluster of its own, with a copy of the log
+/// that may be outdated.
 #[test]
 fn a_controller_must_be_configured_with_all_voters() {
     let dir = TempDir::new().expect("a directory");
@@ -230,7 +232,8 @@ fn a_controller_must_be_configured_with_all_voters() {
     assert_finds(&dry_run(&node), "refused", "has 5 voters, but the configuration has 1");
 }
 
-/// Sapwood would take Kafka's `.log.swap` for a swap whose old segments are gone, and keep these segments and their indexes.
+/// Sapwood would take Kafka's `.log.swap` for a swap whose old segments are gone, and keep these
+/// segments and their indexes.
 #[test]
 fn an_interrupted_compaction_is_refused() {
     let dir = TempDir::new().expect("a directory");

@@ -1,4 +1,5 @@
-//! `sapwood server release` on a node that was just adopted, and after an interruption. [`super::live`] has the round trips.
+//! `sapwood server release` on a node that was just adopted, and after an interruption.
+//! [`super::live`] has the round trips.
 
 use super::live::{go_back, run_round};
 use super::{LIMIT, adopt, contents, node_with, server, start_all, three_nodes};
@@ -143,7 +144,8 @@ fn a_member_of_the_consumer_protocol_survives_the_adoption() {
     assert!(!broker.child().output().contains("skip"), "{}", broker.child().output());
 }
 
-/// The application has a group with the consumer protocol, so `__consumer_offsets` has records that this release does not know.
+/// The application has a group with the consumer protocol, so `__consumer_offsets` has records that
+/// this release does not know.
 #[test]
 #[ignore = "slow: runs Kafka 3.8"]
 fn an_older_kafka_refuses_a_half_released_node_and_serves_it_once_the_release_is_repeated() {

@@ -1,4 +1,5 @@
-//! `kill -9` at each step of the command and of the first start. strace sends the signal when the process enters a system call.
+//! `kill -9` at each step of the command and of the first start. strace sends the signal when the
+//! process enters a system call.
 
 use super::{LIMIT, adopt, assert_keeps_everything, contents, refused, start_all, three_nodes};
 use sapwood_tests::process::{
@@ -8,7 +9,8 @@ use std::fs;
 use std::process::Command;
 use tempfile::TempDir;
 
-/// Returns a command that runs `sapwood` until one of its threads makes one of these calls for the `nth` time.
+/// Returns a command that runs `sapwood` until one of its threads makes one of these calls for the
+/// `nth` time.
 fn killed_at(calls: &str, nth: usize) -> Command {
     let mut strace = Command::new("strace");
     // With -D, `sapwood` is the direct child process.
@@ -56,7 +58,8 @@ fn a_killed_adoption_is_complete_or_can_be_repeated() {
     assert!(kills >= 12, "only {kills} steps were reached");
 }
 
-/// Each attempt gets one sync further than the previous one. The tests of `raft` cut the power at every single change.
+/// Each attempt gets one sync further than the previous one. The tests of `raft` cut the power at
+/// every single change.
 #[test]
 #[ignore = "slow: starts three nodes dozens of times, under strace"]
 fn three_nodes_that_are_killed_again_and_again_found_their_cluster() {

@@ -1,4 +1,5 @@
-//! Clusters that real releases of Kafka have just run, with an application that continues where it left off.
+//! Clusters that real releases of Kafka have just run, with an application that continues where it
+//! left off.
 
 use super::{LIMIT, adopt, server, start_all, use_bootstrap_servers};
 use sapwood_tests::peers::{KafkaRelease, apache, java_classes};
@@ -95,7 +96,8 @@ fn start_kafka(kafka: &KafkaRelease, nodes: &[Properties]) -> Vec<Child> {
     children
 }
 
-/// Runs a round of `Application.java`, which checks its own results. It uses the features of the cluster's first release.
+/// Runs a round of `Application.java`, which checks its own results. It uses the features of the
+/// cluster's first release.
 pub(super) fn run_round(round: usize, nodes: &[Properties], release: &str) {
     let jars = apache::jars().expect("Kafka's jars");
     let classes = java_classes("adoption", "adoption", "Application", &jars).expect("it compiles");
@@ -125,7 +127,8 @@ pub(super) fn go_back(kafka: &KafkaRelease, nodes: &[Properties], release: &str)
     latest_first.chunks(2).flat_map(|majority| start_kafka(kafka, majority)).collect()
 }
 
-/// Moves a cluster from Kafka to Sapwood and back, twice. Kafka is shut down before the first adoption, and killed before the second.
+/// Moves a cluster from Kafka to Sapwood and back, twice. Kafka is shut down before the first
+/// adoption, and killed before the second.
 fn there_and_back_twice(release: &str, roles: &[&str], quorum: Quorum) {
     let dir = TempDir::new().expect("a directory");
     let mut nodes = configure(dir.path(), roles);

@@ -1,4 +1,5 @@
-//! `sapwood server adopt`, on directories that Apache Kafka has written. The soak tests in [`live`] run Kafka itself.
+//! `sapwood server adopt`, on directories that Apache Kafka has written. The soak tests in [`live`]
+//! run Kafka itself.
 
 mod checks;
 mod going_back;
@@ -39,7 +40,8 @@ fn fixture_path(name: &str) -> PathBuf {
     workspace().join("storage/tests/fixtures/kafka-dirs").join(name)
 }
 
-/// Returns the nodes of a Kafka 4.4.0 cluster whose topic `numbers` has the numbers below 30. Node 1 was stopped before the others.
+/// Returns the nodes of a Kafka 4.4.0 cluster whose topic `numbers` has the numbers below 30. Node
+/// 1 was stopped before the others.
 fn three_nodes(dir: &TempDir) -> [Properties; 3] {
     let controllers = [1, 2, 3].map(|id| (id, free_port()));
     let voters = controllers.map(|(id, port)| format!("{id}@127.0.0.1:{port}")).join(",");
@@ -77,7 +79,8 @@ fn adopt(node: &Properties, flags: &[&str]) {
     assert!(output.out.contains("This node is adopted"), "{}", output.out);
 }
 
-/// Starts the nodes together, and waits until the brokers among them have all their replicas in sync.
+/// Starts the nodes together, and waits until the brokers among them have all their replicas in
+/// sync.
 fn start_all(nodes: &[Properties]) -> Vec<Sapwood> {
     let started = std::thread::scope(|scope| {
         let start = |node: &Properties| {

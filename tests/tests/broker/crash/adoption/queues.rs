@@ -1,4 +1,5 @@
-//! Share groups and streams groups move from Apache Kafka, and back to it. The README of the fixtures describes `4.4.0-queues`.
+//! Share groups and streams groups move from Apache Kafka, and back to it. The README of the
+//! fixtures describes `4.4.0-queues`.
 
 use std::collections::BTreeSet;
 use std::{fs, slice};

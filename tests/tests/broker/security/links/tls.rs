@@ -18,7 +18,8 @@ fn start_target() -> Sapwood {
     broker.expect("a broker")
 }
 
-/// Starts a source with a listener for SASL_SSL, and writes the client settings for that listener to `file`.
+/// Starts a source with a listener for SASL_SSL, and writes the client settings for that listener
+/// to `file`.
 fn start_source(authority: &Authority, file: &Path) -> Sapwood {
     let identity = authority.sign("broker", &["127.0.0.1"]).expect("a certificate");
     let mut address = String::new();
@@ -66,7 +67,8 @@ fn a_link_copies_over_tls_only_if_it_trusts_the_authority_of_the_source() {
     assert!(plan.expect("sapwood runs").out.contains("needs password.encoder.secret"));
 
     let create = format!("link create old --source-config {}", text(&file));
-    // Regression test: an authority with the same name, as from `sapwood server secure`, caused the error "BadSignature".
+    // Regression test: an authority with the same name, as from `sapwood server secure`, caused the
+    // error "BadSignature".
     for name in ["others", "ours"] {
         let wrong = Authority::new(name).expect("an authority");
         let create =

@@ -1,4 +1,5 @@
-//! Steps off the documented path, with Apache Kafka as the source. Each file tests one rule of `docs/decisions/links.md`.
+//! Steps off the documented path, with Apache Kafka as the source. Each file tests one rule of
+//! `docs/decisions/links.md`.
 
 mod access;
 mod comparison;
@@ -89,7 +90,8 @@ impl Side {
         self.run("link switch kafka --wait 1m");
     }
 
-    /// Writes a record with a new producer. `topic` may be followed by flags. Returns whether it was acknowledged.
+    /// Writes a record with a new producer. `topic` may be followed by flags. Returns whether it
+    /// was acknowledged.
     fn try_write(&self, topic: &str, value: &str) -> bool {
         let file = tempfile::NamedTempFile::new().expect("a file");
         std::fs::write(&file, format!("{value}\n")).expect("a record");

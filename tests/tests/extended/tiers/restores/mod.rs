@@ -18,7 +18,8 @@ use serde_json::Value;
 use super::Tiered;
 
 impl Tiered {
-    /// Restores a new broker with these options, and starts it. Also returns the report of the command.
+    /// Restores a new broker with these options, and starts it. Also returns the report of the
+    /// command.
     fn restored(folder: &Folder, options: &str) -> (Self, Value) {
         let mut report = Value::Null;
         let tiered = Self::start_with(folder, |properties| report = restore(properties, options));

@@ -66,7 +66,8 @@ async fn an_old_cluster_that_returns_and_the_restored_one_garbage_collection_not
     let (new, _) = Tiered::restored(&folder, "");
     old.broker.restart().expect("the old broker returns");
 
-    // After the second trim, neither cluster needs the first remote segments. But neither can know that.
+    // After the second trim, neither cluster needs the first remote segments. But neither can know
+    // that.
     let start = remote_segments[8].first.get();
     for (trimming, other, others_start) in [(&old, &new, 0), (&new, &old, start)] {
         trimming.log.await_offset(LATEST, END);

@@ -92,7 +92,8 @@ async fn a_claim_refuses_the_backups_of_another_cluster_and_a_discard_names_thei
         .expect_err("it was not restored");
     assert!(format!("{refusal:?}").contains("was not restored from"), "{refusal:?}");
     let loss = stranger.log.run("cluster backups discard --dry-run");
-    // The incremental segments of the kept backups count too. Their size depends on how far the uploads were behind.
+    // The incremental segments of the kept backups count too. Their size depends on how far the
+    // uploads were behind.
     let mut incremental_segments = BTreeSet::new();
     for name in folder.backups().iter().filter(|name| name.kind != BackupKind::Empty) {
         // The stranger's own backups have no incremental segments, and may expire meanwhile.

@@ -1,4 +1,5 @@
-//! Consumer protocol members in scripts: the requests that they send, and how replies and records are shown.
+//! Consumer protocol members in scripts: the requests that they send, and how replies and records
+//! are shown.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -26,7 +27,8 @@ impl Scenario {
         Ok(())
     }
 
-    /// Sends a heartbeat. A joining member sets all fields. An existing member sets only the fields that the script gives.
+    /// Sends a heartbeat. A joining member sets all fields. An existing member sets only the fields
+    /// that the script gives.
     pub(super) fn consume(&mut self, command: &Command) -> Result<(), String> {
         let who = command.word(0)?.to_owned();
         let mut client = self.client(&who, command)?;
@@ -89,7 +91,8 @@ fn places(text: &str) -> PartitionSet {
     named.map(|(topic, partition)| (topics::id(&topic), partition)).collect()
 }
 
-/// Encodes a member's assignment: as partitions if the text is a list like `logs-0+logs-1`, and otherwise as the text itself.
+/// Encodes a member's assignment: as partitions if the text is a list like `logs-0+logs-1`, and
+/// otherwise as the text itself.
 pub(super) fn share(text: &str) -> Bytes {
     let named: Option<Vec<_>> = text.split('+').map(partition_name).collect();
     let partition = |(topic, partition)| TopicPartition { topic, partition };

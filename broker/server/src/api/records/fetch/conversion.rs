@@ -1,10 +1,12 @@
 //! Fetches of consumers from before Kafka 0.11, which get message sets instead of batches.
 //!
-//! Each fetch converts a limited amount in the queue `Partitions::conversions`, so consumers take turns. A batch that is too large for
-//! that goes to `RecordResources::decompressions`, where it does not delay them.
+//! Each fetch converts a limited amount in the queue `Partitions::conversions`, so consumers take
+//! turns. A batch that is too large for that goes to `RecordResources::decompressions`, where it
+//! does not delay them.
 //!
-//! A message set cannot represent a transaction marker or a batch that compaction has emptied, so the consumer cannot advance past them.
-//! If a read yields nothing else, the broker therefore reads further. Otherwise, the consumer would repeat the same fetch forever.
+//! A message set cannot represent a transaction marker or a batch that compaction has emptied, so
+//! the consumer cannot advance past them. If a read yields nothing else, the broker therefore reads
+//! further. Otherwise, the consumer would repeat the same fetch forever.
 
 use std::sync::Arc;
 
@@ -22,16 +24,19 @@ use crate::logs::hosted::{HostedPartition, Partition, Topics};
 use crate::scheduling::MemoryPool;
 use crate::telemetry::choices::MemoryCategory;
 
-/// The first version whose consumers rotate their partitions, so that each one gets to be first in a response (KIP-74).
+/// The first version whose consumers rotate their partitions, so that each one gets to be first in
+/// a response (KIP-74).
 const ROTATES_SINCE: i16 = 3;
 
-/// Replaces [`SMALL_LEN_MAX`] while memory is scarce. A response is then about as large as any connection's outbox may be.
+/// Replaces [`SMALL_LEN_MAX`] while memory is scarce. A response is then about as large as any
+/// connection's outbox may be.
 const SCARCE_LEN_MAX: usize = 512 << 10;
 
 /// The maximum number of times that one fetch skips ahead.
 const SKIPS_MAX: usize = 1_000;
 
-/// The number of skips that a round counts as if other partitions have results, because the next round converts them again.
+/// The number of skips that a round counts as if other partitions have results, because the next
+/// round converts them again.
 const SKIPS_PER_CONVERSION: usize = SKIPS_MAX / 8;
 
 impl FetchContext {
@@ -46,7 +51,8 @@ impl FetchContext {
         // The response stays in memory until the consumer has read it.
         self.limits.bytes_max = self.limits.bytes_max.min(SMALL_LEN_MAX);
         self.limits.bytes_min = self.limits.bytes_min.min(SMALL_LEN_MAX);
-        // Older consumers always list their partitions in the same order, so the limit would starve the last ones.
+        // Older consumers always list their partitions in the same order, so the limit would starve
+        // the last ones.
         let wanted = self.responder.wanted_mut();
         let first = if self.version < ROTATES_SINCE && wanted.len() > 1 {
             self.broker.platform.random.seed() as usize % wanted.len()
@@ -71,7 +77,8 @@ impl FetchContext {
         if topic.is_some_and(|topic| !topic.config().message_downconversion_enable) {
             return Err(ErrorCode::UnsupportedVersion);
         }
-        // Older consumers treat an empty result as the end of the partition, even if the next batch is only too large for them.
+        // Older consumers treat an empty result as the end of the partition, even if the next batch
+        // is only too large for them.
         let is_forced = self.version < ROTATES_SINCE && fetch.wanted.bytes_max > 0;
         partition.fetch(&Fetch { at_least_one: fetch.at_least_one || is_forced, ..*fetch })
     }
@@ -108,7 +115,8 @@ impl FetchContext {
                 round = memory_pool.run(&records.decompressions, convert).await;
             }
             let ConversionAttempt { attempt, skips, .. } = round;
-            // As in Kafka, a consumer pays for the stored batches, even if it gets only their last record.
+            // As in Kafka, a consumer pays for the stored batches, even if it gets only their last
+            // record.
             memory_pool.charge_discarded(stored.saturating_sub(attempt.records_len()));
             let has_news =
                 attempt.has_records() || attempt.results.iter().any(|one| one.outcome.is_err());
@@ -149,7 +157,8 @@ struct ConversionAttempt {
     /// The number of bytes that the response may still grow by.
     left: usize,
     skips: Vec<Skip>,
-    /// The position and the batches of the first partition that begins with a large batch. Other such partitions wait for a later fetch.
+    /// The position and the batches of the first partition that begins with a large batch. Other
+    /// such partitions wait for a later fetch.
     large: Option<(usize, Bytes)>,
 }
 
@@ -189,7 +198,8 @@ impl ConversionAttempt {
         self
     }
 
-    /// Converts the batches of one partition. Returns `false` if the first one is too large for the budget.
+    /// Converts the batches of one partition. Returns `false` if the first one is too large for the
+    /// budget.
     fn convert(&mut self, place: usize, stored: Bytes, budget: &mut Budget) -> bool {
         let PartitionRequest { from, bytes_max, .. } = self.wanted[place];
         let outcome = &mut self.attempt.results[place].outcome;

@@ -8,7 +8,8 @@ use super::{Attempt, FetchContext};
 use crate::access::clients::Direction;
 
 impl FetchContext {
-    /// Counts the bytes sent, not the bytes read: a waiting fetch reads its partitions again whenever one of them advances.
+    /// Counts the bytes sent, not the bytes read: a waiting fetch reads its partitions again
+    /// whenever one of them advances.
     pub(super) fn count(&self, attempt: &Attempt) {
         if let Reader::Replica { id, .. } = self.limits.reader {
             return self.count_replicated(id, attempt);

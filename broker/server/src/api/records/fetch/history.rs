@@ -1,7 +1,8 @@
-//! Fetches below the local start. The leader serves them from the cache, and a follower sends the consumer to the leader.
+//! Fetches below the local start. The leader serves them from the cache, and a follower sends the
+//! consumer to the leader.
 //!
-//! A partition that waits for the store has an empty result, and never holds up the others. Its records are still wanted, so a session
-//! reads it in each pass that has headroom.
+//! A partition that waits for the store has an empty result, and never holds up the others. Its
+//! records are still wanted, so a session reads it in each pass that has headroom.
 
 use engine::partition::{FetchPass, Fetched, PartitionRequest, RemotePlan};
 use protocol::ErrorCode;
@@ -14,7 +15,8 @@ use crate::logs::remote::cache::NotRead;
 use crate::telemetry::choices::MemoryCategory;
 
 impl FetchContext {
-    /// Takes the records if the cache has them. A failure does not end the wait of the fetch, or its client would retry in a loop.
+    /// Takes the records if the cache has them. A failure does not end the wait of the fetch, or
+    /// its client would retry in a loop.
     pub(super) fn load_remote(
         &self,
         records: &mut Records,
@@ -39,7 +41,8 @@ impl FetchContext {
         Ok(())
     }
 
-    /// Corrects the result of a follower for a consumer. Its own log starts at the local start, but the leader may have more.
+    /// Corrects the result of a follower for a consumer. Its own log starts at the local start, but
+    /// the leader may have more.
     pub(super) fn with_history(
         &self,
         topics: &Topics,

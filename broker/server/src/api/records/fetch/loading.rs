@@ -41,7 +41,8 @@ impl FetchContext {
         repeated
     }
 
-    /// Takes the records if they are in the page cache, and otherwise leaves them to [`Self::load_cold`].
+    /// Takes the records if they are in the page cache, and otherwise leaves them to
+    /// [`Self::load_cold`].
     pub(super) fn load_resident(
         &self,
         records: &mut Records,
@@ -57,14 +58,15 @@ impl FetchContext {
         };
         metrics.totals.resident_reads.increment();
         if pieces.is_empty() {
-            // The search holds all segments, which would keep deleted files on the disk while the fetch waits.
+            // The search holds all segments, which would keep deleted files on the disk while the
+            // fetch waits.
             records.aborted_search = None;
         }
         self.accept(records, joined(pieces))
     }
 
-    /// Uses the blocking pool to read the records that are not in the page cache. A failed read affects only its
-    /// partition. All failures share one log line, since consumers retry at once.
+    /// Uses the blocking pool to read the records that are not in the page cache. A failed read
+    /// affects only its partition. All failures share one log line, since consumers retry at once.
     pub(super) async fn load_cold(&self, attempt: &mut Attempt) {
         let mut failed = Vec::new();
         for result in &mut attempt.results {
@@ -95,7 +97,8 @@ impl FetchContext {
         }
     }
 
-    /// Adds the aborted transactions to the records. The scrubber rebuilds a damaged index, while the consumer retries.
+    /// Adds the aborted transactions to the records. The scrubber rebuilds a damaged index, while
+    /// the consumer retries.
     pub(super) fn load_aborted(&self, attempt: &mut Attempt) {
         for result in &mut attempt.results {
             if let Ok(records) = &mut result.outcome
@@ -130,7 +133,8 @@ impl Attempt {
         self.charged_bytes() > self.affordable_bytes
     }
 
-    /// Drops the records, which would keep deleted files on the disk while the fetch waits. Returns whether there were any.
+    /// Drops the records, which would keep deleted files on the disk while the fetch waits. Returns
+    /// whether there were any.
     pub(super) fn release_records(&mut self) -> bool {
         let mut had_records = false;
         for records in

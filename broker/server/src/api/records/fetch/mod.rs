@@ -1,12 +1,15 @@
 //! Fetch (key 1): reads record batches from partitions.
 //!
-//! The handler opens the fetch session and reads each partition once, apart from those that are idle in the session. It responds
-//! immediately if all of the data is in the page cache, and it has either `min_bytes` of data or something urgent to report, such as an
-//! error. Otherwise, the fetch continues concurrently with later requests. Segments that are not cached are read on the blocking pool,
-//! and a fetch that found too little data waits until a partition advances or `max_wait_ms` expires.
+//! The handler opens the fetch session and reads each partition once, apart from those that are
+//! idle in the session. It responds immediately if all of the data is in the page cache, and it has
+//! either `min_bytes` of data or something urgent to report, such as an error. Otherwise, the fetch
+//! continues concurrently with later requests. Segments that are not cached are read on the
+//! blocking pool, and a fetch that found too little data waits until a partition advances or
+//! `max_wait_ms` expires.
 //!
-//! Records are sent as slices of the log's memory map, without a copy in user space. Only consumers from before Kafka 0.11
-//! need a [`conversion`]. Records before the local start come from the [`history`].
+//! Records are sent as slices of the log's memory map, without a copy in user space. Only consumers
+//! from before Kafka 0.11 need a [`conversion`]. Records before the local start come from the
+//! [`history`].
 
 mod conversion;
 mod counting;
@@ -50,7 +53,8 @@ use crate::logs::hosted::{HostedPartition, Partition, Topics};
 use crate::logs::ready_list::Subscription;
 use crate::scheduling::{MemoryPool, OversizePermit, PermitSlot};
 
-/// Fetches with at most this many partitions are not deduplicated: reading a partition twice is cheaper than the check.
+/// Fetches with at most this many partitions are not deduplicated: reading a partition twice is
+/// cheaper than the check.
 const DEDUPLICATE_ABOVE: usize = 1_000;
 
 /// The memory of a waiting fetch for each of its partitions, in bytes.
@@ -71,8 +75,8 @@ impl Api for FetchRequest {
         }
     }
 
-    /// Authorizes followers only. A consumer's incremental fetch lists just the changes to its session, so [`Readable`] authorizes a
-    /// consumer's topics as they are read.
+    /// Authorizes followers only. A consumer's incremental fetch lists just the changes to its
+    /// session, so [`Readable`] authorizes a consumer's topics as they are read.
     fn authorize(&mut self, authorization: &mut Authorization<'_, Self>) -> Result<(), Denial> {
         if self.replica_id.0 < 0 && self.replica_state.replica_id.0 < 0 {
             Ok(())
@@ -101,7 +105,8 @@ impl Api for FetchRequest {
         }
         let memory_pool = call.peer.memory_pool(call.broker);
         let mut session = session_request(request, version, reader, call.peer.principal());
-        // A session uses memory, so it is kept only if all topics are valid and the client may read them.
+        // A session uses memory, so it is kept only if all topics are valid and the client may read
+        // them.
         session.may_keep = session
             .wanted
             .iter()
@@ -199,7 +204,8 @@ struct AttemptState<'a> {
     results: Vec<PartitionResult>,
     /// The time for which quotas withhold the records of each topic.
     pauses: BTreeMap<TopicId, Duration>,
-    /// True if the client has lost a permission. The fetch then ends without records of that topic, and the next one gets the error.
+    /// True if the client has lost a permission. The fetch then ends without records of that topic,
+    /// and the next one gets the error.
     has_revoked: bool,
 }
 
@@ -210,7 +216,8 @@ impl FetchContext {
         if attempt.is_enough && is_resident && !attempt.needs_oversize_permit() {
             return Stage::Ready(self.respond(attempt));
         }
-        // The rest runs only after the connection's earlier requests, which a consumer can delay at will.
+        // The rest runs only after the connection's earlier requests, which a consumer can delay at
+        // will.
         let is_released =
             matches!(self.limits.reader, Reader::Consumer(_)) && attempt.release_records();
         let metrics = Arc::clone(&self.broker.metrics);
@@ -225,7 +232,8 @@ impl FetchContext {
         })
     }
 
-    /// Repeats an attempt until it has enough data or the time is up, and loads the records that are not in memory.
+    /// Repeats an attempt until it has enough data or the time is up, and loads the records that
+    /// are not in memory.
     async fn complete(&mut self, mut attempt: Attempt, deadline: tokio::time::Instant) -> Attempt {
         let mut has_time = true;
         while !attempt.is_enough && has_time {
@@ -243,7 +251,8 @@ impl FetchContext {
         attempt
     }
 
-    /// Plans a read of every requested partition or, in a session, of those that may have something to report.
+    /// Plans a read of every requested partition or, in a session, of those that may have something
+    /// to report.
     fn attempt(&mut self) -> Attempt {
         self.attempt_within(affordable_bytes(&self.memory_pool))
     }
@@ -295,8 +304,8 @@ impl FetchContext {
         }
     }
 
-    /// Returns everything outside a partition that [`Self::visit`] depends on. Quotas and throttles do not count: they only withhold
-    /// records, and a partition with records is not idle.
+    /// Returns everything outside a partition that [`Self::visit`] depends on. Quotas and throttles
+    /// do not count: they only withhold records, and a partition with records is not idle.
     fn parameters(&self, image: &Image) -> FetchParameters {
         let FetchLimits { reader, followers_serve, .. } = self.limits;
         let has_links = matches!(reader, Reader::Consumer(_)) && !image.links().is_empty();
@@ -347,8 +356,8 @@ impl FetchContext {
         visits.results.push(PartitionResult { key, outcome: outcome.map(Box::new) });
     }
 
-    /// Keeps consumers from mistaking a copy that a link has stopped for its original. They can still
-    /// read its records, but do not wait for more.
+    /// Keeps consumers from mistaking a copy that a link has stopped for its original. They can
+    /// still read its records, but do not wait for more.
     fn check_current(
         &self,
         image: &Image,
@@ -433,7 +442,8 @@ impl FetchContext {
         Ok(records)
     }
 
-    /// Returns the follower's id if the fetch comes from a follower, and this broker's replica is throttled as a leader.
+    /// Returns the follower's id if the fetch comes from a follower, and this broker's replica is
+    /// throttled as a leader.
     fn throttled_follower(&self, topics: &Topics, hosted: &HostedPartition) -> Option<NodeId> {
         let Reader::Replica { id: follower, .. } = self.limits.reader else { return None };
         if self.broker.config().replication.leader_replication_throttled_rate == i64::MAX {
@@ -444,7 +454,8 @@ impl FetchContext {
         these.has(hosted.id.partition, self.broker.node_id).then_some(follower)
     }
 
-    /// Fetches for a throttled follower. The follower gets no records while the throttle rate is exceeded.
+    /// Fetches for a throttled follower. The follower gets no records while the throttle rate is
+    /// exceeded.
     fn fetch_throttled(
         &self,
         partition: &Partition,

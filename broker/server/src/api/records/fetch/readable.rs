@@ -12,7 +12,8 @@ use uuid::Uuid;
 use crate::access::permissions::{Denial, Permissions};
 use crate::api::records::fetch_sessions::TopicKey;
 
-/// Authorizes each topic once per request, however many partitions it has and however often a waiting fetch reads them.
+/// Authorizes each topic once per request, however many partitions it has and however often a
+/// waiting fetch reads them.
 pub(super) struct Readable {
     /// `None` if there is nothing to check.
     permissions: Option<Permissions>,
@@ -36,7 +37,8 @@ impl Readable {
         checked.map_err(Denial::code)
     }
 
-    /// Returns the state that the checks depend on. While it stays the same, a session need not check its idle topics again.
+    /// Returns the state that the checks depend on. While it stays the same, a session need not
+    /// check its idle topics again.
     pub(super) fn basis(&self) -> Option<(Acls, IpAddr)> {
         self.permissions.as_ref()?.basis()
     }

@@ -1,4 +1,5 @@
-//! Determines whether a fetch comes from a consumer or a follower, and which other replicas a consumer may read from.
+//! Determines whether a fetch comes from a consumer or a follower, and which other replicas a
+//! consumer may read from.
 
 use std::sync::Arc;
 
@@ -12,9 +13,10 @@ use crate::Broker;
 use crate::api::call::Call;
 use crate::api::records::isolation;
 
-/// Identifies the reader. A client that poses as a follower must not move a high watermark (CVE-2018-1288). A follower
-/// must therefore send its current broker epoch (KIP-903) and, if an authorizer is configured, have `ClusterAction` on the cluster.
-/// It may use any listener: while the inter-broker listener is being changed, some brokers already use the new one.
+/// Identifies the reader. A client that poses as a follower must not move a high watermark
+/// (CVE-2018-1288). A follower must therefore send its current broker epoch (KIP-903) and, if an
+/// authorizer is configured, have `ClusterAction` on the cluster. It may use any listener: while
+/// the inter-broker listener is being changed, some brokers already use the new one.
 pub(super) fn reader(call: &Call<'_>, request: &FetchRequest) -> Result<Reader, ErrorCode> {
     let state = &request.replica_state;
     let (replica, epoch) = match call.version() {
@@ -36,14 +38,15 @@ pub(super) fn reader(call: &Call<'_>, request: &FetchRequest) -> Result<Reader, 
     }
 }
 
-/// Returns whether the reader may be redirected to a follower (KIP-392). The reader must be a consumer that uses version 11 or later,
-/// and `replica.selector.class` must be set.
+/// Returns whether the reader may be redirected to a follower (KIP-392). The reader must be a
+/// consumer that uses version 11 or later, and `replica.selector.class` must be set.
 pub(super) fn may_fetch_from_follower(reader: Reader, version: i16, broker: &Broker) -> bool {
     let is_wanted = || broker.config().replication.replica_selector_class.is_some();
     version >= 11 && matches!(reader, Reader::Consumer(_)) && is_wanted()
 }
 
-/// Returns the other brokers in the reader's rack, or an empty list if this broker is in that rack too.
+/// Returns the other brokers in the reader's rack, or an empty list if this broker is in that rack
+/// too.
 pub(super) fn rack_peers(
     request: &FetchRequest,
     reader: Reader,

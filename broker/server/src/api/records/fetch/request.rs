@@ -28,7 +28,8 @@ fn bytes(count: i32) -> usize {
     usize::try_from(count).unwrap_or(0)
 }
 
-/// Returns `false` if the topic's name is too long to be valid. A client could send a name that is a megabyte long.
+/// Returns `false` if the topic's name is too long to be valid. A client could send a name that is
+/// a megabyte long.
 pub(super) fn is_valid(topic: &TopicKey) -> bool {
     !matches!(topic, TopicKey::Name(name) if name.len() > TopicName::LENGTH_MAX)
 }
@@ -66,7 +67,8 @@ pub(super) fn session_request(
             topic.partitions.into_iter().map(|partition| (name.clone(), PartitionIndex(partition))),
         );
     }
-    // Fetch sessions exist since version 7. In earlier versions the fields have their defaults, which mean a fetch without a session.
+    // Fetch sessions exist since version 7. In earlier versions the fields have their defaults,
+    // which mean a fetch without a session.
     SessionRequest {
         id: request.session_id,
         epoch: request.session_epoch,

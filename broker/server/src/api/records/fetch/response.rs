@@ -1,4 +1,5 @@
-//! The response to a fetch: all requested partitions or, within a fetch session, only those that have changed.
+//! The response to a fetch: all requested partitions or, within a fetch session, only those that
+//! have changed.
 
 use std::sync::Arc;
 
@@ -115,7 +116,8 @@ impl Responder {
     }
 }
 
-/// Returns the last partition that gets records before one is left out. That one comes first in the next fetch, where any batch fits.
+/// Returns the last partition that gets records before one is left out. That one comes first in the
+/// next fetch, where any batch fits.
 fn last_served(results: &[PartitionResult]) -> Option<&Key> {
     let from_first = results.iter().skip_while(|result| !result.has_records());
     let in_a_row = from_first.take_while(|result| result.has_records() || !result.is_wanted());

@@ -20,7 +20,8 @@ use crate::scheduling::Reservation;
 /// The result for one partition.
 pub(super) struct PartitionResult {
     pub(super) key: Key,
-    /// Boxed so that an error takes little memory: a request can name any number of partitions that do not exist.
+    /// Boxed so that an error takes little memory: a request can name any number of partitions that
+    /// do not exist.
     pub(super) outcome: Result<Box<Records>, ErrorCode>,
 }
 
@@ -30,7 +31,8 @@ pub(super) struct Records {
     /// The requested offset.
     pub(super) from: Offset,
     pub(super) offsets: Offsets,
-    /// True if the partition has records that the reader wants, even if they are withheld or do not fit.
+    /// True if the partition has records that the reader wants, even if they are withheld or do not
+    /// fit.
     pub(super) is_wanted: bool,
     pub(super) diverging: Option<(LeaderEpoch, Offset)>,
     /// True if a follower should flush the records to disk at once.
@@ -66,8 +68,8 @@ impl PartitionResult {
 }
 
 impl Records {
-    /// Finds the aborted transactions among the records, if the reader needs them. If their segment is
-    /// gone, the records are dropped too, and the next fetch finds what has replaced it.
+    /// Finds the aborted transactions among the records, if the reader needs them. If their segment
+    /// is gone, the records are dropped too, and the next fetch finds what has replaced it.
     pub(super) fn find_aborted(&mut self, partitions: &Partitions) -> io::Result<()> {
         let Some(search) = &self.aborted_search else { return Ok(()) };
         let headers = batches(self.bytes.clone()).map_while(Result::ok);

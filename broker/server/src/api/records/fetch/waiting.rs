@@ -19,7 +19,8 @@ impl FetchContext {
         if arrivals.is_empty() {
             return self.wait_for_partitions(attempt, deadline).await;
         }
-        // A fetch with a short wait would otherwise come back empty, again and again, until the store has responded.
+        // A fetch with a short wait would otherwise come back empty, again and again, until the
+        // store has responded.
         let remote_wait = self.broker.config().remote.fetch_max_wait;
         let deadline = if attempt.needs_store {
             deadline + remote_wait.saturating_sub(self.wait)
@@ -67,7 +68,8 @@ impl FetchContext {
             match place {
                 Ok(Some(id)) => parked.0.push((Arc::clone(hosted), id)),
                 Ok(None) => break,
-                // The partition has gone offline in the meantime. The next pass reports the error to the client.
+                // The partition has gone offline in the meantime. The next pass reports the error
+                // to the client.
                 Err(_) => signal.count_down(),
             }
         }

@@ -6,8 +6,8 @@
 //! | in the backlog | its records were withheld, or did not fit | while the response has headroom |
 //! | idle | the client knows all about it | not at all, until it puts itself on the [`ReadyList`] |
 //!
-//! Several fetches of a session may be in progress, and any of them may be abandoned. So a partition stays due until a response has
-//! the result of its latest read.
+//! Several fetches of a session may be in progress, and any of them may be abandoned. So a
+//! partition stays due until a response has the result of its latest read.
 
 use std::collections::BTreeSet;
 use std::iter::Peekable;
@@ -26,10 +26,12 @@ use crate::logs::ready_list::{Changes, ReadyList, Subscription};
 use crate::scheduling::{MemoryPool, Reservation};
 use crate::telemetry::choices::MemoryCategory;
 
-/// The maximum number of partitions in a session. Each request may add some, so there would be no limit otherwise.
+/// The maximum number of partitions in a session. Each request may add some, so there would be no
+/// limit otherwise.
 pub(super) const PARTITIONS_MAX: usize = 120_000;
 
-/// The memory of a partition's subscriptions, and of its places in the ready list and among the due partitions.
+/// The memory of a partition's subscriptions, and of its places in the ready list and among the due
+/// partitions.
 const TRACKING_BYTES: usize = 112;
 
 /// The partitions of one session. The slot of a partition is its index.
@@ -44,7 +46,8 @@ pub(crate) struct Session {
     /// Has no slot that is due.
     backlog: BTreeSet<usize>,
     ready: Arc<ReadyList>,
-    /// The slot at which the next fetch starts to read, so that a busy partition cannot starve those after it.
+    /// The slot at which the next fetch starts to read, so that a busy partition cannot starve
+    /// those after it.
     first: usize,
     /// The number of passes so far.
     passes: u64,
@@ -57,14 +60,16 @@ pub(crate) struct Session {
 struct Entry {
     wanted: PartitionRequest,
     sent: Option<SentState>,
-    /// The number of the fetch that has added it, or named its leader epoch. A follower ignores it in the responses to earlier ones.
+    /// The number of the fetch that has added it, or named its leader epoch. A follower ignores it
+    /// in the responses to earlier ones.
     since: u64,
     /// The number of the pass that has last read it, or 0 if it has become due since.
     read_in: u64,
     hosted: Weak<HostedPartition>,
 }
 
-/// The last state of a partition that was sent to the client. An incremental response repeats it only when it changes.
+/// The last state of a partition that was sent to the client. An incremental response repeats it
+/// only when it changes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct SentState {
     pub(crate) high_watermark: i64,
@@ -87,7 +92,8 @@ pub(crate) struct Report {
     pub(crate) is_wanted: bool,
 }
 
-/// Everything outside an idle partition that its result depends on. A change makes all partitions due.
+/// Everything outside an idle partition that its result depends on. A change makes all partitions
+/// due.
 #[derive(Debug, PartialEq)]
 pub(crate) struct FetchParameters {
     pub(crate) reader: Reader,
@@ -108,7 +114,8 @@ pub(crate) struct PassId {
 }
 
 impl Session {
-    /// Creates a session in which all partitions are due. Returns `None` if the tenant cannot keep it.
+    /// Creates a session in which all partitions are due. Returns `None` if the tenant cannot keep
+    /// it.
     pub(super) fn new(
         wanted: &[(Key, PartitionRequest)],
         ready: Arc<ReadyList>,
@@ -145,12 +152,14 @@ impl Session {
         Arc::clone(&self.ready)
     }
 
-    /// Applies an incremental fetch. Returns `false` if the session must end, because it cannot be kept.
+    /// Applies an incremental fetch. Returns `false` if the session must end, because it cannot be
+    /// kept.
     pub(super) fn update(&mut self, request: SessionRequest) -> Result<bool, ErrorCode> {
         if self.next_epoch != request.epoch {
             return Err(ErrorCode::InvalidFetchSessionEpoch);
         }
-        // A response has either names or ids, so it could not identify the partitions that the other kind of request has added.
+        // A response has either names or ids, so it could not identify the partitions that the
+        // other kind of request has added.
         let is_by_id = self.partitions.first().map(|(key, _)| matches!(key.0, TopicKey::Id(_)));
         if is_by_id.is_some_and(|is_by_id| is_by_id != request.uses_topic_ids) {
             return Err(ErrorCode::FetchSessionTopicIdError);
@@ -179,7 +188,8 @@ impl Session {
         let place = self.partitions.entry(key);
         let slot = place.index();
         let entry = place.or_insert_with(|| Entry::new(wanted, since));
-        // Resend the state in a new leader epoch, and after a truncation: a follower ignores the responses to its earlier fetches.
+        // Resend the state in a new leader epoch, and after a truncation: a follower ignores the
+        // responses to its earlier fetches.
         let has_truncated = wanted.start.is_some() && wanted.from < entry.wanted.from;
         if has_truncated || entry.wanted.leader_epoch != wanted.leader_epoch {
             (entry.sent, entry.since) = (None, since);
@@ -209,8 +219,8 @@ impl Session {
         }
     }
 
-    /// Calls `read` for each partition that a fetch must read, in the session's order. `read` must renew the subscription unless it
-    /// fails, and returns whether the response still has headroom.
+    /// Calls `read` for each partition that a fetch must read, in the session's order. `read` must
+    /// renew the subscription unless it fails, and returns whether the response still has headroom.
     pub(crate) fn pass(
         &mut self,
         parameters: FetchParameters,
@@ -244,7 +254,8 @@ impl Session {
         PassId { number: self.passes, wakes }
     }
 
-    /// Records the result of a pass that goes into a response. Returns whether an incremental response must include it.
+    /// Records the result of a pass that goes into a response. Returns whether an incremental
+    /// response must include it.
     pub(crate) fn record_sent(&mut self, key: &Key, pass: PassId, report: Report) -> bool {
         let Some((slot, _, entry)) = self.partitions.get_full_mut(key) else { return true };
         let Report { fetch, state, has_news, is_wanted } = report;
@@ -252,8 +263,9 @@ impl Session {
             self.make_due(slot);
             return true;
         }
-        // Resend the log start offset to a follower that has missed it. Such a follower either asks for deleted records, and would do so
-        // forever, or its log still starts earlier, which may hold up a DeleteRecords request.
+        // Resend the log start offset to a follower that has missed it. Such a follower either asks
+        // for deleted records, and would do so forever, or its log still starts earlier, which may
+        // hold up a DeleteRecords request.
         let PartitionRequest { start, from, .. } = entry.wanted;
         let is_behind = start.map_or(from, |start| start.min(from)).get() < state.log_start_offset;
         // The client gets such a result until it changes its request.

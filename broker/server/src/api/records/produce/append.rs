@@ -157,7 +157,8 @@ impl ProduceContext {
         match durability.acks {
             Acks::All => Some(durability.min_insync_replicas),
             Acks::Leader if partition.leader().is_ok_and(|leader| leader.can_be_replaced()) => {
-                // A follower may have been elected since its last fetch. Only its next one rules that out.
+                // A follower may have been elected since its last fetch. Only its next one rules
+                // that out.
                 let may_be_replaced = !self.lease.is_confirmed() || self.is_unreachable();
                 may_be_replaced.then_some(1)
             }
@@ -165,8 +166,9 @@ impl ProduceContext {
         }
     }
 
-    /// Returns whether the controller has found that other brokers cannot reach this one. It then elects any better replica at once,
-    /// because no follower could catch up for a handover. A broker without space has the same mark, but appends nothing anyway.
+    /// Returns whether the controller has found that other brokers cannot reach this one. It then
+    /// elects any better replica at once, because no follower could catch up for a handover. A
+    /// broker without space has the same mark, but appends nothing anyway.
     fn is_unreachable(&self) -> bool {
         let image = self.broker.controller.peek_image();
         image.brokers().get(self.broker.node_id).is_some_and(|broker| broker.read_only)
@@ -186,7 +188,8 @@ impl ProduceContext {
         Refused { message, ..code.into() }
     }
 
-    /// Returns the batch's producer if it is new to the partition. Fails if the tenant cannot pay for its state.
+    /// Returns the batch's producer if it is new to the partition. Fails if the tenant cannot pay
+    /// for its state.
     fn admit_producer(
         &self,
         hosted: &HostedPartition,
@@ -223,7 +226,8 @@ impl ProduceContext {
         match error {
             ProduceError::NotEnoughReplicas => ErrorCode::NotEnoughReplicas,
             ProduceError::Append(error) => {
-                // A disk that fails takes all partitions of its log dir offline, including this one.
+                // A disk that fails takes all partitions of its log dir offline, including this
+                // one.
                 let code = self.broker.partitions.append_failed(hosted, &error);
                 if code == ErrorCode::MessageTooLarge {
                     hosted.metrics.bytes_rejected.add(bytes);
@@ -250,7 +254,8 @@ impl ProduceContext {
         }
     }
 
-    /// Records an error. `requested` is the name in the request, and `topic` is that of the topic on this broker.
+    /// Records an error. `requested` is the name in the request, and `topic` is that of the topic
+    /// on this broker.
     fn record_refusal(&self, refused: &Refused, requested: &str, topic: Option<&TopicName>) {
         let Some(activity) = &self.activity else { return };
         let code = refused.code;

@@ -1,10 +1,11 @@
 //! Produce (key 0): appends record batches to partitions.
 //!
-//! The handler first validates the records of all partitions without holding a lock ([`records`]). It then locks each partition in turn
-//! and appends its records. With `acks=all` or `min.acks=all` the response waits until all partitions have acknowledged them ([`pending_acks`]).
+//! The handler first validates the records of all partitions without holding a lock ([`records`]).
+//! It then locks each partition in turn and appends its records. With `acks=all` or `min.acks=all`
+//! the response waits until all partitions have acknowledged them ([`pending_acks`]).
 //!
-//! Incoming records are copied only once, into the log's memory map. Only producers from before Kafka 0.11 need a conversion, which
-//! runs on the blocking pool.
+//! Incoming records are copied only once, into the log's memory map. Only producers from before
+//! Kafka 0.11 need a conversion, which runs on the blocking pool.
 
 mod append;
 pub(in crate::api) mod pending_acks;
@@ -170,7 +171,8 @@ struct ProduceContext {
     /// `None` if the number in the request is invalid.
     acks: Option<Acks>,
     lease: Lease,
-    /// The nodes that have stopped responding, and so cannot acknowledge the records. Only read if records wait for replicas.
+    /// The nodes that have stopped responding, and so cannot acknowledge the records. Only read if
+    /// records wait for replicas.
     silence: OnceLock<UnreachableNodes>,
     /// The maximum time to wait for the replicas to acknowledge the records.
     timeout: Duration,
@@ -191,8 +193,9 @@ struct AcceptedTopic {
 struct Accepted {
     hosted: Arc<HostedPartition>,
     records: Records,
-    /// The partition's position in its sequence of transaction markers, saved before asking the coordinator to verify the transaction.
-    /// The append uses it to detect whether the transaction has ended in the meantime. Holds an error if the verification failed.
+    /// The partition's position in its sequence of transaction markers, saved before asking the
+    /// coordinator to verify the transaction. The append uses it to detect whether the transaction
+    /// has ended in the meantime. Holds an error if the verification failed.
     verified_at: Option<Result<MarkerCursor, ErrorCode>>,
 }
 
@@ -220,7 +223,8 @@ impl ProduceContext {
             (data.index, self.accept(reference, hosted.as_deref(), data, unpacked_left))
         });
         let partitions = partitions.collect();
-        // Copy the name: the response may wait, and the original would keep the whole request in memory.
+        // Copy the name: the response may wait, and the original would keep the whole request in
+        // memory.
         let name = WireTopicName(wire(&name));
         AcceptedTopic { name, id, hosted, partitions }
     }
@@ -248,7 +252,8 @@ impl ProduceContext {
         let bytes = data.records.unwrap_or_default();
         let records = Records::validate_inline(bytes, rules, unpacked_left)?;
         if self.transaction.is_none() && records.transaction().is_some() {
-            // The producer was not authorized for that transaction, which may belong to another client (CVE-2018-17196).
+            // The producer was not authorized for that transaction, which may belong to another
+            // client (CVE-2018-17196).
             return Err(ErrorCode::TransactionalIdAuthorizationFailed.into());
         }
         if let Some(header) = records.header() {
@@ -257,8 +262,9 @@ impl ProduceContext {
         Ok(Accepted { hosted, records, verified_at: None })
     }
 
-    /// Refuses a producer id that Kafka assigned before this cluster was adopted, if a link has copied
-    /// the topic. A copied producer with the same id would make the records look like duplicates.
+    /// Refuses a producer id that Kafka assigned before this cluster was adopted, if a link has
+    /// copied the topic. A copied producer with the same id would make the records look like
+    /// duplicates.
     fn check_producer_id(&self, topic: &HostedTopic, id: ProducerId) -> Result<(), Refused> {
         // Sapwood assigns no low ids, so the common case does not look at the metadata.
         if !ProducerIds::is_low(id) {

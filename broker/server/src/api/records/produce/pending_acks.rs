@@ -15,10 +15,12 @@ use crate::Broker;
 use crate::logs::hosted::HostedPartition;
 use crate::logs::signal::Signal;
 
-/// The interval at which the broker checks whether it has lost its lease. In-sync replicas normally respond in milliseconds.
+/// The interval at which the broker checks whether it has lost its lease. In-sync replicas normally
+/// respond in milliseconds.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
-/// The maximum time for which a refusal waits for the end of a handover, which normally takes milliseconds.
+/// The maximum time for which a refusal waits for the end of a handover, which normally takes
+/// milliseconds.
 const SUCCESSOR_WAIT_MAX: Duration = Duration::from_secs(1);
 
 /// The partitions that have not acknowledged yet, and the signal that they share.
@@ -39,7 +41,8 @@ struct PendingAck {
 }
 
 impl PendingAck {
-    /// Returns the result, or `None` if it is pending. `is_late` is true once the wait for replicas has timed out.
+    /// Returns the result, or `None` if it is pending. `is_late` is true once the wait for replicas
+    /// has timed out.
     fn outcome(
         &self,
         is_late: bool,
@@ -84,7 +87,8 @@ impl PendingAcks {
         self.sealed.push(hosted);
     }
 
-    /// Adds a partition that has not acknowledged yet. [`Self::waker`] must already be registered with it.
+    /// Adds a partition that has not acknowledged yet. [`Self::waker`] must already be registered
+    /// with it.
     pub(in crate::api) fn push(
         &mut self,
         hosted: Arc<HostedPartition>,
@@ -102,11 +106,13 @@ impl PendingAcks {
         }
     }
 
-    /// Waits for all partitions, and writes the errors into the response. Partitions whose replicas are too slow
-    /// fail once `timeout` has elapsed from `since`, or sooner if their lease is lost. Partitions that are waiting
-    /// only for the local disk must not time out, because the client would resend records that are already stored.
+    /// Waits for all partitions, and writes the errors into the response. Partitions whose replicas
+    /// are too slow fail once `timeout` has elapsed from `since`, or sooner if their lease is lost.
+    /// Partitions that are waiting only for the local disk must not time out, because the client
+    /// would resend records that are already stored.
     ///
-    /// The future is first polled when all earlier responses have been sent, but the timeout counts from `since`.
+    /// The future is first polled when all earlier responses have been sent, but the timeout counts
+    /// from `since`.
     pub(in crate::api) async fn settle(
         mut self,
         broker: &Broker,

@@ -1,7 +1,8 @@
 //! Turns the bytes that a request carries for one partition into a batch that can be appended.
 //!
-//! Every record is checked, and a kilobyte can decompress to gigabytes. Work that would delay the other connections of a thread
-//! is therefore moved to the blocking pool. A queue (`Partitions::decompressions`) admits only a few such requests at a time.
+//! Every record is checked, and a kilobyte can decompress to gigabytes. Work that would delay the
+//! other connections of a thread is therefore moved to the blocking pool. A queue
+//! (`Partitions::decompressions`) admits only a few such requests at a time.
 
 use bytes::Bytes;
 use engine::controller::check_unlinked;
@@ -13,14 +14,16 @@ use protocol::batch::{BatchHeader, Compression, RecordBatch, batches};
 use crate::Broker;
 use crate::logs::hosted::HostedTopic;
 
-/// The maximum number of bytes that are decompressed for one request on the connection's own thread: about 20 ms of work.
+/// The maximum number of bytes that are decompressed for one request on the connection's own
+/// thread: about 20 ms of work.
 pub(super) const INLINE_UNPACKED_MAX: usize = 16 << 20;
 
 /// The records that a client has sent to a partition.
 pub(super) enum Records {
     /// Valid records, which can be appended.
     Valid(RecordBatch),
-    /// Records that are too large to decompress on the connection's own thread, or that must be recompressed.
+    /// Records that are too large to decompress on the connection's own thread, or that must be
+    /// recompressed.
     Deferred(Bytes, Rules),
 }
 
@@ -34,7 +37,8 @@ pub(super) struct Refused {
 }
 
 impl Refused {
-    /// Returns the cause of INVALID_RECORD or KAFKA_STORAGE_ERROR. These have many causes, and few clients log their messages.
+    /// Returns the cause of INVALID_RECORD or KAFKA_STORAGE_ERROR. These have many causes, and few
+    /// clients log their messages.
     pub(super) fn fault(&self) -> Option<&str> {
         let of_record = self.records.first().map(|it| it.message.as_str());
         let is_ambiguous =
@@ -42,7 +46,8 @@ impl Refused {
         of_record.or(self.message.as_deref()).filter(|_| is_ambiguous)
     }
 
-    /// Adds the name of the link and the address of its source, if a linked partition has refused the records.
+    /// Adds the name of the link and the address of its source, if a linked partition has refused
+    /// the records.
     pub(super) fn explain(self, broker: &Broker, topic: Option<&HostedTopic>) -> Self {
         if self.code != ErrorCode::PolicyViolation || self.message.is_some() {
             return self;
@@ -72,15 +77,17 @@ impl From<Rejected> for Refused {
 }
 
 impl Records {
-    /// Validates the records now if they decompress to at most `left` bytes, and otherwise defers the validation. `left` is the number of
-    /// bytes that the request may still decompress on this thread.
+    /// Validates the records now if they decompress to at most `left` bytes, and otherwise defers
+    /// the validation. `left` is the number of bytes that the request may still decompress on this
+    /// thread.
     pub(super) fn validate_inline(
         bytes: Bytes,
         rules: Rules,
         left: &mut usize,
     ) -> Result<Self, Refused> {
         if *left == 0 && codec_of(&bytes) != Some(Compression::None) {
-            // A codec decodes a whole block of up to 4 MiB before it notices the limit, and a request may have many partitions.
+            // A codec decodes a whole block of up to 4 MiB before it notices the limit, and a
+            // request may have many partitions.
             return Ok(Self::Deferred(bytes, rules));
         }
         if needs_slow_codec(&bytes, &rules) {
@@ -139,7 +146,8 @@ fn codec_of(bytes: &Bytes) -> Option<Compression> {
     Some(batches(bytes.clone()).next()?.ok()?.header().compression())
 }
 
-/// Returns whether the topic stores the records with another codec, which may compress only a few megabytes a second.
+/// Returns whether the topic stores the records with another codec, which may compress only a few
+/// megabytes a second.
 fn needs_slow_codec(bytes: &Bytes, rules: &Rules) -> bool {
     let Some((codec @ (Compression::Gzip | Compression::Zstd), _)) = rules.compression else {
         return false;
@@ -174,7 +182,8 @@ mod tests {
         assert!(second.into_batch().is_ok());
     }
 
-    /// Regression: a request could repeat a bomb with an invalid record, and each was decompressed on the connection's thread.
+    /// Regression: a request could repeat a bomb with an invalid record, and each was decompressed
+    /// on the connection's thread.
     #[test]
     fn invalid_records_use_up_the_budget() {
         let rules = Rules { compacted: true, ..Rules::at(TimestampMs(0)) };

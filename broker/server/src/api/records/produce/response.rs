@@ -30,7 +30,8 @@ pub(super) fn refusal(version: i16, index: i32, refused: Refused) -> PartitionPr
         .with_error_message(refused.message.map(StrBytes::from_string))
 }
 
-/// Closes the connection if an append failed. The client expects no response, but a disconnect makes it refresh its metadata.
+/// Closes the connection if an append failed. The client expects no response, but a disconnect
+/// makes it refresh its metadata.
 pub(super) fn without_response(response: &ProduceResponse) -> Stage<ProduceResponse> {
     let codes = response
         .responses

@@ -16,8 +16,9 @@ const ABORTABLE_SINCE: i16 = 11;
 const TXN_V2_SINCE: i16 = 12;
 
 impl ProduceContext {
-    /// Returns the producer, and the partitions that its transaction has not written to yet. The coordinator must know about these
-    /// partitions. Otherwise, it would write no marker to them, and their consumers would wait forever (KIP-890).
+    /// Returns the producer, and the partitions that its transaction has not written to yet. The
+    /// coordinator must know about these partitions. Otherwise, it would write no marker to them,
+    /// and their consumers would wait forever (KIP-890).
     pub(super) fn unverified(&self, topics: &mut [AcceptedTopic]) -> Option<VerifyPartitions> {
         let id = self.transaction.clone()?;
         let mut partitions = BTreeSet::new();
@@ -29,7 +30,8 @@ impl ProduceContext {
             if partition.has_open(writer) {
                 continue;
             }
-            // A broker without a lease may not reach the coordinator, and must send the client away.
+            // A broker without a lease may not reach the coordinator, and must send the client
+            // away.
             let cursor =
                 partition.leader_under(&self.lease).and_then(|_| partition.marker_cursor());
             if cursor.is_ok() {
@@ -41,13 +43,15 @@ impl ProduceContext {
         Some(VerifyPartitions { id, producer: producer?, partitions })
     }
 
-    /// Asks the coordinator about the partitions that [`Self::unverified`] has returned, and refuses their records if that fails.
+    /// Asks the coordinator about the partitions that [`Self::unverified`] has returned, and
+    /// refuses their records if that fails.
     pub(super) async fn verify(&self, requested: VerifyPartitions, topics: &mut [AcceptedTopic]) {
         let adds = self.version >= TXN_V2_SINCE;
         let tenant = &self.memory_pool.tenant;
         let code = match self.broker.add_or_verify_transaction(tenant, requested, adds).await {
             Ok(()) => return,
-            // TRANSACTION_ABORTABLE lets the client abort and continue. Older clients get INVALID_TXN_STATE, which is fatal.
+            // TRANSACTION_ABORTABLE lets the client abort and continue. Older clients get
+            // INVALID_TXN_STATE, which is fatal.
             Err(ErrorCode::InvalidTxnState) if self.version >= ABORTABLE_SINCE => {
                 ErrorCode::TransactionAbortable
             }
@@ -58,14 +62,16 @@ impl ProduceContext {
         }
     }
 
-    /// Checks that the transaction has not ended since the broker asked the coordinator to verify it.
+    /// Checks that the transaction has not ended since the broker asked the coordinator to verify
+    /// it.
     pub(super) fn check_open(
         &self,
         partition: &Partition,
         since: MarkerCursor,
         producer: ProducerId,
     ) -> Result<(), ErrorCode> {
-        // Producers that add partitions implicitly have a new epoch for each transaction, which fences late records.
+        // Producers that add partitions implicitly have a new epoch for each transaction, which
+        // fences late records.
         let is_checked = self.version < TXN_V2_SINCE;
         if is_checked && partition.may_have_ended_since(since, producer) {
             // The client retries, and the coordinator is asked again.

@@ -31,8 +31,9 @@ use crate::queues::sessions::{Place, Session};
 use crate::scheduling::{OversizePermit, Reservation};
 use crate::telemetry::choices::MemoryCategory;
 
-/// The maximum time that a fetch waits for a window to be loaded, whatever its own limit is. A group that starts at the end of the log
-/// has then stored its start offset before the member sees its first empty response.
+/// The maximum time that a fetch waits for a window to be loaded, whatever its own limit is. A
+/// group that starts at the end of the log has then stored its start offset before the member sees
+/// its first empty response.
 const LOAD_WAIT: Duration = Duration::from_secs(1);
 /// The time for which a response with nothing but errors is delayed, because clients retry at once.
 const ERROR_DELAY: Duration = Duration::from_millis(50);
@@ -81,11 +82,13 @@ pub(super) struct Acquisition {
     affordable_bytes: usize,
     oversize: Option<OversizePermit>,
     notifier: Arc<Notifier>,
-    /// The records that are on their way from the store. They are acquired only when they have arrived.
+    /// The records that are on their way from the store. They are acquired only when they have
+    /// arrived.
     arrivals: Vec<LoadCompletion>,
     /// The partitions, in the order in which they are read.
     queue_slots: Vec<(Place, Result<QueueSlot, ErrorCode>)>,
-    /// The number of records that the member has asked for, and the number that it may take although others wait.
+    /// The number of records that the member has asked for, and the number that it may take
+    /// although others wait.
     records_max: i64,
     quick_records: i64,
     /// The records and bytes that the response still has room for.
@@ -253,7 +256,8 @@ impl Acquisition {
         (self.deliveries, self.oversize)
     }
 
-    /// Returns the number of records that this fetch may take. A slow member leaves the waiting ones their parts of the backlog.
+    /// Returns the number of records that this fetch may take. A slow member leaves the waiting
+    /// ones their parts of the backlog.
     fn allowance(&self, queue_slots: &[(Place, Result<QueueSlot, ErrorCode>)]) -> i64 {
         if self.records_max <= self.quick_records {
             return self.records_max;
@@ -275,7 +279,8 @@ impl Acquisition {
         }
     }
 
-    /// Returns whether the member still has the permissions with which its fetch began. If not, its next fetch gets the error.
+    /// Returns whether the member still has the permissions with which its fetch began. If not, its
+    /// next fetch gets the error.
     fn may_still_read(&self, queue_slots: &[(Place, Result<QueueSlot, ErrorCode>)]) -> bool {
         let image = self.broker.image();
         let may_read =
@@ -287,7 +292,8 @@ impl Acquisition {
             })
     }
 
-    /// Acquires records from one partition if it is this fetch's turn. The last attempt of a fetch does not wait for its turn.
+    /// Acquires records from one partition if it is this fetch's turn. The last attempt of a fetch
+    /// does not wait for its turn.
     async fn visit(
         &mut self,
         place: Place,
@@ -393,7 +399,8 @@ impl Acquisition {
         Ok((end.get() > turn.from && !is_short && !is_long).then_some(chunk))
     }
 
-    /// Shows the batches to the window. If it only skips or notes them, the fetch makes another attempt.
+    /// Shows the batches to the window. If it only skips or notes them, the fetch makes another
+    /// attempt.
     async fn acquire(
         &self,
         queue_slot: &QueueSlot,

@@ -1,7 +1,8 @@
 //! ShareFetch (key 78): applies a member's acknowledgements, and then acquires records for it.
 //!
-//! A failure of the share coordinator is not reported as an error of the fetch, because clients treat its codes as fatal. The partition
-//! just has no records, and `sapwood group describe` says why.
+//! A failure of the share coordinator is not reported as an error of the fetch, because clients
+//! treat its codes as fatal. The partition just has no records, and `sapwood group describe` says
+//! why.
 
 mod acquisition;
 mod opening;
@@ -31,7 +32,8 @@ use crate::api::prelude::*;
 use crate::api::records::leader_hints;
 use crate::queues::sessions::Place;
 
-/// The maximum number of partitions in a session that do not exist. A client may be ahead of this broker's metadata.
+/// The maximum number of partitions in a session that do not exist. A client may be ahead of this
+/// broker's metadata.
 const UNKNOWN_MAX: usize = 1_000;
 
 impl Api for ShareFetchRequest {
@@ -81,7 +83,8 @@ impl Api for ShareFetchRequest {
             Some((response, None)) => return Stage::Ready(response),
             // The connection takes a permit only from a response that has waited.
             Some(with_permit) => task.spawn(platform::wakes::noted(async { with_permit })),
-            // A response is only polled once its client has read the earlier ones. That must not hold up the other members in a queue.
+            // A response is only polled once its client has read the earlier ones. That must not
+            // hold up the other members in a queue.
             None => task.spawn(platform::wakes::noted(fetch)),
         };
         let permit_slot = call.peer.permit_slot.clone();
@@ -125,7 +128,8 @@ fn contradiction(request: &ShareFetchRequest) -> Option<&'static str> {
     })
 }
 
-/// Changes the partitions of the session, and charges them. Returns the added ones. After an error, the session must end.
+/// Changes the partitions of the session, and charges them. Returns the added ones. After an error,
+/// the session must end.
 fn subscribe(exchange: &Exchange, request: &ShareFetchRequest) -> Result<Vec<Place>, ApiError> {
     let Some(added) = change_partitions(exchange, request) else {
         return Err(ApiError::new(ErrorCode::InvalidRequest, "Too many partitions do not exist."));
@@ -137,8 +141,8 @@ fn subscribe(exchange: &Exchange, request: &ShareFetchRequest) -> Result<Vec<Pla
     Ok(added)
 }
 
-/// Adds the named partitions to the session, and stops fetching the forgotten ones. Returns the new ones, or `None` if too many
-/// do not exist.
+/// Adds the named partitions to the session, and stops fetching the forgotten ones. Returns the new
+/// ones, or `None` if too many do not exist.
 fn change_partitions(exchange: &Exchange, request: &ShareFetchRequest) -> Option<Vec<Place>> {
     let partitions = &mut exchange.session.state.lock().partitions;
     let mut added = Vec::new();
@@ -171,8 +175,8 @@ fn change_partitions(exchange: &Exchange, request: &ShareFetchRequest) -> Option
         .then_some(added)
 }
 
-/// Waits for the rounds that store the acknowledgements and allow the deliveries. As in Kafka, the response lists the
-/// partitions that the request has `added`, even if they have no records.
+/// Waits for the rounds that store the acknowledgements and allow the deliveries. As in Kafka, the
+/// response lists the partitions that the request has `added`, even if they have no records.
 async fn respond(
     mut exchange: Exchange,
     added: Vec<Place>,

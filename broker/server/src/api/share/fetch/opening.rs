@@ -1,5 +1,6 @@
-//! Describes batches to a window, and selects those to send. A batch is opened only for a group with delays, expiry, backoff or key
-//! order, if it has gaps, or if it is large and a member takes a small part of it. That never happens on a connection's thread.
+//! Describes batches to a window, and selects those to send. A batch is opened only for a group
+//! with delays, expiry, backoff or key order, if it has gaps, or if it is large and a member takes
+//! a small part of it. That never happens on a connection's thread.
 
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::ops::Range;
@@ -23,12 +24,14 @@ use crate::queues::partition::SharePartition;
 /// The most that reduced batches, which are not compressed, may add to the records of a partition.
 const GROWTH_BYTES_MAX: usize = 1 << 20;
 
-/// The size up to which sending a whole batch costs less than reducing it, if the next members take the rest.
+/// The size up to which sending a whole batch costs less than reducing it, if the next members take
+/// the rest.
 const WHOLE_BYTES_MAX: usize = 32 << 10;
 /// That size for each acquired record.
 const WHOLE_BYTES_PER_RECORD_MAX: usize = 4 << 10;
 
-/// The most new records that a window is shown at once. It keeps an entry for each, and a batch can have millions.
+/// The most new records that a window is shown at once. It keeps an entry for each, and a batch can
+/// have millions.
 const RECORDS_MAX: usize = 20_000;
 
 /// A batch is not reduced if a record has more headers. Decoded, a header of two bytes takes 64.
@@ -44,7 +47,8 @@ pub(super) fn has_gaps(batch: &RecordBatch) -> bool {
     (1..offsets.end - offsets.start).contains(&batch.header().record_count.into())
 }
 
-/// Describes the batches of a chunk. With `opened`, those that end after its offset get their records.
+/// Describes the batches of a chunk. With `opened`, those that end after its offset get their
+/// records.
 pub(super) async fn describe(
     broker: &Broker,
     memory_pool: &QuotaOwner,
@@ -85,7 +89,8 @@ pub(super) async fn describe(
     })
 }
 
-/// Adds the records from offset `from` on. The descriptions end early if there are too many. Fails with the offset of a damaged batch.
+/// Adds the records from offset `from` on. The descriptions end early if there are too many. Fails
+/// with the offset of a damaged batch.
 fn add_records(
     batches: &[RecordBatch],
     described: Vec<Batch>,
@@ -129,8 +134,9 @@ fn facts(share: &SharePartition, settings: &GroupSettings, record: Preview<'_>) 
     RecordFacts { offset: record.offset.get(), timestamp: record.timestamp.get(), wanted_at, key }
 }
 
-/// Returns the batches that have acquired records. If less than a quarter of a batch is acquired, it is reduced to those records.
-/// Otherwise, a batch with a thousand jobs would be sent a thousand times. A small batch is reduced only if `is_scattered`.
+/// Returns the batches that have acquired records. If less than a quarter of a batch is acquired,
+/// it is reduced to those records. Otherwise, a batch with a thousand jobs would be sent a thousand
+/// times. A small batch is reduced only if `is_scattered`.
 pub(super) async fn select(
     broker: &Broker,
     memory_pool: &QuotaOwner,
@@ -162,7 +168,8 @@ pub(super) async fn select(
         let alike = selected.iter().filter(|(.., sparse)| sparse.is_some() == is_sparse);
         alike.map(|(_, bytes, _)| bytes.len()).sum()
     };
-    // An exact fetch usually begins and ends within a batch. Such edges do not justify a copy of the whole response.
+    // An exact fetch usually begins and ends within a batch. Such edges do not justify a copy of
+    // the whole response.
     if bytes_of(true) <= bytes_of(false) {
         return match &selected[..] {
             [(_, first, _), .., (_, last, _)]
@@ -192,7 +199,8 @@ pub(super) async fn select(
     memory_pool.run(&broker.records.decompressions, rebuild).await
 }
 
-/// Returns a batch with only these records, as compaction would. It passes the earlier ones without copying anything.
+/// Returns a batch with only these records, as compaction would. It passes the earlier ones without
+/// copying anything.
 fn reduce(batch: &RecordBatch, ranges: &[Range<i64>], len_max: usize) -> Option<RecordBatch> {
     let header = batch.header();
     let wanted = ranges.first()?.start..ranges.last()?.end;

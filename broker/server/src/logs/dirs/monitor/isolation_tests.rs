@@ -24,7 +24,8 @@ fn runtime(threads: usize) -> Runtime {
 /// The disks of a broker. Writes hang while a test holds the lock.
 type Disks = Arc<RwLock<()>>;
 
-/// Starts more writers than threads while all disks hang. Each causes one message, which must arrive before the disks continue.
+/// Starts more writers than threads while all disks hang. Each causes one message, which must
+/// arrive before the disks continue.
 fn assert_isolated<F: Future<Output = ()> + Send + 'static>(
     writer: impl Fn(Arc<DiskMonitor>, Disks, mpsc::Sender<()>) -> F,
 ) {

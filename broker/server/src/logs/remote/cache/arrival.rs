@@ -9,7 +9,8 @@ use tokio::time::{sleep, timeout};
 
 /// The wait for something that sends no signal: a listing, or a place in the queue of loads.
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
-/// The longest wait. A reader must repeat its request, or the cache drops the load before it starts.
+/// The longest wait. A reader must repeat its request, or the cache drops the load before it
+/// starts.
 const WAIT_MAX: Duration = Duration::from_secs(1);
 
 /// The end of a load, whether or not it succeeds. The default is a short pause.

@@ -73,8 +73,8 @@ impl CachedChunk {
         self.bytes.len() + size_of_val(&*self.marks) + size_of_val(&*self.aborted)
     }
 
-    /// Copies the batches that a plan asks for. The first one lies beyond the local start if a gap in the offsets reaches that far:
-    /// the reader could not advance otherwise.
+    /// Copies the batches that a plan asks for. The first one lies beyond the local start if a gap
+    /// in the offsets reaches that far: the reader could not advance otherwise.
     pub(super) fn copy(&self, plan: &RemotePlan) -> Chunk {
         let ReadLimits { max_bytes, up_to, at_least_one } = plan.limits;
         let marks = &self.marks[..self.marks.partition_point(|(base, _)| *base <= plan.from)];

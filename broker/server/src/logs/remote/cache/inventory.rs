@@ -1,10 +1,14 @@
-//! The inventory of the cache: decides which load starts next, and which items make room for it. It does no I/O.
+//! The inventory of the cache: decides which load starts next, and which items make room for it. It
+//! does no I/O.
 //!
-//! - An item counts from the start of its load. All fit into the capacity, unless a single one is larger.
-//! - Passed items go once half is in use. The allocator keeps freed memory for a second, and that needs room too.
+//! - An item counts from the start of its load. All fit into the capacity, unless a single one is
+//!   larger.
+//! - Passed items go once half is in use. The allocator keeps freed memory for a second, and that
+//!   needs room too.
 //! - Tenants take turns. A tenant's loads for waiting readers come before its read-ahead.
 //! - A tenant loads only within its share, in which the items that it has passed do not count.
-//! - An item that a reader waits for stays until it is read, or for [`HOLD`]. So a small cache is slow, but makes progress.
+//! - An item that a reader waits for stays until it is read, or for [`HOLD`]. So a small cache is
+//!   slow, but makes progress.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -130,7 +134,8 @@ impl<K: Copy + Ord, V> Inventory<K, V> {
         self.items.range(keys).map(|(key, item)| (*key, &item.value))
     }
 
-    /// Queues the load of an item that takes this many bytes, unless it exists or the tenant's queue is full.
+    /// Queues the load of an item that takes this many bytes, unless it exists or the tenant's
+    /// queue is full.
     pub(super) fn request(
         &mut self,
         (key, value, bytes): (K, V, usize),
@@ -205,7 +210,8 @@ impl<K: Copy + Ord, V> Inventory<K, V> {
         });
     }
 
-    /// Removes the items that are idle, that are queued without a reader, or whose value is outdated.
+    /// Removes the items that are idle, that are queued without a reader, or whose value is
+    /// outdated.
     pub(super) fn expire(&mut self, now: Instant, is_outdated: impl Fn(&V) -> bool) {
         let has_expired = |item: &Item<V>| match item.stage {
             Stage::Queued => now.since(item.claimed_at) >= HOLD,
@@ -308,7 +314,8 @@ impl<K: Copy + Ord, V> Inventory<K, V> {
     }
 }
 
-/// Returns whether more bytes would exceed a limit. A single item never does, or a large batch could not be read at all.
+/// Returns whether more bytes would exceed a limit. A single item never does, or a large batch
+/// could not be read at all.
 fn exceeds(bytes: usize, more: usize, limit: usize) -> bool {
     bytes > 0 && bytes + more > limit
 }

@@ -1,4 +1,5 @@
-//! The loader: gets the items of the cache from the store, within `remote.log.manager.fetch.max.bytes.per.second`.
+//! The loader: gets the items of the cache from the store, within
+//! `remote.log.manager.fetch.max.bytes.per.second`.
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -20,7 +21,8 @@ use crate::logs::Partitions;
 use crate::logs::remote::Remote;
 use crate::scheduling::throttle::Throttle;
 
-/// The interval at which idle items are freed, and the minimum time before a failed load is repeated.
+/// The interval at which idle items are freed, and the minimum time before a failed load is
+/// repeated.
 const TICK: Duration = Duration::from_millis(500);
 /// The memory that an item counts beyond its content. This also bounds the number of items.
 const OVERHEAD_BYTES: usize = 16 << 10;
@@ -48,7 +50,8 @@ impl Load {
         }
     }
 
-    /// Returns the bytes to ask for. An index is longer only if its remote segment has hundreds of aborted transactions.
+    /// Returns the bytes to ask for. An index is longer only if its remote segment has hundreds of
+    /// aborted transactions.
     pub(super) fn range(&self) -> Range<u64> {
         let bytes = self.name().remote_segment.bytes;
         let index_end =

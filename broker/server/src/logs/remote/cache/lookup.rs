@@ -1,7 +1,7 @@
 //! A lookup: finds the items of the cache that a read needs, and asks for those that are absent.
 //!
-//! A chunk of a large remote segment can be located only with the remote segment's index. Once it is loaded, it needs that no more. Chunks have different
-//! sizes, but never overlap.
+//! A chunk of a large remote segment can be located only with the remote segment's index. Once it
+//! is loaded, it needs that no more. Chunks have different sizes, but never overlap.
 
 use std::sync::Arc;
 
@@ -54,7 +54,8 @@ pub(super) enum Content {
     },
     Index(Arc<RemoteSegmentIndex>),
     CachedChunk(Arc<CachedChunk>),
-    /// The load has failed at this time. Readers get an error for a moment, so that they do not flood the store.
+    /// The load has failed at this time. Readers get an error for a moment, so that they do not
+    /// flood the store.
     Failed(Instant),
 }
 
@@ -86,7 +87,8 @@ impl Lookup<'_> {
             else {
                 return Err(self.wait_for(key));
             };
-            // The offset may lie in a gap after the last batch. The last chunk of a remote segment has no such gap.
+            // The offset may lie in a gap after the last batch. The last chunk of a remote segment
+            // has no such gap.
             let chunk = Arc::clone(chunk);
             at = extent.offsets.end;
             self.claim(key, Priority::Read);
@@ -126,7 +128,8 @@ impl Lookup<'_> {
                 at = extent.offsets.end;
             }
         }
-        // Indexes are loaded further ahead, or each remote segment would hold up the chunks for the time of a request.
+        // Indexes are loaded further ahead, or each remote segment would hold up the chunks for the
+        // time of a request.
         let mut distance = chunk_bytes;
         for name in plan.names().skip(1) {
             if distance > 2 * ahead_bytes.min(RemotePlan::AHEAD_MAX as u64 * chunk_bytes) {
@@ -139,7 +142,8 @@ impl Lookup<'_> {
         }
     }
 
-    /// Returns the key of the chunk with an offset, or of the index if that is needed first. Asks for the item if it is absent.
+    /// Returns the key of the chunk with an offset, or of the index if that is needed first. Asks
+    /// for the item if it is absent.
     fn locate(&mut self, name: &RemoteSegmentName, at: Offset, claim: Priority) -> Key {
         let [index_key, here, last] =
             [None, Some(at), Some(name.remote_segment.end)].map(|it| Key::new(name, it));

@@ -1,7 +1,8 @@
 //! Streams: the places at which tenants read the history of partitions.
 //!
-//! A stream earns larger chunks and read-ahead with the bytes that it takes in sequence, so a reader that jumps around causes
-//! little more traffic than it receives. The streams of a tenant divide its share of the cache, so that they do not evict each other.
+//! A stream earns larger chunks and read-ahead with the bytes that it takes in sequence, so a
+//! reader that jumps around causes little more traffic than it receives. The streams of a tenant
+//! divide its share of the cache, so that they do not evict each other.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -34,7 +35,8 @@ type ByPlace = BTreeMap<(Key, Offset), Stream>;
 
 #[derive(Clone, Copy, Debug)]
 struct Stream {
-    /// The start of its last read. The next one may repeat a part of it, as those of share groups do.
+    /// The start of its last read. The next one may repeat a part of it, as those of share groups
+    /// do.
     from: Offset,
     /// The bytes that it has taken in sequence.
     earned: usize,

@@ -5,7 +5,8 @@ use std::ops::Range;
 
 use protocol::ids::{LeaderEpoch, Offset};
 
-/// A leader epoch, and the number of the log's truncations. While both stay the same, each offset keeps its record.
+/// A leader epoch, and the number of the log's truncations. While both stay the same, each offset
+/// keeps its record.
 type Origin = (LeaderEpoch, u64);
 
 /// A slice sequence, which has all batches from `first` to `end`.
@@ -25,7 +26,8 @@ impl Sent {
         Self { number, origin, first, end: first, ahead: BTreeMap::new() }
     }
 
-    /// Returns whether it can supply a log from `incremental_start` on. Once the remote segments have overtaken it, it would have a gap.
+    /// Returns whether it can supply a log from `incremental_start` on. Once the remote segments
+    /// have overtaken it, it would have a gap.
     pub(super) fn continues(&self, origin: Origin, incremental_start: Offset) -> bool {
         self.origin == origin && (self.first..=self.end).contains(&incremental_start)
     }

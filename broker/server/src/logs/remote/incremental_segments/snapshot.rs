@@ -26,15 +26,16 @@ pub(crate) struct LogSnapshot {
 }
 
 impl LogSnapshot {
-    /// Returns the transactions that still lacked their markers from the history of an undeleted topic.
+    /// Returns the transactions that still lacked their markers from the history of an undeleted
+    /// topic.
     pub(crate) fn held(&self) -> impl Iterator<Item = (Key, ProducerId)> {
         self.held.iter().map(|producer| (self.log.partition, *producer))
     }
 }
 
 impl Partitions {
-    /// Returns whether the start or the end of any log has moved since the last call. It visits only the partitions that were changed
-    /// or reviewed. Blocks.
+    /// Returns whether the start or the end of any log has moved since the last call. It visits
+    /// only the partitions that were changed or reviewed. Blocks.
     pub(crate) fn take_changes(&self) -> bool {
         let mut has_moved = false;
         for work_item in self.all_visits(MaintenanceTask::Backup) {
@@ -48,8 +49,8 @@ impl Partitions {
         has_moved
     }
 
-    /// Notes the logs that this broker leads in the selected topics, except the coordinators'. It omits those that cannot be read or
-    /// trusted. Blocks.
+    /// Notes the logs that this broker leads in the selected topics, except the coordinators'. It
+    /// omits those that cannot be read or trusted. Blocks.
     pub(crate) fn snapshot_logs(&self, select: impl Fn(&TopicName) -> bool) -> Vec<LogSnapshot> {
         let topics = self.registry.topics();
         let mut snapshots = Vec::new();
@@ -70,7 +71,8 @@ impl Partitions {
             return None;
         }
         let partition = hosted.lock_briefly().ok()?;
-        // The image is read under the lock, so that it has the remote segments of all offloaded records.
+        // The image is read under the lock, so that it has the remote segments of all offloaded
+        // records.
         let image = self.image();
         let key = hosted.key();
         let offsets = partition.offsets();

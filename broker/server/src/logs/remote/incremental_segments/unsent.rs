@@ -54,7 +54,8 @@ impl Unsent {
         self.excerpt.bytes_left()
     }
 
-    /// Estimates the part of that size which remote segments can take. The rest waits for an open transaction, and only incremental segments can have it.
+    /// Estimates the part of that size which remote segments can take. The rest waits for an open
+    /// transaction, and only incremental segments can have it.
     pub(super) fn stable_bytes(&self) -> u64 {
         part_before(self.last_stable, &self.offsets, self.bytes())
     }
@@ -64,7 +65,8 @@ impl Unsent {
         self.offsets.is_empty()
     }
 
-    /// Reads and checks the next batches. The position of their slice is 0. Returns `None` if the log cannot be read. Blocks.
+    /// Reads and checks the next batches. The position of their slice is 0. Returns `None` if the
+    /// log cannot be read. Blocks.
     pub(super) fn read(
         &mut self,
         partitions: &Partitions,
@@ -113,7 +115,8 @@ fn part_before(offset: Offset, all: &Range<Offset>, bytes: u64) -> u64 {
     u64::try_from(part).unwrap_or(bytes)
 }
 
-/// Removes the partitions that are *behind*: their incremental segments would only compete with the remote segments that are about to have the same records.
+/// Removes the partitions that are *behind*: their incremental segments would only compete with the
+/// remote segments that are about to have the same records.
 pub(super) fn drop_behind<T>(
     all: &mut Vec<T>,
     bytes: impl Fn(&T) -> u64,

@@ -1,7 +1,7 @@
 //! The writer of incremental segments: it reads one object at a time, and puts a few at once.
 //!
-//! An object takes its memory from the budget of the uploads in one step, and waits in their line. Neither side can thus block the other
-//! for good.
+//! An object takes its memory from the budget of the uploads in one step, and waits in their line.
+//! Neither side can thus block the other for good.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -51,7 +51,8 @@ struct Chunk {
     rest: VecDeque<Unsent>,
 }
 
-/// Writes the batches of the partitions that are not behind, until a PUT fails. It skips a partition that cannot be read.
+/// Writes the batches of the partitions that are not behind, until a PUT fails. It skips a
+/// partition that cannot be read.
 pub(super) async fn run(
     uploader: &Uploader,
     incremental_segments: &mut IncrementalSegments,
@@ -96,7 +97,8 @@ impl Writer<'_> {
         Ok(())
     }
 
-    /// Reads the next object, and returns it with its share of the budget. Like a remote segment, it may exceed its size by one batch.
+    /// Reads the next object, and returns it with its share of the budget. Like a remote segment,
+    /// it may exceed its size by one batch.
     async fn read_object(&self) -> Option<(Content, SemaphorePermit<'_>)> {
         let partitions = &self.uploader.partitions;
         let mut waiting = self.waiting.lock().await;

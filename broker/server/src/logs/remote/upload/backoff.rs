@@ -1,4 +1,5 @@
-//! A backoff that several workers share, so that a store in trouble gets few requests, however many partitions wait.
+//! A backoff that several workers share, so that a store in trouble gets few requests, however many
+//! partitions wait.
 
 use std::time::Duration;
 
@@ -19,7 +20,8 @@ struct Pause {
 }
 
 impl Backoff {
-    /// Begins a pause of up to twice the last one. Requests that fail within a pause do not prolong it.
+    /// Begins a pause of up to twice the last one. Requests that fail within a pause do not prolong
+    /// it.
     pub(super) fn fail(&self, now: Instant, random: u64) {
         let mut last = self.0.lock();
         if last.is_none_or(|last| last.end <= now) {

@@ -1,4 +1,5 @@
-//! The budget of memory and bandwidth that remote segments and incremental segments share. No client's memory pool pays it.
+//! The budget of memory and bandwidth that remote segments and incremental segments share. No
+//! client's memory pool pays it.
 
 use tokio::sync::{Mutex, Semaphore, SemaphorePermit};
 use tokio::time::sleep;

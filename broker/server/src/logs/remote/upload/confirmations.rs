@@ -1,4 +1,5 @@
-//! Confirmations: a leader reads a remote segment back just before it deletes the local copy. An object that is listed may still be corrupt.
+//! Confirmations: a leader reads a remote segment back just before it deletes the local copy. An
+//! object that is listed may still be corrupt.
 
 use engine::metadata::RemoteOffsetRange;
 use futures::future::join_all;
@@ -15,7 +16,8 @@ use crate::logs::Partitions;
 use crate::logs::hosted::HostedPartition;
 use crate::logs::remote::damage::{Integrity, ObjectName};
 
-/// The number of partitions whose remote segments are read at once, as far as the budget of the uploads allows.
+/// The number of partitions whose remote segments are read at once, as far as the budget of the
+/// uploads allows.
 const WORKERS: usize = 16;
 
 /// The partitions whose offloads wait for a confirmation.
@@ -46,7 +48,8 @@ async fn work(uploader: &Uploader) {
     }
 }
 
-/// Reads all remote segments that an offload waits for. A confirmation soon expires, so the partition keeps its turn.
+/// Reads all remote segments that an offload waits for. A confirmation soon expires, so the
+/// partition keeps its turn.
 async fn confirm(uploader: &Uploader, hosted: &HostedPartition) -> Result<(), StoreError> {
     let Uploader { partitions, remote } = uploader;
     while let Some((epoch, name)) = next_remote_segment(partitions, hosted) {

@@ -1,6 +1,7 @@
 //! Listings: a leader learns from the store which remote segments earlier leaders have uploaded.
 //!
-//! Retention needs all of them, which may take minutes. A reader needs only a few, so it *seeks*: a binary search through the pages.
+//! Retention needs all of them, which may take minutes. A reader needs only a few, so it *seeks*: a
+//! binary search through the pages.
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -40,7 +41,8 @@ impl Listings {
     }
 }
 
-/// Returns whether a leader lacks remote segments that it needs. It never reads those of a backup whose records are all local.
+/// Returns whether a leader lacks remote segments that it needs. It never reads those of a backup
+/// whose records are all local.
 pub(super) fn is_needed(partition: &Partition, config: &TopicConfig) -> bool {
     let offsets = partition.offsets();
     let needs_remote_segments = config.remote_storage_enable || offsets.start < offsets.local_start;
@@ -119,7 +121,8 @@ async fn list_page(
             .filter(|name| name.partition == hosted.key())
             .map(|name| name.remote_segment)
             .collect();
-        // A page that is dropped would look like missing remote segments, so this waits for the lock.
+        // A page that is dropped would look like missing remote segments, so this waits for the
+        // lock.
         if let Ok(mut partition) = hosted.lock() {
             partition.unnoticed().record_remote_segments(epoch, remote_segments);
         }
@@ -142,7 +145,8 @@ async fn serve_seeks(uploader: &Uploader) {
     }
 }
 
-/// Lists pages until the leader knows the remote segments that a reader needs, or the store has turned out to lack them.
+/// Lists pages until the leader knows the remote segments that a reader needs, or the store has
+/// turned out to lack them.
 async fn seek(
     uploader: &Uploader,
     hosted: &Arc<HostedPartition>,
@@ -157,7 +161,8 @@ async fn seek(
             give_up(uploader, hosted, wanted);
             break;
         }
-        // If the last page has not narrowed the range, then no remote segment begins in its upper half.
+        // If the last page has not narrowed the range, then no remote segment begins in its upper
+        // half.
         has_tried_start = is_stuck;
         let cursor = if !is_stuck {
             Cursor::After(RemoteSegmentName::key_before(
@@ -183,7 +188,8 @@ fn is_log_start(hosted: &HostedPartition, offset: Offset) -> bool {
     hosted.lock_briefly().is_ok_and(|partition| partition.offsets().start == offset)
 }
 
-/// Ends a seek without a result. A store that cannot seek ends it so too; only a whole listing proves that a remote segment is missing.
+/// Ends a seek without a result. A store that cannot seek ends it so too; only a whole listing
+/// proves that a remote segment is missing.
 fn give_up(uploader: &Uploader, hosted: &HostedPartition, wanted: Seek) {
     hosted.upload.record_failed_seek();
     let Seek::Offset(offset) = wanted else { return };

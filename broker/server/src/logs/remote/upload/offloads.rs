@@ -11,8 +11,8 @@ use crate::logs::Partitions;
 use crate::logs::hosted::{HostedPartition, Partition};
 
 impl Partitions {
-    /// Offloads the records of a leader as far as their remote segments are confirmed, and asks for the confirmation of the others. Returns the
-    /// offsets that have left the disk. Blocks.
+    /// Offloads the records of a leader as far as their remote segments are confirmed, and asks for
+    /// the confirmation of the others. Returns the offsets that have left the disk. Blocks.
     pub(in crate::logs) fn offload_confirmed(
         &self,
         (hosted, partition): (&HostedPartition, &mut Partition),
@@ -29,8 +29,8 @@ impl Partitions {
         offloaded.removed
     }
 
-    /// Returns the local start that a leader can reach soon. That includes the records without a remote segment while the store works, unless space
-    /// is too short to wait for them.
+    /// Returns the local start that a leader can reach soon. That includes the records without a
+    /// remote segment while the store works, unless space is too short to wait for them.
     pub(in crate::logs) fn offload_limit(
         &self,
         (hosted, partition): (&HostedPartition, &Partition),

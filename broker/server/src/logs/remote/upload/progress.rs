@@ -1,4 +1,5 @@
-//! The progress of a partition's uploads: gathers the facts for the engine's [rule](PendingRecords) of when a remote segment is due.
+//! The progress of a partition's uploads: gathers the facts for the engine's [rule](PendingRecords)
+//! of when a remote segment is due.
 
 use std::io;
 use std::time::Duration;
@@ -17,17 +18,21 @@ use crate::logs::hosted::HostedPartition;
 /// The pause after records could not be read. The scrubber may repair them meanwhile.
 const READ_PAUSE: Duration = Duration::from_secs(5);
 
-/// The pause between two small remote segments that a deletion waits for, unless retention is checked more often. Without it, a stream of records
-/// with old timestamps would cause a PUT after each commit.
+/// The pause between two small remote segments that a deletion waits for, unless retention is
+/// checked more often. Without it, a stream of records with old timestamps would cause a PUT after
+/// each commit.
 const AWAITED_PAUSE: Duration = Duration::from_secs(30);
 
-/// The pause after a seek that has found nothing. Consumers of a missing remote segment retry without end.
+/// The pause after a seek that has found nothing. Consumers of a missing remote segment retry
+/// without end.
 const SEEK_PAUSE: Duration = Duration::from_secs(10);
 
-/// The time for which a confirmation allows offloads. It must last until the next round of retention or of disk pressure.
+/// The time for which a confirmation allows offloads. It must last until the next round of
+/// retention or of disk pressure.
 const CONFIRMATION_VALIDITY: Duration = Duration::from_secs(30);
 
-/// The facts that a leader remembers between two examinations. A follower has them only for a repair. No other lock is taken under its own.
+/// The facts that a leader remembers between two examinations. A follower has them only for a
+/// repair. No other lock is taken under its own.
 #[derive(Debug, Default)]
 pub(in crate::logs) struct UploadProgress(Mutex<Option<Box<ProgressState>>>);
 
@@ -54,7 +59,8 @@ struct ProgressState {
     follower_repair: Option<FollowerRepair>,
 }
 
-/// The remote segments from the local start up to `end`, which a leader has read back intact, one after the other.
+/// The remote segments from the local start up to `end`, which a leader has read back intact, one
+/// after the other.
 #[derive(Clone, Copy, Debug)]
 struct Confirmation {
     epoch: LeaderEpoch,
@@ -160,14 +166,16 @@ fn rest_of(pause: Duration, began: Option<Instant>) -> Duration {
 }
 
 impl HostedPartition {
-    /// Returns the size of the records that wait for their upload, if this broker leads the partition.
+    /// Returns the size of the records that wait for their upload, if this broker leads the
+    /// partition.
     pub fn upload_lag_bytes(&self) -> u64 {
         self.upload.0.lock().as_ref().map_or(0, |notes| notes.lag_bytes)
     }
 }
 
 impl Partitions {
-    /// Decides whether a remote segment is due. Blocks, but reads files only for new pending records and for a remote segment that may be due.
+    /// Decides whether a remote segment is due. Blocks, but reads files only for new pending
+    /// records and for a remote segment that may be due.
     pub(super) fn examine_upload(
         &self,
         hosted: &HostedPartition,
@@ -192,8 +200,9 @@ impl Partitions {
         }
     }
 
-    /// Copies a compacted log again if its remote segments have values that the cleaner has removed, at most once in `max.compaction.lag.ms`.
-    /// Returns the time until that copy, if it needs one.
+    /// Copies a compacted log again if its remote segments have values that the cleaner has
+    /// removed, at most once in `max.compaction.lag.ms`. Returns the time until that copy, if it
+    /// needs one.
     fn purge_obsolete_values(
         &self,
         hosted: &HostedPartition,
@@ -245,7 +254,8 @@ impl Partitions {
         let size = log.size_bytes();
         let first = log.prefix(from);
         let last = log.prefix(up_to);
-        // Earlier leaders have seen these records too. Their timestamps count only here, because a producer chooses them.
+        // Earlier leaders have seen these records too. Their timestamps count only here, because a
+        // producer chooses them.
         let inherited = first_seen.is_none().then(|| log.first_unread(from, up_to));
         drop(partition);
 

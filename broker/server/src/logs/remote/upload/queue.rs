@@ -1,4 +1,5 @@
-//! A queue of partitions for several workers: first come, first served, and one worker for each partition.
+//! A queue of partitions for several workers: first come, first served, and one worker for each
+//! partition.
 
 use std::collections::{BTreeSet, VecDeque};
 
@@ -21,7 +22,8 @@ struct State {
     members: BTreeSet<Key>,
 }
 
-/// A worker's hold on a partition. The queue ignores that partition meanwhile, so the worker must look at it again afterwards.
+/// A worker's hold on a partition. The queue ignores that partition meanwhile, so the worker must
+/// look at it again afterwards.
 #[derive(Debug)]
 pub(super) struct Claim<'a> {
     queue: &'a Queue,

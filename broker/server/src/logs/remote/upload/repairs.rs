@@ -1,8 +1,10 @@
-//! Repairs: a leader uploads the records of a missing or damaged run again, while it still has them.
+//! Repairs: a leader uploads the records of a missing or damaged run again, while it still has
+//! them.
 //!
-//! The new remote segment belongs to the same epoch range, so the metadata and the earlier backups count it without a change. It also has the same name,
-//! unless the old one is unknown or begins before the local start. A compacted log is copied as a whole instead. A [follower] repairs
-//! the remote segments that its leader has already offloaded.
+//! The new remote segment belongs to the same epoch range, so the metadata and the earlier backups
+//! count it without a change. It also has the same name, unless the old one is unknown or begins
+//! before the local start. A compacted log is copied as a whole instead. A [follower] repairs the
+//! remote segments that its leader has already offloaded.
 
 mod follower;
 
@@ -62,7 +64,8 @@ pub(super) async fn run(uploader: Uploader) {
     join(schedule(&uploader), join_all(workers)).await;
 }
 
-/// Reports the damage that this broker has found, and queues the partitions that the metadata shows as damaged.
+/// Reports the damage that this broker has found, and queues the partitions that the metadata shows
+/// as damaged.
 async fn schedule(uploader: &Uploader) {
     let Uploader { partitions, remote } = uploader;
     let repairs = &remote.uploads.repairs;
@@ -72,7 +75,8 @@ async fn schedule(uploader: &Uploader) {
         partitions.ticks.wait(TICK).await;
         let found = std::mem::take(&mut *repairs.found.lock());
         if !found.is_empty() {
-            // A slow reader may have asked for a remote segment that was deleted and collected garbage meanwhile.
+            // A slow reader may have asked for a remote segment that was deleted and collected
+            // garbage meanwhile.
             let image = partitions.image();
             let needed = image.remote().offset_ranges().flat_map(|needed| found.within(needed));
             let report = ReportDamage {
@@ -97,11 +101,13 @@ async fn schedule(uploader: &Uploader) {
     }
 }
 
-/// Makes the leaders list their remote segments again if they may not know the names of the repaired ones.
+/// Makes the leaders list their remote segments again if they may not know the names of the
+/// repaired ones.
 fn forget_replaced_remote_segments(partitions: &Partitions, repaired: &RemoteOffsetRanges) {
     for range in repaired.iter() {
         let Some((hosted, _)) = partitions.hosted_with_config(range.partition) else { continue };
-        // Without the lock, a reader of the old name reports the damage again, and a garbage collection ends it.
+        // Without the lock, a reader of the old name reports the damage again, and a garbage
+        // collection ends it.
         let Ok(mut partition) = hosted.lock_briefly() else { continue };
         if partition.record_end_of_damage(range.epoch_range.first..range.epoch_range.end) {
             hosted.review_for(MaintenanceTask::Upload);
@@ -139,7 +145,8 @@ async fn report_repair(partitions: &Partitions, name: &RemoteSegmentName) -> Res
     partitions.report_damage(ReportDamage { found: Vec::new(), cleared }).await
 }
 
-/// Returns the leader epoch and the next repair, if this broker leads the partition and has damaged records on its disk.
+/// Returns the leader epoch and the next repair, if this broker leads the partition and has damaged
+/// records on its disk.
 fn plan(uploader: &Uploader, hosted: &HostedPartition) -> Option<(LeaderEpoch, Repair)> {
     let Uploader { partitions, remote } = uploader;
     let mut partition = hosted.lock_briefly().ok().filter(|_| remote.bucket.takes_uploads())?;
@@ -171,8 +178,8 @@ fn plan(uploader: &Uploader, hosted: &HostedPartition) -> Option<(LeaderEpoch, R
     Some((epoch, Repair { truncations, epoch_range: epoch_range.id, offsets, old }))
 }
 
-/// Returns a remote segment that has just been read intact, and has the first offset of the repair. `None` if the local records cannot be read, or
-/// the new remote segment is damaged too.
+/// Returns a remote segment that has just been read intact, and has the first offset of the repair.
+/// `None` if the local records cannot be read, or the new remote segment is damaged too.
 async fn restore_remote_segment(
     uploader: &Uploader,
     hosted: &Arc<HostedPartition>,

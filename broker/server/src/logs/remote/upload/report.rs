@@ -9,8 +9,8 @@ use crate::logs::Partitions;
 use crate::logs::hosted::HostedPartition;
 
 impl Partitions {
-    /// Describes the partitions that this broker leads in the named topics, or in all if none is named. Blocks, but sends no request to
-    /// the store.
+    /// Describes the partitions that this broker leads in the named topics, or in all if none is
+    /// named. Blocks, but sends no request to the store.
     pub(crate) fn describe_uploads(
         &self,
         named: &BTreeSet<String>,
@@ -58,7 +58,8 @@ impl Partitions {
         let remote_bytes = match tier {
             None => Some(0),
             Some(tier) if tier.is_listed() || tier.log().is_compacted => tier.stored_bytes(),
-            // A leader never lists the remote segments of a log that is all local. They have about the records that do not wait.
+            // A leader never lists the remote segments of a log that is all local. They have about
+            // the records that do not wait.
             Some(_) if is_backed_up && !partition.has_history() => {
                 Some(local_bytes.saturating_sub(lag_bytes))
             }

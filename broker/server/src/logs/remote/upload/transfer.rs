@@ -1,4 +1,5 @@
-//! Transfers: the workers that read a remote segment from the local log, check it, and write it to the store.
+//! Transfers: the workers that read a remote segment from the local log, check it, and write it to
+//! the store.
 //!
 //! A remote segment is a copy in memory, so a slow store keeps no file alive.
 
@@ -49,7 +50,8 @@ pub(super) struct Records {
 
 /// Runs until it is aborted.
 pub(super) async fn run(uploader: Uploader) {
-    // This polls only the workers that were woken. Each poll of a large PUT hands the thread's tasks to another thread.
+    // This polls only the workers that were woken. Each poll of a large PUT hands the thread's
+    // tasks to another thread.
     let mut workers = FuturesUnordered::new();
     for _ in 0..WORKERS {
         workers.push(work(&uploader));
@@ -79,7 +81,8 @@ async fn work(uploader: &Uploader) {
 }
 
 impl Uploader {
-    /// Makes one attempt to write the next remote segment of an upload, whose records have `pending_bytes`.
+    /// Makes one attempt to write the next remote segment of an upload, whose records have
+    /// `pending_bytes`.
     async fn transfer(&self, hosted: &Arc<HostedPartition>, upload: &Upload, pending_bytes: u64) {
         let partitions = &self.partitions;
         let object_bytes = partitions.config().remote.object_bytes as u64;
@@ -115,7 +118,8 @@ impl Uploader {
     }
 }
 
-/// Reads the records of a remote segment until they have `bytes_max`. Stops early at records that cannot be read.
+/// Reads the records of a remote segment until they have `bytes_max`. Stops early at records that
+/// cannot be read.
 pub(super) async fn read(
     partitions: &Arc<Partitions>,
     hosted: &Arc<HostedPartition>,
@@ -126,7 +130,8 @@ pub(super) async fn read(
     let tenant = Tenant::Principal(TENANT.into());
     let mut records = Records::default();
     let mut from = offsets.start;
-    // The remote segment of a history has only one leader epoch, so that the names of the remote segments tell where each epoch ends.
+    // The remote segment of a history has only one leader epoch, so that the names of the remote
+    // segments tell where each epoch ends.
     let epoch_end = next_epoch_start(hosted, from).filter(|_| !is_compacted);
     let up_to = epoch_end.map_or(offsets.end, |end| end.min(offsets.end));
     while from < up_to && records.bytes < bytes_max {
@@ -173,12 +178,14 @@ fn plan(hosted: &HostedPartition, from: Offset, limits: ReadLimits) -> Option<Bo
     partition.log().read(from, limits).ok().map(Box::new)
 }
 
-/// Returns whether these offsets have no batch. A cold read is also empty if its segment has just been replaced. Blocks.
+/// Returns whether these offsets have no batch. A cold read is also empty if its segment has just
+/// been replaced. Blocks.
 fn is_gap(hosted: &HostedPartition, from: Offset, limits: ReadLimits) -> bool {
     plan(hosted, from, limits).is_some_and(|plan| plan.load().is_ok_and(|chunks| chunks.is_empty()))
 }
 
-/// Checks a copy of the batches from an offset on: the upload may become the only one. Damage alerts the scrubber.
+/// Checks a copy of the batches from an offset on: the upload may become the only one. Damage
+/// alerts the scrubber.
 pub(in crate::logs::remote) fn check_chunk(
     partitions: &Partitions,
     hosted: &Arc<HostedPartition>,
@@ -204,8 +211,9 @@ fn has_gap(from: Offset, batches: &[RecordBatch]) -> bool {
     expected.any(|(offset, batch)| batch.header().base_offset > offset)
 }
 
-/// Returns the name and the content of the remote segment with these records. `choose_epoch_range` gets the locked partition and the end of the remote segment, and
-/// returns `None` if the remote segment is outdated. So does this function then, or if the log cannot be read. Blocks.
+/// Returns the name and the content of the remote segment with these records. `choose_epoch_range`
+/// gets the locked partition and the end of the remote segment, and returns `None` if the remote
+/// segment is outdated. So does this function then, or if the log cannot be read. Blocks.
 pub(super) fn pack(
     partitions: &Partitions,
     hosted: &Arc<HostedPartition>,

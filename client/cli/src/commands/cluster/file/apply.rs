@@ -19,7 +19,8 @@ pub struct Apply {
     /// Also set the passwords of existing users, and secret settings that already have a value
     #[arg(long)]
     update_passwords: bool,
-    /// Change ACLs and users even if that may lock out the user who runs this command, or the brokers
+    /// Change ACLs and users even if that may lock out the user who runs this command, or the
+    /// brokers
     #[arg(long)]
     allow_lockout: bool,
     #[command(flatten)]

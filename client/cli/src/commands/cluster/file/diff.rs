@@ -22,7 +22,8 @@ use crate::terminal::note;
 pub struct Diff {
     /// File in YAML or JSON, as `sapwood cluster export` writes it
     file: PathBuf,
-    /// Also delete everything that the file's sections do not list, including topics and their records
+    /// Also delete everything that the file's sections do not list, including topics and their
+    /// records
     #[arg(long)]
     prune: bool,
     #[command(flatten)]
@@ -104,7 +105,8 @@ impl Diff {
             return Ok(());
         }
         match self.output.print(out, &step::listing(steps)).and_then(|()| out.flush()) {
-            // A closed pipe usually ends a command with success, which here would claim that the cluster matches the file.
+            // A closed pipe usually ends a command with success, which here would claim that the
+            // cluster matches the file.
             Err(error) if error.kind() == io::ErrorKind::BrokenPipe => {
                 Err(Failure::other("print the plan", &error))
             }

@@ -71,8 +71,8 @@ impl<'a> Executor<'a> {
         Ok(())
     }
 
-    /// Checks that the caller may change ACLs and users, if any step does. Both need Alter on the cluster, as does deleting ACLs with
-    /// a filter that cannot match.
+    /// Checks that the caller may change ACLs and users, if any step does. Both need Alter on the
+    /// cluster, as does deleting ACLs with a filter that cannot match.
     async fn validate_rights(&self, steps: &[Step]) -> Result<(), Failure> {
         let is_acl = |step: &Step| matches!(step, Step::CreateAcls(_) | Step::DeleteAcls(_));
         let is_user =
@@ -132,7 +132,8 @@ impl<'a> Executor<'a> {
         Ok(())
     }
 
-    /// Adds partitions, and waits until the metadata has them, so that a change of the replication factor includes them.
+    /// Adds partitions, and waits until the metadata has them, so that a change of the replication
+    /// factor includes them.
     async fn grow(&self, topic: &TopicName, to: i32) -> Result<(), Error> {
         self.admin.create_partitions(topic, to).await?;
         let cluster = self.admin.cluster();
@@ -159,7 +160,8 @@ impl<'a> Executor<'a> {
         .await
     }
 
-    /// Waits until new replicas have caught up if `min.insync.replicas` is about to need them. Otherwise, writes would fail meanwhile.
+    /// Waits until new replicas have caught up if `min.insync.replicas` is about to need them.
+    /// Otherwise, writes would fail meanwhile.
     async fn await_in_sync(&self, resource: &Resource, edits: &[Edit]) -> Result<(), Failure> {
         let edit = edits.iter().find(|edit| edit.key == "min.insync.replicas");
         let Some(required) =

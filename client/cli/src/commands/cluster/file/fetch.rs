@@ -16,7 +16,8 @@ use crate::terminal::note;
 /// The number of items in a request. Brokers reject requests that are too large.
 pub(super) const ITEMS_MAX: usize = 500;
 
-/// Fetches these sections. The groups of `wanted` are fetched even if the cluster cannot list its groups.
+/// Fetches these sections. The groups of `wanted` are fetched even if the cluster cannot list its
+/// groups.
 pub(super) async fn state(
     admin: &Admin,
     sections: &[Section],
@@ -36,7 +37,8 @@ pub(super) async fn state(
     Ok(state)
 }
 
-/// Returns the settings that were set on each resource itself. Leaves out a topic that has just been deleted.
+/// Returns the settings that were set on each resource itself. Leaves out a topic that has just
+/// been deleted.
 async fn settings<K: Ord>(
     admin: &Admin,
     keys: impl IntoIterator<Item = K>,
@@ -82,7 +84,8 @@ async fn topics(admin: &Admin) -> Result<BTreeMap<TopicName, Topic>, Error> {
     let configs = settings(admin, view.topics.keys(), |name| Resource::Topic(name.to_string()));
     let topics = configs.await?.into_iter().map(|(name, config)| {
         let topic = &view.topics[name];
-        // A partition that is moving has both its old and its new replicas. Only the new ones count.
+        // A partition that is moving has both its old and its new replicas. Only the new ones
+        // count.
         let counts = topic.topic_partitions().zip(&topic.partitions).map(|(id, partition)| {
             let target =
                 moving.get(&id).map(|to| to.replicas.len().saturating_sub(to.removing.len()));

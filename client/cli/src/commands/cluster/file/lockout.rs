@@ -1,7 +1,8 @@
 //! Protects the access of the user who applies a file.
 //!
-//! The protocol has no request that returns a client's principal, so it is derived from the client's settings. That is not possible
-//! for a certificate or a token, and then any principal in the ACLs may be the client's.
+//! The protocol has no request that returns a client's principal, so it is derived from the
+//! client's settings. That is not possible for a certificate or a token, and then any principal in
+//! the ACLs may be the client's.
 
 use std::collections::BTreeSet;
 
@@ -28,7 +29,8 @@ pub(super) struct Caller {
     brokers_may_have_password: bool,
     /// `allow.everyone.if.no.acl.found`.
     is_open_without_acls: bool,
-    /// `audit.log.topic`, which is empty if there is none, and `None` if the brokers do not reveal it.
+    /// `audit.log.topic`, which is empty if there is none, and `None` if the brokers do not reveal
+    /// it.
     audit_topic: Option<String>,
 }
 
@@ -110,7 +112,8 @@ impl Caller {
         Ok(())
     }
 
-    /// Fails if the steps may take away the brokers' right to replicate, or the right that the caller needs to undo them.
+    /// Fails if the steps may take away the brokers' right to replicate, or the right that the
+    /// caller needs to undo them.
     pub(super) fn check_acls(
         &self,
         current: &BTreeSet<Acl>,
@@ -142,7 +145,8 @@ impl Caller {
         ))
     }
 
-    /// Returns a changed ACL that takes ClusterAction away from a principal that is not a super user.
+    /// Returns a changed ACL that takes ClusterAction away from a principal that is not a super
+    /// user.
     fn loss_of_brokers<'a>(
         &self,
         before: &BTreeSet<&'a Acl>,

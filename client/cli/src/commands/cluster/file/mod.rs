@@ -1,9 +1,12 @@
-//! `sapwood cluster export|diff|apply`: the topics, settings, users, ACLs and quotas of a cluster as a file.
+//! `sapwood cluster export|diff|apply`: the topics, settings, users, ACLs and quotas of a cluster
+//! as a file.
 //!
-//! A file ([`read`], [`write`]) and a cluster ([`fetch`]) both become a [`state::State`]. [`plan`] compares the two without any I/O, and
-//! returns the [`step::Step`]s that lead from one to the other. [`executor`] validates all steps before it takes the first one.
+//! A file ([`read`], [`write`]) and a cluster ([`fetch`]) both become a [`state::State`]. [`plan`]
+//! compares the two without any I/O, and returns the [`step::Step`]s that lead from one to the
+//! other. [`executor`] validates all steps before it takes the first one.
 //!
-//! Nothing is remembered between runs, so running `apply` again completes a run that was interrupted.
+//! Nothing is remembered between runs, so running `apply` again completes a run that was
+//! interrupted.
 
 mod apply;
 mod diff;

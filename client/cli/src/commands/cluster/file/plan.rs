@@ -2,9 +2,11 @@
 //!
 //! The order keeps the cluster usable at every point, and loses nothing if an early step fails:
 //!
-//! 1. Topics gain partitions, and then replicas, before any setting requires more replicas to be in sync.
-//! 2. Topics get their new settings, the brokers' settings change, and then topics lose their old ones. A topic therefore never inherits
-//!    a default, such as a short retention, that it has neither before nor after. Topics are created, and lose replicas, after that.
+//! 1. Topics gain partitions, and then replicas, before any setting requires more replicas to be in
+//!    sync.
+//! 2. Topics get their new settings, the brokers' settings change, and then topics lose their old
+//!    ones. A topic therefore never inherits a default, such as a short retention, that it has
+//!    neither before nor after. Topics are created, and lose replicas, after that.
 //! 3. Quotas and ACLs are created before their users can log in.
 //! 4. Topics, users and ACLs are deleted. ACLs go last, since the other deletions may need them.
 //! 5. The caller's own password changes, after which it could not open another connection.
@@ -21,14 +23,16 @@ use super::lockout::Caller;
 use super::state::{State, Topic, User, Values, is_temporary};
 use super::step::{BACKUP, Edit, Step, TIERING};
 
-/// The keys that only an explicit `null` unsets. Without them, records could be lost, or be uploaded against their owner's will.
+/// The keys that only an explicit `null` unsets. Without them, records could be lost, or be
+/// uploaded against their owner's will.
 const NEVER_PRUNED: [&str; 3] = ["deletion.protection", TIERING, BACKUP];
 
 /// The inputs of a plan.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Planner<'a> {
     pub(super) wanted: &'a State,
-    /// The state of the cluster, with only the sections that `wanted` has. Other sections are therefore never pruned.
+    /// The state of the cluster, with only the sections that `wanted` has. Other sections are
+    /// therefore never pruned.
     pub(super) current: &'a State,
     pub(super) caller: &'a Caller,
     /// True to delete everything that is not in the file.
@@ -115,7 +119,8 @@ impl Planner<'_> {
         edits.collect()
     }
 
-    /// Plans the topics. The settings of a topic change in one step, unless the defaults that it inherits change too.
+    /// Plans the topics. The settings of a topic change in one step, unless the defaults that it
+    /// inherits change too.
     fn topics(&self, defaults_change: bool) -> TopicSteps {
         let mut steps = TopicSteps::default();
         for (name, wanted, current) in
@@ -200,8 +205,9 @@ impl Planner<'_> {
         steps
     }
 
-    /// Returns the ACLs to create and to delete. Rights on the cluster come first and go last, because the caller needs them. Among the
-    /// others, denials come first and go last, so that no client has more access in between than before or after.
+    /// Returns the ACLs to create and to delete. Rights on the cluster come first and go last,
+    /// because the caller needs them. Among the others, denials come first and go last, so that no
+    /// client has more access in between than before or after.
     fn acls(&self) -> (Vec<Acl>, Vec<Acl>) {
         let none = BTreeSet::new();
         let [wanted, current] =
@@ -271,7 +277,8 @@ fn batches<T: Clone>(items: &[T], step: fn(Vec<T>) -> Step) -> impl Iterator<Ite
     items.chunks(ITEMS_MAX).map(move |batch| step(batch.to_vec()))
 }
 
-/// Returns whether two values mean the same. Kafka reports a value in its own notation: `1.0` for `1`, `a,b` for `a, b`.
+/// Returns whether two values mean the same. Kafka reports a value in its own notation: `1.0` for
+/// `1`, `a,b` for `a, b`.
 fn is_same(a: &str, b: &str) -> bool {
     let a = a.trim();
     let b = b.trim();

@@ -1,4 +1,5 @@
-//! Reads a file. Anything that is not understood is an error, since an ignored typo could prune what it was meant to keep.
+//! Reads a file. Anything that is not understood is an error, since an ignored typo could prune
+//! what it was meant to keep.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
@@ -147,7 +148,8 @@ macro_rules! word {
     };
 }
 
-/// Parses all ACLs. Items may overlap. Brokers cannot validate an ACL without creating it, so their rules are checked here.
+/// Parses all ACLs. Items may overlap. Brokers cannot validate an ACL without creating it, so their
+/// rules are checked here.
 fn acls(list: &Node<'_>) -> Result<BTreeSet<Acl>, Failure> {
     let mut all = BTreeSet::new();
     for item in list.items()? {

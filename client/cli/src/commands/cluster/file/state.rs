@@ -12,7 +12,8 @@ use regex::Regex;
 /// The broker that a setting applies to; `None` for all brokers, which sorts first.
 pub(super) type Scope = Option<NodeId>;
 
-/// The state of a cluster. A section is `None` if the file does not manage it, or if it was not fetched.
+/// The state of a cluster. A section is `None` if the file does not manage it, or if it was not
+/// fetched.
 #[derive(Debug, Default)]
 pub(super) struct State {
     pub(super) brokers: Option<BTreeMap<Scope, Values>>,
@@ -37,7 +38,8 @@ pub(super) enum Section {
     Quotas,
 }
 
-/// Settings or limits, by key. In a file, `None` unsets the key. In a cluster, it is a secret that the brokers do not reveal.
+/// Settings or limits, by key. In a file, `None` unsets the key. In a cluster, it is a secret that
+/// the brokers do not reveal.
 pub(super) type Values = BTreeMap<String, Option<String>>;
 
 /// A topic. A file leaves a number that is `None` to the cluster.
@@ -53,7 +55,8 @@ pub(super) struct Topic {
 /// A user with SCRAM credentials.
 #[derive(Debug)]
 pub(super) struct User {
-    /// In a file, `None` means all mechanisms for a new user, and the current ones for an existing user.
+    /// In a file, `None` means all mechanisms for a new user, and the current ones for an existing
+    /// user.
     pub(super) mechanisms: Option<Vec<ScramHash>>,
     pub(super) password: Option<Password>,
 }
@@ -89,7 +92,8 @@ impl State {
     }
 }
 
-/// Returns whether tools set this key while they move replicas. Resetting it would disturb the move.
+/// Returns whether tools set this key while they move replicas. Resetting it would disturb the
+/// move.
 pub(super) fn is_temporary(key: &str) -> bool {
     key.contains(".replication.throttled.")
         || key.starts_with("cluster.moves.")

@@ -63,7 +63,8 @@ fn topic((name, topic): (&TopicName, &Topic)) -> Option<Value> {
 /// Returns the settings of a resource, or `None` if it has none to export.
 fn config(resource: &Resource, values: &Values) -> Option<Value> {
     let mut config = Map::new();
-    // Tools throttle single brokers. A throttle for all brokers is the operator's own, but a pause never lasts.
+    // Tools throttle single brokers. A throttle for all brokers is the operator's own, but a pause
+    // never lasts.
     let is_for_all = *resource == Resource::Broker(None);
     let is_lasting =
         |key: &str| !is_temporary(key) || (is_for_all && key != "cluster.moves.paused");
@@ -76,7 +77,8 @@ fn config(resource: &Resource, values: &Values) -> Option<Value> {
     (!config.is_empty()).then_some(Value::Object(config))
 }
 
-/// Returns a number or a boolean if every reader of JSON converts it back to the same text, and otherwise a string.
+/// Returns a number or a boolean if every reader of JSON converts it back to the same text, and
+/// otherwise a string.
 fn scalar(text: &str) -> Value {
     let is_exact = |value: &Value| {
         let number = value.as_f64().filter(|number| value.is_i64() || number.fract() != 0.0);
@@ -116,7 +118,8 @@ fn acls(all: &BTreeSet<Acl>) -> Value {
     items.collect()
 }
 
-/// Returns the file's spelling of one of Kafka's constants: `TRANSACTIONAL_ID` is `transactional-id`.
+/// Returns the file's spelling of one of Kafka's constants: `TRANSACTIONAL_ID` is
+/// `transactional-id`.
 pub(super) fn spelled(constant: &str) -> String {
     constant.to_ascii_lowercase().replace('_', "-")
 }

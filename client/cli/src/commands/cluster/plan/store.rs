@@ -89,8 +89,9 @@ impl Plan {
         Ok(())
     }
 
-    /// Computes the monthly cost of checking the store, as a number of requests that write or list. Each hourly garbage collection lists all remote segments.
-    /// The scrub reads each of them once a month, and a leader reads it before its records leave the disks.
+    /// Computes the monthly cost of checking the store, as a number of requests that write or list.
+    /// Each hourly garbage collection lists all remote segments. The scrub reads each of them once
+    /// a month, and a leader reads it before its records leave the disks.
     fn checks(&self, sheet: &mut Sheet, totals: &Totals, tail: Option<Duration>) -> Amount {
         let new_remote_segments = remote_segments_per_month(totals, tail);
         let remote_segments =
@@ -105,7 +106,8 @@ impl Plan {
         )
     }
 
-    /// Computes the disk of a broker that keeps only a tail. Its segments roll at a quarter of the tail.
+    /// Computes the disk of a broker that keeps only a tail. Its segments roll at a quarter of the
+    /// tail.
     fn tail_disk(&self, sheet: &mut Sheet, totals: &Totals, tail: Duration) -> Amount {
         let seconds = tail.as_secs_f64();
         let segment_bytes = totals.write.value / totals.partitions.value * seconds / 4.0;
@@ -117,11 +119,13 @@ impl Plan {
     }
 }
 
-/// Computes the requests of a month that write or list. Reads cost far less, and consumers that keep up cause none.
+/// Computes the requests of a month that write or list. Reads cost far less, and consumers that
+/// keep up cause none.
 fn requests(sheet: &mut Sheet, totals: &Totals, brokers: u16, tail: Option<Duration>) -> Amount {
     let write = totals.write;
     let remote_segments = Unit::Count.of(remote_segments_per_month(totals, tail));
-    // In each round, every broker uploads its newest records and lists the backups, and one writes the backup.
+    // In each round, every broker uploads its newest records and lists the backups, and one writes
+    // the backup.
     let per_round = 2.0 * f64::from(brokers) + 1.0;
     let backups = Unit::Count
         .of(MONTH_SECONDS * (per_round / BACKUP_SECONDS + write.value / REMOTE_SEGMENT_BYTES));
@@ -134,7 +138,8 @@ fn requests(sheet: &mut Sheet, totals: &Totals, brokers: u16, tail: Option<Durat
 
 fn remote_segments_per_month(totals: &Totals, tail: Option<Duration>) -> f64 {
     let rate = totals.write.value / totals.partitions.value;
-    // A remote segment is due when it is full, at 1 MiB after an hour, after a day, or when the local retention waits for it.
+    // A remote segment is due when it is full, at 1 MiB after an hour, after a day, or when the
+    // local retention waits for it.
     let due = (REMOTE_SEGMENT_BYTES / rate).min((MIB / rate).clamp(HOUR_SECONDS, DAY_SECONDS));
     let due = tail.map_or(due, |tail| due.min(tail.as_secs_f64().max(30.0)));
     totals.partitions.value * MONTH_SECONDS / due

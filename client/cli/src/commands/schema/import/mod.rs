@@ -1,6 +1,7 @@
 //! `sapwood schema import`: copies a running registry, with the same ids and versions.
 //!
-//! A round reads both registries, and writes the difference. So an import keeps no state between runs, and can be repeated.
+//! A round reads both registries, and writes the difference. So an import keeps no state between
+//! runs, and can be repeated.
 
 mod journal;
 mod order;

@@ -10,7 +10,8 @@ use super::target::Target;
 use crate::commands::schema::setting::{Fields, Setting};
 use crate::failure::Failure;
 
-/// The values on which both registries have agreed in this run. They tell a change of the source from one of the target.
+/// The values on which both registries have agreed in this run. They tell a change of the source
+/// from one of the target.
 #[derive(Debug, Default)]
 pub(super) struct Settings {
     agreed: BTreeMap<(Setting, Option<String>), Fields>,
@@ -71,7 +72,8 @@ impl Settings {
     }
 }
 
-/// Returns whether the target has a value. It may add fields of its own, and leave out those that are `false`.
+/// Returns whether the target has a value. It may add fields of its own, and leave out those that
+/// are `false`.
 fn holds(present: Option<&Fields>, value: Option<&Fields>) -> bool {
     let (Some(present), Some(value)) = (present, value) else { return present == value };
     value.iter().all(|(key, field)| present.get(key).map_or(*field == false, |it| it == field))

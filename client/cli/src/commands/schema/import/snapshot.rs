@@ -12,13 +12,15 @@ use crate::commands::schema::stored::Stored;
 use crate::commands::schema::subject::{VersionArg, context_of, referenced};
 use crate::failure::Failure;
 
-/// The versions and settings of a registry. It may change while they are read; the next round catches up.
+/// The versions and settings of a registry. It may change while they are read; the next round
+/// catches up.
 #[derive(Debug, Default)]
 pub(super) struct Snapshot {
     /// All versions, including the soft-deleted ones.
     pub(super) versions: BTreeMap<Place, Stored>,
     pub(super) deleted: BTreeSet<Place>,
-    /// The settings of subjects and contexts, and the global ones that differ from those of a new registry.
+    /// The settings of subjects and contexts, and the global ones that differ from those of a new
+    /// registry.
     pub(super) settings: BTreeMap<(Setting, Option<String>), Fields>,
 }
 
@@ -48,7 +50,8 @@ impl Snapshot {
         Ok(whole)
     }
 
-    /// Drops the modes of the subjects if all of them have the global one. Some registries report that as each subject's own.
+    /// Drops the modes of the subjects if all of them have the global one. Some registries report
+    /// that as each subject's own.
     pub(super) fn without_inherited_modes(mut self) -> Self {
         let initial = Setting::Mode.initial();
         let global = self.settings.get(&(Setting::Mode, None)).unwrap_or(&initial);
@@ -128,7 +131,8 @@ pub(super) fn is_subject(scope: &str) -> bool {
     context_of(scope) != scope
 }
 
-/// Returns whether a global setting is that of a new registry. Some registries list their options as `false`.
+/// Returns whether a global setting is that of a new registry. Some registries list their options
+/// as `false`.
 fn is_initial(setting: Setting, fields: &Fields) -> bool {
     let initial = setting.initial();
     fields.iter().all(|(key, value)| *value == false || initial.get(key) == Some(value))

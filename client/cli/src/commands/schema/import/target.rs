@@ -40,7 +40,8 @@ impl Target {
         &self.endpoint
     }
 
-    /// Remembers the modes to restore. An import that was killed has left subjects in the mode IMPORT, which is not their own.
+    /// Remembers the modes to restore. An import that was killed has left subjects in the mode
+    /// IMPORT, which is not their own.
     pub(super) fn record_modes(&mut self, wanted: &Snapshot, present: &mut Snapshot) {
         self.modes.clear();
         present.settings.retain(|key, fields| {

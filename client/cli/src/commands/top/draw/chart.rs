@@ -61,7 +61,8 @@ fn draw(frame: &mut Frame<'_>, area: Rect, app: &App, index: usize) {
     frame.render_widget(Paragraph::new(lines).block(block), area);
 }
 
-/// Returns the history of an item in one line: the rate of a partition, the lag of a group, or else the bytes in both directions.
+/// Returns the history of an item in one line: the rate of a partition, the lag of a group, or else
+/// the bytes in both directions.
 pub(super) fn sparkline(app: &App, item: &Item, width: usize) -> Line<'static> {
     let figure = |[first, second]: Point| match item {
         Item::Partition(_) | Item::Group(_) => first,
@@ -82,7 +83,8 @@ fn peak(figures: &[Option<i64>]) -> Option<i64> {
     figures.iter().copied().max().flatten()
 }
 
-/// Returns the lines of a chart whose peak has this height. Unlike ratatui's sparkline, it tells a small figure, zero and a gap apart.
+/// Returns the lines of a chart whose peak has this height. Unlike ratatui's sparkline, it tells a
+/// small figure, zero and a gap apart.
 fn bars(figures: &[Option<i64>], eighths: usize, color: Color) -> Vec<Line<'static>> {
     let scale = eighths as f64 / peak(figures).unwrap_or(0).max(1) as f64;
     let cell = |figure: Option<i64>, row: usize| match figure {

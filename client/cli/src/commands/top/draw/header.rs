@@ -13,7 +13,8 @@ use crate::commands::top::poll::Source;
 use crate::commands::top::state::{App, Item, Tone, Value};
 use crate::output::counted;
 
-/// Draws the line with the cluster's address, its brokers and clients, and the time between updates.
+/// Draws the line with the cluster's address, its brokers and clients, and the time between
+/// updates.
 pub(super) fn draw_title(frame: &mut Frame<'_>, area: Rect, app: &App) {
     let pause = app.facts.pause(app.page.list().kind.source()).max(app.interval);
     let pace = if app.is_paused {
@@ -65,7 +66,8 @@ pub(super) fn caveat(app: &App, width: usize) -> Vec<Line<'static>> {
     }
 }
 
-/// Returns the headline, its advice, and the number of further findings. The page of an item leaves out the advice.
+/// Returns the headline, its advice, and the number of further findings. The page of an item leaves
+/// out the advice.
 pub(super) fn health_report(app: &App, width: usize) -> Vec<Line<'static>> {
     let Some(health_report) = &app.facts.health_report else {
         let is_connected = app.facts.has_answered(Source::Clients);

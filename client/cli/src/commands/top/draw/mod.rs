@@ -1,6 +1,8 @@
-//! The drawing of a frame. It changes nothing in the state except the scroll positions, which depend on the size of the window.
+//! The drawing of a frame. It changes nothing in the state except the scroll positions, which
+//! depend on the size of the window.
 //!
-//! Only the terminal's own palette is used, and no background, so the screen suits light and dark themes. No meaning depends on colour.
+//! Only the terminal's own palette is used, and no background, so the screen suits light and dark
+//! themes. No meaning depends on colour.
 
 mod chart;
 mod footer;
@@ -20,7 +22,8 @@ use super::state::{App, Item, Mode, Tone};
 
 const WIDTH_MIN: u16 = 40;
 const HEIGHT_MIN: u16 = 8;
-/// The height that the list keeps, with its frame and headings. The charts and the texts above it give way.
+/// The height that the list keeps, with its frame and headings. The charts and the texts above it
+/// give way.
 const LIST_HEIGHT_MIN: u16 = 5;
 /// The height that the charts and the list need together.
 const HEIGHT_FOR_CHARTS: u16 = 13;

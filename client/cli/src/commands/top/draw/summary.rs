@@ -1,4 +1,5 @@
-//! The summary of an item: its name and all its figures, including those for which its list has no room.
+//! The summary of an item: its name and all its figures, including those for which its list has no
+//! room.
 
 use ratatui::text::{Line, Span};
 

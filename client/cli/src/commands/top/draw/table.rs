@@ -16,7 +16,8 @@ const GAP: &str = "  ";
 /// The number of columns before the history.
 const HISTORY_AT: usize = 4;
 const HISTORY_WIDTH_MIN: usize = 10;
-/// The width of a text other than the name, and the least to which it is shortened before it is left out.
+/// The width of a text other than the name, and the least to which it is shortened before it is
+/// left out.
 const TEXT_WIDTH_MAX: usize = 48;
 const TEXT_WIDTH_MIN: usize = 12;
 
@@ -56,7 +57,8 @@ pub(super) fn value_style(value: &Value) -> Style {
     }
 }
 
-/// Chooses the columns that fit. The name may take a quarter of the room at first, and shares the remainder with the history.
+/// Chooses the columns that fit. The name may take a quarter of the room at first, and shares the
+/// remainder with the history.
 fn slots(list: &List, room: usize, has_history: bool) -> Vec<Slot> {
     let columns = list.kind.columns();
     let name = natural_width(list, 0);
@@ -87,7 +89,8 @@ fn slots(list: &List, room: usize, has_history: bool) -> Vec<Slot> {
     slots
 }
 
-/// Returns the width that a column needs for the rows on the screen, and for its heading with an arrow.
+/// Returns the width that a column needs for the rows on the screen, and for its heading with an
+/// arrow.
 fn natural_width(list: &List, index: usize) -> usize {
     let Column { title, format } = list.kind.columns()[index];
     let least = if let Format::Number(width) = format { width } else { 0 };

@@ -20,7 +20,8 @@ pub(super) fn elide(text: &str, cells: usize) -> String {
     start.chars().chain(['…']).chain(end.chars().rev()).collect()
 }
 
-/// Splits untrusted text into the pieces for [`wrap`]. A command in backticks is one piece, so that it can be copied.
+/// Splits untrusted text into the pieces for [`wrap`]. A command in backticks is one piece, so that
+/// it can be copied.
 pub(super) fn words(text: &str, style: Style) -> Vec<Line<'static>> {
     let mut pieces: Vec<Line<'static>> = Vec::new();
     for (index, part) in printable(text).split('`').enumerate() {
@@ -40,7 +41,8 @@ pub(super) fn words(text: &str, style: Style) -> Vec<Line<'static>> {
     pieces
 }
 
-/// Fills lines with pieces, each of which ends with its own spaces. Only a piece that is longer than a line is broken.
+/// Fills lines with pieces, each of which ends with its own spaces. Only a piece that is longer
+/// than a line is broken.
 pub(super) fn wrap(pieces: Vec<Line<'static>>, cells: usize) -> Vec<Line<'static>> {
     let mut lines = Vec::new();
     let mut line = Line::default();

@@ -1,5 +1,6 @@
-//! The groups of a cluster. One request to each broker returns the lag of all groups. Their positions and members take several
-//! requests for each group, so the groups take turns, and those on the screen come first.
+//! The groups of a cluster. One request to each broker returns the lag of all groups. Their
+//! positions and members take several requests for each group, so the groups take turns, and those
+//! on the screen come first.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -127,7 +128,8 @@ impl Meter {
         Ok(groups)
     }
 
-    /// Returns the groups to count: the open one, those on the screen, those that are behind, and the rest. Equals take turns.
+    /// Returns the groups to count: the open one, those on the screen, those that are behind, and
+    /// the rest. Equals take turns.
     fn next_turns(&self, groups: &Groups, interest: &Interest) -> Vec<String> {
         let mut all = Vec::from_iter(&groups.all);
         all.sort_by_cached_key(|&(name, group)| {
@@ -142,7 +144,8 @@ impl Meter {
     }
 }
 
-/// Returns the groups of the brokers that answer. `Admin::known_groups` would also request the metadata of all topics.
+/// Returns the groups of the brokers that answer. `Admin::known_groups` would also request the
+/// metadata of all topics.
 async fn listed(admin: &Admin) -> Result<BTreeMap<String, Group>, Error> {
     let mut groups = BTreeMap::<String, Group>::new();
     let backlogs =

@@ -1,7 +1,8 @@
 //! The poller, which asks the brokers for the figures on the screen.
 //!
-//! Each [`Source`] has its own loop and connections, so a slow one delays no other. Its *cost* is the number of items in its last
-//! answer. The cost sets the pause before the next request, and a costly source is asked only while the screen shows it.
+//! Each [`Source`] has its own loop and connections, so a slow one delays no other. Its *cost* is
+//! the number of items in its last answer. The cost sets the pause before the next request, and a
+//! costly source is asked only while the screen shows it.
 
 mod clients;
 mod groups;
@@ -26,7 +27,8 @@ use crate::commands::health_report::health_report;
 const ITEMS_PER_SECOND: f64 = 2_500.0;
 /// The longest pause that a cost can cause.
 const PAUSE_MAX: Duration = Duration::from_secs(30);
-/// The highest cost of a source that is asked even while it is hidden, so that its history has no gaps.
+/// The highest cost of a source that is asked even while it is hidden, so that its history has no
+/// gaps.
 const HIDDEN_COST_MAX: usize = 2_000;
 /// The shortest pause between two health reports.
 const HEALTH_PAUSE_MIN: Duration = Duration::from_secs(5);
@@ -93,7 +95,8 @@ impl Poller {
         Self { options, interval, interest, reports, costs: Default::default() }
     }
 
-    /// Sends reports until it is dropped. Returns only if the first request fails, as with a wrong address, login or product.
+    /// Sends reports until it is dropped. Returns only if the first request fails, as with a wrong
+    /// address, login or product.
     pub(super) async fn run(&self) -> Error {
         let first = Admin::new(Cluster::lazily(self.options.clone()));
         if let Err(error) = first.ask_all(&ListClients {}, "list the clients").await {
@@ -153,7 +156,8 @@ impl Poller {
         }
     }
 
-    /// Returns a client that soon gives up on a broker that hangs, so that the figures of the others stay current.
+    /// Returns a client that soon gives up on a broker that hangs, so that the figures of the
+    /// others stay current.
     fn impatient_admin(&self) -> Admin {
         let mut options = self.options.clone();
         let limit = options.operation_timeout / TIMEOUT_DIVISOR;

@@ -1,4 +1,5 @@
-//! The partitions of a cluster: their replicas from the metadata, and their sizes and rates from their leaders.
+//! The partitions of a cluster: their replicas from the metadata, and their sizes and rates from
+//! their leaders.
 
 use std::sync::Arc;
 
@@ -75,7 +76,8 @@ impl Meter {
         Ok(self.last.clone())
     }
 
-    /// Returns the replicas of the brokers that answer. A denial is final, because each one is a line in the audit log.
+    /// Returns the replicas of the brokers that answer. A denial is final, because each one is a
+    /// line in the audit log.
     async fn replicas(
         &mut self,
         admin: &Admin,
@@ -95,7 +97,8 @@ impl Meter {
         replicas
     }
 
-    /// Returns `None` if the high watermark has fallen, as it does when a topic is created again. Any growth counts as at least 1.
+    /// Returns `None` if the high watermark has fallen, as it does when a topic is created again.
+    /// Any growth counts as at least 1.
     fn rate(&self, partition: &Partition, seconds: f64) -> Option<i64> {
         let before = self.last.get(&partition.id)?.high_watermark?;
         let records = partition.high_watermark?.checked_sub(before).filter(|it| *it >= 0)?;
@@ -112,7 +115,8 @@ fn listed(view: &ClusterView) -> Vec<Partition> {
             leader: it.leader,
             replicas: it.replicas.len(),
             in_sync: it.in_sync.len(),
-            // The metadata lacks `min.insync.replicas`. The health report names the partitions that are below it.
+            // The metadata lacks `min.insync.replicas`. The health report names the partitions that
+            // are below it.
             condition: Replicas::of(it).condition(|| 1, is_down),
             size_bytes: None,
             high_watermark: None,

@@ -60,7 +60,8 @@ impl Facts {
         self.receipts[source as usize].pause
     }
 
-    /// Returns whether the last request to a source has succeeded, and the next answer is not overdue.
+    /// Returns whether the last request to a source has succeeded, and the next answer is not
+    /// overdue.
     pub(crate) fn is_current(&self, source: Source, now: Instant) -> bool {
         let Receipt { answered_at, pause, error } = &self.receipts[source as usize];
         error.is_none() && answered_at.is_some_and(|at| now < at + *pause + GRACE)

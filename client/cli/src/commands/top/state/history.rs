@@ -8,7 +8,8 @@ use super::Item;
 const POINTS_MAX: usize = 240;
 /// The number of items that have a history, besides those on the screen. Together they take 8 MB.
 const ITEMS_MAX: usize = 1_000;
-/// The number of intervals that a late sample may stand for. A longer delay, such as a pause, leaves a gap.
+/// The number of intervals that a late sample may stand for. A longer delay, such as a pause,
+/// leaves a gap.
 const LATE_MAX: usize = 3;
 
 /// The two figures of an item at one time. An unknown figure is a gap in its chart.
@@ -28,7 +29,8 @@ impl History {
         self.items.get(item).into_iter().flatten().copied()
     }
 
-    /// Sets the points of an interval. The `shown` items always have a history, and the `active` ones as far as there is room.
+    /// Sets the points of an interval. The `shown` items always have a history, and the `active`
+    /// ones as far as there is room.
     pub(super) fn record(
         &mut self,
         interval: usize,

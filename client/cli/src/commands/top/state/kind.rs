@@ -1,4 +1,5 @@
-//! The kinds of lists, with their columns. A narrow window loses the last columns, so the most important ones come first.
+//! The kinds of lists, with their columns. A narrow window loses the last columns, so the most
+//! important ones come first.
 
 use crate::commands::top::poll::Source;
 
@@ -27,7 +28,8 @@ pub(crate) enum Format {
     Text,
     /// A state, the worst first.
     State,
-    /// A number, the largest first. The column has at least this width, so that it does not move when the number changes.
+    /// A number, the largest first. The column has at least this width, so that it does not move
+    /// when the number changes.
     Number(usize),
 }
 

@@ -1,4 +1,5 @@
-//! The state of the screen. It changes only with keys, reports and the time, all of which are arguments.
+//! The state of the screen. It changes only with keys, reports and the time, all of which are
+//! arguments.
 
 mod app;
 mod facts;

@@ -32,7 +32,8 @@ impl Row {
     }
 }
 
-/// Returns the rows that are related to `subject`. In a list of its own kind, that is only the subject's row.
+/// Returns the rows that are related to `subject`. In a list of its own kind, that is only the
+/// subject's row.
 pub(super) fn rows(facts: &Facts, kind: Kind, subject: &Item) -> Vec<Row> {
     match kind {
         Kind::Topics => topics(facts, subject),

@@ -20,7 +20,8 @@ pub(in crate::commands::topic) struct Deliveries {
     pub(in crate::commands::topic) count: usize,
     /// The transactional id, if there is a transaction.
     transactional_id: Option<String>,
-    /// True if the coordinator may have been asked to commit the transaction, which can then no longer be aborted.
+    /// True if the coordinator may have been asked to commit the transaction, which can then no
+    /// longer be aborted.
     may_be_committed: bool,
     /// True if the offset of each record is printed.
     verbose: bool,
@@ -73,8 +74,9 @@ impl Deliveries {
         outcome
     }
 
-    /// Finishes a transaction: commits it if `should_commit` is set, and aborts it otherwise. If the coordinator did not respond to a
-    /// commit, the transaction is left alone, since it can no longer be aborted.
+    /// Finishes a transaction: commits it if `should_commit` is set, and aborts it otherwise. If
+    /// the coordinator did not respond to a commit, the transaction is left alone, since it can no
+    /// longer be aborted.
     pub(in crate::commands::topic) async fn finish_transaction(
         &mut self,
         producer: Producer,
@@ -117,7 +119,8 @@ impl Deliveries {
         !self.pending.is_empty()
     }
 
-    /// Waits for the outcome of the oldest record. This is cancel safe: the record stays in the queue.
+    /// Waits for the outcome of the oldest record. This is cancel safe: the record stays in the
+    /// queue.
     pub(in crate::commands::topic) async fn settle_first(
         &mut self,
         out: &mut (dyn Write + Send),

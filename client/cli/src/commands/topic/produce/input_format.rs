@@ -1,8 +1,9 @@
 //! The format of records in the input.
 //!
-//! A format consists of fields with text between them, such as `%k\t%v\n`. The trailing text terminates each record, so values
-//! may contain line breaks if another terminator is used. The tokens are those of kcat and rpk: `%k` key, `%v` or `%s` value, `%p`
-//! partition, `%d` or `%T` timestamp in milliseconds, `%%`; `{hex}`, `{base64}` and `{json}` select the encoding.
+//! A format consists of fields with text between them, such as `%k\t%v\n`. The trailing text
+//! terminates each record, so values may contain line breaks if another terminator is used. The
+//! tokens are those of kcat and rpk: `%k` key, `%v` or `%s` value, `%p` partition, `%d` or `%T`
+//! timestamp in milliseconds, `%%`; `{hex}`, `{base64}` and `{json}` select the encoding.
 
 use bytes::Bytes;
 use client::producer::Record;
@@ -171,7 +172,8 @@ mod tests {
 
     #[test]
     fn json_null_is_a_missing_key_or_value() {
-        // Regression test: a missing key was read as the key "null", and a tombstone as the value "null".
+        // Regression test: a missing key was read as the key "null", and a tombstone as the value
+        // "null".
         let found = record("%k{json} %v{json}", "null null").expect("it matches");
         assert_eq!((found.key, found.value), (None, None));
         let found = record("%k{json} %v{json}", "7 {\"a\":null}").expect("it matches");

@@ -40,7 +40,8 @@ pub struct Produce {
     /// Delimiter between key and value in each line
     #[arg(short, long, value_name = "DELIMITER")]
     key_delimiter: Option<String>,
-    /// Format of the input, with %k %v %p %d and the text between them, such as '%k\\t%v\\n' [default: %v\\n]
+    /// Format of the input, with %k %v %p %d and the text between them, such as '%k\\t%v\\n'
+    /// [default: %v\\n]
     #[arg(short, long, value_name = "FORMAT", conflicts_with = "key_delimiter")]
     format: Option<String>,
     /// Read the output of `consume -J`, with keys, values, headers and timestamps
@@ -67,7 +68,8 @@ pub struct Produce {
     /// Partition for all records
     #[arg(short, long, value_name = "N", value_parser = clap::value_parser!(i32).range(0..))]
     partition: Option<i32>,
-    /// Write all records in one transaction with this transactional.id, so that either all or none are committed
+    /// Write all records in one transaction with this transactional.id, so that either all or none
+    /// are committed
     #[arg(long, value_name = "ID")]
     txn: Option<String>,
     /// Write a tombstone if the value is empty
@@ -112,8 +114,8 @@ impl Produce {
             sent = self.send_all(&producer, &input, &mut deliveries, out) => (sent, Ok(())),
             _ = signals.next() => (Ok(()), Err(Failure::failed("stopped before the end of the input"))),
         };
-        // After an invalid record or a signal, the earlier records are still written and reported, unless they are part of a
-        // transaction. In that case, the transaction is aborted.
+        // After an invalid record or a signal, the earlier records are still written and reported,
+        // unless they are part of a transaction. In that case, the transaction is aborted.
         let should_commit = sent.is_ok() && ended.is_ok();
         let finish = async {
             if is_transactional {
@@ -171,7 +173,8 @@ impl Produce {
         }
     }
 
-    /// Returns the producer options. The profile, `--command-config`, `-X` and this command's flags override the command's defaults.
+    /// Returns the producer options. The profile, `--command-config`, `-X` and this command's flags
+    /// override the command's defaults.
     fn options(&self) -> Result<ProducerOptions, Failure> {
         let timeout = self.brokers.timeout();
         let mut options = ProducerOptions {
@@ -196,7 +199,8 @@ impl Produce {
             options.idempotent = false;
         }
         if options.acks == Acks::Leader {
-            // Without idempotence, record order is only preserved if at most one request is in flight.
+            // Without idempotence, record order is only preserved if at most one request is in
+            // flight.
             options.in_flight_max = 1;
         }
         Ok(options)

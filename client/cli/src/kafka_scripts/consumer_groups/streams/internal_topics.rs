@@ -84,8 +84,8 @@ async fn delete(call: &Call<'_>, topics: &[String]) -> Result<(), JavaException>
         .try_for_each(|(_, deleted)| deleted.map(drop))?)
 }
 
-/// Returns the internal topics that are no sources, and that are named as Kafka Streams names them. Any client can claim in its topology
-/// that a topic is internal.
+/// Returns the internal topics that are no sources, and that are named as Kafka Streams names them.
+/// Any client can claim in its topology that a topic is internal.
 fn own_topics(group: &GroupDescription, output: &mut Output) -> Vec<String> {
     let [sources, internal] = group.topology();
     let id = &group.group;

@@ -1,4 +1,5 @@
-//! `kafka-streams-groups`: lists, describes and deletes streams groups, resets their offsets, and deletes their internal topics.
+//! `kafka-streams-groups`: lists, describes and deletes streams groups, resets their offsets, and
+//! deletes their internal topics.
 
 mod describe;
 mod internal_topics;

@@ -1,6 +1,8 @@
-//! Repairs by a follower. One that has missed an offload may have the last copy of a remote segment that was damaged since.
+//! Repairs by a follower. One that has missed an offload may have the last copy of a remote segment
+//! that was damaged since.
 //!
-//! It must delete that copy before it can join the ISR. So it pauses its fetches, and first checks the remote segments, and repairs them.
+//! It must delete that copy before it can join the ISR. So it pauses its fetches, and first checks
+//! the remote segments, and repairs them.
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -23,7 +25,8 @@ use crate::logs::Partitions;
 use crate::logs::hosted::{HostedPartition, Partition};
 use crate::logs::remote::damage::{Integrity, ObjectName};
 
-/// The number of attempts to read the records of one remote segment. The follower's own copy may be damaged too.
+/// The number of attempts to read the records of one remote segment. The follower's own copy may be
+/// damaged too.
 const READ_ATTEMPTS: usize = 5;
 
 /// The pause between two of them.
@@ -62,7 +65,9 @@ struct RemoteSegmentListing {
 }
 
 impl Partitions {
-    /// Returns whether a follower must keep its records before the leader's local start for now. If so, this queues the check of their remote segments. Otherwise the caller must delete them at once.
+    /// Returns whether a follower must keep its records before the leader's local start for now. If
+    /// so, this queues the check of their remote segments. Otherwise the caller must delete them at
+    /// once.
     pub(crate) fn keeps_for_repair(
         &self,
         hosted: &HostedPartition,
@@ -76,7 +81,8 @@ impl Partitions {
             return false;
         }
         let image = self.image();
-        // A follower in the ISR learns of an offload at once, and its leader has just read those remote segments.
+        // A follower in the ISR learns of an offload at once, and its leader has just read those
+        // remote segments.
         let known = image.partition(&hosted.id.topic, hosted.id.partition);
         let is_in_sync = known.is_some_and(|known| known.isr.contains(&self.services.node_id));
         let history = image.remote().log(hosted.key()).filter(|log| !log.is_compacted);
@@ -97,7 +103,8 @@ impl Partitions {
     }
 }
 
-/// Makes one attempt at the repairs that a follower waits for. After a failure, its fetcher asks again.
+/// Makes one attempt at the repairs that a follower waits for. After a failure, its fetcher asks
+/// again.
 pub(super) async fn attempt(
     uploader: &Uploader,
     hosted: &Arc<HostedPartition>,
@@ -115,7 +122,8 @@ pub(super) async fn attempt(
     }
 }
 
-/// Uploads the local records before `up_to` whose remote segments are damaged, as far as this follower can.
+/// Uploads the local records before `up_to` whose remote segments are damaged, as far as this
+/// follower can.
 async fn repair(
     uploader: &Uploader,
     hosted: &Arc<HostedPartition>,
@@ -137,7 +145,8 @@ async fn repair(
     let found = damaged.iter().map(DamagedItem::RemoteSegments).collect();
     let report = ReportDamage { found, cleared: Vec::new() };
     partitions.report_damage(report).await.map_err(RepairError::Controller)?;
-    // The leader looks for the new names when it sees the damage end, so it must first see it begin.
+    // The leader looks for the new names when it sees the damage end, so it must first see it
+    // begin.
     sleep(2 * TICK).await;
     while let Some(range) = damaged.iter().min_by_key(|range| range.epoch_range.first) {
         let Some(repair) = plan(hosted, &log, range.epoch_range, &listed.all)? else {
@@ -155,7 +164,8 @@ async fn repair(
     Ok(())
 }
 
-/// Lists the remote segments that count and overlap the local offsets, and at most one page of later ones.
+/// Lists the remote segments that count and overlap the local offsets, and at most one page of
+/// later ones.
 async fn list_remote_segments(
     uploader: &Uploader,
     hosted: &HostedPartition,
@@ -185,7 +195,8 @@ async fn list_remote_segments(
 
 /// Returns the offsets of a range that no intact remote segment has.
 ///
-/// Reading all remote segments would delay each restart. So this trusts the listing, unless there is any sign of damage in the partition.
+/// Reading all remote segments would delay each restart. So this trusts the listing, unless there
+/// is any sign of damage in the partition.
 async fn find_damage(
     uploader: &Uploader,
     hosted: &HostedPartition,
@@ -221,7 +232,8 @@ async fn find_damage(
     Ok(needed)
 }
 
-/// Returns the repair of the first remote segment with damaged offsets, or `None` if this follower is not sure to have its records.
+/// Returns the repair of the first remote segment with damaged offsets, or `None` if this follower
+/// is not sure to have its records.
 fn plan(
     hosted: &HostedPartition,
     log: &RemoteLog,
