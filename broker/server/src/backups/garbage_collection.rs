@@ -174,7 +174,7 @@ impl GarbageCollection {
     ) -> Result<bool, ApiError> {
         let damage = self.image.remote().damage();
         let (was_damaged, identity) = match &name {
-            ObjectName::Run(it) => (
+            ObjectName::RemoteSegment(it) => (
                 damage.remote_segments().overlaps(RemoteOffsetRange::of_remote_segment(it)),
                 (it.remote_segment.epoch_range.number, it.remote_segment.first.get()),
             ),
@@ -236,7 +236,7 @@ fn parse(page: &[Object]) -> Vec<(ObjectName, u64)> {
 
 impl MarkResult {
     fn add_candidate(&mut self, name: ObjectName, image: &Image) {
-        let is_awaited = matches!(&name, ObjectName::Run(remote_segment) if image.needs_remote_segment(remote_segment));
+        let is_awaited = matches!(&name, ObjectName::RemoteSegment(remote_segment) if image.needs_remote_segment(remote_segment));
         if !is_awaited && self.candidates.len() < CANDIDATES_MAX {
             self.candidates.push(name);
         }
@@ -244,7 +244,7 @@ impl MarkResult {
 
     fn record_intact(&mut self, name: &ObjectName) {
         match name {
-            ObjectName::Run(remote_segment) => self
+            ObjectName::RemoteSegment(remote_segment) => self
                 .missing_remote_segments
                 .remove(RemoteOffsetRange::of_remote_segment(remote_segment)),
             ObjectName::IncrementalSegment(incremental_segment) => {
@@ -286,7 +286,7 @@ impl MarkResult {
     /// Returns the candidates that nothing needs after this backup generation.
     fn garbage(self, backup_generation: &BackupGeneration) -> Vec<ObjectName> {
         let is_in_use = |name: &ObjectName| match name {
-            ObjectName::Run(remote_segment) => {
+            ObjectName::RemoteSegment(remote_segment) => {
                 backup_generation.image.needs_remote_segment(remote_segment)
             }
             // An incremental series that the metadata does not know is another cluster's.

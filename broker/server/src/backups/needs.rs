@@ -57,7 +57,7 @@ impl LiveSet {
 
     pub(super) fn has(&self, name: &ObjectName) -> bool {
         match name {
-            ObjectName::Run(remote_segment) => {
+            ObjectName::RemoteSegment(remote_segment) => {
                 self.remote_segments.overlaps(RemoteOffsetRange::of_remote_segment(remote_segment))
             }
             ObjectName::IncrementalSegment(incremental_segment) => {

@@ -111,7 +111,7 @@ impl Source {
             }
             Depth::Listing => {
                 let known = image.remote().damage().remote_segments();
-                let is_suspect = |name: &ObjectName| matches!(name, ObjectName::Run(remote_segment) if known.overlaps(RemoteOffsetRange::of_remote_segment(remote_segment)));
+                let is_suspect = |name: &ObjectName| matches!(name, ObjectName::RemoteSegment(remote_segment) if known.overlaps(RemoteOffsetRange::of_remote_segment(remote_segment)));
                 verify(store, workers, source.objects().filter(is_suspect).collect(), &mut |_| {})
                     .await?
             }
@@ -144,7 +144,7 @@ impl Source {
                     match ObjectName::parse(&object.key)
                         .filter(|name| name.allows_length(object.bytes))
                     {
-                        Some(ObjectName::Run(name))
+                        Some(ObjectName::RemoteSegment(name))
                             if needed.overlaps(RemoteOffsetRange::of_remote_segment(&name)) =>
                         {
                             self.remote_segments
@@ -178,13 +178,13 @@ impl Source {
                     .map(move |&remote_segment| RemoteSegmentName { partition, remote_segment })
             });
         remote_segments
-            .map(ObjectName::Run)
+            .map(ObjectName::RemoteSegment)
             .chain(self.incremental_segments.iter().copied().map(ObjectName::IncrementalSegment))
     }
 
     fn forget(&mut self, name: &ObjectName) {
         match name {
-            ObjectName::Run(name) => self
+            ObjectName::RemoteSegment(name) => self
                 .remote_segments
                 .entry(name.partition)
                 .or_default()

@@ -55,8 +55,8 @@ pub struct RetentionDefaults {
 /// A partition in a backup.
 ///
 /// ```text
-/// remote.start       remote.end()    tail_start        end
-///      │───── runs ───────│── lost ──────│─── incremental segments ────│
+/// remote.start            remote.end()   incremental_start                end
+///      │─── remote segments ───│───── lost ─────│─── incremental segments ───│
 /// ```
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LogBackup {

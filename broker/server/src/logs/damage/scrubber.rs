@@ -5,7 +5,7 @@
 //! corrupt one by one, and nobody would notice until the last one is needed.
 //!
 //! A sealed segment with a bad batch is replaced with a copy from another replica. After any other
-//! damage, the replica is in [doubt](UnverifiedReason): it gives up its role, and copies its log
+//! damage, the replica is [unverified](UnverifiedReason): it gives up its role, and copies its log
 //! again from that segment on.
 
 use std::ops::Range;

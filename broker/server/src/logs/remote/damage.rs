@@ -25,7 +25,7 @@ const LOGGED_MAX: usize = 20;
 /// An object with records.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum ObjectName {
-    Run(RemoteSegmentName),
+    RemoteSegment(RemoteSegmentName),
     IncrementalSegment(IncrementalSegmentName),
 }
 
@@ -40,13 +40,13 @@ pub(crate) enum Integrity {
 impl ObjectName {
     pub(crate) fn parse(key: &str) -> Option<Self> {
         RemoteSegmentName::parse(key)
-            .map(Self::Run)
+            .map(Self::RemoteSegment)
             .or_else(|| IncrementalSegmentName::parse(key).map(Self::IncrementalSegment))
     }
 
     pub(crate) fn key(&self) -> String {
         match self {
-            Self::Run(name) => name.key(),
+            Self::RemoteSegment(name) => name.key(),
             Self::IncrementalSegment(name) => name.key(),
         }
     }
@@ -54,7 +54,7 @@ impl ObjectName {
     /// Returns its length, without the index of a remote segment.
     pub(crate) fn bytes(&self) -> u64 {
         match self {
-            Self::Run(name) => name.remote_segment.bytes,
+            Self::RemoteSegment(name) => name.remote_segment.bytes,
             Self::IncrementalSegment(name) => name.bytes,
         }
     }
@@ -62,7 +62,7 @@ impl ObjectName {
     /// Returns whether the intact object can have this length.
     pub(crate) fn allows_length(&self, length: u64) -> bool {
         match self {
-            Self::Run(name) => RemoteSegmentIndex::allows_length(name, length),
+            Self::RemoteSegment(name) => RemoteSegmentIndex::allows_length(name, length),
             Self::IncrementalSegment(name) => length == name.bytes,
         }
     }
@@ -75,7 +75,9 @@ impl ObjectName {
         workers: &Workers,
     ) -> Result<Integrity, StoreError> {
         let length_max = match &self {
-            Self::Run(name) => name.remote_segment.bytes + RemoteSegmentIndex::bytes_max(name),
+            Self::RemoteSegment(name) => {
+                name.remote_segment.bytes + RemoteSegmentIndex::bytes_max(name)
+            }
             Self::IncrementalSegment(name) => name.bytes,
         };
         let key = self.key();
@@ -88,7 +90,7 @@ impl ObjectName {
             Err(error) => return Err(error),
         };
         let verify = move || match &self {
-            Self::Run(name) => RemoteSegmentIndex::verify(name, &object),
+            Self::RemoteSegment(name) => RemoteSegmentIndex::verify(name, &object),
             Self::IncrementalSegment(name) => name.verify(&object),
         };
         let reason = match workers.run(verify).await {

@@ -1,7 +1,8 @@
 //! Incremental segments: the records that a backup needs, but that no remote segment has yet.
 //!
 //! ```text
-//! cut_logs ─► LogCut ─► minus its slice sequence ─► measure ─► is it behind? ─► read, check, PUT ─► the slice sequence grows
+//! snapshot_logs ─► LogSnapshot ─► minus its slice sequence ─► measure ─► is it behind?
+//!     ─► read, check, PUT ─► the slice sequence grows
 //! ```
 //!
 //! All partitions of a broker share the objects, and an incremental series writes each batch once.

@@ -53,7 +53,7 @@ async fn work(uploader: &Uploader) {
 async fn confirm(uploader: &Uploader, hosted: &HostedPartition) -> Result<(), StoreError> {
     let Uploader { partitions, remote } = uploader;
     while let Some((epoch, name)) = next_remote_segment(partitions, hosted) {
-        let integrity = remote.verify(partitions, ObjectName::Run(name)).await?;
+        let integrity = remote.verify(partitions, ObjectName::RemoteSegment(name)).await?;
         remote.uploads.confirmations.backoff.succeed();
         if let Integrity::Damaged(problem) = integrity {
             warn!(partition = %hosted.id, remote_segment = %name.key(), %problem, "a remote segment is damaged, so its records stay on the disks");

@@ -189,12 +189,12 @@ async fn restore_remote_segment(
     if let Some(remote_segment) = repair.old {
         // The report may be outdated, or an operator may have put the object back.
         let name = RemoteSegmentName { partition: hosted.key(), remote_segment };
-        if remote.verify(partitions, ObjectName::Run(name)).await? == Integrity::Intact {
+        if remote.verify(partitions, ObjectName::RemoteSegment(name)).await? == Integrity::Intact {
             return Ok(Some(name));
         }
     }
     let Some(name) = upload_again(uploader, hosted, repair).await? else { return Ok(None) };
-    if remote.verify(partitions, ObjectName::Run(name)).await? != Integrity::Intact {
+    if remote.verify(partitions, ObjectName::RemoteSegment(name)).await? != Integrity::Intact {
         return Ok(None);
     }
     partitions.services.metrics.totals.remote_repaired_segments.increment();

@@ -224,7 +224,7 @@ async fn find_damage(
     }
     for name in names {
         let range = RemoteOffsetRange::of_remote_segment(&name);
-        let verify = || remote.verify(partitions, ObjectName::Run(name)).boxed();
+        let verify = || remote.verify(partitions, ObjectName::RemoteSegment(name)).boxed();
         if needed.overlaps(range) && Retries::MANY.run(verify).await? == Integrity::Intact {
             needed.remove(range);
         }
