@@ -1,6 +1,10 @@
-//! Replay: after a crash, copies the journal's entries back into their segments. The log's own
-//! recovery follows, and derives the indexes, the leader epochs and the state of the producers from
-//! the batches.
+//! Replay: after a crash, copies the journal's entries back into their segments.
+//!
+//! This is physical redo logging, as in ext4's journal: an entry has the bytes of a segment and
+//! their position, so applying it twice does no harm. The journal is read once for its log dir
+//! ([`Replay::read`]), and then applied to each partition before that is opened
+//! ([`Replay::apply`]). The log's own recovery follows, and derives the indexes, the leader epochs
+//! and the state of the producers from the batches.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -10,7 +14,7 @@ use std::sync::OnceLock;
 use bytes::Bytes;
 use protocol::ids::{Offset, TopicId};
 
-use super::block::{Extent, blocks};
+use super::block::{Block, Extent, Header, blocks};
 use super::target::Target;
 use super::{LogId, file_name};
 use crate::checkpoint::partition_metadata;
@@ -25,6 +29,7 @@ const ENTRIES_PER_WRITE: usize = 64;
 #[derive(Debug)]
 pub(super) struct Replay {
     path: PathBuf,
+    /// The entries of each log, the oldest first. No list is empty.
     logs: BTreeMap<LogId, Vec<Entry>>,
     /// The evidence that entries may be missing. A torn last block is no damage: it was never
     /// acknowledged.
@@ -37,8 +42,18 @@ pub(super) struct Replay {
 #[derive(Debug)]
 struct Entry {
     extent: Extent,
+    /// The number of the journal's file that has the copy.
     file: u32,
-    at: u32,
+    /// The position of the copy in that file, in bytes.
+    position: u32,
+}
+
+/// The intact parts of the journal's files.
+struct Contents {
+    /// The numbers of the files that have their full length.
+    complete_files: Vec<u32>,
+    /// Each intact block with the number of its file, including stale ones from earlier laps.
+    blocks_by_sequence: BTreeMap<u64, (u32, Block)>,
 }
 
 /// The result of a replay for one log.
@@ -52,84 +67,91 @@ pub(crate) struct Replayed {
 }
 
 impl Replay {
-    /// Reads the journal in the directory `path`.
+    /// Reads the journal in the directory `path`, whose files have `file_bytes` each.
+    ///
+    /// Missing or damaged parts are no error, and only set [`Self::damage`]. A file that exists but
+    /// cannot be read is one.
     pub(super) fn read(
         disk: &AnyDisk,
         path: PathBuf,
         salt: u64,
         file_bytes: usize,
     ) -> io::Result<Self> {
-        let mut found = BTreeMap::new();
-        let mut whole = Vec::new();
-        let mut buffer = vec![0; file_bytes];
-        for entry in if_exists(disk.list(&path))?.unwrap_or_default() {
-            let Ok(file) = entry.name.parse::<u32>() else { continue };
-            let name = path.join(entry.name);
-            let len = disk.open(&name, OpenMode::Read).and_then(|it| it.read_at(&mut buffer, 0));
-            let len = len.map_err(|why| io::Error::other(format!("{}: {why}", name.display())))?;
-            if len == file_bytes {
-                whole.push(file);
-            }
-            found.extend(blocks(&buffer[..len], salt).map(|it| (it.header.sequence, (file, it))));
-        }
-        let mut logs = BTreeMap::<_, Vec<_>>::new();
-        let Some(newest) = found.last_key_value().map(|(_, (_, block))| block.header) else {
-            let damage = Some("it has no intact block".into());
-            return Ok(Self { path, logs, damage, unclaimed_topics: OnceLock::new() });
+        let mut contents = Contents::read(disk, &path, salt, file_bytes)?;
+        let mut replay =
+            Self { path, logs: BTreeMap::new(), damage: None, unclaimed_topics: OnceLock::new() };
+        let Some((_, (_, newest_block))) = contents.blocks_by_sequence.last_key_value() else {
+            replay.damage = Some("it has no intact block".into());
+            return Ok(replay);
         };
-        let file = (0..newest.files).find(|file| !whole.contains(file));
-        let block = (newest.tail..newest.sequence).find(|number| !found.contains_key(number));
-        let damage = file
-            .map(|file| format!("its file {} is missing or too short", file_name(file)))
-            .or(block.map(|block| format!("its block {block} is damaged or missing")));
-        for (file, block) in found.split_off(&newest.tail).into_values() {
+        let newest = newest_block.header;
+        replay.damage = contents.find_damage(newest);
+
+        // The records of the blocks before the tail were synced in their segments.
+        let needed_blocks = contents.blocks_by_sequence.split_off(&newest.tail);
+        for (file, block) in needed_blocks.into_values() {
             for (extent, copy) in block.entries {
-                let entry = Entry { extent, file, at: copy.start as u32 };
-                logs.entry(extent.log).or_default().push(entry);
+                assert_eq!(copy.len(), extent.len as usize, "a block has whole extents");
+                let entry = Entry { extent, file, position: copy.start as u32 };
+                replay.logs.entry(extent.log).or_default().push(entry);
             }
         }
-        Ok(Self { path, logs, damage, unclaimed_topics: OnceLock::new() })
+        Ok(replay)
     }
 
+    /// Returns whether any entry belongs to the partition in `folder`.
     pub(super) fn has_entries_for(&self, disk: &AnyDisk, folder: &Path) -> bool {
-        let names = disk.list(folder).unwrap_or_default();
-        names
-            .iter()
-            .filter_map(|name| LogId::parse(&name.name))
-            .any(|id| self.logs.contains_key(&id))
+        for file in disk.list(folder).unwrap_or_default() {
+            if LogId::parse(&file.name).is_some_and(|id| self.logs.contains_key(&id)) {
+                return true;
+            }
+        }
+        false
     }
 
     /// Restores the segments in a partition's directory, and revokes the log's id, because recovery
     /// may rewrite them. Recovery makes that durable.
     pub(super) fn apply(&self, files: &OpenFiles, folder: &Path) -> io::Result<Replayed> {
         let disk = files.disk();
-        let listed = if_exists(disk.list(folder))?.unwrap_or_default();
-        let names = || listed.iter().map(|entry| entry.name.as_str());
-        let is_segment = |it: &FileName| (it.kind, it.state) == (FileKind::Log, FileState::Live);
-        let bases =
-            names().filter_map(FileName::parse).filter(is_segment).map(|it| it.base).collect();
-        let ids: Vec<_> = names().filter_map(LogId::parse).collect();
+        let mut base_offsets = BTreeSet::new();
+        let mut ids = Vec::new();
+        for file in if_exists(disk.list(folder))?.unwrap_or_default() {
+            if let Some(name) = FileName::parse(&file.name)
+                && name.kind == FileKind::Log
+                && name.state == FileState::Live
+            {
+                base_offsets.insert(name.base);
+            }
+            if let Some(id) = LogId::parse(&file.name) {
+                ids.push(id);
+            }
+        }
+
+        // The lost blocks of a damaged journal may have had entries of any log that has an id.
         let is_incomplete = self.damage.is_some() && !ids.is_empty();
         let mut replayed = Replayed { is_incomplete, ..Replayed::default() };
         if ids.is_empty() && self.may_have_unclaimed_entries(disk, folder) {
             tracing::error!(folder = %folder.display(), "the journal has records that no partition claims, and this one has lost its .journal-id file. If the machine has lost power, its newest records may be missing. It copies them from another replica, or else serves the records that it has");
             replayed.is_incomplete = true;
         }
-        for (id, entries) in ids.iter().filter_map(|id| self.logs.get_key_value(id)) {
-            // The file of such an id is left over from an earlier copy of the directory.
-            if ids.iter().any(|other| other.succeeds(*id))
-                || has_other_topic(disk, folder, entries[0].extent.topic)
-            {
+        for id in &ids {
+            let Some(entries) = self.logs.get(id) else { continue };
+            // The file of such an id is left over from an earlier copy of the directory. Its
+            // entries would bring back records that were truncated, or those of another topic.
+            let is_superseded = ids.iter().any(|other| other.succeeds(*id));
+            if is_superseded || has_other_topic(disk, folder, entries[0].extent.topic) {
                 disk.remove_file(&id.path(folder))?;
                 continue;
             }
-            if self.restore(files, folder, &bases, entries)? {
-                let ends = entries.iter().map(|entry| entry.extent.end);
-                replayed.durable = ends.fold(replayed.durable, Offset::max);
+            if self.restore(files, folder, &base_offsets, entries)? {
+                for entry in entries {
+                    replayed.durable = replayed.durable.max(entry.extent.end);
+                }
             } else {
                 tracing::warn!(folder = %folder.display(), "the journal does not fit a segment, and is not applied to it");
                 replayed.is_incomplete = true;
             }
+            // The restored bytes are synced, so the entries are not needed after another crash.
             id.revoke(disk, folder)?;
         }
         Ok(replayed)
@@ -162,53 +184,117 @@ impl Replay {
         topics
     }
 
-    /// Restores the segments of one log, which have these `bases`. Returns `false` at the first
-    /// entry that does not fit.
+    /// Restores and syncs the segments of one log, which have these base offsets. Returns `false`
+    /// at the first entry that does not fit.
     fn restore(
         &self,
         files: &OpenFiles,
         folder: &Path,
-        bases: &BTreeSet<Offset>,
+        base_offsets: &BTreeSet<Offset>,
         entries: &[Entry],
     ) -> io::Result<bool> {
-        let are_adjacent = |one: &Entry, next: &Entry| {
-            one.extent.position + one.extent.len == next.extent.position
-        };
-        for entries in entries.chunk_by(|one, next| one.extent.segment == next.extent.segment) {
-            let base = entries[0].extent.segment;
+        for of_segment in entries.chunk_by(|one, next| one.extent.segment == next.extent.segment) {
+            let base = of_segment[0].extent.segment;
             // A segment's name is durable before its first entry, so retention has deleted a
             // missing one.
-            if !bases.contains(&base) {
+            if !base_offsets.contains(&base) {
                 continue;
             }
-            let next = bases.range(base..).nth(1).copied();
-            let mut target = Target::open(files, folder, (base, next), self.damage.is_some())?;
-            for run in entries.chunk_by(are_adjacent).flat_map(|run| run.chunks(ENTRIES_PER_WRITE))
-            {
-                if !target
-                    .restore(run[0].extent.position.into(), &self.bytes(files.disk(), run)?)?
-                {
-                    return target.sync().map(|()| false);
-                }
-            }
+            let next_base = base_offsets.range(base..).nth(1).copied();
+            let allows_holes = self.damage.is_some();
+            let mut target = Target::open(files, folder, (base, next_base), allows_holes)?;
+            let fits = self.restore_segment(files.disk(), &mut target, of_segment)?;
+            // Even a part must be durable, because the caller revokes all entries of the log.
             target.sync()?;
+            if !fits {
+                return Ok(false);
+            }
         }
         Ok(true)
     }
 
-    /// Reads the batches of adjacent entries.
-    fn bytes(&self, disk: &AnyDisk, run: &[Entry]) -> io::Result<Bytes> {
+    /// Writes the entries of one segment, with one write for several adjacent ones. Returns `false`
+    /// at the first write that does not fit.
+    fn restore_segment(
+        &self,
+        disk: &AnyDisk,
+        target: &mut Target,
+        entries: &[Entry],
+    ) -> io::Result<bool> {
+        for adjacent in entries.chunk_by(are_adjacent) {
+            for of_write in adjacent.chunks(ENTRIES_PER_WRITE) {
+                let position = u64::from(of_write[0].extent.position);
+                let batches = self.read_batches(disk, of_write)?;
+                if !target.restore(position, &batches)? {
+                    return Ok(false);
+                }
+            }
+        }
+        Ok(true)
+    }
+
+    /// Reads the batches of adjacent entries from the journal's files.
+    fn read_batches(&self, disk: &AnyDisk, entries: &[Entry]) -> io::Result<Bytes> {
+        assert!(entries.is_sorted_by(are_adjacent), "one write cannot skip a gap in the segment");
         let mut bytes = Vec::new();
-        for entries in run.chunk_by(|one, next| one.file == next.file) {
-            let file = disk.open(&self.path.join(file_name(entries[0].file)), OpenMode::Read)?;
-            for entry in entries {
+        for of_file in entries.chunk_by(|one, next| one.file == next.file) {
+            let file = disk.open(&self.path.join(file_name(of_file[0].file)), OpenMode::Read)?;
+            for entry in of_file {
                 let start = bytes.len();
                 bytes.resize(start + entry.extent.len as usize, 0);
-                read_exact_at(&file, &mut bytes[start..], entry.at.into())?;
+                read_exact_at(&file, &mut bytes[start..], entry.position.into())?;
             }
         }
         Ok(bytes.into())
     }
+}
+
+impl Contents {
+    fn read(disk: &AnyDisk, path: &Path, salt: u64, file_bytes: usize) -> io::Result<Self> {
+        let mut complete_files = Vec::new();
+        let mut blocks_by_sequence = BTreeMap::new();
+        let mut buffer = vec![0; file_bytes];
+        for entry in if_exists(disk.list(path))?.unwrap_or_default() {
+            // The files with blocks are named by their numbers.
+            let Ok(file) = entry.name.parse::<u32>() else { continue };
+            let name = path.join(entry.name);
+            let len = disk
+                .open(&name, OpenMode::Read)
+                .and_then(|opened| opened.read_at(&mut buffer, 0))
+                .map_err(|why| io::Error::other(format!("{}: {why}", name.display())))?;
+            // Journal files are preallocated, so a short one was damaged after it was written.
+            if len == file_bytes {
+                complete_files.push(file);
+            }
+            // A short file may still hold acknowledged blocks, so keep every intact one.
+            for block in blocks(&buffer[..len], salt) {
+                blocks_by_sequence.insert(block.header.sequence, (file, block));
+            }
+        }
+        Ok(Self { complete_files, blocks_by_sequence })
+    }
+
+    /// Returns the evidence that acknowledged blocks are missing, given the newest intact header.
+    fn find_damage(&self, newest: Header) -> Option<String> {
+        // Such a file may have had blocks after the newest one, of which nothing else tells.
+        for file in 0..newest.files {
+            if !self.complete_files.contains(&file) {
+                return Some(format!("its file {} is missing or too short", file_name(file)));
+            }
+        }
+        // Each block is durable before the next one is written, so a crash leaves no gap.
+        for sequence in newest.tail..newest.sequence {
+            if !self.blocks_by_sequence.contains_key(&sequence) {
+                return Some(format!("its block {sequence} is damaged or missing"));
+            }
+        }
+        None
+    }
+}
+
+/// Returns whether the second entry begins at the byte of the segment at which the first one ends.
+fn are_adjacent(first: &Entry, second: &Entry) -> bool {
+    first.extent.position + first.extent.len == second.extent.position
 }
 
 /// Returns whether a partition's directory belongs to another topic. An unreadable topic id is
