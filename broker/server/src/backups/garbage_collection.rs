@@ -1,7 +1,8 @@
 //! The garbage collection: checks that the store has all objects that are needed, and deletes the
 //! others. No other code deletes remote segments and incremental segments.
 //!
-//! It runs beside the backups. Its steps must keep their order:
+//! It is a mark-and-sweep collector, whose roots are the metadata and the backups. It runs beside
+//! the backups. Its steps must keep their order:
 //!
 //! 1. Read the backups. With the metadata, they tell which objects are needed.
 //! 2. List the remote segments and the incremental segments, page by page. Check the length of each
@@ -56,14 +57,14 @@ const ATTEMPTS: usize = 10;
 /// The pause between two of those attempts.
 const ATTEMPT_PAUSE: Duration = Duration::from_secs(1);
 
-/// The backup coordinator's order for one garbage collection.
+/// The backup coordinator's input for one garbage collection.
 pub(super) struct GarbageCollection {
     pub(super) listing: Listing,
     /// All backups that the listing lacks are taken from this image, or a later one.
     pub(super) image: Arc<Image>,
     /// The backup coordinator holds the lock while it takes a backup.
     pub(super) series: Arc<Mutex<IncrementalSeries>>,
-    /// Consecutive garbage collections have consecutive numbers, and so take turns at the scrub.
+    /// Consecutive garbage collections have consecutive numbers, and so scrub different objects.
     pub(super) number: u64,
 }
 
@@ -74,7 +75,7 @@ pub(super) type CollectionRequest = (GarbageCollection, oneshot::Receiver<()>);
 /// The result of steps 1 and 2.
 #[derive(Debug)]
 struct MarkResult {
-    needs: LiveSet,
+    live_set: LiveSet,
     /// The needed offsets and incremental segments for which no intact object has turned up.
     missing_remote_segments: RemoteOffsetRanges,
     missing_incremental_segments: BTreeSet<IncrementalSegmentName>,
@@ -92,9 +93,9 @@ pub(super) fn interval_number(date: TimestampMs, interval: Duration) -> u64 {
 pub(super) async fn serve(
     broker: &Broker,
     remote: &Remote,
-    mut orders: mpsc::UnboundedReceiver<CollectionRequest>,
+    mut requests: mpsc::UnboundedReceiver<CollectionRequest>,
 ) {
-    while let Some((garbage_collection, mut cancelled)) = orders.recv().await {
+    while let Some((garbage_collection, mut cancelled)) = requests.recv().await {
         let collected = tokio::select! {
             biased;
             _ = &mut cancelled => continue,
@@ -112,60 +113,63 @@ pub(super) async fn serve(
 
 impl GarbageCollection {
     async fn run(&self, broker: &Broker, remote: &Remote) -> Result<(), ApiError> {
-        let mut survey = self.survey(broker, remote).await?;
-        broker.partitions.report_damage(survey.findings(self.image.remote().damage())).await?;
-        if survey.candidates.is_empty() || !self.listing.allows_gc(self.image.remote()) {
+        let mut marked = self.mark(broker, remote).await?;
+        let report = marked.findings(self.image.remote().damage());
+        broker.partitions.report_damage(report).await?;
+        // This only saves work. The check that protects other clusters is in step 5.
+        if marked.candidates.is_empty() || !self.listing.allows_gc(self.image.remote()) {
             return Ok(());
         }
         let mut attempts = 1;
         let backup_generation = loop {
-            match self.conclude(broker, remote, &mut survey.needs).await {
+            match self.fence_other_writers(broker, remote, &mut marked.live_set).await {
                 Ok(backup_generation) => break backup_generation,
+                // Only a failure of the store may pass by itself. The lock is free meanwhile.
                 Err(error) if error.code == ErrorCode::KafkaStorageError && attempts < ATTEMPTS => {
-                    attempts += 1
+                    attempts += 1;
                 }
                 Err(error) => return Err(error),
             }
             sleep(ATTEMPT_PAUSE).await;
         };
-        let garbage = compute(broker, move || survey.garbage(&backup_generation)).await?;
+        let garbage = compute(broker, move || marked.garbage(&backup_generation)).await?;
         delete(&*remote.bucket, &garbage).await
     }
 
     /// Steps 1 and 2.
-    async fn survey(&self, broker: &Broker, remote: &Remote) -> Result<MarkResult, ApiError> {
+    async fn mark(&self, broker: &Broker, remote: &Remote) -> Result<MarkResult, ApiError> {
         let image = Arc::clone(&self.image);
-        let mut needs = LiveSet::default();
-        needs.remote_segments =
+        let mut live_set = LiveSet::default();
+        live_set.remote_segments =
             compute(broker, move || image.remote().offset_ranges().collect()).await?;
         for name in self.listing.backups().keys().filter(|name| name.is_own(self.image.remote())) {
-            needs.add(broker, &remote.bucket, &self.listing, name, Retries::MANY).await?;
+            live_set.add(broker, &remote.bucket, &self.listing, name, Retries::MANY).await?;
         }
-        let mut survey = MarkResult {
-            missing_remote_segments: needs.remote_segments.clone(),
-            missing_incremental_segments: needs.incremental_segments.clone(),
-            needs,
+        let mut marked = MarkResult {
+            missing_remote_segments: live_set.remote_segments.clone(),
+            missing_incremental_segments: live_set.incremental_segments.clone(),
+            live_set,
             candidates: Vec::new(),
         };
         for prefix in [REMOTE_SEGMENTS_PREFIX, INCREMENTAL_SEGMENTS_PREFIX] {
             let mut pages = Pages::new(&*remote.bucket, prefix, Retries::MANY);
             while let Some(page) = pages.next_page().await.map_err(store_failed)? {
                 for (name, length) in compute(broker, move || parse(&page)).await? {
-                    if !survey.needs.has(&name) {
-                        survey.add_candidate(name, &self.image);
+                    if !marked.live_set.has(&name) {
+                        marked.add_candidate(name, &self.image);
                     } else if name.allows_length(length)
                         && self.passes_scrub(broker, remote, name).await?
                     {
-                        survey.record_intact(&name);
+                        marked.record_intact(&name);
                     }
                 }
             }
         }
-        Ok(survey)
+        Ok(marked)
     }
 
-    /// Reads an object if it is this garbage collection's turn, or if it was damaged: an operator
-    /// may have put it back.
+    /// Returns `false` if an object is read and found damaged. It is read if it is due, or if it
+    /// was damaged: an operator may have put it back.
     async fn passes_scrub(
         &self,
         broker: &Broker,
@@ -173,19 +177,29 @@ impl GarbageCollection {
         name: ObjectName,
     ) -> Result<bool, ApiError> {
         let damage = self.image.remote().damage();
-        let (was_damaged, identity) = match &name {
-            ObjectName::RemoteSegment(it) => (
-                damage.remote_segments().overlaps(RemoteOffsetRange::of_remote_segment(it)),
-                (it.remote_segment.epoch_range.number, it.remote_segment.first.get()),
-            ),
-            ObjectName::IncrementalSegment(it) => (damage.has_object(&it.key()), (it.number, 0)),
-        };
+        let was_damaged;
+        let identity;
+        match &name {
+            ObjectName::RemoteSegment(name) => {
+                let offsets = RemoteOffsetRange::of_remote_segment(name);
+                let segment = &name.remote_segment;
+                was_damaged = damage.remote_segments().overlaps(offsets);
+                identity = (segment.epoch_range.number, segment.first.get());
+            }
+            ObjectName::IncrementalSegment(name) => {
+                was_damaged = damage.has_object(&name.key());
+                identity = (name.number, 0);
+            }
+        }
+        // The objects are hashed into one bucket for each collection of a scrub interval. So each
+        // is read once in that interval, without a record of when it was read last.
         let config = broker.config();
-        let turns = (config.remote.scrub_interval.as_millis()
-            / config.remote.gc_interval.as_millis())
-        .max(1) as u64;
-        let turn = BuildHasherDefault::<DefaultHasher>::default().hash_one(identity) % turns;
-        if !was_damaged && turn != self.number % turns {
+        let collections =
+            config.remote.scrub_interval.as_millis() / config.remote.gc_interval.as_millis();
+        let buckets = collections.max(1) as u64;
+        let bucket = BuildHasherDefault::<DefaultHasher>::default().hash_one(identity) % buckets;
+        let is_due = bucket == self.number % buckets;
+        if !was_damaged && !is_due {
             return Ok(true);
         }
         let verified = Retries::MANY.run(|| remote.verify(&broker.partitions, name).boxed()).await;
@@ -197,11 +211,11 @@ impl GarbageCollection {
     }
 
     /// Steps 4 and 5.
-    async fn conclude(
+    async fn fence_other_writers(
         &self,
         broker: &Broker,
         remote: &Remote,
-        needs: &mut LiveSet,
+        live_set: &mut LiveSet,
     ) -> Result<BackupGeneration, ApiError> {
         let mut series = self.series.lock().await;
         if !series.has_generations() {
@@ -211,12 +225,13 @@ impl GarbageCollection {
         }
         let listing = Listing::fetch(&*remote.bucket).await?;
         for name in listing.backups().keys() {
-            needs.add(broker, &remote.bucket, &listing, name, Retries::NONE).await?;
+            live_set.add(broker, &remote.bucket, &listing, name, Retries::NONE).await?;
         }
-        let own = series.id;
+        let own_series = series.id;
         let backup_generation = series.next_generation(broker).await?;
-        // That backup coordinator may have written backups since the listing.
-        if backup_generation.series != own {
+        // The series changes if another backup coordinator has committed a generation. It may have
+        // written backups since the listing.
+        if backup_generation.series != own_series {
             let message = "another broker has taken backups meanwhile";
             return Err(ApiError::new(ErrorCode::PolicyViolation, message));
         }
@@ -231,24 +246,36 @@ impl GarbageCollection {
 /// Returns the remote segments and the incremental segments in a page, with their lengths. Objects
 /// with other names are never garbage.
 fn parse(page: &[Object]) -> Vec<(ObjectName, u64)> {
-    page.iter().filter_map(|object| Some((ObjectName::parse(&object.key)?, object.bytes))).collect()
+    let mut objects = Vec::new();
+    for object in page {
+        if let Some(name) = ObjectName::parse(&object.key) {
+            objects.push((name, object.bytes));
+        }
+    }
+    objects
 }
 
 impl MarkResult {
     fn add_candidate(&mut self, name: ObjectName, image: &Image) {
-        let is_awaited = matches!(&name, ObjectName::RemoteSegment(remote_segment) if image.needs_remote_segment(remote_segment));
-        if !is_awaited && self.candidates.len() < CANDIDATES_MAX {
+        // A leader writes a remote segment before it commits it. Step 6 would spare that anyway,
+        // but it should not take the place of real garbage.
+        if let ObjectName::RemoteSegment(segment) = &name
+            && image.needs_remote_segment(segment)
+        {
+            return;
+        }
+        if self.candidates.len() < CANDIDATES_MAX {
             self.candidates.push(name);
         }
     }
 
     fn record_intact(&mut self, name: &ObjectName) {
         match name {
-            ObjectName::RemoteSegment(remote_segment) => self
-                .missing_remote_segments
-                .remove(RemoteOffsetRange::of_remote_segment(remote_segment)),
-            ObjectName::IncrementalSegment(incremental_segment) => {
-                _ = self.missing_incremental_segments.remove(incremental_segment)
+            ObjectName::RemoteSegment(segment) => {
+                self.missing_remote_segments.remove(RemoteOffsetRange::of_remote_segment(segment));
+            }
+            ObjectName::IncrementalSegment(segment) => {
+                self.missing_incremental_segments.remove(segment);
             }
         }
     }
@@ -257,51 +284,66 @@ impl MarkResult {
     /// Later reports of leaders stand.
     fn findings(&self, known: &Damage) -> ReportDamage {
         let mut report = ReportDamage::default();
-        report.found.extend(
-            self.missing_remote_segments
-                .without(known.remote_segments())
-                .iter()
-                .map(DamagedItem::RemoteSegments),
-        );
-        report.cleared.extend(
-            known
-                .remote_segments()
-                .without(&self.missing_remote_segments)
-                .iter()
-                .map(DamagedItem::RemoteSegments),
-        );
-        let mut objects = BTreeSet::from_iter(
-            self.missing_incremental_segments.iter().map(IncrementalSegmentName::key),
-        );
-        objects.extend(self.needs.damaged.iter().map(|name| name.key()));
+        let newly_missing = self.missing_remote_segments.without(known.remote_segments());
+        for offsets in newly_missing.iter() {
+            report.found.push(DamagedItem::RemoteSegments(offsets));
+        }
+        let repaired = known.remote_segments().without(&self.missing_remote_segments);
+        for offsets in repaired.iter() {
+            report.cleared.push(DamagedItem::RemoteSegments(offsets));
+        }
+
+        // Incremental segments and backups are reported by their keys.
+        let mut damaged_keys = BTreeSet::new();
+        for segment in &self.missing_incremental_segments {
+            damaged_keys.insert(segment.key());
+        }
+        for backup in &self.live_set.damaged {
+            damaged_keys.insert(backup.key());
+        }
         for key in known.objects() {
-            if !objects.remove(key) {
+            let is_still_damaged = damaged_keys.remove(key);
+            if !is_still_damaged {
                 report.cleared.push(DamagedItem::Object(key.clone()));
             }
         }
-        report.found.extend(objects.into_iter().map(DamagedItem::Object));
+        for key in damaged_keys {
+            report.found.push(DamagedItem::Object(key));
+        }
         report
     }
 
-    /// Returns the candidates that nothing needs after this backup generation.
+    /// Step 6. Returns the candidates that nothing needs after this backup generation.
     fn garbage(self, backup_generation: &BackupGeneration) -> Vec<ObjectName> {
-        let is_in_use = |name: &ObjectName| match name {
-            ObjectName::RemoteSegment(remote_segment) => {
-                backup_generation.image.needs_remote_segment(remote_segment)
+        assert!(self.candidates.len() <= CANDIDATES_MAX, "one collection deletes a bounded number");
+        let mut garbage = Vec::new();
+        for name in self.candidates {
+            // The live set has grown since step 2, by the backups that step 4 has read.
+            if self.live_set.has(&name) || is_in_use(&name, backup_generation) {
+                continue;
             }
-            // An incremental series that the metadata does not know is another cluster's.
-            ObjectName::IncrementalSegment(incremental_segment) => {
-                incremental_segment.series == backup_generation.series
-                    || backup_generation
-                        .image
-                        .remote()
-                        .backup_generation(incremental_segment.series)
-                        .is_none()
+            if let ObjectName::RemoteSegment(segment) = &name {
+                let is_committed = backup_generation.image.remote().contains(segment);
+                assert!(!is_committed, "{} may be the only copy of its records", name.key());
             }
-        };
-        let mut garbage = self.candidates;
-        garbage.retain(|name| !self.needs.has(name) && !is_in_use(name));
+            garbage.push(name);
+        }
         garbage
+    }
+}
+
+/// Returns whether a log, or a backup that is still to be written, may need an object.
+fn is_in_use(name: &ObjectName, backup_generation: &BackupGeneration) -> bool {
+    let image = &backup_generation.image;
+    match name {
+        ObjectName::RemoteSegment(segment) => image.needs_remote_segment(segment),
+        ObjectName::IncrementalSegment(segment) => {
+            // The next backup of the current series shares the objects of the earlier ones.
+            let is_current = segment.series == backup_generation.series;
+            // An incremental series that the metadata does not know is another cluster's.
+            let is_foreign = image.remote().backup_generation(segment.series).is_none();
+            is_current || is_foreign
+        }
     }
 }
 
