@@ -16,7 +16,7 @@ pub(super) fn copy(from: &Path, to: &Path) {
         if from.is_dir() {
             copy(&from, &to)
         } else {
-            drop(fs::copy(from, to).expect("a file is copied"))
+            fs::copy(from, to).expect("a file is copied");
         }
     }
 }
