@@ -275,7 +275,7 @@ fn the_operator_gets_in_while_clients_of_all_ports_want_every_file_descriptor() 
     }
     let _silent = [(); 120].map(|()| TcpStream::connect(http).expect("a connection"));
     await_finding(&address.to_string(), "has refused connections of 127.0.0.1");
-    let log = broker.output_tail();
+    let log = broker.output();
     assert!(!log.contains("Too many open files"), "{log}");
 }
 
