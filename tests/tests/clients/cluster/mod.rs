@@ -46,7 +46,7 @@ fn survives(kills: u32, stops: u32) {
         if is_killed {
             victim.kill()
         } else {
-            drop(victim.stop().expect("a clean shutdown"))
+            victim.stop().expect("a clean shutdown");
         }
         let dead = wait::now();
         // Wait for more records than were in flight when the broker died.

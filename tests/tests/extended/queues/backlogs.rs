@@ -19,7 +19,8 @@ async fn many_waiting_records_between_due_ones_stop_nothing_and_survive_a_crash(
     while accepted < 90_000 {
         let offsets = ada.take_offsets(2_000);
         accepted += offsets.len();
-        let batches = offsets.into_iter().map(|at| batch(at..at + 1, &[Verdict::Accept as i8]));
+        let batches =
+            offsets.into_iter().map(|at| batch(at..at + 1, &[AcknowledgeType::Accept as i8]));
         assert_eq!(ada.send_batches(batches.collect(), false), ErrorCode::None);
     }
     queue.broker.kill();
@@ -50,6 +51,6 @@ async fn many_records_that_expire_between_waiting_ones_leave_the_locks_alone() {
     queue.write(1);
     assert_eq!(ada.take_offsets(500), [80_001]);
     queue.await_count("abandoned_records", ",reason=\"expired\"", 40_000.0);
-    ada.decide(0..1, Verdict::Accept);
+    ada.decide(0..1, AcknowledgeType::Accept);
     assert_eq!(queue.progress().await, (Some(1), Some(40_001)));
 }

@@ -76,7 +76,7 @@ impl OperatedQueue {
         let mut ada = self.join("ada");
         for offset in offsets {
             assert_eq!(ada.take_offsets(1), [offset]);
-            ada.decide(offset..offset + 1, Verdict::Reject);
+            ada.decide(offset..offset + 1, AcknowledgeType::Reject);
         }
         self.dead_letters(total).await;
         ada.leave();

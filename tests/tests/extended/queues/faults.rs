@@ -22,7 +22,11 @@ async fn verdicts_and_delivery_counts_survive_pruning_and_a_crash() {
     queue.write(6);
     let mut ada = queue.join("ada");
     ada.take(6);
-    for (at, it) in [(0..1, Verdict::Accept), (1..2, Verdict::Release), (3..5, Verdict::Accept)] {
+    for (at, it) in [
+        (0..1, AcknowledgeType::Accept),
+        (1..2, AcknowledgeType::Release),
+        (3..5, AcknowledgeType::Accept),
+    ] {
         ada.decide(at, it);
     }
     let is_pruned = async || {
@@ -35,7 +39,7 @@ async fn verdicts_and_delivery_counts_survive_pruning_and_a_crash() {
         })
     };
     wait::until_async("one snapshot", LIMIT, is_pruned).await.expect("the state topic is pruned");
-    ada.decide(5..6, Verdict::Reject);
+    ada.decide(5..6, AcknowledgeType::Reject);
     queue.broker.kill();
     queue.broker.restart().expect("it starts");
     assert_eq!(queue.join("bob").take(9), [(1, 2), (2, 1)]);
@@ -57,8 +61,8 @@ async fn a_full_disk_takes_acknowledgements_and_keeps_dead_letters_waiting() {
     };
     wait::until("a full disk", LIMIT, is_full).expect("the broker notices");
     ada.take(2);
-    ada.decide(0..1, Verdict::Accept);
-    ada.decide(1..2, Verdict::Reject);
+    ada.decide(0..1, AcknowledgeType::Accept);
+    ada.decide(1..2, AcknowledgeType::Reject);
     let is_explained =
         async || queue.describe().await.obstacles.iter().any(|why| why.contains("is full"));
     wait::until_async("the reason", LIMIT, is_explained).await.expect("the leader gives it");
@@ -87,7 +91,7 @@ async fn compacted_records_do_not_become_dead_letters() {
     let mut worker = queue.join("ada");
     let is_finished = async || {
         for (offset, _) in acquired(&worker.fetch(10, 100)) {
-            worker.decide(offset..offset + 1, Verdict::Release);
+            worker.decide(offset..offset + 1, AcknowledgeType::Release);
         }
         queue.progress().await.0 == Some(6)
     };
@@ -110,7 +114,7 @@ async fn the_copy_of_a_link_gets_no_dead_letters() {
     queue.write(1);
     let mut ada = queue.join("ada");
     ada.take(1);
-    ada.decide(0..1, Verdict::Reject);
+    ada.decide(0..1, AcknowledgeType::Reject);
     let is_explained = async || {
         queue.describe().await.obstacles.iter().any(|why| why.contains("is the copy of a link"))
     };
@@ -127,7 +131,7 @@ async fn a_group_continues_in_an_undeleted_topic() {
     queue.write(4);
     let mut ada = queue.join("ada");
     ada.take(3);
-    ada.decide(0..2, Verdict::Accept);
+    ada.decide(0..2, AcknowledgeType::Accept);
     queue.run("topic delete jobs --yes");
     let is_gone = || {
         results(&ada.fetch(1, 100))
@@ -149,7 +153,7 @@ async fn lost_state_and_lost_records_cause_no_record_to_be_skipped() {
         queue.write(5);
         let mut ada = queue.join("ada");
         ada.take(5);
-        ada.decide(0..5, Verdict::Accept);
+        ada.decide(0..5, AcknowledgeType::Accept);
         queue.set(&[("share.auto.offset.reset", "latest")]).await.expect("it is valid");
         queue.broker.stop().expect("it stops");
         for folder in
@@ -197,7 +201,7 @@ async fn a_damaged_leader_delivers_only_intact_records() {
             let number = delivery.record.offset.to_string();
             assert_eq!(delivery.record.value.as_deref(), Some(number.as_bytes()));
             seen.insert(delivery.record.offset);
-            consumer.acknowledge(&delivery, Verdict::Accept);
+            consumer.acknowledge(&delivery, AcknowledgeType::Accept);
         }
     }
 }
@@ -222,7 +226,7 @@ async fn nothing_is_confirmed_or_used_up_while_the_state_is_offline() {
     wait::until_async("the state to move", LIMIT, has_moved).await.expect("it moves");
     cluster.brokers[1].kill();
     for delivery in first.iter() {
-        consumer.acknowledge(delivery, Verdict::Accept);
+        consumer.acknowledge(delivery, AcknowledgeType::Accept);
     }
     consumer.commit().await.expect_err("the outcome is unknown");
     assert!(consumer.poll(Duration::from_secs(1)).await.expect("no error").is_empty());
@@ -255,7 +259,7 @@ async fn no_record_is_skipped_or_repeated_while_each_broker_is_killed() {
             );
             assert!(places.iter().all(|place| !confirmed.contains(place)));
             for delivery in polled.iter() {
-                consumer.acknowledge(delivery, Verdict::Accept);
+                consumer.acknowledge(delivery, AcknowledgeType::Accept);
             }
             seen.extend(places.clone());
             confirmed.extend(consumer.commit().await.map(|()| places).unwrap_or_default());

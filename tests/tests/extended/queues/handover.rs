@@ -129,7 +129,7 @@ macro_rules! moves {
             $scene.client.write([job("b")]).await.expect("producers are served");
             $scene.bob_at(1).assert_idle();
             assert_eq!($scene.leader().await, Some(1));
-            $scene.ada.decide(0..1, Verdict::Accept);
+            $scene.ada.decide(0..1, AcknowledgeType::Accept);
             $scene.assert_after_the_move(&[(1, 1), (2, 1)]).await;
         }
     )+};
@@ -155,7 +155,7 @@ moves! {
 #[tokio::test(flavor = "multi_thread")]
 async fn an_election_that_ends_in_time_succeeds() {
     let mut scene = Scene::start(&[]).await;
-    scene.ada.decide(0..1, Verdict::Accept);
+    scene.ada.decide(0..1, AcknowledgeType::Accept);
     scene.reassign(&[2, 1, 3]).await;
     assert_eq!(scene.elect(60_000), ErrorCode::None);
     scene.assert_after_the_move(&[(1, 1)]).await;
@@ -166,7 +166,7 @@ async fn a_member_cannot_hold_up_a_move_beyond_the_limit() {
     let mut scene = Scene::start(&[]).await;
     scene.reassign(&[2, 3]).await;
     scene.await_pause().await;
-    scene.ada.decide(0..1, Verdict::Renew);
+    scene.ada.decide(0..1, AcknowledgeType::Renew);
     scene.run("cluster config set group.share.handover.timeout.ms=500");
     scene.assert_after_the_move(&[(0, 1)]).await;
 }
@@ -189,7 +189,7 @@ async fn delivery_resumes_when_a_move_is_cancelled() {
     scene.client.write([job("b")]).await.expect("a record");
     scene.reassign(&[1, 2, 3]).await;
     assert_eq!(scene.bob_at(1).take(9), [(2, 1)]);
-    scene.ada.decide(0..1, Verdict::Accept);
+    scene.ada.decide(0..1, AcknowledgeType::Accept);
     assert_eq!(scene.ada.take(1), [(1, 1)]);
 }
 
@@ -202,8 +202,8 @@ async fn a_new_epoch_of_the_same_leader_keeps_the_locks_and_stores_the_outcomes(
     scene.client.write([job("b"), job("b")]).await.expect("records");
     let mut bob = scene.bob_at(1);
     assert_eq!(bob.take(9), [(2, 1)]);
-    bob.decide(2..3, Verdict::Accept);
-    scene.ada.decide(0..1, Verdict::Accept);
+    bob.decide(2..3, AcknowledgeType::Accept);
+    scene.ada.decide(0..1, AcknowledgeType::Accept);
     scene.cluster.brokers[0].kill();
     scene.await_move().await;
     scene.cluster.brokers[0].restart().expect("it starts");
