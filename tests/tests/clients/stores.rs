@@ -88,7 +88,7 @@ async fn an_s3_bucket_keeps_the_contract() {
     assert_error(
         &error,
         Refused,
-        &["cannot write s3://records/one/cluster/runs/a", "s3:PutObject"],
+        &["cannot write s3://records/one/cluster/remote-segments/a", "s3:PutObject"],
     );
     let error = reader.delete("backups/first").await.expect_err("refused");
     assert_error(&error, Refused, &["cannot delete", "s3:DeleteObject"]);

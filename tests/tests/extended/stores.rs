@@ -154,7 +154,7 @@ async fn an_error_of_a_bucket_names_the_remedy_after_one_attempt() {
     ] {
         let (store, requests) = failing_bucket(status, code).await;
         let error = store.get("remote-segments/a", 0..1).await.expect_err("it fails");
-        assert_error(&error, kind, &["cannot read s3://records/prefix/runs/a", remedy]);
+        assert_error(&error, kind, &["cannot read s3://records/prefix/remote-segments/a", remedy]);
         assert_eq!(requests.load(Ordering::Relaxed), 1, "{code}");
         let listing = store.list("remote-segments/", &Cursor::Start).await.expect_err("it fails");
         assert_ne!(listing.kind, NotFound, "{listing}");
