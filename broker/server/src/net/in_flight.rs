@@ -12,7 +12,7 @@ const PENDING_REQUEST_BYTES: usize = 3 << 10;
 /// The memory of even the smallest complete response: its buffer, its list and its entry.
 const RESPONSE_BYTES_MIN: usize = 512;
 
-/// The number of entries for which an empty queue keeps memory, which nobody pays for.
+/// The capacity that an empty queue keeps, in entries. This memory is not charged to any tenant.
 const IDLE_CAPACITY: usize = 8;
 
 /// The queue, and the memory that it keeps alive.

@@ -310,7 +310,7 @@ impl MemoryPool {
 
     /// Returns whether the tenant may keep this many more bytes beyond a request. Such state gets
     /// half of its headroom, so that its requests can still pass. No tenant's requests and
-    /// responses count, so a burst costs nobody a session or a group.
+    /// responses count, so a burst does not cause a session to be refused.
     pub fn can_keep(&self, more: usize) -> bool {
         let (kept, free) = self.kept_and_free(more);
         kept <= free / 2

@@ -62,7 +62,7 @@ impl Audit {
         let mut stored = Vec::new();
         for (key, content) in stage.world.bucket.objects(&RemoteSegmentName::prefix(key)) {
             let name = RemoteSegmentName::parse(&key)
-                .with_context(|| format!("{key} is no remote segment"))?;
+                .with_context(|| format!("{key} is not a remote segment"))?;
             stored.push(Stored { key, remote_segment: name.remote_segment, content });
         }
         self.check_fencing(&remote, epoch)?;
