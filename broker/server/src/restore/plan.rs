@@ -57,10 +57,12 @@ pub(super) struct Plan {
 
 /// Returns the offsets of a restored local log without its abort markers, if nothing is missing.
 pub(super) fn local_offsets(log: &LogBackup, downloads: bool) -> Range<Offset> {
-    match needs_remote_segments(log, downloads) {
-        true if log.incremental_start == log.end => log.remote.start..log.remote.end(),
-        true => log.remote.start..log.end,
-        false => log.incremental_start..log.end,
+    if !needs_remote_segments(log, downloads) {
+        log.incremental_start..log.end
+    } else if log.incremental_start == log.end {
+        log.remote.start..log.remote.end()
+    } else {
+        log.remote.start..log.end
     }
 }
 
