@@ -2,9 +2,8 @@
 
 use std::sync::{Arc, OnceLock};
 
-use arc_swap::ArcSwap;
 use config::{BrokerConfig, GroupSettings, Problem, Settings};
-use engine::metadata::{ConfigResource, ConfigValues, Image};
+use engine::metadata::{ConfigValues, Image};
 use platform::Platform;
 use protocol::extension::{Limit, LimitUsage};
 use protocol::ids::{NodeId, TimestampMs};
@@ -16,6 +15,7 @@ use crate::access::auth::Authorizer;
 use crate::access::requesters::Requesters;
 use crate::api::RecordResources;
 use crate::backups::Backups;
+use crate::context::NodeContext;
 use crate::coordinators::Coordinators;
 use crate::coordinators::groups::Groups;
 use crate::coordinators::transactions::Transactions;
@@ -29,7 +29,7 @@ use crate::peers::clock_check::ClockCheck;
 use crate::peers::reports::Reporter;
 use crate::queues::Shares;
 use crate::replication::Replication;
-use crate::scheduling::{FairScheduler, MemoryPools, StoredState};
+use crate::scheduling::{FairScheduler, MemoryPools};
 use crate::schemas::Schemas;
 use crate::telemetry::Metrics;
 
@@ -39,23 +39,13 @@ const RESERVE_BYTES_MIN: usize = 64 << 20;
 /// A running broker, as shared by all its tasks.
 #[derive(Debug)]
 pub struct Broker {
-    pub(crate) node_id: NodeId,
-    pub(crate) cluster_id: Arc<str>,
-    /// The current configuration: the process's own, with the dynamic layers on top.
-    pub(crate) settings: Arc<ArcSwap<Settings>>,
-    pub(crate) controller: Arc<RaftHost>,
-    pub(crate) metrics: Arc<Metrics>,
-    pub(crate) platform: Platform,
-
+    pub(crate) node: Arc<NodeContext>,
     pub(crate) memory_pools: Arc<MemoryPools>,
-    /// Decides whether these memory pools have room for groups, transactions and producers.
-    pub(crate) stored_state: Arc<StoredState>,
     /// The memory for the requests of other nodes, which clients cannot use up.
     pub(crate) reserve: Arc<MemoryPools>,
     /// The connections of clients, once their listeners are open.
     pub(crate) connections: OnceLock<Arc<ConnectionCounts>>,
     pub(crate) scheduler: Arc<FairScheduler>,
-    pub(crate) peers: Arc<Peers>,
     pub(crate) partitions: Arc<Partitions>,
     pub(crate) access: Arc<Access>,
     pub(crate) coordinators: Coordinators,
@@ -75,40 +65,37 @@ impl Broker {
         work: impl FnOnce(&Arc<Self>) -> T + Send + 'static,
     ) -> Result<T, JoinError> {
         let broker = Arc::clone(self);
-        self.platform.workers.run(move || work(&broker)).await
+        self.node.platform.workers.run(move || work(&broker)).await
     }
 
     /// Returns the cluster's metadata, as this broker knows it.
     pub fn image(&self) -> Arc<Image> {
-        self.controller.image()
+        self.node.image()
     }
 
     /// Returns the current configuration.
     pub fn config(&self) -> Arc<BrokerConfig> {
-        Arc::clone(self.settings.load().broker())
+        self.node.config()
     }
 
     /// Returns the current configuration with its layers, which show where a value comes from.
     pub fn settings(&self) -> Arc<Settings> {
-        self.settings.load_full()
+        self.node.settings.load_full()
     }
 
     /// Returns the timestamp for new records, corrected if this node's clock is wrong.
     pub fn date(&self) -> TimestampMs {
-        self.peers.date()
+        self.node.date()
     }
 
     /// Returns the broker epoch of this process, or −1 until it has registered.
     pub(crate) fn epoch(&self) -> i64 {
-        self.peers.epoch()
+        self.node.epoch()
     }
 
     /// Returns a group's configuration, according to the image and this broker's settings.
     pub fn resolve_group(&self, image: &Image, group: &str) -> GroupSettings {
-        let nothing = ConfigValues::new();
-        let values =
-            image.configs().of(&ConfigResource::group(group)).map_or(&nothing, |values| values);
-        GroupSettings::within_limits(&self.config(), values)
+        self.node.resolve_group(image, group)
     }
 
     /// Applies dynamic configuration on top of this broker's own settings. Returns the values that
@@ -119,8 +106,8 @@ impl Broker {
         own: &ConfigValues,
     ) -> Vec<Problem> {
         let (settings, problems) = self.settings().with_dynamic(all, own);
-        let budget = settings.broker().network.client_memory(self.platform.memory_bytes);
-        self.settings.store(Arc::new(settings));
+        let budget = settings.broker().network.client_memory(self.node.platform.memory_bytes);
+        self.node.settings.store(Arc::new(settings));
         if budget != self.memory_pools.budget() {
             self.set_budgets(budget);
         }
@@ -131,10 +118,10 @@ impl Broker {
     /// Applies a value of `client.memory.max.bytes`.
     pub(crate) fn set_budgets(&self, budget: usize) {
         // Stored state comes on top of the budget.
-        if budget > self.platform.memory_bytes / 3 {
+        if budget > self.node.platform.memory_bytes / 3 {
             tracing::warn!(
                 budget,
-                memory = self.platform.memory_bytes,
+                memory = self.node.platform.memory_bytes,
                 "client.memory.max.bytes exceeds a third of the memory, so clients can make the broker run out of it; lower it, or remove it"
             );
         }
@@ -145,7 +132,7 @@ impl Broker {
     /// Returns the limits that have recently refused a client, and those that soon will.
     pub(crate) fn limit_usage(&self) -> Vec<LimitUsage> {
         let refused = self.memory_pools.refusals().recent();
-        let mut near = self.stored_state.near_limit();
+        let mut near = self.node.stored_state.near_limit();
         if let Some(connections) = self.connections.get() {
             near.extend(connections.near_limit());
         }
@@ -156,10 +143,10 @@ impl Broker {
             for usage in usages {
                 let mut used_by_others = 0;
                 if usage.limit == Limit::StoredState {
-                    used_by_others = self.stored_state.total().saturating_sub(usage.used);
+                    used_by_others = self.node.stored_state.total().saturating_sub(usage.used);
                 }
                 all.push(LimitUsage {
-                    broker: self.node_id.get(),
+                    broker: self.node.id.get(),
                     limit: usage.limit.name().into(),
                     tenant: usage.tenant.to_string(),
                     used: number(usage.used),
@@ -176,24 +163,29 @@ impl Broker {
 
 /// The parts that other crates, such as the console, may look at.
 impl Broker {
+    /// Returns the node-wide handles.
+    pub fn node(&self) -> &Arc<NodeContext> {
+        &self.node
+    }
+
     /// Returns `node.id`.
     pub fn node_id(&self) -> NodeId {
-        self.node_id
+        self.node.id
     }
 
     /// Returns the id of the cluster.
     pub fn cluster_id(&self) -> &Arc<str> {
-        &self.cluster_id
+        &self.node.cluster_id
     }
 
     /// Returns the clock, randomness, disk and workers.
     pub fn platform(&self) -> &Platform {
-        &self.platform
+        &self.node.platform
     }
 
     /// Returns this node's part in the metadata quorum.
     pub fn controller(&self) -> &Arc<RaftHost> {
-        &self.controller
+        &self.node.controller
     }
 
     /// Returns the memory budget, and the memory pools of the tenants.
@@ -208,7 +200,7 @@ impl Broker {
 
     /// Returns the counters and histograms.
     pub fn metrics(&self) -> &Arc<Metrics> {
-        &self.metrics
+        &self.node.metrics
     }
 
     /// Returns the recent losses of records that the metadata does not show.
@@ -224,7 +216,7 @@ impl Broker {
     /// Returns the recent rate at which producers write to a partition that this broker leads, in
     /// bytes per second.
     pub fn write_rate(&self, hosted: &HostedPartition) -> u64 {
-        hosted.traffic.rates(self.platform.clock.instant()).map_or(0, |rates| rates.bytes_in)
+        hosted.traffic.rates(self.node.platform.clock.instant()).map_or(0, |rates| rates.bytes_in)
     }
 
     /// Returns the state of the partitions and their disks.
@@ -249,17 +241,17 @@ impl Broker {
 
     /// Returns the comparison of this node's clock with the others.
     pub fn clock_check(&self) -> &ClockCheck {
-        &self.peers.clock_check
+        &self.node.peers.clock_check
     }
 
     /// Returns the slot in which the console registers to answer other consoles.
     pub fn reporter(&self) -> &OnceLock<Arc<dyn Reporter>> {
-        &self.peers.reporter
+        &self.node.peers.reporter
     }
 
     /// Returns the state of the other nodes.
     pub fn peers(&self) -> &Peers {
-        &self.peers
+        &self.node.peers
     }
 
     /// Returns the authorizer, or `None` if everything is allowed.

@@ -8,6 +8,7 @@ pub mod access;
 pub mod api;
 mod backups;
 mod broker;
+pub mod context;
 pub mod coordinators;
 pub mod lifecycle;
 pub mod link;

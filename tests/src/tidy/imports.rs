@@ -23,6 +23,7 @@ const LAYERS: &[(&str, &[&str])] = &[
             "telemetry",
             "scheduling",
             "peers",
+            "context",
             "logs",
             "access",
             "coordinators",
@@ -48,7 +49,7 @@ pub fn findings(sources: &[Source]) -> Vec<Finding> {
     let mut findings = Vec::new();
     for source in sources.iter().filter(|source| source.path.starts_with(LOGS)) {
         for (line, _) in source.lines().filter(|(_, text)| has_word(text, "Broker")) {
-            let what = "`logs` may not use the `Broker`: add to its `Services` instead".into();
+            let what = "`logs` may not use the `Broker`: add to its fields instead".into();
             findings.push(Finding { path: source.path.clone(), line, what });
         }
     }

@@ -78,11 +78,11 @@ async fn append(file: &str, text: &str) -> std::io::Result<()> {
 fn producer(broker: &Broker, topic: &str) -> Option<(Producer, TopicName)> {
     let config = broker.config();
     let image = broker.image();
-    let own = image.brokers().get(broker.node_id)?;
+    let own = image.brokers().get(broker.node.id)?;
     let endpoint = own.endpoint(config.cluster.inter_broker.as_str())?;
     let mut options = ClusterOptions::new(vec![Address::new(&*endpoint.host, endpoint.port)]);
     options.platform =
-        Platform { connector: Arc::clone(&broker.platform.connector), ..Platform::system() };
+        Platform { connector: Arc::clone(&broker.node.platform.connector), ..Platform::system() };
     options.connection.login = config.cluster.own_login().cloned();
     options.connection.client_id = StrBytes::from_static_str(CLIENT_ID);
     let producer = Producer::new(Cluster::lazily(options), ProducerOptions::default());

@@ -19,7 +19,7 @@ const STORAGE_CHECK: Duration = Duration::from_millis(500);
 
 /// Measures the topics that have a storage quota, until it is aborted.
 pub(super) async fn run(broker: Arc<Broker>) {
-    let mut images = broker.controller.subscribe();
+    let mut images = broker.node.controller.subscribe();
     while images.wait_for(|image| image.quotas().has_any(QuotaKey::Storage)).await.is_ok() {
         let mut next = Some(StorageLedger::default());
         while let Some(mut ledger) = next {
@@ -41,7 +41,7 @@ impl Broker {
     /// limits.
     pub fn quota_usage(&self) -> Vec<QuotaUsage> {
         let image = self.image();
-        let now = self.platform.clock.instant();
+        let now = self.node.platform.clock.instant();
         let mut partitions = BTreeMap::<QuotaEntity, u64>::new();
         let is_limited = image.quotas().has_any(QuotaKey::Partitions);
         for topic in image.topics().iter().filter(|topic| is_limited && !topic.name.is_internal()) {

@@ -21,7 +21,7 @@ where
     let decided = if left.is_empty() {
         Ok(Vec::new())
     } else {
-        broker.controller.submit(to_request(left)).await
+        broker.node.controller.submit(to_request(left)).await
     };
     let mut decided = decided.map(Vec::into_iter).map_err(ApiError::from);
     let outcome = |refused| match (refused, &mut decided) {
@@ -37,7 +37,7 @@ pub(super) async fn decide_one<A, R>(broker: &Broker, request: A) -> Result<R, A
 where
     A: TypedRequest<Reply = Result<R, ApiError>>,
 {
-    broker.controller.submit(request).await?
+    broker.node.controller.submit(request).await?
 }
 
 /// Returns the error code and the message that report an outcome.

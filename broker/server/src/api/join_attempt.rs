@@ -25,7 +25,7 @@ impl JoinAttempt {
     /// Passes the error code of the response to the broker's refusals.
     pub(super) fn record_outcome(&self, api: ApiKey, code: i16) {
         if let Some(code) = ErrorCode::from_code(code).filter(|code| !code.is_none()) {
-            let now = self.broker.platform.clock.instant();
+            let now = self.broker.node.platform.clock.instant();
             self.broker.access.refusals.record_join(&self.client, (api, code), &self.group, now);
         }
     }

@@ -43,7 +43,7 @@ impl QuotaOwner {
         let meter = self.meter.clone();
         let metered = move || {
             let meter =
-                meter.map(|it| Meter { arrived_at: it.broker.platform.clock.instant(), ..it });
+                meter.map(|it| Meter { arrived_at: it.broker.node.platform.clock.instant(), ..it });
             let result = job();
             meter.inspect(Meter::charge_time);
             result
@@ -87,7 +87,7 @@ pub(super) struct Meter {
 impl Meter {
     /// Returns the meter for a client, or `None` if there are no quotas at all.
     pub(super) fn of(call: &Call<'_>) -> Option<Self> {
-        let image = call.broker.controller.peek_image();
+        let image = call.broker.node.controller.peek_image();
         (!image.quotas().is_empty()).then(|| Self {
             broker: Arc::clone(call.broker),
             image: Arc::clone(&image),
@@ -96,7 +96,7 @@ impl Meter {
             is_broker: is_broker(call),
             pause: call.peer.pause.clone(),
             activity: call.peer.activity(),
-            arrived_at: call.broker.platform.clock.instant(),
+            arrived_at: call.broker.node.platform.clock.instant(),
         })
     }
 
@@ -126,7 +126,7 @@ impl Meter {
     /// Charges the time since the request arrived. Classic heartbeats are exempt, so that members
     /// can show that they are alive.
     pub(super) fn charge_time(&self) {
-        self.charge_duration(self.broker.platform.clock.instant().since(self.arrived_at));
+        self.charge_duration(self.broker.node.platform.clock.instant().since(self.arrived_at));
     }
 
     fn charge_duration(&self, took: Duration) {
@@ -143,7 +143,7 @@ impl Meter {
 
     /// Charges a quota, and returns the time until it allows more.
     fn record(&self, key: QuotaKey, quota: AppliedQuota, used: usize) -> Duration {
-        let now = self.broker.platform.clock.instant();
+        let now = self.broker.node.platform.clock.instant();
         let pause = self.broker.access.quotas.charge(key, quota, used, now);
         for activity in self.activity.iter() {
             activity.record_pause(pause, now);
@@ -176,7 +176,7 @@ impl Meter {
             .of_topic(QuotaKey::Storage, topic)
             .find(|it| self.broker.access.quotas.is_full(it, times))?;
         let limit = quota.limit();
-        let broker = self.broker.node_id;
+        let broker = self.broker.node.id;
         Some(format!(
             "{entity} has reached its quota storage_bytes of {limit} bytes on broker {broker}; delete records, or raise the quota"
         ))
@@ -196,7 +196,7 @@ impl Meter {
             meter.charge(QuotaKey::Mutations, Some(quota), partitions);
             return Ok(());
         }
-        let now = meter.broker.platform.clock.instant();
+        let now = meter.broker.node.platform.clock.instant();
         let admitted = meter.broker.access.quotas.admit_mutations(quota, partitions, now);
         admitted.map_err(|wait| {
             meter.pause.at_least(wait);

@@ -197,7 +197,7 @@ impl ClientConnection {
             && self.login.is_accepted()
         {
             let software = self.software.as_ref().map(SoftwareGuard::name).unwrap_or_default();
-            let now = broker.platform.clock.instant();
+            let now = broker.node.platform.clock.instant();
             self.activity = Some(broker.access.clients.track(
                 &self.memory_pool(broker),
                 self.address.ip(),
@@ -295,7 +295,7 @@ impl ClientConnection {
             code,
             reason,
         };
-        broker.access.refusals.record_failed_login(login, broker.platform.clock.instant());
+        broker.access.refusals.record_failed_login(login, broker.node.platform.clock.instant());
     }
 
     /// Records the principal, if the client has authenticated.

@@ -166,7 +166,7 @@ impl Dispatcher {
     fn why_unauthenticated(&self, peer: &ClientConnection) -> Option<&'static str> {
         match peer.login.session() {
             Some(session) => {
-                session.why_invalid(&self.broker.image(), self.broker.platform.clock.instant())
+                session.why_invalid(&self.broker.image(), self.broker.node.platform.clock.instant())
             }
             None => (!peer.login.is_accepted()).then_some("the client has not authenticated"),
         }
@@ -178,7 +178,7 @@ fn serve<A: Api>(call: Call<'_>, body: &mut Bytes) -> Result<RawResponse, Decode
     call.peer.request_cost = cost::of_body(A::KEY, checked.size(), checked.measure());
     let is_large = checked.elements() > INLINE_ITEMS_MAX
         || (A::KEY == ApiKey::DescribeCluster && checked.size() > INLINE_EXTENSION_BYTES_MAX);
-    let workers = call.broker.platform.workers.clone();
+    let workers = call.broker.node.platform.workers.clone();
     workers.clone().block_in_place_if(is_large, || process(call, checked, is_large, workers))
 }
 
@@ -320,8 +320,8 @@ struct Stopwatch {
 
 impl Stopwatch {
     fn start(broker: &Broker, key: ApiKey, activity: Option<Arc<Activity>>) -> Self {
-        let clock = broker.platform.clock;
-        let metrics = Arc::clone(&broker.metrics);
+        let clock = broker.node.platform.clock;
+        let metrics = Arc::clone(&broker.node.metrics);
         metrics.totals.requests.of(key).increment();
         let started = clock.instant();
         for activity in activity.iter() {

@@ -108,7 +108,7 @@ pub(crate) async fn claim(
         suspect_all_remote_segments(broker).await?;
     }
     let backups = foreign.iter().map(|name| (name.series, name.backup_generation)).collect();
-    broker.controller.submit(ClaimBackups { backups, time: broker.date() }).await?
+    broker.node.controller.submit(ClaimBackups { backups, time: broker.date() }).await?
 }
 
 /// Writes the first backup into a store that has none, although the cluster has uploaded records
@@ -119,7 +119,8 @@ pub(crate) async fn initialize(broker: &Broker) -> Result<(), ApiError> {
     if !Listing::fetch(bucket).await?.backups().is_empty() {
         return refuse("the store already has backups; see `sapwood cluster backups`".to_owned());
     }
-    let backup_generation = BackupGeneration::begin(broker, broker.platform.random.uuid()).await?;
+    let backup_generation =
+        BackupGeneration::begin(broker, broker.node.platform.random.uuid()).await?;
     suspect_all_remote_segments(broker).await?;
     backup_generation.announce(broker, bucket).await
 }

@@ -34,7 +34,7 @@ pub(super) struct Attempt<'a> {
 impl<'a> Attempt<'a> {
     pub(super) fn new(broker: &'a Arc<Broker>) -> Self {
         let brokers = broker.image().brokers().active().map(|it| it.id).collect();
-        Self { broker, number: broker.platform.random.seed().cast_signed(), brokers }
+        Self { broker, number: broker.node.platform.random.seed().cast_signed(), brokers }
     }
 
     /// Returns a value that stays the same while no log changes, or `None` unless all brokers have
@@ -91,12 +91,12 @@ impl<'a> Attempt<'a> {
 
     async fn call(&self, to: NodeId, step: Step, request: &TakeBackup) -> Result<Bytes, String> {
         // This broker may be unable to reach its own advertised address.
-        if to == self.broker.node_id {
+        if to == self.broker.node.id {
             return snapshot::serve(self.broker, request.clone())
                 .await
                 .map_err(|it| it.to_string());
         }
-        let peers = &self.broker.peers;
+        let peers = &self.broker.node.peers;
         let task = ("backups", Lane::Shared);
         let call = Box::pin(peers.call_patiently(task, to, (request, 0), step.limit()));
         let reply = timeout(step.limit(), call).await.map_err(|late| late.to_string())?;

@@ -322,7 +322,7 @@ impl BackupCoordinator {
     /// Deletes some of the expired backups. Later backup generations delete the others, and retry
     /// those that fail.
     async fn expire(&self, listing: &Listing) {
-        let date = self.broker.peers.trusted_date();
+        let date = self.broker.node.peers.trusted_date();
         let keep = self.broker.config().remote.backup_keep;
         let series_min = usize::try_from(keep.as_millis() / self.series_duration().as_millis())
             .unwrap_or(usize::MAX);

@@ -44,7 +44,7 @@ pub(super) struct IncrementalSeries {
 impl IncrementalSeries {
     pub(super) fn new(broker: &Broker) -> Self {
         Self {
-            id: broker.platform.random.uuid(),
+            id: broker.node.platform.random.uuid(),
             began: Instant::now(),
             date: broker.date(),
             last: None,
@@ -83,7 +83,7 @@ impl BackupGeneration {
     pub(super) async fn begin(broker: &Broker, series: Uuid) -> Result<Self, ApiError> {
         enable_feature(broker).await?;
         let time = broker.date();
-        let number = broker.controller.submit(BeginBackup { series, time }).await??;
+        let number = broker.node.controller.submit(BeginBackup { series, time }).await??;
         let image = broker.image();
         // The garbage collection would delete remote segments that an older image lacks.
         if !image.remote().has_begun(series, number) {
@@ -112,7 +112,7 @@ impl BackupGeneration {
             series,
             time,
             kind,
-            cluster_id: broker.cluster_id.to_string(),
+            cluster_id: broker.node.cluster_id.to_string(),
         };
         let bytes = compute(broker, move || backup.encode()).await?;
         bucket.put(&name.key(), vec![bytes]).await.map_err(store_failed)?;
@@ -127,7 +127,7 @@ pub(super) async fn enable_feature(broker: &Broker) -> Result<(), ApiError> {
     }
     let update = FeatureUpdate { name: REMOTE_VERSION.into(), level: 1, allow_downgrade: false };
     let enable = UpdateFeatures { updates: vec![update], validate_only: false, known: Vec::new() };
-    broker.controller.submit(enable).await?.map_err(|refusal| {
+    broker.node.controller.submit(enable).await?.map_err(|refusal| {
         let message = format!("backups begin once all nodes are upgraded: {}", refusal.message);
         ApiError::new(refusal.code, message)
     })

@@ -110,7 +110,7 @@ fn bucket_of(broker: &Broker) -> Option<&Arc<Bucket>> {
 fn require_bucket(broker: &Broker) -> Result<&Bucket, ApiError> {
     bucket_of(broker).map(|bucket| &**bucket).ok_or_else(|| {
         let message =
-            format!("broker {} has no object store; set remote.store.url", broker.node_id);
+            format!("broker {} has no object store; set remote.store.url", broker.node.id);
         ApiError::new(ErrorCode::InvalidConfig, message)
     })
 }
@@ -135,7 +135,7 @@ async fn compute<T: Send + 'static>(
     broker: &Broker,
     work: impl FnOnce() -> T + Send + 'static,
 ) -> Result<T, ApiError> {
-    broker.platform.workers.run(work).await.map_err(|error| panicked(&error))
+    broker.node.platform.workers.run(work).await.map_err(|error| panicked(&error))
 }
 
 fn panicked(error: &JoinError) -> ApiError {

@@ -22,7 +22,7 @@ pub(crate) async fn run(broker: &Broker) -> Vec<String> {
     let Some(bucket) = bucket_of(broker) else {
         return vec!["this broker has no object store; set remote.store.url".to_owned()];
     };
-    let key = format!("{PREFIX}{}-{}", broker.node_id, broker.platform.random.uuid().simple());
+    let key = format!("{PREFIX}{}-{}", broker.node.id, broker.node.platform.random.uuid().simple());
     let mut failures = Vec::new();
     let has_ended = timeout(LIMIT, try_each_request(bucket, &key, &mut failures)).await.is_ok();
     if !has_ended {

@@ -151,7 +151,7 @@ async fn advance(broker: &Arc<Broker>, request: &TakeBackup, step: Step) -> Resu
 
 /// Returns an image that has the backup coordinator's last backup generation.
 async fn fresh_image(broker: &Broker, request: &TakeBackup) -> Arc<Image> {
-    let mut images = broker.controller.subscribe();
+    let mut images = broker.node.controller.subscribe();
     let backup_generation = request.backup_generation.cast_unsigned();
     let is_fresh = images.wait_for(|image| image.remote().last_number() >= backup_generation);
     drop(is_fresh.await);
@@ -234,7 +234,7 @@ fn unopened(broker: &Broker, earlier: &Image, image: &Image, hosted: &Topics) ->
         for (index, partition) in topic.numbered() {
             if known.is_none_or(|it| it.partition(index).is_none())
                 && open.is_none_or(|it| it.partition(index).is_none())
-                && partition.leader == Some(broker.node_id)
+                && partition.leader == Some(broker.node.id)
                 && partition.leader_epoch == LeaderEpoch(0)
                 && is_uploaded(&topic.name, &broker.partitions.resolve_topic(image, &topic.name))
             {

@@ -51,8 +51,8 @@ async fn watch(
     bucket: Arc<Bucket>,
     collections: mpsc::UnboundedSender<CollectionRequest>,
 ) {
-    let mut images = broker.controller.subscribe();
-    let me = broker.node_id;
+    let mut images = broker.node.controller.subscribe();
+    let me = broker.node.id;
     let mut watch = BucketMonitor {
         broker,
         bucket,

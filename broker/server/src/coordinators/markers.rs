@@ -140,7 +140,7 @@ async fn write(
     }
     let writes = leaders.into_iter().map(async |(leader, partitions)| {
         let request = request(&image, coordinator_epoch, markers, &partitions);
-        match broker.peers.call(leader, &request, VERSION).await {
+        match broker.node.peers.call(leader, &request, VERSION).await {
             Ok(response) => {
                 let topics = response.markers.iter().flat_map(|marker| &marker.topics);
                 let written = topics.flat_map(|topic| {
@@ -158,7 +158,13 @@ async fn write(
     let keep = async {
         if !missed.is_empty() {
             // The next attempt sees in the metadata whether this has worked.
-            drop(broker.controller.submit(KeepMarkers { markers: Vec::from_iter(missed) }).await);
+            drop(
+                broker
+                    .node
+                    .controller
+                    .submit(KeepMarkers { markers: Vec::from_iter(missed) })
+                    .await,
+            );
         }
     };
     let (unwritten, ()) = tokio::join!(join_all(writes), keep);

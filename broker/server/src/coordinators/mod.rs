@@ -126,7 +126,7 @@ impl Broker {
     pub fn unloaded_coordinators(&self, topic: &str) -> Vec<PartitionIndex> {
         let image = self.image();
         let Some(known) = image.topic(topic) else { return Vec::new() };
-        let led = known.numbered().filter(|(_, one)| one.leader == Some(self.node_id));
+        let led = known.numbered().filter(|(_, one)| one.leader == Some(self.node.id));
         let led = led.map(|(index, _)| index);
         led.filter(|index| self.coordinators.is_unloaded(topic, *index)).collect()
     }

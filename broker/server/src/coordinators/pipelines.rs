@@ -18,10 +18,11 @@ impl Broker {
     /// permissions.
     pub async fn pipeline_facts(self: &Arc<Self>, wait: Duration) -> PipelineFacts {
         let ask = |id: NodeId| async move {
-            if id == self.node_id {
+            if id == self.node.id {
                 return self.blocking(|broker| broker.describe_pipelines()).await.ok();
             }
-            self.peers
+            self.node
+                .peers
                 .call_for_task("pipelines", id, &DescribePipelines::default(), 0)
                 .await
                 .ok()?
@@ -37,14 +38,14 @@ impl Broker {
     /// Dates the changes of leaders for the rule about silent topics, and forgets old writers. Must
     /// be called every few seconds.
     pub fn review_writers(&self) {
-        let now = self.platform.clock.instant();
+        let now = self.node.platform.clock.instant();
         self.access.writers.review(&self.image(), now);
         self.access.clients.sweep(now);
     }
 
     /// Returns only the writes to these topics.
     pub(crate) fn describe_writes(&self, names: &[String]) -> Pipelines {
-        let now = self.platform.clock.instant();
+        let now = self.node.platform.clock.instant();
         let image = self.image();
         let names = BTreeSet::from_iter(names);
         let known = names.into_iter().filter_map(|name| image.topic(name.as_str()));
@@ -54,7 +55,7 @@ impl Broker {
 
     /// Returns this broker's facts. The backlogs are those of each group's last sample.
     pub(crate) fn describe_pipelines(&self) -> Pipelines {
-        let now = self.platform.clock.instant();
+        let now = self.node.platform.clock.instant();
         let backlogs = self.coordinators.backlogs.lock().troubled();
         let image = self.image();
         let are_commits_synced = !sets_write_caching(&image, TopicName::CONSUMER_OFFSETS);

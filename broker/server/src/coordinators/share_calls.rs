@@ -71,7 +71,7 @@ pub(crate) async fn decide(
     mut failed: impl FnMut(ErrorCode),
 ) -> Result<Reply, ErrorCode> {
     use ErrorCode::{FencedLeaderEpoch, FencedStateEpoch, InvalidRequest};
-    let mut images = broker.controller.subscribe();
+    let mut images = broker.node.controller.subscribe();
     let mut backoff = BACKOFF_MIN;
     loop {
         drop(images.borrow_and_update());
@@ -98,7 +98,7 @@ pub(crate) async fn create_state_topic(broker: &Broker) {
 async fn call(broker: &Broker, key: &Key, request: Request) -> Result<Reply, ErrorCode> {
     let place = broker.image().coordinator(TopicName::SHARE_GROUP_STATE, &key.to_string());
     match place.and_then(|(_, leader)| leader).ok_or(ErrorCode::CoordinatorNotAvailable)? {
-        leader if leader == broker.node_id => {
+        leader if leader == broker.node.id => {
             broker.call_share_coordinator(key.clone(), request).await
         }
         leader => {
@@ -124,7 +124,7 @@ async fn call_remote(
     macro_rules! send {
         ($version:literal, $request:ident $({ $field:ident })?, $topic:ident, $item:expr) => {{
             let request = $request { group_id, topics: vec![$topic { topic_id, partitions: vec![$item] }], $($field)? };
-            let results = broker.peers.call(leader, &request, $version).await?.results;
+            let results = broker.node.peers.call(leader, &request, $version).await?.results;
             let result = results.into_iter().flat_map(|topic| topic.partitions).next().ok_or(ErrorCode::UnknownServerError)?;
             check(result.error_code)?;
             result
@@ -185,7 +185,7 @@ pub(crate) async fn call_group_coordinator<R: Call>(
         .ok_or(ErrorCode::GroupIdNotFound)?
         .1;
     let leader = leader.ok_or(ErrorCode::CoordinatorNotAvailable)?;
-    Box::pin(broker.peers.call_in_lane("colleague", lane, leader, request, version)).await
+    Box::pin(broker.node.peers.call_in_lane("colleague", lane, leader, request, version)).await
 }
 
 /// Converts the error code of a response.

@@ -37,7 +37,7 @@ impl Broker {
         // The client looks for the coordinator again, and retries.
         let coordinator =
             place.and_then(|(_, leader)| leader).ok_or(ErrorCode::NotEnoughReplicas)?;
-        let missing = match coordinator == self.node_id {
+        let missing = match coordinator == self.node.id {
             true if adds => {
                 let VerifyPartitions { id, producer, partitions } = asked;
                 let added = self
@@ -52,7 +52,7 @@ impl Broker {
                 // The response waits for the markers of the previous transaction, which its tenant
                 // can hold up.
                 let lane = Lane::Tenant(tenant.clone());
-                let call = self.peers.call_in_lane(
+                let call = self.node.peers.call_in_lane(
                     "transactions",
                     lane,
                     coordinator,

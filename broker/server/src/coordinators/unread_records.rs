@@ -75,13 +75,13 @@ async fn call_leaders(
     wait: Duration,
 ) -> BTreeMap<(String, i32), PartitionUnreadRecords> {
     let call = |(leader, request): (NodeId, DescribeUnreadRecords)| async move {
-        if leader == broker.node_id {
+        if leader == broker.node.id {
             return broker
                 .blocking(move |broker| broker.describe_unread_records(&request))
                 .await
                 .ok();
         }
-        broker.peers.call_even_if_fenced(task, leader, &request, 0).await?.content
+        broker.node.peers.call_even_if_fenced(task, leader, &request, 0).await?.content
     };
     let responses =
         join_all(requests.into_iter().map(|request| timeout(wait, call(request)))).await;

@@ -20,10 +20,10 @@ pub(super) async fn run(broker: &Broker) {
         let setting = dynamic.map(|(value, _)| value.to_owned());
         let is_cordoned = (0..config.cluster.log_dirs.len()).all(|dir| config.is_cordoned(dir));
         if is_cordoned && setting.as_deref() != Some(cordon::ALL) {
-            let report = BrokerCordoned { id: broker.node_id, epoch: broker.epoch(), setting };
+            let report = BrokerCordoned { id: broker.node.id, epoch: broker.epoch(), setting };
             // The report is repeated, because it may be lost, and a new controller starts without
             // it.
-            let _ = broker.controller.submit_within(report, interval).await;
+            let _ = broker.node.controller.submit_within(report, interval).await;
         }
         sleep(interval).await;
     }

@@ -107,14 +107,14 @@ fn perform(
     let unlisted = (!unlisted.is_empty()).then(|| dirs[log_dir].list(&unlisted).err()).flatten();
     let creations = tasks.iter().filter(|(_, task)| matches!(task, DiskTask::Create(..)));
     let threads = creations.count().min(PARALLEL_CREATIONS);
-    let outcomes = broker.platform.workers.each(&tasks, threads, |(id, task)| match task {
+    let outcomes = broker.node.platform.workers.each(&tasks, threads, |(id, task)| match task {
         DiskTask::Create(topic_id, config) => {
-            let now = broker.platform.clock.wall();
+            let now = broker.node.platform.clock.wall();
             let created = dirs.create(id, *topic_id, *config, now, log_dir);
             created.map(Some).map_err(io::Error::other)
         }
         DiskTask::Restore(copy, config) => {
-            let restored = dirs.restore(copy, id, (*config, broker.platform.clock.wall()));
+            let restored = dirs.restore(copy, id, (*config, broker.node.platform.clock.wall()));
             restored.map(|log| Some((copy.log_dir, log))).map_err(io::Error::other)
         }
         DiskTask::Trash(trashing) => trash(broker, log_dir, id, trashing).map(|()| None),
@@ -187,7 +187,7 @@ fn release_name(broker: &Broker, log_dir: LogDirId, id: &TopicPartition) {
 
 fn remove(broker: &Broker, log_dir: LogDirId, id: &TopicPartition, how: Retire) -> io::Result<()> {
     let dir = &broker.partitions.dirs[log_dir].store;
-    let folder = match dir.retire(id, how, broker.platform.random.uuid()) {
+    let folder = match dir.retire(id, how, broker.node.platform.random.uuid()) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => None,
         renamed => Some(renamed?),
     };

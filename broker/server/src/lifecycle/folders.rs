@@ -154,7 +154,7 @@ impl Reconciler {
             topic.partitions.remove(&id.partition);
             if topic.partitions.is_empty() {
                 self.local.topics.remove(&id.topic);
-                self.broker.metrics.forget_topic(&id.topic);
+                self.broker.node.metrics.forget_topic(&id.topic);
             }
         }
     }
@@ -258,7 +258,7 @@ impl Reconciler {
         let hosted = partitions.host(partition, log_dir);
         // A log that is missing at a start may have been mistaken for a deleted topic's, because
         // its topic id was damaged.
-        let is_starting = !image.brokers().is_active(self.broker.node_id);
+        let is_starting = !image.brokers().is_active(self.broker.node.id);
         if let Some(unverified_reason) =
             unverified_reason.or(is_starting.then_some(UnverifiedReason::Crash))
         {

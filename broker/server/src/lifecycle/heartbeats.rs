@@ -62,12 +62,12 @@ async fn send_heartbeats(
     mut serves: watch::Receiver<bool>,
 ) {
     let registration = RegisterBroker { fenced: true, ..registration };
-    let mut images = broker.controller.subscribe();
+    let mut images = broker.node.controller.subscribe();
     let mut logged = Logged::default();
     loop {
-        if broker.controller.is_alone() {
+        if broker.node.controller.is_alone() {
             // No later heartbeat would clear a failure of the last one.
-            let now = broker.platform.clock.instant();
+            let now = broker.node.platform.clock.instant();
             record_heartbeat(&broker, now, HeartbeatOutcome::Needless);
             if images.changed().await.is_err() {
                 return;
@@ -76,14 +76,15 @@ async fn send_heartbeats(
         }
         let interval = broker.config().node.broker_heartbeat_interval;
         let caught_up = *serves.borrow_and_update();
-        let sent = broker.platform.clock.instant();
+        let sent = broker.node.platform.clock.instant();
         logged.disks(!broker.partitions.takes_records());
         let answer = beat(&broker, caught_up, false, interval).await;
         let outcome = match answer {
             // The reply says only that the broker is not fenced. Its partitions can still be moved,
             // and with its ports blocked it would never find out.
             Ok(Ok(HeartbeatReply { fenced: false, .. })) => {
-                if broker.controller.is_reachable(broker.config().node.broker_session_timeout) {
+                if broker.node.controller.is_reachable(broker.config().node.broker_session_timeout)
+                {
                     HeartbeatOutcome::Confirmed
                 } else {
                     HeartbeatOutcome::Unreachable
@@ -93,10 +94,10 @@ async fn send_heartbeats(
             Err(_) => HeartbeatOutcome::Unanswered,
         };
         record_heartbeat(&broker, sent, outcome);
-        if answer.is_err() && broker.peers.is_last_alive().await {
-            broker.peers.lease.record_alone();
+        if answer.is_err() && broker.node.peers.is_last_alive().await {
+            broker.node.peers.lease.record_alone();
         }
-        logged.silence(broker.peers.is_unanswered());
+        logged.silence(broker.node.peers.is_unanswered());
         let pause = match answer {
             Ok(Ok(_)) if outcome == HeartbeatOutcome::Confirmed || !caught_up => interval,
             Ok(Err(refusal)) if refusal.code == ErrorCode::StaleBrokerEpoch => {
@@ -111,7 +112,7 @@ async fn send_heartbeats(
 }
 
 fn record_heartbeat(broker: &Broker, sent: engine::machine::Instant, outcome: HeartbeatOutcome) {
-    let lease = &broker.peers.lease;
+    let lease = &broker.node.peers.lease;
     let was_confirmed = lease.current().is_confirmed();
     lease.record_heartbeat(sent, outcome);
     if !was_confirmed || !lease.current().is_confirmed() {
@@ -157,10 +158,11 @@ async fn beat(
     // A broker that no longer receives the metadata would ignore new leaders, topics and ISRs.
     // Without a lease it turns clients away already, so the wait is shorter.
     let session = broker.config().node.broker_session_timeout;
-    let stale_max = if broker.peers.lease.current().is_confirmed() { session } else { session / 3 };
-    let want_fence = broker.controller.stale_for() >= Some(stale_max);
+    let stale_max =
+        if broker.node.peers.lease.current().is_confirmed() { session } else { session / 3 };
+    let want_fence = broker.node.controller.stale_for() >= Some(stale_max);
     let heartbeat = Heartbeat {
-        id: broker.node_id,
+        id: broker.node.id,
         epoch: broker.epoch(),
         caught_up,
         want_fence,
@@ -168,20 +170,20 @@ async fn beat(
         want_shut_down,
         read_only: !broker.partitions.takes_records(),
     };
-    broker.controller.submit_within(heartbeat, wait).await
+    broker.node.controller.submit_within(heartbeat, wait).await
 }
 
 /// Reports the replicas that cannot serve or replicate, so that other brokers take over if they
 /// can.
 async fn report_conditions(broker: &Broker) {
-    let mut images = broker.controller.subscribe();
+    let mut images = broker.node.controller.subscribe();
     // True if the controller may still hold a report that is not empty.
     let mut is_reported = false;
     let mut was_paused = false;
     while is_reported || images.wait_for(|image| image.brokers().len() > 1).await.is_ok() {
         let interval = broker.config().node.broker_heartbeat_interval;
         let report = ReplicaConditions {
-            id: broker.node_id,
+            id: broker.node.id,
             epoch: broker.epoch(),
             partitions: broker.partitions.replica_conditions(),
             // After a pause of this process, the responses may only be unread.
@@ -189,7 +191,7 @@ async fn report_conditions(broker: &Broker) {
         };
         let has_any = !report.partitions.is_empty() || !report.stalled_leaders.is_empty();
         if has_any || is_reported {
-            let reply = broker.controller.submit_within(report, interval).await;
+            let reply = broker.node.controller.submit_within(report, interval).await;
             is_reported = has_any || !matches!(reply, Ok(Ok(())));
         }
         let began = Instant::now();
@@ -202,14 +204,14 @@ async fn report_conditions(broker: &Broker) {
 /// with their broker epochs. Records them for the operator too.
 fn stalled_leaders(broker: &Broker) -> Vec<(NodeId, i64)> {
     let session = broker.config().node.broker_session_timeout;
-    let limit = broker.peers.lease.silence_max().max(session / 2);
+    let limit = broker.node.peers.lease.silence_max().max(session / 2);
     let reasons = broker.partitions.following.stalled_leaders(limit);
     let image = broker.image();
     let mut stalled = Vec::new();
     for leader in reasons.keys().filter_map(|id| image.brokers().get(*id)) {
         stalled.push((leader.id, leader.epoch));
     }
-    for leader in broker.peers.failures.replace(Symptom::StalledFetches, reasons) {
+    for leader in broker.node.peers.failures.replace(Symptom::StalledFetches, reasons) {
         warn!(%leader, "fetches from a leader have stalled; if it is running, check the network and its MTU");
     }
     stalled
@@ -218,10 +220,10 @@ fn stalled_leaders(broker: &Broker) -> Vec<(NodeId, i64)> {
 /// Registers again, because the controller does not know this process: an operator has removed the
 /// broker, or another process uses its id.
 pub(super) async fn register_again(broker: &Broker, registration: &RegisterBroker) {
-    match broker.controller.submit(registration.clone()).await {
+    match broker.node.controller.submit(registration.clone()).await {
         Ok(Ok(epoch)) => {
             info!(epoch, "re-registered with the controller");
-            broker.peers.set_epoch(epoch);
+            broker.node.peers.set_epoch(epoch);
         }
         Ok(Err(refusal)) => warn!(%refusal, "cannot re-register this broker"),
         Err(error) => warn!(%error, "cannot re-register this broker"),
@@ -239,14 +241,14 @@ pub(super) async fn drain_queues(broker: &Broker) {
     tokio::select! {
         // The first poll marks the broker as stopping.
         biased;
-        () = broker.drain_queues(|| has_successor(broker) && !broker.peers.is_unanswered()) => {}
+        () = broker.drain_queues(|| has_successor(broker) && !broker.node.peers.is_unanswered()) => {}
         () = announce => {}
     }
 }
 
 /// Hands over this broker's partitions where possible, and has it fenced.
 pub(super) async fn hand_over(broker: &Broker) {
-    if broker.controller.is_alone() {
+    if broker.node.controller.is_alone() {
         return;
     }
     broker.replication.is_shutting_down.store(true, Ordering::Relaxed);
@@ -285,6 +287,6 @@ async fn await_fencing(broker: &Broker) -> bool {
 /// no successor.
 fn has_successor(broker: &Broker) -> bool {
     let image = broker.image();
-    let others = image.brokers().iter().filter(|other| other.id != broker.node_id);
+    let others = image.brokers().iter().filter(|other| other.id != broker.node.id);
     others.into_iter().any(|other| other.may_lead())
 }

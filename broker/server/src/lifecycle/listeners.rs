@@ -130,7 +130,7 @@ pub fn serve_clients(
     let resources = SharedResources::of_clients(broker);
     let handlers = for_clients(broker);
     let config = broker.config();
-    let clock = broker.platform.clock;
+    let clock = broker.node.platform.clock;
     let (own, others): (Vec<_>, Vec<_>) =
         bound.into_iter().partition(|bound| bound.listener.name == config.cluster.inter_broker);
     // If clients have no listener of their own, brokers share all limits with them.
@@ -253,7 +253,11 @@ impl StreamListener {
     pub fn new(node: &Node, name: &str) -> Self {
         let broker = &node.broker;
         Self::with(
-            &SharedResources::new(&broker.settings, &broker.metrics, broker.platform.memory_bytes),
+            &SharedResources::new(
+                &broker.node.settings,
+                &broker.node.metrics,
+                broker.node.platform.memory_bytes,
+            ),
             name,
             &for_clients(broker),
         )
@@ -323,13 +327,17 @@ impl SharedResources {
     /// Returns the resources for clients. The caller lifts the connection rate limit for a separate
     /// inter-broker listener.
     fn of_clients(broker: &Arc<Broker>) -> Self {
-        let resources = Self::new(&broker.settings, &broker.metrics, broker.platform.memory_bytes);
+        let resources = Self::new(
+            &broker.node.settings,
+            &broker.node.metrics,
+            broker.node.platform.memory_bytes,
+        );
         broker.connections.get_or_init(|| Arc::clone(&resources.counts));
         let refusals = Arc::clone(broker.memory_pools.refusals());
         let scheduler = Arc::clone(&broker.scheduler);
         let broker = Arc::clone(broker);
         let delay = move |from| {
-            let now = broker.platform.clock.instant();
+            let now = broker.node.platform.clock.instant();
             broker.access.quotas.connection_delay(&broker.image(), &broker.config(), from, now)
         };
         Self { scheduler, refusals, accept_delay: Arc::new(delay), ..resources }

@@ -40,7 +40,7 @@ impl Reconciler {
         for topic in image.topics().iter() {
             for (partition, known) in topic.numbered() {
                 let counts =
-                    known.isr.contains(&broker.node_id) || known.eligible.contains(&broker.node_id);
+                    known.isr.contains(&broker.node.id) || known.eligible.contains(&broker.node.id);
                 let id = TopicPartition { topic: topic.name.clone(), partition };
                 if counts && self.has_lost(&id, topic.id, partition) {
                     lost.push((id, topic.id));
@@ -92,7 +92,7 @@ pub(super) async fn report(
     if !lost.is_empty() {
         log_losses(&lost);
         // In a single-node cluster, the controller has no other broker to elect.
-        if !broker.controller.is_alone() {
+        if !broker.node.controller.is_alone() {
             report_losses(broker, registration, &lost).await?;
         }
     }
@@ -121,10 +121,10 @@ async fn report_losses(
 ) -> Result<(), StartError> {
     let partitions: Vec<_> = lost.iter().map(|(id, topic)| (*topic, id.partition)).collect();
     loop {
-        let id = broker.node_id;
+        let id = broker.node.id;
         let epoch = broker.epoch();
         let partitions = partitions.clone();
-        match broker.controller.submit(ReplicasLost { id, epoch, partitions }).await {
+        match broker.node.controller.submit(ReplicasLost { id, epoch, partitions }).await {
             // An operator has removed this broker since it registered.
             Ok(Err(refusal)) if refusal.code == ErrorCode::StaleBrokerEpoch => {
                 register_again(broker, registration).await;

@@ -208,7 +208,7 @@ impl Node {
         queues::start(broker, &tasks);
         link::start(broker, &tasks);
         broker.partitions.start(&tasks, &broker.access.quotas.stored);
-        broker.peers.start(&tasks);
+        broker.node.peers.start(&tasks);
         access::start(broker, &tasks);
         tasks.restarted("the sweep of fetch sessions", broker, RecordResources::sweep_sessions);
         let serves = watch::Sender::new(false);
@@ -227,8 +227,8 @@ impl Node {
             return;
         }
         self.serves.send_replace(true);
-        let mut images = self.broker.controller.subscribe();
-        let me = self.broker.node_id;
+        let mut images = self.broker.node.controller.subscribe();
+        let me = self.broker.node.id;
         // An error means that the controller has stopped, which is reported elsewhere.
         drop(images.wait_for(|image| image.brokers().is_active(me)).await);
     }
@@ -270,7 +270,7 @@ impl Node {
     /// Waits until an essential part of the broker fails.
     #[boxed]
     pub async fn failed(&self) -> StartError {
-        let metadata = self.broker.controller.stopped();
+        let metadata = self.broker.node.controller.stopped();
         tokio::select! {
             biased;
             Err(why) = metadata => StartError::MetadataFailed(why),
@@ -300,7 +300,7 @@ impl Node {
         }
         let all_closed =
             broker.blocking(|broker| broker.partitions.close_logs()).await.unwrap_or(false);
-        broker.controller.shutdown().await;
+        broker.node.controller.shutdown().await;
         if all_closed {
             broker.partitions.dirs.close(broker.epoch());
         } else {

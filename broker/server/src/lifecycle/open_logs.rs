@@ -34,7 +34,7 @@ const OPENERS: usize = 16;
 fn open_all(broker: &Arc<Broker>, image: &Image, found: &[FoundLog]) -> Vec<Opened> {
     let wanted = broker.config().log.num_recovery_threads_per_data_dir;
     let threads = wanted.max(OPENERS);
-    broker.platform.workers.each(found, threads, |log| open_one(broker, image, log))
+    broker.node.platform.workers.each(found, threads, |log| open_one(broker, image, log))
 }
 
 fn open_one(broker: &Broker, image: &Image, found: &FoundLog) -> Opened {
@@ -45,7 +45,11 @@ fn open_one(broker: &Broker, image: &Image, found: &FoundLog) -> Opened {
     let by_name = || image.topic(&partition.topic).map_or(TopicId::ZERO, |topic| topic.id);
     let topic_id = broker.partitions.dirs.topic_id(found).unwrap_or_else(by_name);
     let is_logged = broker.partitions.dirs.is_unopened(partition);
-    let log = match broker.partitions.dirs.open_found(found, config, broker.platform.clock.wall()) {
+    let log = match broker.partitions.dirs.open_found(
+        found,
+        config,
+        broker.node.platform.clock.wall(),
+    ) {
         Ok(mut log) => {
             // No checksum covers a batch's epoch. The batch is its own evidence, so this need not
             // be durable.
@@ -133,7 +137,7 @@ impl Reconciler {
     /// Sets aside the damaged logs on which their partitions no longer depend. The next plan
     /// creates them anew.
     fn replace_damaged(&mut self, image: &Image) {
-        let me = self.broker.node_id;
+        let me = self.broker.node.id;
         for id in self.broker.partitions.dirs.unopened() {
             let is_spare = image.partition(&id.topic, id.partition).is_some_and(|known| {
                 known.leader.is_some() && !known.isr.contains(&me) && !known.eligible.contains(&me)
@@ -152,7 +156,7 @@ impl Reconciler {
     pub(super) fn open_again(&mut self, image: &Image) {
         self.replace_damaged(image);
         let partitions = &self.broker.partitions;
-        let began = self.broker.platform.clock.instant();
+        let began = self.broker.node.platform.clock.instant();
         let mut found = partitions.dirs.to_open_again();
         found.retain(|it| {
             partitions.dirs[it.log_dir].is_responsive()
@@ -162,7 +166,7 @@ impl Reconciler {
             return;
         }
         self.open_logs(image, &found);
-        let ended = self.broker.platform.clock.instant();
+        let ended = self.broker.node.platform.clock.instant();
         self.open_again_at = ended.after(ended.since(began) * 20);
     }
 }

@@ -11,12 +11,13 @@ use crate::Broker;
 use crate::access::Access;
 use crate::api::RecordResources;
 use crate::backups::Backups;
+use crate::context::NodeContext;
 use crate::coordinators::Coordinators;
 use crate::coordinators::coordinator_map::Services;
 use crate::link::sources::LinkSources;
+use crate::logs::Partitions;
 use crate::logs::dirs::LogDirs;
 use crate::logs::sync::wake_queue::WakeQueue;
-use crate::logs::{self, Partitions};
 use crate::peers::Peers;
 use crate::queues::Shares;
 use crate::replication::Replication;
@@ -57,16 +58,17 @@ impl Parts {
         let budget = config.network.client_memory(platform.memory_bytes);
         let memory_pools = MemoryPools::new(budget, Arc::clone(&metrics));
         let stored_state = StoredState::new(&memory_pools);
-        let services = logs::Services {
-            node_id,
+        let node = Arc::new(NodeContext {
+            id: node_id,
+            cluster_id,
             platform: platform.clone(),
-            settings: Arc::clone(&settings),
+            settings,
             controller: Arc::clone(&controller),
             metrics: Arc::clone(&metrics),
             peers: Arc::clone(&peers),
             stored_state: Arc::clone(&stored_state),
-        };
-        let partitions = Arc::new(Partitions::new(services, logs, wakes));
+        });
+        let partitions = Arc::new(Partitions::new(Arc::clone(&node), logs, wakes));
         let services = Services {
             clock: platform.clock,
             clock_check: Arc::clone(&peers.clock_check),
@@ -79,16 +81,11 @@ impl Parts {
             stored_state: Arc::clone(&stored_state),
         };
         let broker = Broker {
-            node_id,
-            cluster_id,
-            settings,
-            controller,
+            node,
             memory_pools,
-            stored_state,
             scheduler: FairScheduler::for_runtime(),
             reserve: MemoryPools::new(budget, Arc::clone(&metrics)),
             connections: OnceLock::new(),
-            peers,
             partitions,
             access: Arc::new(Access::new(config, platform.clock)),
             coordinators: Coordinators::new(config, services),
@@ -98,8 +95,6 @@ impl Parts {
             links: sources,
             schemas: Schemas::default(),
             records: RecordResources::new(&platform, DecompressionLimits::new(budget)),
-            metrics,
-            platform,
         };
         broker.set_budgets(budget);
         broker

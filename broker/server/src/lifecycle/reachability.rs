@@ -25,8 +25,8 @@ type Peer = (NodeId, i64);
 
 /// Runs until it is aborted.
 pub(super) async fn run(broker: Arc<Broker>) {
-    let id = broker.node_id;
-    let mut images = broker.controller.subscribe();
+    let id = broker.node.id;
+    let mut images = broker.node.controller.subscribe();
     let mut failing_since = BTreeMap::new();
     let mut reported = Vec::new();
     let mut last_sampled = id;
@@ -36,16 +36,16 @@ pub(super) async fn run(broker: Arc<Broker>) {
         let image = broker.image();
         let others = image.brokers().active().filter(|other| other.id != id);
         let others: Vec<_> = others.map(|other| (other.id, other.epoch)).collect();
-        let has_reached = |&(id, epoch): &Peer| broker.peers.has_reached(id, epoch);
+        let has_reached = |&(id, epoch): &Peer| broker.node.peers.has_reached(id, epoch);
         if others.len() > SAMPLE && failing_since.is_empty() && others.iter().all(has_reached) {
             let sample = next_sample(&others, &mut last_sampled);
             if probe(&broker, &sample).await.iter().all(Option::is_none) {
                 continue;
             }
         }
-        let began = broker.platform.clock.instant();
+        let began = broker.node.platform.clock.instant();
         let errors = probe(&broker, &others).await;
-        let now = broker.platform.clock.instant();
+        let now = broker.node.platform.clock.instant();
         let before = std::mem::take(&mut failing_since);
         let mut brokers = Vec::new();
         let mut reasons = BTreeMap::new();
@@ -61,18 +61,21 @@ pub(super) async fn run(broker: Arc<Broker>) {
                 }
             }
         }
-        broker.peers.failures.replace(Symptom::FailedProbes, reasons);
+        broker.node.peers.failures.replace(Symptom::FailedProbes, reasons);
         if !brokers.is_empty() || !reported.is_empty() {
             reported.clone_from(&brokers);
             // A lost report is repeated, and an outdated one expires.
-            let _ =
-                broker.controller.submit_within(BrokersUnreachable { id, brokers }, interval).await;
+            let _ = broker
+                .node
+                .controller
+                .submit_within(BrokersUnreachable { id, brokers }, interval)
+                .await;
         }
     }
 }
 
 async fn probe(broker: &Broker, peers: &[Peer]) -> Vec<Option<client::Error>> {
-    join_all(peers.iter().map(|&(id, epoch)| broker.peers.probe(id, epoch))).await
+    join_all(peers.iter().map(|&(id, epoch)| broker.node.peers.probe(id, epoch))).await
 }
 
 /// Returns the brokers that follow `last` in the ring of ids, and moves `last` on. `others` is

@@ -102,7 +102,7 @@ impl Reconciler {
 
     async fn follow_images(mut self) -> Result<(), JoinError> {
         let broker = Arc::clone(&self.broker);
-        let mut images = broker.controller.subscribe();
+        let mut images = broker.node.controller.subscribe();
         let mut retry = tokio::time::interval(RETRY);
         loop {
             let had_failures = !self.failures.is_empty() || !self.folders.failed.is_empty();
@@ -130,9 +130,9 @@ impl Reconciler {
         let broker = Arc::clone(&self.broker);
         let image = self.broker.image();
         let diff = Diff::between(&self.image, &image);
-        leaderships::count(broker.node_id, &self.image, &image, &diff, &broker.metrics);
-        let now = broker.platform.clock.instant();
-        broker.peers.recently_failed.follow(&diff.brokers, &self.image, &image, now);
+        leaderships::count(broker.node.id, &self.image, &image, &diff, &broker.node.metrics);
+        let now = broker.node.platform.clock.instant();
+        broker.node.peers.recently_failed.follow(&diff.brokers, &self.image, &image, now);
         broker.coordinators.groups.follow_topics(
             &TopicMove::between(&self.image, &image),
             &Vec::from_iter(diff.removed().cloned()),
@@ -180,9 +180,9 @@ impl Reconciler {
             self.open_again(image);
         }
         let mut actions = if is_review {
-            reconcile::plan(self.broker.node_id, &self.local, image)
+            reconcile::plan(self.broker.node.id, &self.local, image)
         } else {
-            reconcile::plan_changed(self.broker.node_id, &self.local, image, &diff)
+            reconcile::plan_changed(self.broker.node.id, &self.local, image, &diff)
         };
         actions.extend(resized);
         actions
@@ -287,7 +287,7 @@ impl Reconciler {
         let Some(hosted) = self.ready(partition)? else { return Ok(()) };
         self.broker.partitions.following.forget(&hosted);
         let mut held = lock(&hosted)?;
-        let now = self.broker.platform.clock.instant();
+        let now = self.broker.node.platform.clock.instant();
         if held.leader().is_err() {
             if hosted.unverified_reason().is_some() {
                 // The controller had no report that it was unverified.

@@ -95,7 +95,7 @@ impl Reconciler {
         // In a single-node cluster, the controller has no other broker to elect.
         let is_lost = !is_complete
             && is_counted_on(&self.broker, image, key)
-            && !self.broker.controller.is_alone();
+            && !self.broker.node.controller.is_alone();
         let is_trashing = self.restoration.trashing.contains(&key);
         let must_report = is_lost && !is_trashing;
         let is_news = self.restoration.lost.send_if_modified(|lost| {
@@ -127,7 +127,7 @@ pub(super) fn why_unverified(log: &Log) -> UnverifiedReason {
 fn is_counted_on(broker: &Broker, image: &Image, (topic, index): Key) -> bool {
     let known = image.topics().by_id(topic).and_then(|topic| topic.partition(index));
     known.is_some_and(|known| {
-        known.isr.contains(&broker.node_id) || known.eligible.contains(&broker.node_id)
+        known.isr.contains(&broker.node.id) || known.eligible.contains(&broker.node.id)
     })
 }
 
@@ -138,8 +138,8 @@ pub(super) async fn report_lost(broker: Arc<Broker>, mut lost: watch::Receiver<B
         let image = broker.image();
         partitions.retain(|key| is_counted_on(&broker, &image, *key));
         if !partitions.is_empty() {
-            let report = ReplicasLost { id: broker.node_id, epoch: broker.epoch(), partitions };
-            drop(broker.controller.submit(report).await);
+            let report = ReplicasLost { id: broker.node.id, epoch: broker.epoch(), partitions };
+            drop(broker.node.controller.submit(report).await);
             tokio::time::sleep(REPORT_INTERVAL).await;
         } else if lost.changed().await.is_err() {
             return;

@@ -25,12 +25,12 @@ pub(crate) async fn put(broker: &Broker, mut spec: LinkSpec, is_new: bool) -> Re
     let invalid = |message: String| ApiError::new(ErrorCode::InvalidConfig, message);
     check_limits(&spec).map_err(invalid)?;
     let config = broker.config();
-    let platform = &broker.platform;
+    let platform = &broker.node.platform;
     spec.settings =
         client_settings::seal(&spec.settings, &config, &platform.random).map_err(invalid)?;
     let source = broker.links.prepare(spec, &config, platform)?;
     let cluster_id = probe(broker, &source).await.map_err(|why| {
-        invalid(format!("broker {} cannot use the source: {why}", broker.node_id))
+        invalid(format!("broker {} cannot use the source: {why}", broker.node.id))
     })?;
     let survey = Box::pin(SourceMetadata::take(broker, &source)).await.map_err(invalid)?;
     let state = broker.image().links().state(&source.spec.name);
@@ -46,7 +46,7 @@ pub(crate) async fn put(broker: &Broker, mut spec: LinkSpec, is_new: bool) -> Re
     let link = source.spec.name.as_str();
     let spec = source.spec.clone().into();
     let put = PutLink { spec, source_cluster_id: cluster_id.as_str().into(), is_new };
-    broker.controller.submit(put).await??;
+    broker.node.controller.submit(put).await??;
     info!(link, source = cluster_id.as_str(), is_new, "stored the definition of a link");
     Ok(())
 }
@@ -83,7 +83,7 @@ async fn probe(broker: &Broker, source: &LinkSource) -> Result<String, String> {
         return Err("a link requires brokers of Apache Kafka 2.1 or later".into());
     }
     let id = source.cluster_id().await.map_err(|error| error.to_string())?;
-    if id == *broker.cluster_id {
+    if id == *broker.node.cluster_id {
         return Err(format!(
             "it has this cluster's own id {id}; give the address of the other cluster"
         ));
@@ -94,7 +94,7 @@ async fn probe(broker: &Broker, source: &LinkSource) -> Result<String, String> {
 /// Stores the credentials of users, and replaces existing ones.
 pub(crate) async fn import_users(broker: &Broker, users: &[LinkUser]) -> Result<(), ApiError> {
     let users = users.iter().map(user_change).collect::<Result<_, _>>()?;
-    broker.controller.submit(AlterCredentials { users }).await?.into_iter().collect()
+    broker.node.controller.submit(AlterCredentials { users }).await?.into_iter().collect()
 }
 
 fn user_change(user: &LinkUser) -> Result<UserChange, ApiError> {

@@ -48,11 +48,11 @@ pub(super) async fn high_watermarks(
 
 /// Returns one broker's description of a link.
 async fn on_broker(broker: &Broker, id: NodeId, name: &str) -> Option<LinkDescription> {
-    if id == broker.node_id {
+    if id == broker.node.id {
         return here(broker, Some(name)).ok()?.pop();
     }
     let request = DescribeLinks { name: Some(name.to_owned()) };
-    broker.peers.call_for_task("link", id, &request, 0).await.ok()?.content?.pop()
+    broker.node.peers.call_for_task("link", id, &request, 0).await.ok()?.content?.pop()
 }
 
 fn link(broker: &Broker, link: &Link, image: &Image) -> LinkDescription {
@@ -64,7 +64,7 @@ fn link(broker: &Broker, link: &Link, image: &Image) -> LinkDescription {
     let (problems, events) = match &source {
         Ok(source) => (source.problems(), source.events()),
         Err(refusal) => {
-            (vec![format!("broker {}: {}", broker.node_id, refusal.message)], Vec::new())
+            (vec![format!("broker {}: {}", broker.node.id, refusal.message)], Vec::new())
         }
     };
     let topics = image.links().topics_of(&link.spec.name).filter_map(|(id, linked)| {

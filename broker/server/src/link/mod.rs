@@ -60,7 +60,7 @@ pub(crate) fn start(broker: &Arc<Broker>, tasks: &Tasks) {
 /// Runs the tasks of all links, and restarts those of a link whose definition changes. Aborting it
 /// aborts all of them.
 async fn run(broker: Arc<Broker>) {
-    let mut images = broker.controller.subscribe();
+    let mut images = broker.node.controller.subscribe();
     // Dropping a set aborts its task.
     let mut running: BTreeMap<String, (LinkSpec, JoinSet<()>)> = BTreeMap::new();
     loop {
@@ -109,7 +109,7 @@ async fn supervise(broker: Arc<Broker>, link: String) {
 /// again.
 async fn stop_topic(broker: &Broker, source: &LinkSource, topic: TopicId, reason: &str) {
     let request = StopLinkedTopic { topic, reason: reason.into() };
-    if broker.controller.submit(request).await == Ok(true)
+    if broker.node.controller.submit(request).await == Ok(true)
         && let Some(topic) = broker.image().topics().by_id(topic)
     {
         source.report(format!("stopped topic {}: {reason}", topic.name));

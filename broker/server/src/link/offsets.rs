@@ -134,7 +134,7 @@ async fn coordinated_groups(
     }
     groups.retain(|group| {
         let coordinator = image.coordinator(TopicName::CONSUMER_OFFSETS, group);
-        coordinator.is_some_and(|(_, leader)| leader == Some(broker.node_id))
+        coordinator.is_some_and(|(_, leader)| leader == Some(broker.node.id))
     });
     Ok(groups)
 }

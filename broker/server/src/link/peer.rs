@@ -24,7 +24,7 @@ pub(super) async fn call(
     to: NodeId,
     request: &CoordinateSwitch,
 ) -> Result<Vec<Progress>, String> {
-    let reply = Box::pin(broker.peers.call(to, request, 0)).await;
+    let reply = Box::pin(broker.node.peers.call(to, request, 0)).await;
     let reply = reply.map_err(|_| format!("broker {to} does not respond"))?;
     let why = reply.error_message.as_deref().unwrap_or("it cannot take part in a switch");
     reply.content.ok_or_else(|| format!("broker {to}: {why}"))
@@ -60,7 +60,7 @@ async fn report(
         let mut topics = topics.iter();
         topics.all(|(id, since)| image.links().topic(*id).is_some_and(|it| it.since >= *since))
     };
-    let mut images = broker.controller.subscribe();
+    let mut images = broker.node.controller.subscribe();
     if images.wait_for(has_seen).await.is_err() {
         return Err(ApiError::new(ErrorCode::BrokerNotAvailable, "it is shutting down"));
     }

@@ -99,10 +99,10 @@ impl CopiedSettings {
 
 /// Runs until it is aborted. The active broker with the lowest id does the work.
 pub(super) async fn run(broker: Arc<Broker>, source: Arc<LinkSource>) {
-    let mut images = broker.controller.subscribe();
+    let mut images = broker.node.controller.subscribe();
     let is_due = |image: &Arc<Image>| {
         image.links().state(&source.spec.name).is_copy()
-            && image.brokers().active().next().is_some_and(|it| it.id == broker.node_id)
+            && image.brokers().active().next().is_some_and(|it| it.id == broker.node.id)
     };
     loop {
         sleep(INTERVAL).await;

@@ -73,7 +73,7 @@ fn led(broker: &Broker, source: &LinkSource) -> Vec<Led> {
             continue;
         };
         if linked.state.is_copy() && linked.stopped.is_none() {
-            let mine = topic.numbered().filter(|(_, one)| one.leader == Some(broker.node_id));
+            let mine = topic.numbered().filter(|(_, one)| one.leader == Some(broker.node.id));
             let mine = mine.filter_map(|(index, _)| hosted.partition(index));
             led.extend(mine.map(|hosted| (Arc::clone(hosted), linked.clone())));
         }

@@ -74,7 +74,7 @@ impl SecurityCopier {
         let mut problems = found.problems.clone();
         for changes in changes.chunks(CHANGES_PER_REQUEST) {
             let request = CopyItems { link: link.into(), changes: changes.to_vec() };
-            let copied = broker.controller.submit(request).await;
+            let copied = broker.node.controller.submit(request).await;
             let copied = copied.unwrap_or_else(|error| Err(ApiError::from(error)));
             problems.extend(
                 copied.map_err(|why| format!("cannot copy ACLs and quotas: {}", why.message))?,

@@ -27,7 +27,7 @@ pub(super) async fn run(broker: Arc<Broker>, source: Arc<LinkSource>) {
     let mut security = SecurityCopier::default();
     loop {
         let first = broker.image().brokers().active().map(|one| one.id).min();
-        let copied = if first == Some(broker.node_id) {
+        let copied = if first == Some(broker.node.id) {
             Box::pin(round(&broker, &source, &mut topics, &mut security)).await
         } else {
             (topics, security) = Default::default();

@@ -119,7 +119,7 @@ impl Broker {
             return Ok(Arc::clone(source));
         }
         let source =
-            Arc::new(self.links.prepare(link.spec.clone(), &self.config(), &self.platform)?);
+            Arc::new(self.links.prepare(link.spec.clone(), &self.config(), &self.node.platform)?);
         open.insert(name.to_owned(), Arc::clone(&source));
         Ok(source)
     }

@@ -70,7 +70,7 @@ impl TopicCopier {
         for topics in selected.chunks(TOPICS_PER_REQUEST) {
             let request =
                 CopyTopics { link: source.spec.name.as_str().into(), topics: topics.to_vec() };
-            let copied = broker.controller.submit(request).await;
+            let copied = broker.node.controller.submit(request).await;
             let copied = copied.unwrap_or_else(|error| Err(ApiError::from(error)));
             let copied =
                 copied.map_err(|refusal| format!("cannot copy topics: {}", refusal.message))?;
@@ -165,9 +165,11 @@ pub(super) async fn read(
         let mut described: BTreeMap<_, _> = described.into_iter().collect();
         for (topic, resource) in topics.iter().zip(&resources) {
             match described.remove(resource) {
-                Some(Ok(entries)) => {
-                    found.push(source_topic(topic, entries, TopicId(broker.platform.random.uuid())))
-                }
+                Some(Ok(entries)) => found.push(source_topic(
+                    topic,
+                    entries,
+                    TopicId(broker.node.platform.random.uuid()),
+                )),
                 Some(Err(error)) => unreadable.push(format!("{} ({error})", topic.name)),
                 None => unreadable.push(topic.name.to_string()),
             }

@@ -31,7 +31,7 @@ fn close(hosted: &Arc<HostedPartition>) -> bool {
 impl Partitions {
     /// Closes every log. Returns whether all of them were closed cleanly.
     pub(crate) fn close_logs(&self) -> bool {
-        let workers = &self.services.platform.workers;
+        let workers = &self.node.platform.workers;
         let mut all_closed =
             !workers.each(&self.registry.partitions(), CLOSERS, close).contains(&false);
         // The next start keeps such a replica if it has been assigned to this broker again.

@@ -310,14 +310,14 @@ impl Partitions {
                 None => hosted.review_for(task),
             }
         }
-        self.services.metrics.totals.partition_visits.add(visits.len() as u64);
+        self.node.metrics.totals.partition_visits.add(visits.len() as u64);
         visits
     }
 
     /// Returns the date that deadlines are compared with. Some work goes by this node's clock, and
     /// some by the time of the majority.
     pub(super) fn dirty_set_date(&self) -> TimestampMs {
-        self.services.platform.clock.wall().max(self.services.peers.date())
+        self.node.platform.clock.wall().max(self.node.peers.date())
     }
 
     /// Begins the visits that are due in any log dir.

@@ -46,7 +46,7 @@ impl Partitions {
         });
         let is_offline = |(topic, index, leader)| match leader {
             None => true,
-            Some(leader) => leader == self.services.node_id && !is_served(topic, index),
+            Some(leader) => leader == self.node.id && !is_served(topic, index),
         };
         partitions.filter(|partition| is_offline(*partition)).count()
     }

@@ -98,9 +98,9 @@ impl Partitions {
     /// Releases the memory and files that quiet logs do not need, and forgets expired producers and
     /// old traffic.
     fn evict_idle_logs(&self, log_dir: LogDirId) {
-        let now = self.services.platform.clock.now();
+        let now = self.node.platform.clock.now();
         let expiration_ms = i64::from(self.config().log.producer_id_expiration_ms);
-        let is_trusted = self.services.peers.clock_check.is_trusted(now);
+        let is_trusted = self.node.peers.clock_check.is_trusted(now);
         let limits = ProducerLimits {
             expiration_ms: if is_trusted { expiration_ms } else { i64::MAX },
             producers_max: PRODUCERS_MAX,
@@ -152,7 +152,7 @@ impl Partitions {
     /// Records the size of the logs in a log dir, from which their growth is estimated.
     fn measure_logs(&self, log_dir: LogDirId) {
         let space = &self.dirs[log_dir].space;
-        let now = self.services.platform.clock.wall();
+        let now = self.node.platform.clock.wall();
         if !space.wants_size(now) {
             return;
         }

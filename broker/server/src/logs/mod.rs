@@ -11,7 +11,7 @@
 //! | `damage` | finding and repairing damage, and the conditions that the controller hears of |
 //!
 //! This module does not depend on requests, coordinators or links. It reaches the rest of the node
-//! only through its `Services`.
+//! only through the `NodeContext`.
 
 mod by_dir;
 mod checkpoints;
@@ -44,16 +44,14 @@ use std::collections::BTreeMap;
 use std::io;
 use std::sync::Arc;
 
-use arc_swap::ArcSwap;
-use config::{BrokerConfig, Settings, TopicConfig};
+use config::{BrokerConfig, TopicConfig};
 use engine::controller::Condition;
 use engine::metadata::{ConfigValues, Image};
 use engine::partition::AppendError;
 use parking_lot::{Mutex, RwLock};
-use platform::{Platform, Tasks, watch};
+use platform::{Tasks, watch};
 use protocol::ErrorCode;
-use protocol::ids::{NodeId, TopicName, TopicPartition};
-use raft::RaftHost;
+use protocol::ids::{TopicName, TopicPartition};
 use storage::log::Lost;
 use tokio::sync::Notify;
 use tokio::task::JoinError;
@@ -75,14 +73,12 @@ pub(crate) use self::space::{StorageLedger, StoredBytes};
 use self::sync::flush_queue::FlushQueue;
 use self::sync::wake_queue::WakeQueue;
 use self::ticks::Ticks;
-use crate::peers::Peers;
-use crate::scheduling::StoredState;
-use crate::telemetry::Metrics;
+use crate::context::NodeContext;
 
 /// The part of a broker that holds its partitions and log dirs.
 #[derive(Debug)]
 pub struct Partitions {
-    services: Services,
+    node: Arc<NodeContext>,
     pub(crate) registry: Registry,
     pub(crate) by_dir: Arc<ByDir>,
     pub(crate) dirs: LogDirs,
@@ -111,18 +107,6 @@ pub struct Partitions {
     pub(crate) events: Events,
 }
 
-/// The parts of the node that the logs use.
-#[derive(Debug)]
-pub(crate) struct Services {
-    pub(crate) node_id: NodeId,
-    pub(crate) platform: Platform,
-    pub(crate) settings: Arc<ArcSwap<Settings>>,
-    pub(crate) controller: Arc<RaftHost>,
-    pub(crate) metrics: Arc<Metrics>,
-    pub(crate) peers: Arc<Peers>,
-    pub(crate) stored_state: Arc<StoredState>,
-}
-
 /// The events for which tasks wait.
 #[derive(Debug, Default)]
 pub(crate) struct Events {
@@ -140,13 +124,13 @@ pub(crate) struct Events {
 
 impl Partitions {
     /// Starts with an empty registry.
-    pub(crate) fn new(services: Services, dirs: LogDirs, wakes: Vec<Arc<WakeQueue>>) -> Self {
+    pub(crate) fn new(node: Arc<NodeContext>, dirs: LogDirs, wakes: Vec<Arc<WakeQueue>>) -> Self {
         let queues = dirs.iter().map(|dir| Arc::clone(&dir.syncs)).collect();
-        let defaults = services.settings.load().topic(&ConfigValues::new());
-        let dirty_sets = DirtySets::new(dirs.len(), services.platform.store.is_some());
+        let defaults = node.settings.load().topic(&ConfigValues::new());
+        let dirty_sets = DirtySets::new(dirs.len(), node.platform.store.is_some());
         Self {
-            remote: Remote::new(&services),
-            services,
+            remote: Remote::new(&node),
+            node,
             registry: Registry::new(defaults),
             by_dir: ByDir::new(dirs.len()),
             dirty_sets,
@@ -203,7 +187,7 @@ impl Partitions {
         work: impl FnOnce(&Arc<Self>) -> T + Send + 'static,
     ) -> Result<T, JoinError> {
         let partitions = Arc::clone(self);
-        self.services.platform.workers.run(move || work(&partitions)).await
+        self.node.platform.workers.run(move || work(&partitions)).await
     }
 
     /// Like [`Self::blocking`], for a round of a periodic task. A panic ends only that round.
@@ -214,18 +198,18 @@ impl Partitions {
     }
 
     fn image(&self) -> Arc<Image> {
-        self.services.controller.image()
+        self.node.image()
     }
 
     fn config(&self) -> Arc<BrokerConfig> {
-        Arc::clone(self.services.settings.load().broker())
+        self.node.config()
     }
 
     /// Returns a topic's configuration, according to the image and this broker's settings.
     pub fn resolve_topic(&self, image: &Image, name: &TopicName) -> Arc<TopicConfig> {
         let nothing = ConfigValues::new();
         let values = image.configs().of_topic(name).map_or(&nothing, |values| values);
-        Arc::new(self.services.settings.load().topic(values))
+        Arc::new(self.node.settings.load().topic(values))
     }
 
     /// Returns a partition and the configuration of its topic, if this broker hosts it.
@@ -261,7 +245,7 @@ impl Partitions {
 
     /// Prepares an open partition for the registry.
     pub(crate) fn host(&self, partition: Partition, log_dir: LogDirId) -> Arc<HostedPartition> {
-        let metrics = self.services.metrics.of_topic(&partition.id().topic);
+        let metrics = self.node.metrics.of_topic(&partition.id().topic);
         let monitors = self.dirs.monitors();
         HostedPartition::new(partition, log_dir, metrics, monitors, &self.by_dir, &self.dirty_sets)
     }
@@ -277,7 +261,7 @@ impl Partitions {
     pub(crate) fn check_space(&self, log_dir: LogDirId) -> Result<(), ErrorCode> {
         match self.dirs[log_dir].condition() {
             Condition::Healthy => return Ok(()),
-            Condition::Full => self.services.metrics.totals.disk_full_refusals.increment(),
+            Condition::Full => self.node.metrics.totals.disk_full_refusals.increment(),
             _ => {}
         }
         Err(ErrorCode::KafkaStorageError)

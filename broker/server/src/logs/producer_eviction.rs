@@ -44,7 +44,7 @@ const STAGES: [Stage; 2] = [
 /// Runs until it is aborted.
 pub(super) async fn run(partitions: Arc<Partitions>) {
     loop {
-        let tenants = partitions.services.stored_state.next_under_pressure().await;
+        let tenants = partitions.node.stored_state.next_under_pressure().await;
         partitions.round(move |partitions| partitions.evict_producers(&tenants)).await;
         tokio::time::sleep(ROUND_PAUSE).await;
     }
@@ -66,8 +66,8 @@ impl Partitions {
             }
             hosted.record_change();
         }
-        let now = self.services.platform.clock.instant();
-        let stored = &self.services.stored_state;
+        let now = self.node.platform.clock.instant();
+        let stored = &self.node.stored_state;
         hosted.producer_reservations.lock().settle(stored, log.producers(), forgotten > 0, now);
     }
 
@@ -88,7 +88,7 @@ impl Partitions {
     }
 
     fn evict_stage(&self, tenant: &Tenant, partitions: &[Arc<HostedPartition>], stage: &Stage) {
-        let stored = &self.services.stored_state;
+        let stored = &self.node.stored_state;
         let usage = stored.usage(&stored.memory_pool(tenant));
         if !usage.reaches(stage.from_percent) {
             return;
@@ -96,7 +96,7 @@ impl Partitions {
         let excess_bytes = usage.used.saturating_sub(usage.max / 100 * stage.to_percent);
         let mut left = excess_bytes.div_ceil(PRODUCER_BYTES);
         // Appends stamp their producers with the same clock.
-        let now = self.services.peers.date();
+        let now = self.node.peers.date();
         let evictable = |hosted: &HostedPartition, partition: &Partition| {
             let producers = partition.log().producers();
             let ids = hosted.producer_reservations.lock().paid_by(tenant, producers);
@@ -126,7 +126,7 @@ impl Partitions {
                 }
             }
             left -= evicted;
-            self.services.metrics.totals.producers_evicted.add(evicted as u64);
+            self.node.metrics.totals.producers_evicted.add(evicted as u64);
             self.settle_producers(hosted, partition.unnoticed(), evicted);
             if !partition.log().is_flushed() {
                 self.flush_queue.note(hosted);

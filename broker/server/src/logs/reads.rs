@@ -116,7 +116,7 @@ pub(crate) fn aborted(
     search: &AbortedSearch,
     end: Offset,
 ) -> io::Result<Vec<AbortedTransaction>> {
-    let workers = &partitions.services.platform.workers;
+    let workers = &partitions.node.platform.workers;
     search.try_resident(end).map_or_else(|| workers.block_in_place_if(true, || search.run(end)), Ok)
 }
 

@@ -161,7 +161,7 @@ impl Search<'_> {
     /// client disconnects.
     async fn run<T: Send + 'static>(&self, job: impl FnOnce() -> T + Send + 'static) -> T {
         let bill = self.bill.clone();
-        let clock = self.partitions.services.platform.clock;
+        let clock = self.partitions.node.platform.clock;
         let billed = move || {
             let began = clock.instant();
             let result = job();

@@ -23,7 +23,7 @@ impl Broker {
             Some(Address::new(&*endpoint.host, endpoint.port))
         };
         // A node that is only a controller has no broker listener, and asks the brokers.
-        let own = address(self.node_id);
+        let own = address(self.node.id);
         let others = || image.brokers().active().filter_map(|other| address(other.id)).collect();
         let mut options = ClusterOptions::new(own.clone().map_or_else(others, |own| vec![own]));
         options.keeps_bootstrap = true;
@@ -41,7 +41,7 @@ impl Broker {
 /// advertised host name.
 fn connector(broker: &Broker, own: Option<Address>) -> Arc<dyn Connector> {
     let config = broker.config();
-    let inner = Arc::clone(&broker.platform.connector);
+    let inner = Arc::clone(&broker.node.platform.connector);
     let mut listeners = config.cluster.listeners.iter();
     let listener = listeners.find(|listener| listener.name == config.cluster.inter_broker);
     let listener = listener.filter(|listener| listener.tls.is_none() && listener.bind.port != 0);

@@ -30,7 +30,7 @@ pub struct Unreachable;
 impl Broker {
     /// Returns this node's answer to a question, if it has one.
     pub async fn report(self: Arc<Self>, question: Bytes) -> Option<Bytes> {
-        let reporter = Arc::clone(self.peers.reporter.get()?);
+        let reporter = Arc::clone(self.node.peers.reporter.get()?);
         reporter.answer(self, question).await
     }
 
@@ -43,7 +43,7 @@ impl Broker {
         question: Bytes,
     ) -> Result<Option<Bytes>, Unreachable> {
         let request = QueryConsole { question };
-        let response = self.peers.call_even_if_fenced(task, peer, &request, 0).await;
+        let response = self.node.peers.call_even_if_fenced(task, peer, &request, 0).await;
         Ok(response.ok_or(Unreachable)?.content.flatten())
     }
 }

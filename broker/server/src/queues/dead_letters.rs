@@ -61,7 +61,7 @@ enum Progress {
 
 /// Runs until it is dropped.
 pub(super) async fn run(broker: &Arc<Broker>, share: &Arc<SharePartition>) {
-    let mut images = broker.controller.subscribe();
+    let mut images = broker.node.controller.subscribe();
     let mut changed = share.changed.subscribe();
     let memory_pool = share.memory_pool();
     let mut failures = 0_u32;
@@ -314,8 +314,11 @@ async fn produce(
         .with_timeout_ms(PRODUCE_TIMEOUT_MS)
         .with_topic_data(vec![topic]);
     let lane = Lane::Topic(name.clone());
-    let response =
-        broker.peers.call_in_lane("dead-letters", lane, leader, &request, PRODUCE_VERSION).await;
+    let response = broker
+        .node
+        .peers
+        .call_in_lane("dead-letters", lane, leader, &request, PRODUCE_VERSION)
+        .await;
     let response = response.map_err(|_| format!("broker {leader} does not respond"))?;
     let mut results =
         response.responses.into_iter().flat_map(|response| response.partition_responses);

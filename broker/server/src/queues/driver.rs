@@ -83,7 +83,7 @@ async fn store(broker: &Arc<Broker>, share: &SharePartition) {
             if std::mem::replace(&mut leader_epoch, state.epoch.get()) != leader_epoch {
                 state.window.iter_mut().for_each(Window::touch);
             }
-            state.begin_round(|| !broker.peers.lease.current().is_confirmed())
+            state.begin_round(|| !broker.node.peers.lease.current().is_confirmed())
         };
         let Some((round, changes)) = share.with(begin) else {
             changed.changed().await.expect("the share-partition has the sender");
@@ -170,8 +170,8 @@ impl Driver {
 
     /// Ends the locks and delays that are over, and returns the time of the next one.
     fn pass_time(&self) -> Option<Instant> {
-        let clock = self.broker.platform.clock;
-        let date = self.broker.peers.trusted_date();
+        let clock = self.broker.node.platform.clock;
+        let date = self.broker.node.peers.trusted_date();
         let now = clock.instant();
         let (tally, wake_at) = self.share.with_window(|window| {
             window.pass_time(now, date);

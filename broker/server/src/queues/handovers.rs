@@ -62,7 +62,7 @@ impl Broker {
         }
         let partition = image.topics().by_id(key.topic)?.partition(key.partition)?;
         // Without a controller, a handover cannot end.
-        (partition.successor.is_some() && !self.peers.is_unanswered()).then_some(Pause::Moving)
+        (partition.successor.is_some() && !self.node.peers.is_unanswered()).then_some(Pause::Moving)
     }
 
     /// Stops delivering for good, and waits until members have finished their records, as long as

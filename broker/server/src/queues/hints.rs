@@ -153,7 +153,7 @@ pub(super) async fn send(broker: Arc<Broker>) {
         pending.retain(|_, call| !call.is_finished());
         let request = Arc::new(HintBacklogs { groups });
         for peer in others(&broker) {
-            let peers = Arc::clone(&broker.peers);
+            let peers = Arc::clone(&broker.node.peers);
             let request = Arc::clone(&request);
             let call = async move { drop(peers.call_for_task("hints", peer, &*request, 0).await) };
             pending.entry(peer).or_insert_with(|| calls.spawn(platform::wakes::noted(call)));
@@ -163,7 +163,7 @@ pub(super) async fn send(broker: Arc<Broker>) {
 }
 
 fn others(broker: &Broker) -> Vec<NodeId> {
-    broker.image().brokers().active().map(|it| it.id).filter(|id| *id != broker.node_id).collect()
+    broker.image().brokers().active().map(|it| it.id).filter(|id| *id != broker.node.id).collect()
 }
 
 /// Watches one share-partition for a backlog, on behalf of its driver.

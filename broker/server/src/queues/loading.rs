@@ -78,7 +78,7 @@ async fn try_load(broker: &Arc<Broker>, share: &SharePartition) -> Result<i32, E
     share.open(|rules| {
         Window::load(
             rules,
-            broker.platform.clock.instant(),
+            broker.node.platform.clock.instant(),
             (start, stored.start < 0),
             &stored.batches,
         )

@@ -139,7 +139,7 @@ impl Broker {
     /// Returns the leader epoch, if the metadata says that this broker leads the partition.
     fn led_epoch(&self, image: &Image, key: &Key) -> Option<LeaderEpoch> {
         let partition = image.topics().by_id(key.topic)?.partition(key.partition)?;
-        (partition.leader == Some(self.node_id)).then_some(partition.leader_epoch)
+        (partition.leader == Some(self.node.id)).then_some(partition.leader_epoch)
     }
 
     /// Describes the share-partitions on this broker, each with its group. `group` selects those of

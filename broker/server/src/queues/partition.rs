@@ -298,7 +298,7 @@ impl SharePartition {
             wanted: None,
             reservation,
         };
-        let metrics = Arc::clone(&broker.metrics);
+        let metrics = Arc::clone(&broker.node.metrics);
         let group = Arc::clone(&key.group);
         let topic = hosted.id.topic.clone();
         Some(Arc::new(Self {
@@ -306,8 +306,8 @@ impl SharePartition {
             key,
             hosted: Arc::clone(hosted),
             epoch,
-            seed: broker.platform.random.uuid().as_u128(),
-            clock: broker.platform.clock,
+            seed: broker.node.platform.random.uuid().as_u128(),
+            clock: broker.node.platform.clock,
             state: Mutex::new(state),
             changed: watch::Sender::new(()),
             outdated: Notify::new(),

@@ -29,7 +29,7 @@ pub(crate) fn start(broker: &Arc<Broker>, tasks: &Tasks) {
 /// the drivers.
 async fn drive(broker: Arc<Broker>) {
     let mut drivers = JoinSet::new();
-    let mut images = broker.controller.subscribe();
+    let mut images = broker.node.controller.subscribe();
     let mut seen = Arc::clone(&images.borrow_and_update());
     loop {
         tokio::select! {
@@ -62,6 +62,7 @@ async fn prune(broker: Arc<Broker>) {
         if is_due {
             due_at = Instant::now() + interval;
             broker
+                .node
                 .metrics
                 .forget_queues(|group| present.iter().all(|groups| !groups.contains(group)));
             present[0] = std::mem::take(&mut present[1]);

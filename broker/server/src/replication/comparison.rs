@@ -91,7 +91,7 @@ impl ReplicaVerifier {
                 wanted.entry(id).or_default().push(&hosted.id);
             }
         }
-        wanted.remove(&broker.node_id);
+        wanted.remove(&broker.node.id);
         let calls =
             wanted.iter().map(|(id, all)| describe_replicas(broker, *id, all, IntactRange::of));
         let answers = join_all(calls).await;
@@ -123,16 +123,16 @@ impl ReplicaVerifier {
                     };
                     self.clear_suspect(hosted, Some(unverified_reason)).await;
                 }
-                Some((VerificationStep::Recopy, _)) if complete.contains(&broker.node_id) => {
+                Some((VerificationStep::Recopy, _)) if complete.contains(&broker.node.id) => {
                     partitions.push(hosted.key());
                 }
                 Some((VerificationStep::Recopy, _)) => recopy(&broker, hosted).await,
             }
         }
         if !partitions.is_empty() {
-            let lost = ReplicasLost { id: broker.node_id, epoch: broker.epoch(), partitions };
+            let lost = ReplicasLost { id: broker.node.id, epoch: broker.epoch(), partitions };
             // The next round repeats a report that had no effect.
-            drop(broker.controller.submit_within(lost, REQUEST_TIMEOUT).await);
+            drop(broker.node.controller.submit_within(lost, REQUEST_TIMEOUT).await);
         }
     }
 
@@ -144,7 +144,7 @@ impl ReplicaVerifier {
         answers: &Answers,
     ) -> Option<(VerificationStep, bool)> {
         let unverified_reason = hosted.unverified_reason()?;
-        let me = self.broker.node_id;
+        let me = self.broker.node.id;
         let works = self.broker.partitions.dirs[hosted.log_dir()].condition() != Condition::Failed;
         let mut partition = hosted.lock_briefly().ok().filter(|_| works)?;
         let others = complete.iter().filter(|id| **id != me);
@@ -195,7 +195,8 @@ impl ReplicaVerifier {
         let open = self.open.get_mut(&hosted.key()).filter(|open| !open.has_jumped);
         let Some((known, open)) = known.zip(open) else { return true };
         let jump = RaiseLeaderEpochs { partitions: vec![(hosted.key(), known.unused_epoch())] };
-        open.has_jumped = self.broker.controller.submit_within(jump, REQUEST_TIMEOUT).await.is_ok();
+        open.has_jumped =
+            self.broker.node.controller.submit_within(jump, REQUEST_TIMEOUT).await.is_ok();
         open.has_jumped
     }
 

@@ -106,9 +106,10 @@ impl Fetcher {
                 Err(error) => {
                     is_logged = true;
                     self.broker
+                        .node
                         .peers
                         .recently_failed
-                        .lost(leader, self.broker.platform.clock.instant());
+                        .lost(leader, self.broker.node.platform.clock.instant());
                     info!(%leader, %error, "cannot fetch from a leader; retrying");
                 }
             }
@@ -130,7 +131,7 @@ impl Fetcher {
         backoff: &mut Duration,
     ) -> Result<(), PeerError> {
         self.source.begin_wait();
-        let connection = self.broker.peers.connect(self.source.leader, "fetcher").await?;
+        let connection = self.broker.node.peers.connect(self.source.leader, "fetcher").await?;
         self.source.record_connection(connection.last_received());
         let mut session = Session::new(connection, self.session_id);
         let first = session.open(&self.broker, &self.source, self.sessions).await?;
@@ -143,7 +144,7 @@ impl Fetcher {
         self.handle_response(&mut session, 0, first).await?;
         self.session_id = session.id;
         (*is_logged, *backoff) = (false, BACKOFF_MIN);
-        self.broker.peers.recently_failed.found(self.source.leader);
+        self.broker.node.peers.recently_failed.found(self.source.leader);
         session.enqueue(&self.broker, &self.source, FetchKind::Long).await?;
         while !self.source.is_empty() && !session.is_spent() && self.does_disk_work() {
             let resume_at = session.next_resumes_at();
@@ -252,7 +253,9 @@ impl Fetcher {
     /// wait. A replica that is not in sync is throttled if its topic lists it (KIP-73), or else if
     /// a reassignment is adding it.
     fn throttled_for(&self, hosted: &HostedPartition, copied: Option<Copied>) -> Option<Duration> {
-        let Broker { platform, node_id, replication, partitions, .. } = &*self.broker;
+        let Broker { node, replication, partitions, .. } = &*self.broker;
+        let platform = &node.platform;
+        let node_id = &node.id;
         let image = self.broker.image();
         let known = image.partition(&hosted.id.topic, hosted.id.partition)?;
         if known.isr.contains(node_id) {
@@ -332,7 +335,7 @@ impl Fetcher {
         let producers = partition.log().producers();
         if producers.len() > producers_before {
             // The leader evicts idle producers to admit new ones, so this replica must keep up.
-            hosted.producer_reservations.lock().inherit(&self.broker.stored_state, producers);
+            hosted.producer_reservations.lock().inherit(&self.broker.node.stored_state, producers);
         }
         let has_new_start = partition.log().start_offset() > start;
         let wants_sync = partition.log().config().wants_flushes();
@@ -366,9 +369,9 @@ impl Fetcher {
     }
 
     fn count(&self, hosted: &HostedPartition, bytes: u64) {
-        let totals = &self.broker.metrics.totals;
+        let totals = &self.broker.node.metrics.totals;
         totals.replication_bytes_in.add(bytes);
-        if self.broker.partitions.is_adding_replica(&hosted.id, self.broker.node_id) {
+        if self.broker.partitions.is_adding_replica(&hosted.id, self.broker.node.id) {
             totals.reassignment_bytes_in.add(bytes);
         }
     }

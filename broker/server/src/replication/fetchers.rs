@@ -32,7 +32,7 @@ pub(super) async fn run(broker: Arc<Broker>) {
     let following = &broker.partitions.following;
     let mut sources = following.subscribe();
     let mut fetchers = JoinSet::new();
-    let mut out_of_sync = OutOfSync::new(broker.node_id);
+    let mut out_of_sync = OutOfSync::new(broker.node.id);
     let mut review = interval(REVIEW_INTERVAL);
     review.set_missed_tick_behavior(MissedTickBehavior::Delay);
     loop {
@@ -65,7 +65,7 @@ fn wanted_fetchers(broker: &Broker) -> usize {
     // Fenced brokers count, so that a failover does not change the number.
     let leaders = broker.image().brokers().len().saturating_sub(1);
     let pairs = leaders * broker.partitions.dirs.len();
-    default_fetchers(broker.platform.processors, broker.platform.memory_bytes, pairs)
+    default_fetchers(broker.node.platform.processors, broker.node.platform.memory_bytes, pairs)
 }
 
 /// Shares the fetchers that a machine can keep busy among this many pairs of a leader and a log

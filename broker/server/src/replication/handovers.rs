@@ -61,7 +61,7 @@ pub(super) async fn run(broker: Arc<Broker>) {
     let mut is_suspended = false;
     loop {
         handovers = current_handovers(&broker, &broker.image(), handovers);
-        if is_suspended != broker.peers.is_unanswered() {
+        if is_suspended != broker.node.peers.is_unanswered() {
             is_suspended = !is_suspended;
             // Share groups pause for a handover only while it can end.
             broker.shares.review_all();
@@ -96,7 +96,7 @@ pub(crate) fn seal_remaining(broker: &Broker) {
     let mut at_risk = 0;
     for topic in image.topics().iter().filter(|topic| !topic.name.is_internal()) {
         for (index, known) in topic.numbered() {
-            let has_moved = known.leader.is_some_and(|leader| leader != broker.node_id);
+            let has_moved = known.leader.is_some_and(|leader| leader != broker.node.id);
             if has_moved || known.replicas.len() == 1 {
                 continue;
             }
@@ -129,7 +129,7 @@ fn current_handovers(
     let topics = broker.partitions.registry.topics();
     let mut current = BTreeMap::new();
     for (topic, index, partition) in image.topics().with_anomaly(Anomaly::HandingOver) {
-        if partition.leader != Some(broker.node_id) {
+        if partition.leader != Some(broker.node.id) {
             continue;
         }
         // The reconciler may still be creating the log. If that fails, the controller is told.
@@ -168,9 +168,9 @@ fn advance(broker: &Broker, handovers: &mut BTreeMap<Key, Handover>) -> Vec<Seal
 }
 
 async fn complete(broker: &Broker, partitions: Vec<SealedPartition>) {
-    let request = CompleteHandovers { id: broker.node_id, epoch: broker.epoch(), partitions };
+    let request = CompleteHandovers { id: broker.node.id, epoch: broker.epoch(), partitions };
     // A successful call returns once this broker's metadata has the decision.
-    let reply = broker.controller.submit_within(request, REPLY_TIMEOUT).await;
+    let reply = broker.node.controller.submit_within(request, REPLY_TIMEOUT).await;
     if !matches!(reply, Ok(Ok(()))) {
         sleep(RETRY_BACKOFF).await;
     }

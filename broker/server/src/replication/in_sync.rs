@@ -57,8 +57,8 @@ pub(super) async fn run(broker: Arc<Broker>) {
         };
         let Retries { mut open, refused } = std::mem::take(&mut retries);
         candidates.extend(refused);
-        broker.metrics.totals.isr_checks.add(candidates.len() as u64);
-        let now = broker.platform.clock.instant();
+        broker.node.metrics.totals.isr_checks.add(candidates.len() as u64);
+        let now = broker.node.platform.clock.instant();
         let image = broker.image();
         let mut blocked = Vec::new();
         for hosted in candidates {
@@ -142,12 +142,12 @@ async fn submit(broker: &Broker, mut proposed: Vec<Proposed>) -> Retries {
         joining: proposal.joining.clone(),
     };
     let request = AlterPartition {
-        broker: broker.node_id,
+        broker: broker.node.id,
         broker_epoch: broker.epoch(),
         partitions: proposed.iter().map(change).collect(),
     };
     let refused = |refusal: &ApiError| vec![Err(refusal.clone()); proposed.len()];
-    let outcomes = match broker.controller.submit_within(request, REQUEST_TIMEOUT).await {
+    let outcomes = match broker.node.controller.submit_within(request, REQUEST_TIMEOUT).await {
         Ok(Ok(outcomes)) => outcomes,
         Ok(Err(refusal)) => refused(&refusal),
         Err(error @ (SubmitError::NotController(_) | SubmitError::NoSpace)) => {

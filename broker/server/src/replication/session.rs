@@ -206,7 +206,7 @@ impl Session {
             // A follower on a full disk still needs the log start offset, which lets it free space.
             // A move onto a disk under pressure would push out the records of other topics.
             let is_paused =
-                is_squeezed && broker.partitions.is_adding_replica(&hosted.id, broker.node_id);
+                is_squeezed && broker.partitions.is_adding_replica(&hosted.id, broker.node.id);
             let bytes_max =
                 if broker.partitions.may_copy(hosted) && !is_paused { bytes_max } else { 0 };
             hosted.lock_blocking().ok().and_then(|held| held.wants(bytes_max))
@@ -274,7 +274,7 @@ impl Session {
             limits.replica_fetch_response_max_bytes.max(1)
         };
         let replica = ReplicaState::default()
-            .with_replica_id(BrokerId(broker.node_id.get()))
+            .with_replica_id(BrokerId(broker.node.id.get()))
             .with_replica_epoch(broker.epoch());
         let request = FetchRequest::default()
             .with_replica_state(replica)

@@ -30,7 +30,7 @@ const DEBOUNCE: Duration = Duration::from_millis(50);
 /// Elects leaders where the topic allows it and no in-sync or eligible replica is alive. Runs until
 /// it is aborted.
 pub(super) async fn run(broker: Arc<Broker>) {
-    let mut images = broker.controller.subscribe();
+    let mut images = broker.node.controller.subscribe();
     let mut must_recheck = true;
     loop {
         let changed = if must_recheck {
@@ -51,7 +51,7 @@ pub(super) async fn run(broker: Arc<Broker>) {
         }
         let partitions = candidates(&broker, &leaderless).await;
         let request = UncleanElections { partitions, only_if_enabled: true };
-        match broker.controller.submit_within(request, REQUEST_TIMEOUT).await {
+        match broker.node.controller.submit_within(request, REQUEST_TIMEOUT).await {
             Ok(elections) => {
                 let elected = elections.iter().filter(|election| election.outcome.is_ok());
                 for election in elected {
@@ -72,7 +72,7 @@ pub(super) async fn run(broker: Arc<Broker>) {
 fn is_responsible(broker: &Broker, image: &Image, of: &TopicPartition) -> bool {
     let Some(partition) = image.partition(&of.topic, of.partition) else { return false };
     let first = partition.replicas.iter().find(|id| image.brokers().is_active(**id));
-    first == Some(&broker.node_id)
+    first == Some(&broker.node.id)
         && !image.is_registry_topic(&of.topic)
         && broker.partitions.resolve_topic(image, &of.topic).unclean_leader_election_enable
 }

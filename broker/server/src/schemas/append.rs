@@ -71,12 +71,12 @@ async fn append(
     let bytes = batch.size_in_bytes();
     let all = AllReplicas {
         min_insync_replicas: config.min_insync_replicas,
-        silence: broker.peers.lease.silence(),
+        silence: broker.node.peers.lease.silence(),
         waiter: signal.waker(),
     };
     let produced = {
         let mut partition = hosted.lock()?;
-        partition.leader_under(&broker.peers.lease.current())?;
+        partition.leader_under(&broker.node.peers.lease.current())?;
         if cursor::find(&partition, after) != Some(partition.offsets().end) {
             return Ok(false);
         }

@@ -33,7 +33,7 @@ pub(super) async fn topic_exists(broker: &Broker) -> Result<bool, SchemaLogError
     }
     // A reply comes only after this broker's image has caught up with the controller's.
     let nothing = ElectLeaders { partitions: Some(Vec::new()) };
-    broker.controller.submit_within(nothing, CALL_WAIT_MAX).await.map_err(unanswered)?;
+    broker.node.controller.submit_within(nothing, CALL_WAIT_MAX).await.map_err(unanswered)?;
     Ok(exists())
 }
 
@@ -47,10 +47,10 @@ pub(super) async fn call<E: Extension>(
 ) -> Result<E::Response, SchemaLogError> {
     let leader = broker.image().partition(TopicName::SCHEMAS, PARTITION).and_then(|it| it.leader);
     let leader = leader.ok_or_else(|| unavailable("it has no leader"))?;
-    if leader == broker.node_id {
+    if leader == broker.node.id {
         return here.await.map_err(|refusal| unavailable(refusal.message));
     }
-    let call = Box::pin(broker.peers.call_for_task(task, leader, request, 0));
+    let call = Box::pin(broker.node.peers.call_for_task(task, leader, request, 0));
     let Ok(Ok(reply)) = timeout(CALL_WAIT_MAX, call).await else {
         return Err(unavailable(format!("its leader, broker {leader}, has not responded")));
     };

@@ -43,7 +43,7 @@ async fn next_part(broker: &Broker, after: SchemaCursor) -> Result<SchemaLogPart
     leader::await_acknowledged(broker, &hosted, end, WAIT_MAX).await?;
     let (epoch, found, wanted) = {
         let partition = hosted.lock_briefly()?;
-        let leader = partition.leader_under(&broker.peers.lease.current())?;
+        let leader = partition.leader_under(&broker.node.peers.lease.current())?;
         // An earlier leader may have acknowledged records that this one would not return yet.
         if leader.acknowledged() < leader.epoch_start() {
             return Err(ErrorCode::OffsetNotAvailable);

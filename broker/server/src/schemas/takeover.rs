@@ -80,7 +80,7 @@ async fn check_no_link_brings_it(broker: &Broker) -> Result<(), SchemaLogError> 
 
 async fn create_topic(broker: &Broker) -> Result<(), SchemaLogError> {
     let request = CreateTopics { topics: vec![broker.schemas_topic()], validate_only: false };
-    let outcomes = broker.controller.submit(request).await.map_err(unanswered)?;
+    let outcomes = broker.node.controller.submit(request).await.map_err(unanswered)?;
     // Another broker may have been faster.
     let mut refusals = outcomes.into_iter().filter_map(Result::err);
     match refusals.find(|refusal| refusal.code != ErrorCode::TopicAlreadyExists) {
@@ -111,12 +111,12 @@ async fn count_other_registries(broker: &Broker) -> Result<usize, ErrorCode> {
     let place = broker.image().coordinator(TopicName::CONSUMER_OFFSETS, REGISTRY_GROUP);
     let Some((_, coordinator)) = place else { return Ok(0) };
     let coordinator = coordinator.ok_or(ErrorCode::CoordinatorNotAvailable)?;
-    if coordinator == broker.node_id {
+    if coordinator == broker.node.id {
         let group = broker.groups().call(DescribeGroup { group: REGISTRY_GROUP.into() }).await;
         return share_calls::check(group.error.code()).map(|()| group.members.len());
     }
     let request = DescribeGroupsRequest::default().with_groups(vec![text(REGISTRY_GROUP).into()]);
-    let response = broker.peers.call(coordinator, &request, 0).await?;
+    let response = broker.node.peers.call(coordinator, &request, 0).await?;
     let group = response.groups.first().ok_or(ErrorCode::UnknownServerError)?;
     share_calls::check(group.error_code).map(|()| group.members.len())
 }
@@ -125,7 +125,7 @@ async fn count_other_registries(broker: &Broker) -> Result<usize, ErrorCode> {
 async fn enable_feature(broker: &Broker) -> Result<(), SchemaLogError> {
     let update = FeatureUpdate { name: REGISTRY_VERSION.into(), level: 1, allow_downgrade: false };
     let enable = UpdateFeatures { updates: vec![update], validate_only: false, known: Vec::new() };
-    broker.controller.submit(enable).await.map_err(unanswered)?.map_err(read_only)?;
+    broker.node.controller.submit(enable).await.map_err(unanswered)?.map_err(read_only)?;
     info!(topic = TopicName::SCHEMAS, "the schema registry has taken over its topic");
     Ok(())
 }

@@ -168,8 +168,8 @@ pub(super) const FAULTS: &[Mutation] = &[
         fault: "a leader with a wrong clock applies retention (was a real bug)",
         by: By::Cluster,
         file: "broker/server/src/logs/space/deletion.rs",
-        place: "date: «self.services.peers.trusted_date()»,",
-        wrong: "Some(self.services.platform.clock.wall())",
+        place: "date: «self.node.peers.trusted_date()»,",
+        wrong: "Some(self.node.platform.clock.wall())",
     },
     Mutation {
         fault: "DeleteRecords is answered before the followers have deleted the records (was a real bug)",
@@ -245,8 +245,8 @@ pub(super) const FAULTS: &[Mutation] = &[
         fault: "a follower applies retention by its own clock (was a real bug)",
         by: By::Cluster,
         file: "broker/server/src/logs/space/retention.rs",
-        place: "«partition.log_mut().roll_if_due(self.services.platform.clock.wall())?»;",
-        wrong: "let now = self.services.platform.clock.wall().get(); \
+        place: "«partition.log_mut().roll_if_due(self.node.platform.clock.wall())?»;",
+        wrong: "let now = self.node.platform.clock.wall().get(); \
                 let is_old = |at: protocol::ids::TimestampMs| now - at.get() > config.retention_ms; \
                 let old = partition.log().segment_ages().take_while(|it| it.youngest.is_some_and(is_old)); \
                 let end = old.last().filter(|_| config.cleanup_policy.delete && config.retention_ms >= 0); \

@@ -63,7 +63,7 @@ pub(super) const FAULTS: &[Mutation] = &[
         fault: "a broker without a lease names itself as the leader (was a real bug)",
         by: By::Cuts,
         file: "broker/server/src/api/topics/metadata.rs",
-        place: "if let Some(redirect) = «broker.peers.lease.redirect()» {",
+        place: "if let Some(redirect) = «broker.node.peers.lease.redirect()» {",
         wrong: "None",
     },
     Mutation {

@@ -29,15 +29,18 @@ impl Api for AddRaftVoterRequest {
             });
             let node_id = NodeId(request.voter_id);
             let member = Member { node_id, endpoints: endpoints.collect(), features: Vec::new() };
-            let outcome =
-                match voter(&broker.cluster_id, &request.cluster_id, request.voter_directory_id) {
-                    Ok(_) if member.endpoints.is_empty() => Err(ApiError::new(
-                        ErrorCode::InvalidRequest,
-                        "the request has no endpoint for the controller",
-                    )),
-                    Ok(id) => broker.controller.add_voter(id, member).await,
-                    Err(refusal) => Err(refusal),
-                };
+            let outcome = match voter(
+                &broker.node.cluster_id,
+                &request.cluster_id,
+                request.voter_directory_id,
+            ) {
+                Ok(_) if member.endpoints.is_empty() => Err(ApiError::new(
+                    ErrorCode::InvalidRequest,
+                    "the request has no endpoint for the controller",
+                )),
+                Ok(id) => broker.node.controller.add_voter(id, member).await,
+                Err(refusal) => Err(refusal),
+            };
             with_outcome!(AddRaftVoterResponse::default(), outcome)
         })
     }

@@ -68,7 +68,7 @@ fn start_move(
 ) -> Result<(), ErrorCode> {
     let name = TopicName::new(topic).map_err(|_| ErrorCode::InvalidTopicException)?;
     let id = TopicPartition { topic: name, partition };
-    match broker.partitions.move_replica(&id, Path::new(path), broker.platform.random.uuid()) {
+    match broker.partitions.move_replica(&id, Path::new(path), broker.node.platform.random.uuid()) {
         // Clients retry REPLICA_NOT_AVAILABLE, which only makes sense if the partition exists.
         Err(ErrorCode::ReplicaNotAvailable)
             if broker.partitions.why_not_hosted(TopicRef::Name(topic), partition)

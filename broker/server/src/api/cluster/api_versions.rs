@@ -47,13 +47,13 @@ impl Api for ApiVersionsRequest {
             if !is_plain(name) || !is_plain(version) {
                 return refused(ErrorCode::InvalidRequest);
             }
-            let cluster_id = &*call.broker.cluster_id;
-            let node_id = call.broker.node_id;
+            let cluster_id = &*call.broker.node.cluster_id;
+            let node_id = call.broker.node.id;
             if let Err(code) = check_expected_node(&request, cluster_id, node_id) {
                 return refused(code);
             }
             call.peer.is_sapwood = name.as_str() == protocol::denial::SOFTWARE_NAME;
-            let software = &call.broker.metrics.software;
+            let software = &call.broker.node.metrics.software;
             call.peer.software = Some(software.track(&call.peer.listener, name, version));
             call.peer.activity = None;
         }
@@ -67,7 +67,7 @@ impl Api for ApiVersionsRequest {
             response.unknown_tagged_fields = user.to_fields();
         }
         if call.version() >= 3 {
-            response = with_features(response, &call.broker.controller);
+            response = with_features(response, &call.broker.node.controller);
         }
         if call.version() < LEVEL_ZERO_SINCE {
             response.supported_features.retain(|feature| feature.min_version > 0);

@@ -44,7 +44,7 @@ impl Api for DescribeClusterRequest {
         // Version 0 can only describe brokers.
         let reported = if call.version() == 0 { EndpointType::Brokers } else { here };
         let response = DescribeClusterResponse::default()
-            .with_cluster_id(wire(&call.broker.cluster_id))
+            .with_cluster_id(wire(&call.broker.node.cluster_id))
             .with_endpoint_type(reported.code())
             .with_cluster_authorized_operations(allowed.bits());
         if request.endpoint_type != here.code() {
@@ -62,11 +62,11 @@ impl Api for DescribeClusterRequest {
             EndpointType::Brokers => {
                 let include_fenced = call.version() >= 2 && request.include_fenced_brokers;
                 response
-                    .with_controller_id(BrokerId(call.broker.node_id.get()))
+                    .with_controller_id(BrokerId(call.broker.node.id.get()))
                     .with_brokers(brokers(&call, include_fenced))
             }
             EndpointType::Controllers => {
-                let leader = call.broker.controller.leader();
+                let leader = call.broker.node.controller.leader();
                 response
                     .with_controller_id(BrokerId(leader.map_or(-1, NodeId::get)))
                     .with_brokers(controllers(&call))
@@ -106,7 +106,7 @@ fn brokers(call: &Call<'_>, include_fenced: bool) -> Vec<DescribeClusterBroker> 
 /// Returns every controller, voter or not. Nodes that are only brokers follow the quorum too, but
 /// have no controller listener.
 fn controllers(call: &Call<'_>) -> Vec<DescribeClusterBroker> {
-    let quorum = call.broker.controller.quorum();
+    let quorum = call.broker.node.controller.quorum();
     let members = quorum.voters.iter().chain(&quorum.observers);
     let controllers = members.filter_map(|member| {
         let mut endpoints = member.endpoints.iter();

@@ -87,7 +87,7 @@ fn describe(broker: &Broker, wanted: Option<&[DescribableLogDirTopic]>) -> Descr
             result.with_error_code(ErrorCode::KafkaStorageError.code())
         }
     });
-    let wrong = broker.peers.clock_check.wrong_by(broker.platform.clock.now());
+    let wrong = broker.node.peers.clock_check.wrong_by(broker.node.platform.clock.now());
     let wrong = wrong.map(|skew| ClockSkew { ahead_ms: skew.ahead_ms() }.to_fields());
     DescribeLogDirsResponse::default()
         .with_results(dirs.collect())
@@ -117,7 +117,7 @@ fn current(broker: &Broker, hosted: &HostedPartition) -> Option<DescribeLogDirsP
     LogEnd { epoch: log.latest_epoch(), offset: log.end_offset(), high_watermark }
         .put(partition.intact_range(hosted.unverified_reason().is_none()), &mut fields);
     let traffic = if partition.leader().is_ok() {
-        hosted.traffic.rates(broker.platform.clock.instant())
+        hosted.traffic.rates(broker.node.platform.clock.instant())
     } else {
         Some(Traffic::default())
     };

@@ -34,11 +34,11 @@ impl Api for DescribeQuorumRequest {
         let version = call.version();
         let broker = Arc::clone(call.broker);
         Stage::waiting(async move {
-            let quorum = broker.controller.describe_quorum().await;
+            let quorum = broker.node.controller.describe_quorum().await;
             let answer = |topic: AskedTopic| {
                 let is_metadata = &**topic.topic_name == METADATA_TOPIC;
                 let partitions = topic.partitions.iter().map(|one| match one.partition_index {
-                    0 if is_metadata => described(&quorum, broker.platform.clock, version),
+                    0 if is_metadata => described(&quorum, broker.node.platform.clock, version),
                     unknown => PartitionData::default()
                         .with_partition_index(unknown)
                         .with_error_code(ErrorCode::UnknownTopicOrPartition.code())

@@ -19,9 +19,10 @@ impl Api for RemoveRaftVoterRequest {
         let broker = Arc::clone(call.broker);
         Stage::running(async move {
             let node = NodeId(request.voter_id);
-            let id = voter(&broker.cluster_id, &request.cluster_id, request.voter_directory_id);
+            let id =
+                voter(&broker.node.cluster_id, &request.cluster_id, request.voter_directory_id);
             let outcome = match id {
-                Ok(id) => broker.controller.remove_voter(node, id).await,
+                Ok(id) => broker.node.controller.remove_voter(node, id).await,
                 Err(refusal) => Err(refusal),
             };
             with_outcome!(RemoveRaftVoterResponse::default(), outcome)

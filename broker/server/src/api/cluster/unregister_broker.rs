@@ -22,13 +22,13 @@ impl Api for UnregisterBrokerRequest {
             let node = NodeId(request.broker_id.0);
             let outcome = decide_one(&broker, controller::UnregisterBroker { id: node }).await;
             if outcome.is_ok() {
-                let mut images = broker.controller.subscribe();
+                let mut images = broker.node.controller.subscribe();
                 tokio::select! {
                     biased;
                     // If the broker is still running, it registers again and must keep receiving
                     // the metadata log.
                     _ = images.wait_for(|image| image.brokers().get(node).is_some()) => {}
-                    forgotten = broker.controller.forget(node) => if let Err(refusal) = forgotten {
+                    forgotten = broker.node.controller.forget(node) => if let Err(refusal) = forgotten {
                         tracing::warn!(broker = %node, %refusal, "cannot stop replicating the metadata log to an unregistered broker");
                     },
                 }

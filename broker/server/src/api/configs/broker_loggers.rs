@@ -57,10 +57,10 @@ fn loggers() -> Result<&'static Loggers, ApiError> {
 }
 
 fn check_broker(broker: &Broker, name: &str) -> Result<(), ApiError> {
-    if name == broker.node_id.to_string() {
+    if name == broker.node.id.to_string() {
         return Ok(());
     }
-    let id = broker.node_id;
+    let id = broker.node.id;
     let message = match name.parse::<i32>() {
         Ok(other) => format!("Unexpected broker id, expected {id} but received {other}"),
         Err(_) => format!("Broker id must be an integer, but it is: {name}"),

@@ -89,13 +89,13 @@ fn entries(broker: &Broker, resource: &ConfigResource) -> Result<Vec<Described>,
         }
         ResourceKind::Topic => Ok(describe::topic(settings.layers(), set)),
         ResourceKind::Broker if resource.name.is_empty() => Ok(describe::every_broker(set)),
-        ResourceKind::Broker if *resource.name == *broker.node_id.to_string() => {
+        ResourceKind::Broker if *resource.name == *broker.node.id.to_string() => {
             Ok(describe::broker(settings.layers()))
         }
         ResourceKind::Broker => {
             let message = format!(
                 "Unexpected broker id, expected {} or empty string, but received {:?}",
-                broker.node_id, resource.name
+                broker.node.id, resource.name
             );
             Err(ApiError::new(ErrorCode::InvalidRequest, message))
         }

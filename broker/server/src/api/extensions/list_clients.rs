@@ -17,7 +17,7 @@ impl Handler for ListClients {
     async fn handle(self, from: Sender) -> Result<Vec<ClientActivity>, ApiError> {
         let sees_all = from.may_describe(ResourceType::Cluster, CLUSTER_NAME);
         from.blocking(move |from| {
-            let now = from.broker.platform.clock.instant();
+            let now = from.broker.node.platform.clock.instant();
             let is_visible = |other: &str| sees_all || *other == *from.client.principal;
             let may_name = |topic: &str| from.may_describe(ResourceType::Topic, topic);
             let mut clients = from.broker.access.clients.list(now, is_visible, may_name);

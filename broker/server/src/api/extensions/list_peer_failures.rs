@@ -6,6 +6,6 @@ impl Handler for ListPeerFailures {
     needs!(Describe on Cluster);
 
     async fn handle(self, from: Sender) -> Result<Vec<PeerFailure>, ApiError> {
-        Ok(from.broker.peers.failures())
+        Ok(from.broker.node.peers.failures())
     }
 }

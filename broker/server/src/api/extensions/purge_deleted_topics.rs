@@ -29,7 +29,7 @@ impl Handler for PurgeDeletedTopics {
         if topics.is_empty() {
             return Ok(Vec::new());
         }
-        let purged = from.broker.controller.submit(PurgeTopics { topics }).await?;
+        let purged = from.broker.node.controller.submit(PurgeTopics { topics }).await?;
         for topic in &purged {
             tracing::info!(topic = %topic.name, id = %topic.id, principal = %from.client.principal, "purged a deleted topic");
         }

@@ -24,7 +24,7 @@ impl Handler for UndeleteTopic {
         }
         allowed.map_err(|denial| ApiError::new(denial.code(), denial.to_string()))?;
         let restore = RestoreTopic { id, name: self.name.clone(), at: from.broker.date() };
-        from.broker.controller.submit(restore).await??;
+        from.broker.node.controller.submit(restore).await??;
         tracing::info!(topic = self.name, %id, principal = %from.client.principal, "undeleted a topic");
         Ok(())
     }

@@ -168,7 +168,7 @@ fn heartbeat(
             let message = "Since version 1, the member must generate its own id.";
             return Err(ApiError::new(ErrorCode::InvalidRequest, message));
         }
-        true if request.member_epoch == 0 => broker.platform.random.uuid().to_string().into(),
+        true if request.member_epoch == 0 => broker.node.platform.random.uuid().to_string().into(),
         _ => copied(&request.member_id),
     };
     Ok(ConsumerHeartbeat {

@@ -171,7 +171,7 @@ fn coordinator(
     let image = broker.image();
     let place = image.coordinator(&kind.topic(), &key).map(|(place, _)| place);
     let partition = place.and_then(|place| image.partition(&place.topic, place.partition));
-    if let Some(redirect) = broker.peers.lease.redirect()
+    if let Some(redirect) = broker.node.peers.lease.redirect()
         && partition.is_some_and(|partition| redirect.may_be_replaced(partition))
     {
         return failed(
@@ -185,7 +185,7 @@ fn coordinator(
         CoordinatorKind::Transaction => broker.coordinators.transactions.is_available(&key),
         CoordinatorKind::Share => broker.coordinators.share_states.is_available(&key),
     };
-    if leader_id == Some(broker.node_id) && !is_available() {
+    if leader_id == Some(broker.node.id) && !is_available() {
         return failed(
             ErrorCode::CoordinatorNotAvailable,
             "The coordinator is loading; try again soon.",

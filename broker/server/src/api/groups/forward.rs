@@ -56,9 +56,10 @@ pub(super) fn to_coordinator<A: Api + client::connection::Call>(
                 return A::handle(call, request);
             }
             let place = broker.image().coordinator(TopicName::CONSUMER_OFFSETS, &group);
-            let other = place.and_then(|(_, leader)| leader).filter(|id| *id != broker.node_id);
+            let other = place.and_then(|(_, leader)| leader).filter(|id| *id != broker.node.id);
             if let Some(other) = other
                 && let Ok(response) = broker
+                    .node
                     .peers
                     .call_in_lane("offsets", lane.clone(), other, &request, head.version)
                     .await

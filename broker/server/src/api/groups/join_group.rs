@@ -30,7 +30,7 @@ impl Api for JoinGroupRequest {
         let client = Client {
             id: call.client_id(),
             host: call.peer.address.ip(),
-            unique: call.broker.platform.random.uuid(),
+            unique: call.broker.node.platform.random.uuid(),
         };
         let join =
             group::JoinGroup { image: call.broker.image(), ..join(version, &client, &request) };

@@ -47,9 +47,9 @@ impl Api for OffsetCommitRequest {
         let broker = Arc::clone(call.broker);
         let connection = call.peer.address;
         let group = commit.group.clone();
-        let start = broker.platform.clock.instant();
+        let start = broker.node.platform.clock.instant();
         call_coordinator(&call, commit, move |reply| {
-            let end = broker.platform.clock.instant();
+            let end = broker.node.platform.clock.instant();
             broker.coordinators.commit_waits.record(connection, group, start, end);
             response(version, reply, refused)
         })

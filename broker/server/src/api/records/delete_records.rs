@@ -166,7 +166,7 @@ fn delete(
     let config = topics.topic(topic).ok_or(ErrorCode::UnknownTopicOrPartition)?.config();
     let circumstances = broker.partitions.circumstances(hosted, &config);
     let mut partition = hosted.lock()?;
-    partition.leader_under(&broker.peers.lease.current())?;
+    partition.leader_under(&broker.node.peers.lease.current())?;
     let before = if before == Offset(-1) { partition.offsets().high_watermark } else { before };
     let reason = Reason::Request(before);
     let Range { start: from, end: to } =

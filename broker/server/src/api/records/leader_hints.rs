@@ -34,8 +34,8 @@ impl LeaderHints {
             listener: Arc::clone(listener),
             version,
             endpoints: BTreeMap::new(),
-            me: broker.node_id,
-            is_confirmed: broker.peers.lease.current().is_confirmed(),
+            me: broker.node.id,
+            is_confirmed: broker.node.peers.lease.current().is_confirmed(),
         }
     }
 

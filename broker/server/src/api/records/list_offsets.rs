@@ -194,7 +194,7 @@ fn listed(
     let is_tiered =
         topics.by_id(hosted.topic_id).is_some_and(|it| it.config().remote_storage_enable);
     let partition = hosted.lock()?;
-    let leader = partition.leader_under(&broker.peers.lease.for_reads())?;
+    let leader = partition.leader_under(&broker.node.peers.lease.for_reads())?;
     leader.check_epoch(LeaderEpoch(wanted.current_leader_epoch))?;
     let Some(sought) = sought(wanted.timestamp, isolation, is_tiered)? else { return Ok(NOTHING) };
     let listing = partition.list_offset(sought)?;

@@ -49,7 +49,7 @@ impl RecordResources {
     pub(crate) async fn sweep_sessions(broker: Arc<Broker>) {
         loop {
             tokio::time::sleep(SWEEP_INTERVAL).await;
-            broker.records.fetch_sessions.sweep(broker.platform.clock.instant());
+            broker.records.fetch_sessions.sweep(broker.node.platform.clock.instant());
         }
     }
 }

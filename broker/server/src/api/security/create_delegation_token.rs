@@ -47,7 +47,7 @@ impl Api for CreateDelegationTokenRequest {
         };
         let broker = Arc::clone(call.broker);
         let version = call.version();
-        let id: Arc<str> = broker.platform.random.uuid().simple().to_string().into();
+        let id: Arc<str> = broker.node.platform.random.uuid().simple().to_string().into();
         Stage::running(async move {
             let change = TokenChange::Create(token.clone());
             match change_token(&broker, ChangeToken { id: id.clone(), change }).await {
@@ -86,7 +86,7 @@ fn requested_token(
     if !renewers.iter().chain([&owner]).all(|one| one.starts_with("User:")) {
         return Err(ErrorCode::InvalidPrincipalType);
     }
-    let issued = call.broker.platform.clock.wall().get();
+    let issued = call.broker.node.platform.clock.wall().get();
     let after =
         |wait: Duration| issued.saturating_add(i64::try_from(wait.as_millis()).unwrap_or(i64::MAX));
     let latest = after(config.delegation.delegation_token_max_lifetime);

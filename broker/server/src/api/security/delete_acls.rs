@@ -62,7 +62,7 @@ async fn delete(
     let mut deleted = Vec::new();
     for filters in filters.chunks(FILTERS_PER_STEP) {
         let request = controller::DeleteAcls { filters: filters.to_vec() };
-        deleted.extend(broker.controller.submit(request).await?);
+        deleted.extend(broker.node.controller.submit(request).await?);
     }
     Ok(deleted)
 }

@@ -60,7 +60,7 @@ pub(super) fn set_expiry<R: Send + 'static>(
         Ok(id) => id,
         Err(code) => return Stage::Ready(respond(code, 0)),
     };
-    let now = broker.platform.clock.wall().get();
+    let now = broker.node.platform.clock.wall().get();
     let change = match period {
         Some(period) => TokenChange::RenewUntil(now.saturating_add(period)),
         None => TokenChange::Expire,

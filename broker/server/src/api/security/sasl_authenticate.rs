@@ -32,8 +32,8 @@ impl Api for SaslAuthenticateRequest {
         let code = match answer {
             Ok(token) => {
                 let session = call.peer.login.session();
-                let left =
-                    session.and_then(|one| one.time_left(call.broker.platform.clock.instant()));
+                let left = session
+                    .and_then(|one| one.time_left(call.broker.node.platform.clock.instant()));
                 let left = left.map_or(0, |left| i64::try_from(left.as_millis()).unwrap_or(0));
                 let response = response.with_auth_bytes(token).with_session_lifetime_ms(left);
                 return Stage::Ready(response).delayed(delay);
@@ -69,8 +69,8 @@ pub(in crate::api) fn log_in(
     let context = LoginContext {
         image: &image,
         token_key: config.delegation.delegation_token_secret_key.as_ref(),
-        unique: broker.platform.random.uuid(),
-        now: broker.platform.clock.now(),
+        unique: broker.node.platform.random.uuid(),
+        now: broker.node.platform.clock.now(),
     };
     let claim = peer.login.claim(token);
     let claimed = (peer.address.ip(), claim.as_ref().and_then(|(_, user)| user.as_deref()));
@@ -79,7 +79,11 @@ pub(in crate::api) fn log_in(
     let (answer, delay) = broker.access.logins.attempt(claimed, context.now.instant, || {
         // Each handover may start a thread, so a flood of quick logins must cause none.
         let is_slow = peer.login.is_slow(token);
-        broker.platform.workers.block_in_place_if(is_slow, || peer.login.evaluate(token, context))
+        broker
+            .node
+            .platform
+            .workers
+            .block_in_place_if(is_slow, || peer.login.evaluate(token, context))
     })?;
     peer.record_principal();
     let mut client = peer.client(client, Interface::Api(ApiKey::SaslAuthenticate));

@@ -184,7 +184,7 @@ async fn log_ends(
     let calls: Vec<_> = requests
         .iter()
         .map(|(leader, request)| {
-            timeout(LEADER_WAIT, broker.peers.call(*leader, request, LIST_OFFSETS_VERSION))
+            timeout(LEADER_WAIT, broker.node.peers.call(*leader, request, LIST_OFFSETS_VERSION))
         })
         .collect();
     let mut ends = BTreeMap::new();

@@ -149,7 +149,7 @@ impl Exchange {
             return Err(not_held());
         };
         let share = &attachment.share;
-        let now = self.broker.platform.clock.instant();
+        let now = self.broker.node.platform.clock.instant();
         share.check_leader().map_err(plain)?;
         let round = share.with(|state| {
             state.window.as_mut().ok_or_else(not_held)?.acknowledge(

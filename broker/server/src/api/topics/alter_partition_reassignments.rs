@@ -38,7 +38,7 @@ impl Api for AlterPartitionReassignmentsRequest {
             let response = AlterPartitionReassignmentsResponse::default()
                 .with_allow_replication_factor_change(may_change_factor)
                 .with_error_message(None);
-            let outcomes = match broker.controller.submit(alter).await {
+            let outcomes = match broker.node.controller.submit(alter).await {
                 Ok(outcomes) => outcomes,
                 Err(error) => return with_outcome!(response, Err(error.into())),
             };

@@ -57,7 +57,7 @@ impl Broker {
         let image = self.image();
         let Some(topic) = image.topic(name) else { return true };
         let topics = self.partitions.registry.topics();
-        let mine = topic.numbered().filter(|(_, partition)| partition.leader == Some(self.node_id));
+        let mine = topic.numbered().filter(|(_, partition)| partition.leader == Some(self.node.id));
         mine.map(|(index, _)| index).all(|index| {
             let hosted = topics.by_id(topic.id).and_then(|hosted| hosted.partition(index));
             hosted.is_some_and(|hosted| hosted.lock_briefly().is_ok_and(|it| it.leader().is_ok()))
@@ -68,15 +68,19 @@ impl Broker {
     /// at once. Returns those that the controller has refused.
     pub(crate) async fn create(&self, topics: Vec<NewTopic>) -> Vec<(String, ApiError)> {
         let names: Vec<String> = topics.iter().map(|topic| topic.name.clone()).collect();
-        let outcomes =
-            match self.controller.submit(CreateTopics { topics, validate_only: false }).await {
-                Ok(outcomes) => outcomes,
-                Err(error) => {
-                    let topics = listed(names.iter());
-                    warn!(topics, %error, "cannot create topics on first use");
-                    return Vec::new();
-                }
-            };
+        let outcomes = match self
+            .node
+            .controller
+            .submit(CreateTopics { topics, validate_only: false })
+            .await
+        {
+            Ok(outcomes) => outcomes,
+            Err(error) => {
+                let topics = listed(names.iter());
+                warn!(topics, %error, "cannot create topics on first use");
+                return Vec::new();
+            }
+        };
         let mut created = Vec::new();
         let mut refused = Vec::new();
         for (name, outcome) in names.iter().zip(outcomes) {
@@ -186,7 +190,7 @@ impl Broker {
     pub(crate) fn plain_topic(&self, name: &str) -> NewTopic {
         NewTopic {
             name: name.to_owned(),
-            id: TopicId(self.platform.random.uuid()),
+            id: TopicId(self.node.platform.random.uuid()),
             partitions: DEFAULT,
             replication_factor: -1,
             assignments: Vec::new(),

@@ -117,7 +117,7 @@ fn new_topic(broker: &Broker, topic: &CreatableTopic) -> NewTopic {
     });
     NewTopic {
         name: topic.name.to_string(),
-        id: TopicId(broker.platform.random.uuid()),
+        id: TopicId(broker.node.platform.random.uuid()),
         partitions: topic.num_partitions,
         replication_factor: topic.replication_factor,
         assignments: assignments.collect(),

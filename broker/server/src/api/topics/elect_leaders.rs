@@ -92,9 +92,10 @@ async fn elect_preferred(
     partitions: Option<Vec<(String, PartitionIndex)>>,
     deadline: Instant,
 ) -> Result<Vec<Election>, SubmitError> {
-    let mut images = broker.controller.subscribe();
+    let mut images = broker.node.controller.subscribe();
     // This returns once the local metadata has the handovers.
-    let mut elections = broker.controller.submit(controller::ElectLeaders { partitions }).await?;
+    let mut elections =
+        broker.node.controller.submit(controller::ElectLeaders { partitions }).await?;
     loop {
         let image = broker.image();
         for election in elections.iter_mut().filter(|election| election.is_pending()) {
@@ -142,7 +143,7 @@ async fn elect_unclean(
     let known: Vec<TopicPartition> = known.into_iter().flatten().collect();
     let partitions = candidates(broker, &known).await;
     let request = UncleanElections { partitions, only_if_enabled: false };
-    let mut elections = broker.controller.submit(request).await?;
+    let mut elections = broker.node.controller.submit(request).await?;
     elections.extend(unknown.into_iter().filter_map(Result::err));
     Ok(elections)
 }

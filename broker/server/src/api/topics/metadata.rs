@@ -140,7 +140,7 @@ fn respond(call: &Call<'_>, request: MetadataRequest) -> Stage<MetadataResponse>
         topic: operations::TOPIC.if_requested(request.include_topic_authorized_operations),
     };
     if missing.is_empty() {
-        let suspected = broker.peers.recently_failed.now(broker.platform.clock.instant());
+        let suspected = broker.node.peers.recently_failed.now(broker.node.platform.clock.instant());
         if suspected.is_empty() {
             return Stage::Ready(to_response(
                 &broker, &image, &listener, version, requested, allowed,
@@ -156,7 +156,7 @@ fn respond(call: &Call<'_>, request: MetadataRequest) -> Stage<MetadataResponse>
         let refused = broker.auto_create(missing).await;
         // The response has only an error code, so the health report has to tell the cause.
         if let Some(activity) = activity {
-            let now = broker.platform.clock.instant();
+            let now = broker.node.platform.clock.instant();
             for (topic, error) in refused.iter().take(NAMED_MAX) {
                 broker.access.refusals.record_failed_creation(
                     &activity.name,
@@ -198,7 +198,7 @@ fn record_missing(
     });
     for (topic, code) in missing.take(NAMED_MAX) {
         if wants_creation || activity.has_written(topic) {
-            let now = broker.platform.clock.instant();
+            let now = broker.node.platform.clock.instant();
             let error = (protocol::ApiKey::Metadata, code);
             broker.access.refusals.record_missing_topic(&activity.name, error, topic, now);
         }
@@ -208,7 +208,7 @@ fn record_missing(
 /// Waits until the brokers that are suspected to have failed no longer lead any partition, or until
 /// `SUSPICION` has elapsed.
 async fn await_successors(broker: &Broker, suspected: &[NodeId]) {
-    let mut images = broker.controller.subscribe();
+    let mut images = broker.node.controller.subscribe();
     let is_settled =
         |image: &Arc<Image>| !suspected.iter().any(|id| image.topics().census().leads_any(*id));
     drop(timeout(SUSPICION, images.wait_for(is_settled)).await);
@@ -290,14 +290,14 @@ fn to_response(
         .with_brokers(brokers(
             image,
             listener,
-            &broker.peers.recently_failed.listed(image, broker.platform.clock.instant()),
+            &broker.node.peers.recently_failed.listed(image, broker.node.platform.clock.instant()),
         ))
-        .with_cluster_id(Some(wire(&broker.cluster_id)))
-        .with_controller_id(BrokerId(broker.node_id.get()))
+        .with_cluster_id(Some(wire(&broker.node.cluster_id)))
+        .with_controller_id(BrokerId(broker.node.id.get()))
         .with_cluster_authorized_operations(allowed.cluster.bits())
         .with_topics(topics);
     unlisted::hide_leaders(image, listener, version, &mut response);
-    if let Some(redirect) = broker.peers.lease.redirect() {
+    if let Some(redirect) = broker.node.peers.lease.redirect() {
         redirect_clients(&redirect, image, &mut response);
     }
     if version == 0 {

@@ -53,7 +53,7 @@ impl Api for ListTransactionsRequest {
         };
         let pending = call.broker.coordinators.transactions.call_all(&list);
         let permissions = call.permissions;
-        let workers = call.broker.platform.workers.clone();
+        let workers = call.broker.node.platform.workers.clone();
         Stage::waiting(async move {
             let mut states = Vec::new();
             for TransactionListing { error, mut transactions } in in_turn(pending).await {

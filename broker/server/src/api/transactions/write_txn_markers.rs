@@ -139,11 +139,11 @@ fn append(
     let producer = producer(marker.producer_id, marker.producer_epoch);
     let now = broker.date();
     let batch = end(marker).batch(producer.id, producer.epoch, now, LeaderEpoch(0), Offset::ZERO);
-    let silence = broker.peers.lease.silence();
+    let silence = broker.node.peers.lease.silence();
     let all = AllReplicas { min_insync_replicas, silence, waiter: pending.waker() };
     let origin = Origin::Markers { transaction_version: marker.transaction_version.into() };
     let mut partition = hosted.lock()?;
-    partition.leader_under(&broker.peers.lease.current())?;
+    partition.leader_under(&broker.node.peers.lease.current())?;
     if partition.is_linked() {
         // The transaction cannot have written here, and its coordinator would retry an error
         // forever.

@@ -69,7 +69,7 @@ async fn finish(broker: &Arc<Broker>, change: LinkChange) -> Result<Vec<LinkChec
     if change.dry_run || checks.iter().any(|check| !check.passed) {
         return Ok(checks);
     }
-    broker.controller.submit(FinishLink { link: version }).await??;
+    broker.node.controller.submit(FinishLink { link: version }).await??;
     let losses = Vec::from_iter(checks.iter().filter(|check| check.is_forced).map(|it| &it.text));
     info!(link, ?losses, "finished a link");
     Ok(checks)

@@ -106,15 +106,15 @@ fn sorted_topics(link: &str, image: &Image) -> Vec<(Arc<Topic>, LinkedTopic)> {
 pub(in crate::link) fn own_client(broker: &Broker) -> Admin {
     let config = broker.config();
     let image = broker.image();
-    let clock = broker.platform.clock;
+    let clock = broker.node.platform.clock;
     let listener = config.cluster.inter_broker.as_str();
     let endpoints = image.brokers().active().filter_map(|it| it.endpoint(listener));
     let addresses = endpoints.map(|it| Address::new(&*it.host, it.port)).collect();
     let mut options = ClusterOptions::new(addresses);
     options.platform = client::Platform {
-        connector: Arc::clone(&broker.platform.connector),
+        connector: Arc::clone(&broker.node.platform.connector),
         clock: Clock::from_fn(move || clock.wall()),
-        random: broker.platform.random.for_client(),
+        random: broker.node.platform.random.for_client(),
     };
     options.operation_timeout = OPERATION_TIMEOUT;
     options.connection.client_id = StrBytes::from_static_str("sapwood-link");

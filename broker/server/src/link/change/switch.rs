@@ -154,7 +154,7 @@ impl Switch {
     async fn commit(&mut self, seen: &Observation) -> Result<(), Vec<FailedPrecondition>> {
         let Scope { broker, change, version, .. } = &self.scope;
         let request = SwitchLink { link: version.clone(), ends: self.ends(seen) };
-        let decided = broker.controller.submit(request).await;
+        let decided = broker.node.controller.submit(request).await;
         // The response may have been lost, or another command may have switched the link meanwhile.
         if !broker.image().links().state(&change.link).is_copy() {
             return Ok(());

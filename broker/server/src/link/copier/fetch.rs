@@ -40,7 +40,7 @@ impl Copier {
     /// Fetches once, and appends the records. `wait` is the time for which the source may hold the
     /// request.
     pub(super) async fn fetch(&mut self, mut partitions: Vec<Work>, wait: Duration) {
-        let clock = self.broker.platform.clock;
+        let clock = self.broker.node.platform.clock;
         let rate = self.source.spec.bytes_per_second_max.map(|rate| rate as f64);
         let pause =
             rate.map_or(Duration::ZERO, |rate| self.source.throttle.wait(rate, clock.instant()));

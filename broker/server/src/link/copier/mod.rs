@@ -166,7 +166,7 @@ impl Copier {
 
     async fn raise(&mut self, partitions: Vec<(Key, LeaderEpoch)>) {
         let request = RaiseLeaderEpochs { partitions: partitions.clone() };
-        let raised = self.broker.controller.submit(request).await;
+        let raised = self.broker.node.controller.submit(request).await;
         if let Err(refusal) = raised.unwrap_or_else(|error| Err(ApiError::from(error))) {
             for (key, _) in partitions {
                 self.fail(key, format!("cannot raise the leader epoch: {}", refusal.message));

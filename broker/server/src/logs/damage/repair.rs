@@ -82,7 +82,7 @@ async fn repair_from(
     segment: &SegmentSnapshot,
     truncations: u64,
 ) -> Result<NodeId, RepairError> {
-    let connection = partitions.services.peers.connect(source.id, "repair").await;
+    let connection = partitions.node.peers.connect(source.id, "repair").await;
     let connection = connection.map_err(|error| RepairError::Unreachable(source.id, error))?;
     let damaged = segment.clone();
     let mut mending =
@@ -113,7 +113,7 @@ pub(crate) async fn has_records(
     gap: &Range<Offset>,
 ) -> Result<bool, RepairError> {
     let source = *sources(partitions, hosted).first().ok_or(RepairError::NoOtherReplica)?;
-    let connection = partitions.services.peers.connect(source.id, "repair").await;
+    let connection = partitions.node.peers.connect(source.id, "repair").await;
     let connection = connection.map_err(|error| RepairError::Unreachable(source.id, error))?;
     match fetch(&connection, &request(partitions, hosted, source, gap.start)).await {
         Err(RepairError::Refused(ErrorCode::KafkaStorageError)) => Ok(false),
@@ -131,8 +131,7 @@ fn sources(partitions: &Partitions, hosted: &HostedPartition) -> Vec<Source> {
     let image = partitions.image();
     let partition = image.partition(&hosted.id.topic, hosted.id.partition);
     let Some(partition) = partition.filter(|it| it.leader.is_some()) else { return Vec::new() };
-    let is_other =
-        |id: &NodeId| *id != partitions.services.node_id && image.brokers().is_active(*id);
+    let is_other = |id: &NodeId| *id != partitions.node.id && image.brokers().is_active(*id);
     let source =
         |id| Source { id, leads: partition.leader == Some(id), epoch: partition.leader_epoch };
     let mut all: Vec<_> = partition.isr.iter().copied().filter(is_other).map(source).collect();
@@ -190,8 +189,8 @@ fn request(
         ReplicaState::default().with_replica_id(BrokerId(-1))
     } else {
         ReplicaState::default()
-            .with_replica_id(BrokerId(partitions.services.node_id.get()))
-            .with_replica_epoch(partitions.services.peers.epoch())
+            .with_replica_id(BrokerId(partitions.node.id.get()))
+            .with_replica_epoch(partitions.node.peers.epoch())
     };
     FetchRequest::default()
         .with_replica_state(replica)
@@ -215,7 +214,7 @@ pub(crate) fn swap_in(
         return Err(RepairError::Changed);
     };
     partitions.dirs[hosted.log_dir()].removals.note(
-        partitions.services.platform.clock.instant(),
+        partitions.node.platform.clock.instant(),
         &hosted.id.topic,
         removal,
     );

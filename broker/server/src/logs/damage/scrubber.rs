@@ -228,7 +228,7 @@ impl Scrubber {
         let partitions = &self.partitions;
         let partition = &hosted.id;
         let base = segment.base().get();
-        partitions.services.metrics.totals.damaged_segments.increment();
+        partitions.node.metrics.totals.damaged_segments.increment();
         warn!(%partition, base, %damage, "found a damaged segment");
         let Some(_reserved) = partitions.compactions.reserve(hosted) else {
             info!(%partition, base, "the log is being compacted or moved; the next round repairs it");
@@ -242,12 +242,12 @@ impl Scrubber {
         }
         match repair::repair(partitions, hosted, segment, truncations).await {
             Ok(source) => {
-                partitions.services.metrics.totals.repaired_segments.increment();
+                partitions.node.metrics.totals.repaired_segments.increment();
                 info!(%partition, base, %source, "repaired a damaged segment from another replica");
                 true
             }
             Err(why) => {
-                partitions.services.metrics.totals.failed_repairs.increment();
+                partitions.node.metrics.totals.failed_repairs.increment();
                 error!(
                     %partition, base, %why,
                     "cannot repair a damaged segment: its records are lost here. `sapwood log verify` shows which; the next round tries again"

@@ -32,7 +32,7 @@ pub(in crate::logs) async fn run(partitions: Arc<Partitions>, log_dir: LogDirId)
         partitions.ticks.wait(INTERVAL).await;
         if partitions.image().brokers().len() > 1 {
             // A simulated disk hangs by delaying the workers. Real ones may only be busy.
-            let is_simulated = partitions.services.platform.workers.are_simulated();
+            let is_simulated = partitions.node.platform.workers.are_simulated();
             let _waiting = is_simulated.then(|| dir.monitor.begin_simulated());
             if let Ok(Err(error)) = partitions.blocking(move |it| probe(&it.dirs[log_dir])).await
                 && !has_run_out(&error)
@@ -56,7 +56,7 @@ fn probe(dir: &LogDir) -> io::Result<()> {
 /// that polls the sockets and timers gets stuck in an append, the others sleep until a task arrives
 /// from outside (tokio-rs/tokio#4730).
 pub(crate) fn start_watchdog(partitions: &Partitions, tasks: &Tasks) -> io::Result<()> {
-    if partitions.services.platform.workers.are_simulated() {
+    if partitions.node.platform.workers.are_simulated() {
         return Ok(());
     }
     let monitors = Arc::downgrade(&partitions.dirs.monitors());
@@ -75,5 +75,5 @@ pub(crate) fn start_watchdog(partitions: &Partitions, tasks: &Tasks) -> io::Resu
         }
     };
     let task = tasks.guard("the disk watchdog", watch);
-    partitions.services.platform.workers.spawn_dedicated("disk-watchdog", || task, drop)
+    partitions.node.platform.workers.spawn_dedicated("disk-watchdog", || task, drop)
 }

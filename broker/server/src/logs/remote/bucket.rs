@@ -13,7 +13,7 @@ use platform::{Cursor, Page, Store, StoreError, StoreErrorKind};
 use raft::RaftHost;
 use tokio::time::Instant;
 
-use crate::logs::Services;
+use crate::context::NodeContext;
 use crate::telemetry::{Counter, Metrics};
 
 /// The shortest time between two warnings about failed requests.
@@ -32,12 +32,12 @@ pub(crate) struct Bucket {
 }
 
 impl Bucket {
-    pub(crate) fn new(store: Arc<dyn Store>, services: &Services) -> Self {
+    pub(crate) fn new(store: Arc<dyn Store>, node: &NodeContext) -> Self {
         Self {
             store,
-            controller: Arc::clone(&services.controller),
-            metrics: Arc::clone(&services.metrics),
-            is_read_only: services.settings.load().broker().remote.store_read_only,
+            controller: Arc::clone(&node.controller),
+            metrics: Arc::clone(&node.metrics),
+            is_read_only: node.settings.load().broker().remote.store_read_only,
             is_own: AtomicBool::new(false),
             warned_at: Mutex::new(None),
         }

@@ -45,8 +45,9 @@ use self::lookup::{Key, Lookup, Slot};
 use self::streams::Streams;
 use super::Remote;
 use super::bucket::Bucket;
+use crate::context::NodeContext;
+use crate::logs::Partitions;
 use crate::logs::reads::Chunk;
-use crate::logs::{Partitions, Services};
 use crate::scheduling::Tenant;
 use crate::telemetry::Metrics;
 
@@ -94,16 +95,16 @@ impl From<ErrorCode> for NotRead {
 }
 
 impl Cache {
-    pub(super) fn new(bucket: &Arc<Bucket>, services: &Services) -> Self {
+    pub(super) fn new(bucket: &Arc<Bucket>, node: &NodeContext) -> Self {
         Self {
             state: Mutex::default(),
             changed: Notify::new(),
             next_warning: Mutex::default(),
             bucket: Arc::clone(bucket),
-            settings: Arc::clone(&services.settings),
-            metrics: Arc::clone(&services.metrics),
-            clock: services.platform.clock,
-            workers: services.platform.workers.clone(),
+            settings: Arc::clone(&node.settings),
+            metrics: Arc::clone(&node.metrics),
+            clock: node.platform.clock,
+            workers: node.platform.workers.clone(),
         }
     }
 

@@ -118,7 +118,7 @@ impl Partitions {
         for item in found.iter().take(LOGGED_MAX) {
             log_damage(&image, item, found.len());
         }
-        let controller = &self.services.controller;
+        let controller = &self.node.controller;
         for items in found.chunks(ITEMS_MAX) {
             let request = ReportDamage { found: items.to_vec(), cleared: Vec::new() };
             controller.submit_within(request, REQUEST_TIMEOUT).await??;

@@ -58,7 +58,7 @@ impl IncrementalSegments {
         if self.series != series {
             *self = Self { series, ..Self::default() };
         }
-        let workers = &partitions.services.platform.workers;
+        let workers = &partitions.node.platform.workers;
         let is_long = snapshots.len() >= LONG_PLAN;
         let (mut logs, unsent) =
             workers.block_in_place_if(is_long, || self.plan(partitions, snapshots));
@@ -82,7 +82,7 @@ impl IncrementalSegments {
         snapshots: Vec<LogSnapshot>,
     ) -> (Vec<LogBackup>, Vec<Unsent>) {
         let series = self.series;
-        let services = &partitions.services;
+        let node = &partitions.node;
         let mut earlier = std::mem::take(&mut self.sent);
         let mut logs = Vec::with_capacity(snapshots.len());
         let mut unsent = Vec::new();
@@ -91,10 +91,10 @@ impl IncrementalSegments {
                 let origin = (log.leader_epoch, excerpt.truncations());
                 let start = log.incremental_start;
                 let sent = earlier.remove(&log.partition).filter(|it| it.continues(origin, start));
-                let begin = || Sent::new(services.platform.random.seed(), origin, start);
+                let begin = || Sent::new(node.platform.random.seed(), origin, start);
                 let sent = sent.unwrap_or_else(begin);
                 log.slice_sequence =
-                    Some(SliceSequence { series, node: services.node_id, number: sent.number });
+                    Some(SliceSequence { series, node: node.id, number: sent.number });
                 if sent.end < log.end {
                     unsent.push(Unsent::new(
                         hosted,

@@ -20,7 +20,8 @@ use platform::Tasks;
 use self::bucket::Bucket;
 use self::cache::Cache;
 use self::upload::Uploads;
-use super::{Partitions, Services};
+use super::Partitions;
+use crate::context::NodeContext;
 
 /// The state of a broker that has a store.
 #[derive(Debug)]
@@ -33,10 +34,10 @@ pub(crate) struct Remote {
 
 impl Remote {
     /// Returns `None` without a store.
-    pub(super) fn new(services: &Services) -> Option<Arc<Self>> {
-        let bucket = Arc::new(Bucket::new(services.platform.store.clone()?, services));
-        let cache = Cache::new(&bucket, services);
-        let opened = services.platform.clock.instant();
+    pub(super) fn new(node: &NodeContext) -> Option<Arc<Self>> {
+        let bucket = Arc::new(Bucket::new(node.platform.store.clone()?, node));
+        let cache = Cache::new(&bucket, node);
+        let opened = node.platform.clock.instant();
         Some(Arc::new(Self { bucket, cache, uploads: Uploads::default(), opened }))
     }
 }

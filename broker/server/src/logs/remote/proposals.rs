@@ -96,7 +96,7 @@ pub(in crate::logs) async fn run(partitions: Arc<Partitions>) {
 async fn submit(partitions: &Partitions, proposals: &[RemoteProposal]) -> Result<(), String> {
     for chunk in proposals.chunks(PROPOSALS_MAX) {
         let request = UpdateRemoteLogs { proposals: chunk.to_vec() };
-        let reply = partitions.services.controller.submit_within(request, REQUEST_TIMEOUT).await;
+        let reply = partitions.node.controller.submit_within(request, REQUEST_TIMEOUT).await;
         reply.map_err(|error| error.to_string())?.map_err(|refusal| refusal.to_string())?;
     }
     Ok(())

@@ -145,7 +145,7 @@ impl Partitions {
 impl Remote {
     /// Returns whether this process may still be looking for its backups in the store.
     fn is_starting(&self, partitions: &Partitions) -> bool {
-        partitions.services.platform.clock.instant().since(self.opened) < START_WAIT
+        partitions.node.platform.clock.instant().since(self.opened) < START_WAIT
     }
 
     /// Reads an object and [checks](ObjectName::verify) it. Its memory comes from the budget of the
@@ -156,7 +156,7 @@ impl Remote {
         name: ObjectName,
     ) -> Result<Integrity, StoreError> {
         let _reserved = self.uploads.budget.reserve_memory(name.bytes()).await;
-        name.verify(&*self.bucket, &partitions.services.platform.workers).await
+        name.verify(&*self.bucket, &partitions.node.platform.workers).await
     }
 }
 
@@ -181,7 +181,7 @@ impl Uploader {
         let backoff = &self.remote.uploads.backoff;
         match &result {
             Ok(()) => backoff.succeed(),
-            Err(_) => backoff.fail(Instant::now(), self.partitions.services.platform.random.seed()),
+            Err(_) => backoff.fail(Instant::now(), self.partitions.node.platform.random.seed()),
         }
         result
     }

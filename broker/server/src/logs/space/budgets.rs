@@ -41,7 +41,7 @@ pub(super) async fn run(partitions: Arc<Partitions>) {
 
 /// Returns whether this broker runs the tasks of the whole cluster.
 pub(super) fn is_lowest_live_broker(partitions: &Partitions, image: &Image) -> bool {
-    image.brokers().is_lowest_live_broker(partitions.services.node_id)
+    image.brokers().is_lowest_live_broker(partitions.node.id)
 }
 
 /// Sends a request to a broker. This broker calls `local` instead, since it may be unable to reach
@@ -52,10 +52,10 @@ pub(super) async fn call<E: Extension>(
     request: E,
     local: fn(&Partitions, &E) -> E::Response,
 ) -> Option<E::Response> {
-    if to == partitions.services.node_id {
+    if to == partitions.node.id {
         return partitions.blocking(move |partitions| local(partitions, &request)).await.ok();
     }
-    let response = Box::pin(partitions.services.peers.call_for_task("budgets", to, &request, 0));
+    let response = Box::pin(partitions.node.peers.call_for_task("budgets", to, &request, 0));
     timeout(RESPONSE_WAIT, response).await.ok()?.ok()?.content
 }
 

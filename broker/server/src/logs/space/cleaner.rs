@@ -197,10 +197,10 @@ impl Cleaner<'_> {
     fn dirtiest(&self) -> Option<Job> {
         if !self
             .partitions
-            .services
+            .node
             .peers
             .clock_check
-            .is_trusted(self.partitions.services.platform.clock.now())
+            .is_trusted(self.partitions.node.platform.clock.now())
         {
             return None;
         }
@@ -252,8 +252,7 @@ impl Cleaner<'_> {
         };
         let policy = policy(config);
         let point = self.partitions.dirs[hosted.log_dir()].cleaner_point(&hosted.id);
-        match compaction.dirty_range(point, self.partitions.services.platform.clock.wall(), &policy)
-        {
+        match compaction.dirty_range(point, self.partitions.node.platform.clock.wall(), &policy) {
             Ok(dirty_range) if dirty_range.needs_compaction(&policy) => Some(Job {
                 hosted: Arc::clone(hosted),
                 config: Arc::clone(config),
@@ -277,7 +276,7 @@ impl Cleaner<'_> {
 
     /// Compacts one log.
     fn round(&self, job: &Job) -> Outcome {
-        let began = self.partitions.services.platform.clock.instant();
+        let began = self.partitions.node.platform.clock.instant();
         let read = Cell::new(0);
         let left = Cell::new(0);
         let throttle = Throttle::new(self.partitions);
@@ -291,12 +290,12 @@ impl Cleaner<'_> {
             left.set(left.get() + swap.stats().bytes_after);
             self.put_in_place(job, swap)
         };
-        let now = self.partitions.services.platform.clock.wall();
+        let now = self.partitions.node.platform.clock.wall();
         let result =
             job.compaction.run(job.dirty_range, now, rules, ThrottleFn::new(&pace), swap_in);
         let ended = self.settle(job, result);
         if matches!(ended, Outcome::Compacted) {
-            let took = self.partitions.services.platform.clock.instant().since(began);
+            let took = self.partitions.node.platform.clock.instant().since(began);
             info!(
                 partition = %job.hosted.id, bytes_before = read.get(), bytes_after = left.get(), ?took,
                 "compacted a log"
@@ -328,7 +327,7 @@ impl Cleaner<'_> {
         }
         match partition.log_mut().swap_in(swap) {
             Ok(Some(removal)) => {
-                let now = self.partitions.services.platform.clock.instant();
+                let now = self.partitions.node.platform.clock.instant();
                 self.partitions.dirs[hosted.log_dir()].removals.note(
                     now,
                     &hosted.id.topic,
@@ -427,7 +426,7 @@ impl Cleaner<'_> {
 
     fn rules(&self, Job { config, keeps_expired_from, .. }: &Job) -> Rules {
         let log = &self.partitions.config().log;
-        let memory_bytes = self.partitions.services.platform.memory_bytes;
+        let memory_bytes = self.partitions.node.platform.memory_bytes;
         let budget = self.partitions.config().network.client_memory(memory_bytes);
         Rules {
             delete_retention_ms: config.delete_retention_ms,
@@ -470,7 +469,7 @@ impl<'a> Throttle<'a> {
         Self {
             partitions,
             bytes_per_second,
-            began: partitions.services.platform.clock.instant(),
+            began: partitions.node.platform.clock.instant(),
             passed: Cell::new(0),
         }
     }
@@ -483,8 +482,8 @@ impl<'a> Throttle<'a> {
             if self.partitions.compactions.is_stopping() {
                 return ControlFlow::Break(());
             }
-            let ahead = due
-                - self.partitions.services.platform.clock.instant().since(self.began).as_secs_f64();
+            let ahead =
+                due - self.partitions.node.platform.clock.instant().since(self.began).as_secs_f64();
             if ahead < SLEEP_MIN.as_secs_f64() {
                 return ControlFlow::Continue(());
             }

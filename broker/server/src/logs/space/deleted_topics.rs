@@ -63,10 +63,7 @@ impl Partitions {
 
     /// Returns whether this broker has given up its copies from the last deletion of a topic.
     pub(crate) fn has_dropped(&self, image: &Image, id: TopicId) -> bool {
-        image
-            .trash()
-            .history(id)
-            .is_some_and(|it| it.state.dropped.contains(&self.services.node_id))
+        image.trash().history(id).is_some_and(|it| it.state.dropped.contains(&self.node.id))
     }
 
     /// Returns the logs in the trash of a log dir that no topic needs any more.
@@ -86,7 +83,7 @@ impl Partitions {
     pub(super) fn is_needed(&self, image: &Image, copy: &TrashedCopy) -> bool {
         let (id, index) = copy.log.key();
         let known = image.topics().by_id(id).and_then(|topic| topic.partition(index));
-        let is_assigned = known.is_some_and(|it| it.replicas.contains(&self.services.node_id));
+        let is_assigned = known.is_some_and(|it| it.replicas.contains(&self.node.id));
         let is_returning = image.trash().restored(id).is_some() && is_assigned;
         (image.trash().get(id).is_some() || is_returning) && !self.has_dropped(image, id)
     }

@@ -58,7 +58,7 @@ impl Partitions {
         let history = image.trash().history(hosted.topic_id);
         BrokerFacts {
             policy: self.policy(&hosted.id.topic, config),
-            date: self.services.peers.trusted_date(),
+            date: self.node.peers.trusted_date(),
             is_undeleted: history.is_some_and(|it| it.state.spares_records),
             is_space_short: self.dirs[hosted.log_dir()].space.is_nearly_full()
                 || image.brokers().active().any(|other| other.read_only),
@@ -205,7 +205,7 @@ impl Partitions {
                 return None;
             }
             self.with_leader(wanted, |hosted, partition, config| {
-                let now = self.services.platform.clock.instant();
+                let now = self.node.platform.clock.instant();
                 // A tiered topic must not lose its history for the sake of a few records that are
                 // on their way to the store.
                 let awaits_upload = self.expects_offloads((hosted, &*partition), config);
@@ -247,13 +247,13 @@ impl Partitions {
         let id = &hosted.id;
         let from = deleted.start;
         let to = deleted.end;
-        self.services.metrics.totals.records_deleted_early.add(to.get().abs_diff(from.get()));
+        self.node.metrics.totals.records_deleted_early.add(to.get().abs_diff(from.get()));
         warn!(partition = %id, %from, %to, %replica, "deleted records before their retention time, because a disk is under pressure");
         let last = to.get() - 1;
         let text = format!(
             "Deleted the offsets {from} to {last} of {id} early, because a disk of broker {replica} is under pressure."
         );
-        self.notices.add(self.services.peers.date(), (&id.topic, None), text);
+        self.notices.add(self.node.peers.date(), (&id.topic, None), text);
     }
 
     /// Locks a partition for `work`, if this broker leads it in the epoch of the request.

@@ -45,7 +45,7 @@ impl Partitions {
         image: &'a Image,
         is_wanted: impl Fn(Policy) -> bool,
     ) -> Vec<&'a Arc<Topic>> {
-        let settings = self.services.settings.load_full();
+        let settings = self.node.settings.load_full();
         if is_wanted(early_limits(&settings.topic(&ConfigValues::new()))) {
             return image.topics().iter().collect();
         }

@@ -71,7 +71,7 @@ pub(super) async fn run(partitions: Arc<Partitions>, log_dir: LogDirId) {
                 partitions.give_back_space(log_dir);
             }
             partitions.delete_old_segments(log_dir);
-            let now = partitions.services.platform.clock.instant();
+            let now = partitions.node.platform.clock.instant();
             Partitions::remove_files(partitions.dirs[log_dir].removals.due(now, |_| true));
         };
         partitions.round(retain).await;
@@ -95,7 +95,7 @@ async fn free_inodes(partitions: &Partitions, inodes: Capacity, remains: &Delete
     let mut trash_usages = remains.trash_usages(&image, |headroom| headroom.inodes);
     trash_usages.sort_by_key(|(it, inodes)| remains.of(it.topic.id).written / inodes);
     let excess = inodes.relief(trash_usages.iter().map(|(_, inodes)| inodes).sum());
-    let why = format!("a disk of broker {} is short of inodes", partitions.services.node_id);
+    let why = format!("a disk of broker {} is short of inodes", partitions.node.id);
     trash::drop_copies(partitions, &eviction::choose(&image, &trash_usages, excess), &why).await;
 }
 
@@ -114,12 +114,12 @@ async fn free_bytes(
     let trash_usages = remains.trash_usages(&image, |headroom| headroom.bytes);
     let in_trash: u64 = trash_usages.iter().map(|(_, bytes)| bytes).sum();
     let excess = bytes.relief(in_trash + size_of_all(&logs));
-    let why = format!("a disk of broker {} is under pressure", partitions.services.node_id);
+    let why = format!("a disk of broker {} is under pressure", partitions.node.id);
     trash::drop_copies(partitions, &eviction::choose(&image, &trash_usages, excess), &why).await;
 
     let wanted = oldest_starts(limits, &logs, excess.saturating_sub(in_trash));
     partitions.dirs[log_dir].space.set_squeezed(!wanted.is_empty());
-    ask_leaders(partitions, partitions.services.node_id, wanted).await;
+    ask_leaders(partitions, partitions.node.id, wanted).await;
 }
 
 /// Lets tiered topics give up their oldest segments, which the store has or is about to get.
@@ -185,7 +185,7 @@ fn oldest_starts(limits: Starts, logs: &[Vec<SegmentSize>], excess: u64) -> Star
 async fn report(partitions: &Arc<Partitions>, log_dir: LogDirId) -> Starts {
     let opted_in =
         partitions.blocking(move |it| it.opted_in(log_dir, |it| it.min_ms.is_some())).await;
-    ask_leaders(partitions, partitions.services.node_id, opted_in.unwrap_or_default()).await
+    ask_leaders(partitions, partitions.node.id, opted_in.unwrap_or_default()).await
 }
 
 /// Asks the leaders for these log starts, and returns the highest ones that they would accept.

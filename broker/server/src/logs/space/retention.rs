@@ -60,7 +60,7 @@ pub(in crate::logs) async fn manage_space(
         };
         partitions.round(release).await;
     }
-    let now = partitions.services.platform.clock.instant();
+    let now = partitions.node.platform.clock.instant();
     let due = dir.removals.due(now, |topic| is_scarce || over_quota.contains(topic));
     if !due.is_empty() {
         partitions.round(|_| Partitions::remove_files(due)).await;
@@ -138,13 +138,13 @@ impl Partitions {
         for reason in replaced.map(Offload::Before).into_iter().chain([Offload::Retention]) {
             self.offload((hosted, &mut *partition), reason, &circumstances);
         }
-        partition.log_mut().roll_if_due(self.services.platform.clock.wall())?;
+        partition.log_mut().roll_if_due(self.node.platform.clock.wall())?;
         let retained = partition.log_mut().delete_before_start()?;
         partition.settle();
         if partition.has_unwritten_start() {
             self.dirs[hosted.log_dir()].want_checkpoints();
         }
-        self.services.metrics.totals.segments_deleted.add(retained.segments as u64);
+        self.node.metrics.totals.segments_deleted.add(retained.segments as u64);
         if retained.segments > 0 {
             let segments = retained.segments;
             let bytes = retained.bytes;
@@ -152,7 +152,7 @@ impl Partitions {
             info!(partition = %hosted.id, segments, bytes, start, "deleted old segments");
         }
         if let Some(removal) = retained.removal {
-            let now = self.services.platform.clock.instant();
+            let now = self.node.platform.clock.instant();
             self.dirs[hosted.log_dir()].removals.note(now, &hosted.id.topic, removal);
         }
         let log = partition.log();

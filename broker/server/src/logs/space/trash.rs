@@ -18,8 +18,9 @@ use super::StoredBytes;
 use super::budgets::is_lowest_live_broker;
 use super::deleted_topics::TrashRevision;
 use super::quotas::trashed_bytes;
+use crate::context::NodeContext;
+use crate::logs::Partitions;
 use crate::logs::dirs::LogDirId;
-use crate::logs::{Partitions, Services};
 use crate::peers::clock_check::SKEW_MAX;
 
 /// The interval between two rounds.
@@ -168,7 +169,7 @@ fn unsettled(image: &Image) -> impl Iterator<Item = Deletion> {
 /// Runs until it is aborted.
 pub(super) async fn run(partitions: Arc<Partitions>, stored: StoredBytes) {
     let partitions = &*partitions;
-    let Services { platform, peers, controller, .. } = &partitions.services;
+    let NodeContext { platform, peers, controller, .. } = &*partitions.node;
     let mut expiry = Expiry::new(&deletions(&partitions.image()));
     let mut undeleted = Ages::default();
     let mut revision = TrashRevision::default();
@@ -279,7 +280,7 @@ async fn purge(partitions: &Partitions, topics: Vec<Deletion>) -> Vec<DeletedTop
         return Vec::new();
     }
     partitions
-        .services
+        .node
         .controller
         .submit_within(PurgeTopics { topics }, CONTROLLER_WAIT)
         .await
@@ -296,8 +297,8 @@ pub(super) async fn drop_copies(
     if trash_usages.is_empty() {
         return;
     }
-    let request = DropCopies { broker: partitions.services.node_id, topics: keys(trash_usages) };
-    let dropped = partitions.services.controller.submit_within(request, CONTROLLER_WAIT).await;
+    let request = DropCopies { broker: partitions.node.id, topics: keys(trash_usages) };
+    let dropped = partitions.node.controller.submit_within(request, CONTROLLER_WAIT).await;
     report(partitions, dropped.unwrap_or_default(), why);
 }
 
@@ -309,10 +310,10 @@ fn report(partitions: &Partitions, topics: Vec<DeletedTopic>, why: &str) {
             info!(topic = %name, %id, why, "erased this broker's copy of a deleted topic early; an undelete now depends on other brokers");
             continue;
         }
-        partitions.services.metrics.totals.topics_purged_early.increment();
+        partitions.node.metrics.totals.topics_purged_early.increment();
         warn!(topic = %name, %id, why, "purged a deleted topic early");
         let text = format!("Purged the deleted topic {name} early, because {why}.");
-        partitions.notices.add(partitions.services.peers.date(), (&name, None), text);
+        partitions.notices.add(partitions.node.peers.date(), (&name, None), text);
     }
 }
 

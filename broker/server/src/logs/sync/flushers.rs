@@ -69,7 +69,7 @@ pub(crate) fn start(
             let flusher = Flusher { partitions: Arc::clone(partitions), log_dir };
             let task = tasks.guard("a flusher", flusher.run(role));
             let name = format!("{name}-{}", log_dir.index());
-            partitions.services.platform.workers.spawn_dedicated(
+            partitions.node.platform.workers.spawn_dedicated(
                 &name,
                 || task,
                 |()| _ = ended.send(()),
@@ -160,7 +160,7 @@ impl Flusher {
                 Some((partition.journaled(journaled)?, partition.following()))
             });
             let Some((wakers, following)) = noted else {
-                self.partitions.services.metrics.totals.journal_misses.increment();
+                self.partitions.node.metrics.totals.journal_misses.increment();
                 self.queue().request_flush(request, &self.partitions.image());
                 continue;
             };
@@ -199,7 +199,7 @@ impl Flusher {
 
     /// Flushes the logs whose turn has come, so that the journal can reuse or erase their space.
     async fn checkpoint(&self, elapsed: Duration) -> io::Result<()> {
-        let workers = &self.partitions.services.platform.workers;
+        let workers = &self.partitions.node.platform.workers;
         let journal = self.journal();
         workers.run_inline(|| journal.grow_ahead(&self.dir().store)).await?;
         for logs in journal.begin_checkpoint(elapsed).chunks(WRITTEN_TOGETHER) {
@@ -252,7 +252,7 @@ impl Flusher {
     }
 
     fn flush_failed(&self, hosted: &Arc<HostedPartition>, failure: &SyncError) {
-        self.partitions.services.metrics.totals.flush_failures.increment();
+        self.partitions.node.metrics.totals.flush_failures.increment();
         if let SyncError::NoSpace { .. } = failure {
             // Nothing is lost, but acknowledgements may have to wait until there is space.
             // Housekeeping requests the sync again.
@@ -265,14 +265,14 @@ impl Flusher {
     }
 
     fn fail(&self, doing: &str, error: &io::Error) {
-        self.partitions.services.metrics.totals.flush_failures.increment();
+        self.partitions.node.metrics.totals.flush_failures.increment();
         self.partitions.fail_log_dir(self.log_dir, doing, error);
     }
 
     async fn timed<T>(&self, sync: impl FnOnce() -> T) -> T {
         let began = Instant::now();
-        let result = self.partitions.services.platform.workers.run_inline(sync).await;
-        self.partitions.services.metrics.totals.flush_seconds.record(began.elapsed());
+        let result = self.partitions.node.platform.workers.run_inline(sync).await;
+        self.partitions.node.metrics.totals.flush_seconds.record(began.elapsed());
         result
     }
 

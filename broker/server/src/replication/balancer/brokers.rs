@@ -48,8 +48,8 @@ impl BrokerBalancer {
     /// settled.
     pub(super) async fn step(&mut self, broker: &Arc<Broker>) {
         let image = broker.image();
-        let clock = broker.platform.clock;
-        if live(&image).next() != Some(broker.node_id) {
+        let clock = broker.node.platform.clock;
+        if live(&image).next() != Some(broker.node.id) {
             *self = Self::default();
         } else if self.is_busy() {
             match self.advance(broker, &image).await {
@@ -71,7 +71,7 @@ impl BrokerBalancer {
     /// records. Such a move would block all further balancing.
     pub(super) async fn supervise(&mut self, broker: &Broker) {
         let image = broker.image();
-        let now = broker.platform.clock.instant();
+        let now = broker.node.platform.clock.instant();
         let interval = broker.config().replication.cluster_balance_interval;
         let max_wait = interval.saturating_mul(TIMEOUT_INTERVALS);
         if self.started.is_empty() || now.since(self.supervised_at) < max_wait {
@@ -98,7 +98,7 @@ impl BrokerBalancer {
         if !partitions.is_empty() {
             // The next check repeats a request that has failed.
             let request = AlterReassignments { partitions, may_change_factor: true };
-            let _ = broker.controller.submit(request).await;
+            let _ = broker.node.controller.submit(request).await;
         }
     }
 
@@ -152,7 +152,8 @@ impl BrokerBalancer {
                 before.replicas.clone(),
             )
         });
-        let outcome = broker.controller.submit(BalanceReplicas { moves: moves.collect() }).await;
+        let outcome =
+            broker.node.controller.submit(BalanceReplicas { moves: moves.collect() }).await;
         outcome.map_err(|error| error.to_string())?.map_err(|refusal| refusal.to_string())?;
         for Move { partition: before, replicas } in &batch {
             let ids = |ids: &[NodeId]| ids.iter().map(|id| id.get()).collect::<Vec<_>>();
@@ -160,7 +161,7 @@ impl BrokerBalancer {
             let to = ids(replicas);
             info!(partition = %before.id, ?from, ?to, "automatic balancing is reassigning a partition");
         }
-        (self.started, self.supervised_at) = (batch, broker.platform.clock.instant());
+        (self.started, self.supervised_at) = (batch, broker.node.platform.clock.instant());
         Ok(())
     }
 }
@@ -175,7 +176,7 @@ async fn conclude(broker: &Broker, image: &Image, batch: &[Move]) -> Result<(), 
     let partitions: Vec<_> = ids.map(|id| (id.topic.to_string(), id.partition)).collect();
     if !partitions.is_empty() {
         let request = ElectLeaders { partitions: Some(partitions) };
-        broker.controller.submit(request).await.map_err(|error| error.to_string())?;
+        broker.node.controller.submit(request).await.map_err(|error| error.to_string())?;
     }
     Ok(())
 }

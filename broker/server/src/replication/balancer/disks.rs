@@ -20,13 +20,13 @@ impl DiskBalancer {
     /// Looks for an imbalance if a check is due, and starts the moves that correct it.
     pub(super) async fn step(&mut self, broker: &Arc<Broker>) {
         let config = broker.config();
-        let now = broker.platform.clock.instant();
+        let now = broker.node.platform.clock.instant();
         let interval = config.replication.cluster_balance_interval;
-        let is_live = broker.image().brokers().may_lead(broker.node_id);
+        let is_live = broker.image().brokers().may_lead(broker.node.id);
         if config.cluster.log_dirs.len() < 2 || !is_live || !self.pace.begin_check(now, interval) {
             return;
         }
-        let Some(surveyed) = super::survey(broker, broker.node_id).await else { return };
+        let Some(surveyed) = super::survey(broker, broker.node.id).await else { return };
         if surveyed.is_moving() {
             return self.pace.rest(now);
         }
@@ -45,7 +45,7 @@ impl DiskBalancer {
 
 fn start(broker: &Broker, moves: &[DiskMove]) {
     for DiskMove { partition, to, .. } in moves {
-        let unique = broker.platform.random.uuid();
+        let unique = broker.node.platform.random.uuid();
         if let Err(error) = broker.partitions.move_replica(partition, Path::new(to), unique) {
             info!(%partition, log_dir = to, %error, "automatic balancing has skipped a move");
         }

@@ -63,7 +63,7 @@ fn is_settled(image: &Image) -> bool {
 /// Asks a broker for its log dirs. This broker's reserve stands in for that of the other.
 async fn survey(broker: &Broker, id: NodeId) -> Option<SurveyedBroker> {
     let request = DescribeLogDirsRequest::default().with_topics(None);
-    let error = match broker.peers.call(id, &request, VERSION).await {
+    let error = match broker.node.peers.call(id, &request, VERSION).await {
         Ok(response) if response.error_code == 0 => {
             let rack = broker.image().brokers().get(id)?.rack.clone();
             let dirs = SurveyedBroker::dirs_in(id, &response);

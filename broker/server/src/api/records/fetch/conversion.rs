@@ -46,7 +46,7 @@ impl FetchContext {
         format: Format,
         memory_pool: QuotaOwner,
     ) -> FetchResponse {
-        let metrics = Arc::clone(&self.broker.metrics);
+        let metrics = Arc::clone(&self.broker.node.metrics);
         let _waiting = metrics.totals.waiting_fetches.hold();
         // The response stays in memory until the consumer has read it.
         self.limits.bytes_max = self.limits.bytes_max.min(SMALL_LEN_MAX);
@@ -55,7 +55,7 @@ impl FetchContext {
         // the last ones.
         let wanted = self.responder.wanted_mut();
         let first = if self.version < ROTATES_SINCE && wanted.len() > 1 {
-            self.broker.platform.random.seed() as usize % wanted.len()
+            self.broker.node.platform.random.seed() as usize % wanted.len()
         } else {
             0
         };

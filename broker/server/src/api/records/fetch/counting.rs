@@ -41,7 +41,7 @@ impl FetchContext {
     }
 
     fn count_replicated(&self, follower: NodeId, attempt: &Attempt) {
-        let totals = &self.broker.metrics.totals;
+        let totals = &self.broker.node.metrics.totals;
         let sent = attempt.results.iter().filter_map(|result| result.outcome.as_deref().ok());
         for Records { hosted, bytes, .. } in sent.filter(|records| !records.bytes.is_empty()) {
             totals.replication_bytes_out.add(bytes.len() as u64);

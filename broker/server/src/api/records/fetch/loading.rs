@@ -48,7 +48,7 @@ impl FetchContext {
         records: &mut Records,
         plan: ReadPlan,
     ) -> Result<(), ErrorCode> {
-        let metrics = &self.broker.metrics;
+        let metrics = &self.broker.node.metrics;
         records.memory =
             Some(self.memory_pool.reserve(MemoryCategory::Responses, plan.bytes_len()));
         let Some(pieces) = plan.try_resident() else {

@@ -111,7 +111,8 @@ impl Api for FetchRequest {
             .wanted
             .iter()
             .all(|((topic, _), _)| is_valid(topic) && readable.check(topic).is_ok());
-        let Broker { records, platform, .. } = &**call.broker;
+        let records = &call.broker.records;
+        let platform = &call.broker.node.platform;
         let opened =
             match records.fetch_sessions.open(platform.clock.instant(), &memory_pool, session) {
                 Ok(opened) => opened,
@@ -128,7 +129,8 @@ impl Api for FetchRequest {
         let listener = Arc::clone(&call.peer.listener);
         let broker = Arc::clone(call.broker);
         // Followers are always served, because their fetches are what restores a lease.
-        let lease = if is_consumer { broker.peers.lease.for_reads() } else { Lease::Confirmed };
+        let lease =
+            if is_consumer { broker.node.peers.lease.for_reads() } else { Lease::Confirmed };
         let fetch = FetchContext {
             broker,
             readable,
@@ -220,7 +222,7 @@ impl FetchContext {
         // will.
         let is_released =
             matches!(self.limits.reader, Reader::Consumer(_)) && attempt.release_records();
-        let metrics = Arc::clone(&self.broker.metrics);
+        let metrics = Arc::clone(&self.broker.node.metrics);
         Stage::waiting(async move {
             let _waiting = metrics.totals.waiting_fetches.hold();
             let deadline = tokio::time::Instant::now() + self.wait;
@@ -291,7 +293,7 @@ impl FetchContext {
             }
         };
         let AttemptState { pass, results, pauses, has_revoked, .. } = visits;
-        self.broker.metrics.totals.fetch_visits.add(results.len() as u64);
+        self.broker.node.metrics.totals.fetch_visits.add(results.len() as u64);
         let needs_store =
             pass.is_empty() && results.iter().any(|result| result.arrival().is_some());
         Attempt {
@@ -383,7 +385,7 @@ impl FetchContext {
     ) -> Result<Records, ErrorCode> {
         let throttled_follower =
             hosted.ok().and_then(|hosted| self.throttled_follower(topics, hosted));
-        let now = || self.broker.platform.clock.instant();
+        let now = || self.broker.node.platform.clock.instant();
         let fetched = pass.visit(wanted, |fetch| {
             let mut partition = hosted?.lock_briefly()?;
             if let Reader::Replica { id, broker_epoch } = fetch.reader
@@ -451,7 +453,7 @@ impl FetchContext {
         }
         let config = topics.by_id(hosted.topic_id)?.config();
         let these = &config.leader_replication_throttled_replicas;
-        these.has(hosted.id.partition, self.broker.node_id).then_some(follower)
+        these.has(hosted.id.partition, self.broker.node.id).then_some(follower)
     }
 
     /// Fetches for a throttled follower. The follower gets no records while the throttle rate is
@@ -462,7 +464,7 @@ impl FetchContext {
         fetch: &partition::Fetch,
     ) -> Result<Fetched, ErrorCode> {
         let sent = &self.broker.replication.throttles.sent;
-        let now = self.broker.platform.clock.instant();
+        let now = self.broker.node.platform.clock.instant();
         let rate = self.broker.config().replication.leader_replication_throttled_rate as f64;
         if !sent.wait(rate, now).is_zero() {
             return fetch_nothing(partition, fetch);

@@ -29,7 +29,7 @@ pub(super) fn reader(call: &Call<'_>, request: &FetchRequest) -> Result<Reader, 
     let broker = call.broker;
     match broker.image().brokers().get(replica) {
         Some(known) if known.epoch == epoch => {
-            broker.peers.lease.record_fetch(replica);
+            broker.node.peers.lease.record_fetch(replica);
             Ok(Reader::Replica { id: replica, broker_epoch: epoch })
         }
         // The follower has registered again, and this broker has not learned of it yet.
@@ -62,5 +62,5 @@ pub(super) fn rack_peers(
     };
     let rack_peers: Vec<NodeId> =
         image.brokers().iter().filter(is_near).map(|one| one.id).collect();
-    if rack_peers.contains(&broker.node_id) { Vec::new() } else { rack_peers }
+    if rack_peers.contains(&broker.node.id) { Vec::new() } else { rack_peers }
 }

@@ -86,7 +86,7 @@ impl ProduceContext {
         let records = u64::from(batch.header().record_count.unsigned_abs());
         let origin = Origin::Client { verified: verified_at.is_some() };
         let now = broker.date();
-        broker.peers.clock_check.witness(batch.header().max_timestamp, now);
+        broker.node.peers.clock_check.witness(batch.header().max_timestamp, now);
         let over_quota = self.memory_pool.why_full(&hosted.id.topic, 1.0);
         // Tombstones can carry any amount of data in their keys and headers.
         let only_deletes = over_quota.is_some()
@@ -113,7 +113,7 @@ impl ProduceContext {
             && !(only_deletes && partition.log().config().compact)
         {
             partition.defer(&[batch], now);
-            broker.metrics.totals.storage_quota_refusals.increment();
+            broker.node.metrics.totals.storage_quota_refusals.increment();
             return Err(Refused { message: over_quota, ..ErrorCode::KafkaStorageError.into() });
         }
         let is_open = verified_at.map_or(Ok(()), |verified_at| {
@@ -127,13 +127,13 @@ impl ProduceContext {
         }
         let new_producer = self.admit_producer(&hosted, &partition, &batch)?;
         let all = self.awaited_replicas(durability, &partition).map(|min_insync_replicas| {
-            let silence = self.silence.get_or_init(|| broker.peers.lease.silence()).clone();
+            let silence = self.silence.get_or_init(|| broker.node.peers.lease.silence()).clone();
             AllReplicas { min_insync_replicas, silence, waiter: pending.waker() }
         });
         let produced = hosted.write(|| partition.produce(vec![batch], now, origin, all));
         if let Some(producer) = new_producer.filter(|_| produced.is_ok()) {
             hosted.producer_reservations.lock().add(
-                &broker.stored_state,
+                &broker.node.stored_state,
                 &self.memory_pool.tenant,
                 producer,
             );
@@ -170,8 +170,8 @@ impl ProduceContext {
     /// elects any better replica at once, because no follower could catch up for a handover. A
     /// broker without space has the same mark, but appends nothing anyway.
     fn is_unreachable(&self) -> bool {
-        let image = self.broker.controller.peek_image();
-        image.brokers().get(self.broker.node_id).is_some_and(|broker| broker.read_only)
+        let image = self.broker.node.controller.peek_image();
+        image.brokers().get(self.broker.node.id).is_some_and(|broker| broker.read_only)
     }
 
     /// Adds a message to an error if a full disk has caused it.
@@ -182,7 +182,7 @@ impl ProduceContext {
         let message = is_full.then(|| {
             format!(
                 "the disk of broker {} is full (storage.min.free.bytes), or has no inodes left",
-                broker.node_id
+                broker.node.id
             )
         });
         Refused { message, ..code.into() }
@@ -204,9 +204,10 @@ impl ProduceContext {
             return Ok(None);
         }
         let first = (producer, batch.header().base_sequence);
-        let now = self.broker.platform.clock.instant();
+        let now = self.broker.node.platform.clock.instant();
         let mut reservations = hosted.producer_reservations.lock();
-        if reservations.admit(&self.broker.stored_state, &self.memory_pool.tenant, first, now) {
+        if reservations.admit(&self.broker.node.stored_state, &self.memory_pool.tenant, first, now)
+        {
             return Ok(Some(producer));
         }
         // The refusal must expire, even if nothing is ever appended.
@@ -261,7 +262,7 @@ impl ProduceContext {
         let code = refused.code;
         activity.record_error(ApiKey::Produce, code, topic);
         let topic = topic.map_or(requested, TopicName::as_str);
-        let now = self.broker.platform.clock.instant();
+        let now = self.broker.node.platform.clock.instant();
         let refusals = &self.broker.access.refusals;
         match code {
             ErrorCode::UnknownTopicOrPartition => {

@@ -116,7 +116,7 @@ fn produce(
         memory_pool: QuotaOwner::new(call, meter.cloned()),
         activity: call.peer.activity(),
         acks,
-        lease: call.broker.peers.lease.current(),
+        lease: call.broker.node.peers.lease.current(),
         silence: OnceLock::new(),
         timeout: duration(request.timeout_ms),
         transaction: request.transactional_id.as_ref().map(|id| TransactionalId::new(id)),
@@ -270,7 +270,7 @@ impl ProduceContext {
         if !ProducerIds::is_low(id) {
             return Ok(());
         }
-        let image = self.broker.controller.peek_image();
+        let image = self.broker.node.controller.peek_image();
         if !image.producer_ids().is_ambiguous(id) || image.links().topic(topic.id).is_none() {
             return Ok(());
         }

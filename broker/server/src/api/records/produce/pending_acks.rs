@@ -120,7 +120,7 @@ impl PendingAcks {
         since: Instant,
         timeout: Duration,
     ) -> ProduceResponse {
-        let _waiting = broker.metrics.totals.waiting_produces.hold();
+        let _waiting = broker.node.metrics.totals.waiting_produces.hold();
         for _ in self.acks.len()..self.expected {
             self.signal.count_down();
         }
@@ -137,14 +137,14 @@ impl PendingAcks {
             } else if timeout_at(check_at.min(deadline), self.signal.fired()).await.is_err() {
                 is_late = Instant::now() >= deadline;
                 check_at = Instant::now() + CHECK_INTERVAL;
-                lease = broker.peers.lease.current();
+                lease = broker.node.peers.lease.current();
                 let has_lost_lease =
                     !lease.is_confirmed() && self.acks.iter().any(|ack| ack.has_lost_lease(&lease));
                 if !is_late && !has_lost_lease {
                     continue;
                 }
             }
-            let now = broker.platform.clock.wall();
+            let now = broker.node.platform.clock.wall();
             self.acks.retain(|ack| match ack.outcome(is_late, &lease, now) {
                 Some(outcome) => {
                     record_outcome(&mut response, ack, outcome);

@@ -305,7 +305,7 @@ impl Acquisition {
         }
         let share = Arc::clone(&queue_slot.attachment.share);
         let offsets = share.check_leader()?;
-        let lease = self.broker.peers.lease.current();
+        let lease = self.broker.node.peers.lease.current();
         if !lease.is_confirmed() {
             share.hosted.lock_briefly()?.leader_under(&lease)?;
         }
@@ -414,7 +414,8 @@ impl Acquisition {
         let opened = open_from.map(|from| (from, Arc::clone(&turn.settings)));
         let batches =
             opening::describe(&self.broker, &self.memory_pool, share, chunk, opened).await?;
-        let time = (self.broker.platform.clock.instant(), self.broker.peers.trusted_date());
+        let time =
+            (self.broker.node.platform.clock.instant(), self.broker.node.peers.trusted_date());
         let (acquired, next) = share.with(|state| {
             let span = batches.last().map_or(1, |last| last.offsets.end - batches[0].offsets.start);
             state.record_bytes = chunk.bytes.len() / span.max(1) as usize + 1;

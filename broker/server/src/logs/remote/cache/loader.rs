@@ -136,7 +136,7 @@ async fn complete(partitions: &Partitions, remote: &Remote, key: Key, load: Load
     let name = *load.name();
     let decoded = match cache.get(&load).await {
         Ok(bytes) => {
-            let decoded = partitions.services.platform.workers.run(move || load.decode(bytes));
+            let decoded = partitions.node.platform.workers.run(move || load.decode(bytes));
             Some(decoded.await.unwrap_or_else(|panic| Err(panic.to_string())))
         }
         Err(error) if error.kind == StoreErrorKind::NotFound => Some(Err(error.message)),

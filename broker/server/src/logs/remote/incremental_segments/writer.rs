@@ -74,7 +74,7 @@ pub(super) async fn run(
 
 impl Writer<'_> {
     async fn work(&self) -> Result<(), StoreError> {
-        let services = &self.uploader.partitions.services;
+        let node = &self.uploader.partitions.node;
         while let Some((content, _reserved)) = self.read_object().await {
             if content.directory.0.is_empty() {
                 continue;
@@ -82,13 +82,13 @@ impl Writer<'_> {
             let mut parts = content.chunks;
             parts.insert(0, content.directory.encode());
             let series = self.incremental_segments.lock().series;
-            let node = services.node_id;
-            let number = services.platform.random.seed();
+            let node_id = node.id;
+            let number = node.platform.random.seed();
             let hashed = parts.clone();
-            let named = services
+            let named = node
                 .platform
                 .workers
-                .run(move || IncrementalSegmentName::of(series, node, number, &hashed))
+                .run(move || IncrementalSegmentName::of(series, node_id, number, &hashed))
                 .await;
             let Ok(name) = named else { break };
             self.uploader.put(&name.key(), parts).await?;

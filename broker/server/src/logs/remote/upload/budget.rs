@@ -43,7 +43,7 @@ impl Budget {
         let throttle = self.throttle.lock().await;
         loop {
             let rate = partitions.config().remote.copy_max_bytes_per_second.max(1) as f64;
-            let now = partitions.services.platform.clock.instant();
+            let now = partitions.node.platform.clock.instant();
             let wait = throttle.wait(rate, now);
             if wait.is_zero() {
                 throttle.note(bytes as usize, rate, now);

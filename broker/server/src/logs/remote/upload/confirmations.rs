@@ -42,7 +42,7 @@ async fn work(uploader: &Uploader) {
         uploader.await_own_bucket().await;
         let Some((hosted, _)) = partitions.hosted_with_config(claim.key) else { continue };
         if Box::pin(confirm(uploader, &hosted)).await.is_err() {
-            backoff.fail(Instant::now(), partitions.services.platform.random.seed());
+            backoff.fail(Instant::now(), partitions.node.platform.random.seed());
             claim.requeue();
         }
     }

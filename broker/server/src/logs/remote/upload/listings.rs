@@ -110,9 +110,8 @@ async fn list_page(
     let backoff = &remote.uploads.listings.backoff;
     let prefix = RemoteSegmentName::prefix(hosted.key());
     let listed = retries.run(|| remote.bucket.list(&prefix, cursor)).await;
-    let page = listed.inspect_err(|_| {
-        backoff.fail(Instant::now(), partitions.services.platform.random.seed())
-    })?;
+    let page = listed
+        .inspect_err(|_| backoff.fail(Instant::now(), partitions.node.platform.random.seed()))?;
     backoff.succeed();
     let hosted = Arc::clone(hosted);
     let note = move |_: &Partitions| {

@@ -267,7 +267,7 @@ impl Partitions {
         };
         let first_seen = first_seen.filter(|it| from < it.up_to).unwrap_or_else(|| {
             let oldest = inherited.and_then(|search| search.run().ok().flatten());
-            let dates = self.services.peers.trusted_date().zip(oldest);
+            let dates = self.node.peers.trusted_date().zip(oldest);
             let ms = dates.map_or(0, |(now, it)| now.get().saturating_sub(it.timestamp.get()));
             let age = Duration::from_millis(ms.max(0).unsigned_abs());
             FirstSeen { epoch, up_to, at: Instant::now(), age }

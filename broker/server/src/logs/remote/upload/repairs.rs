@@ -197,7 +197,7 @@ async fn restore_remote_segment(
     if remote.verify(partitions, ObjectName::RemoteSegment(name)).await? != Integrity::Intact {
         return Ok(None);
     }
-    partitions.services.metrics.totals.remote_repaired_segments.increment();
+    partitions.node.metrics.totals.remote_repaired_segments.increment();
     info!(partition = %hosted.id, from = %name.remote_segment.first, to = %name.remote_segment.end, "uploaded the records of a missing or damaged run again");
     Ok(Some(name))
 }

@@ -94,7 +94,7 @@ impl Uploader {
                 .await;
         let held = Arc::clone(hosted);
         let wanted = *upload;
-        let random = partitions.services.platform.random.seed();
+        let random = partitions.node.platform.random.seed();
         let choose_epoch_range =
             move |partition: &mut Partition, end| partition.begin_upload(&wanted, end, random);
         let packed = partitions
@@ -224,7 +224,7 @@ pub(super) fn pack(
     let end = records.end?;
     let largest = records.batches.iter().map(|batch| batch.header().max_timestamp).max();
     let youngest = records.youngest.or(largest.filter(|time| time.get() >= 0));
-    let youngest = youngest.unwrap_or_else(|| partitions.services.peers.date());
+    let youngest = youngest.unwrap_or_else(|| partitions.node.peers.date());
     let mut partition = hosted.lock_briefly().ok()?;
     let epoch_range = choose_epoch_range(&mut partition, end)?;
     let last_epoch = partition.log().epochs().epoch_at(end.plus(-1)).unwrap_or(LeaderEpoch::NONE);

@@ -84,7 +84,7 @@ impl Partitions {
         // A follower in the ISR learns of an offload at once, and its leader has just read those
         // remote segments.
         let known = image.partition(&hosted.id.topic, hosted.id.partition);
-        let is_in_sync = known.is_some_and(|known| known.isr.contains(&self.services.node_id));
+        let is_in_sync = known.is_some_and(|known| known.isr.contains(&self.node.id));
         let history = image.remote().log(hosted.key()).filter(|log| !log.is_compacted);
         let is_needed = history.is_some_and(|log| {
             log.start.max(local.local_start) < log.end().min(up_to) && !is_in_sync
