@@ -64,7 +64,7 @@ pub(crate) fn write(groups: &[Group], listed_max: usize, page: &mut Page) {
 fn urgency(members: usize, backlogs: &[Backlog]) -> [bool; 3] {
     [
         backlogs.iter().any(|backlog| backlog.is_troubled() && (members > 0 || !backlog.is_brief)),
-        members > 0 || backlogs.iter().any(|backlog| backlog.pace() == LagTrend::Reading),
+        members > 0 || backlogs.iter().any(|backlog| backlog.trend() == LagTrend::Reading),
         backlogs.iter().any(Backlog::is_troubled),
     ]
 }

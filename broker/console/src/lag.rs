@@ -20,7 +20,7 @@ pub(crate) struct GroupLag {
     /// True if `lag` includes all partitions of the group.
     pub(crate) is_complete: bool,
     /// The name of its [`LagTrend`](protocol::extension::LagTrend); empty if it is unknown.
-    pub(crate) pace: String,
+    pub(crate) trend: String,
     /// The age of its oldest unread record.
     pub(crate) age_ms: Option<i64>,
 }
@@ -35,7 +35,7 @@ impl GroupLag {
     fn of(group: &Group) -> Self {
         let worst = protocol::extension::Backlog::worst(&group.backlogs);
         Self {
-            pace: worst.as_ref().map_or("", |it| it.pace().name()).to_owned(),
+            trend: worst.as_ref().map_or("", |it| it.trend().name()).to_owned(),
             age_ms: worst.and_then(|it| it.age_ms),
             id: group.id.to_string(),
             state: group.state.to_owned(),

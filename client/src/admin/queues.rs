@@ -87,7 +87,7 @@ impl Queues {
                 state
                     .records
                     .iter()
-                    .flat_map(|record| &record.obstacles)
+                    .flat_map(|record| &record.blockers)
                     .map(|why| (Some(of), why.clone())),
             );
         }

@@ -1,4 +1,4 @@
-//! The rules for groups that make no progress, or have lost records. [`Backlog::pace`] decides when
+//! The rules for groups that make no progress, or have lost records. [`Backlog::trend`] decides when
 //! progress is overdue.
 
 use std::cmp::Reverse;
@@ -57,7 +57,7 @@ fn judge(backlog: &Backlog) -> Option<(Severity, ProblemKind)> {
         return None;
     }
     let was_experiment = backlog.is_brief && backlog.members == 0;
-    Some(match backlog.pace() {
+    Some(match backlog.trend() {
         _ if is_losing(backlog) && was_experiment => (S::Warning, K::DeletedUnread),
         _ if is_losing(backlog) => (S::Error, K::DeletedUnread),
         LagTrend::Stuck if backlog.is_unassigned => (S::Warning, K::UnreadTopic),

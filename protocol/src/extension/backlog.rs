@@ -45,7 +45,7 @@ messages! {
         age_ms: Option<i64>,
         /// The longest time for which an offset has not advanced although records were waiting.
         stalled_ms: i64,
-        /// The time until the group has read everything, at the pace of the last minute; `None`
+        /// The time until the group has read everything, at the rate of the last minute; `None`
         /// unless the lag is falling.
         catch_up_ms: Option<i64>,
         /// The estimated time until retention deletes an unread record; `None` if it never does.
@@ -94,8 +94,8 @@ impl LagTrend {
 }
 
 impl Backlog {
-    /// Judges the group's progress.
-    pub fn pace(&self) -> LagTrend {
+    /// Classifies the group's progress.
+    pub fn trend(&self) -> LagTrend {
         match (self.members, self.stalled_ms >= STUCK_AFTER_MS) {
             _ if self.age_ms.is_none() => LagTrend::CaughtUp,
             _ if self.idle_ms >= ABANDONED_AFTER_MS => LagTrend::Abandoned,
@@ -110,7 +110,7 @@ impl Backlog {
     /// group has no troubles.
     pub fn is_troubled(&self) -> bool {
         let has_lost = self.is_in_gap || self.lost_ms.is_some_and(|ago| ago < LOSS_REPORTED_MS);
-        self.idle_ms < ABANDONED_AFTER_MS && (has_lost || self.pace() >= LagTrend::Stopped)
+        self.idle_ms < ABANDONED_AFTER_MS && (has_lost || self.trend() >= LagTrend::Stopped)
     }
 
     /// Combines the backlogs of one group into one, with the worst value of each field. Returns

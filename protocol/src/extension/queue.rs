@@ -34,7 +34,7 @@ messages! {
         /// The records that are on their way to the dead letter topic.
         archiving: i64,
         /// The failures and limits that keep records from being delivered, in sentences.
-        obstacles: Vec<String>,
+        blockers: Vec<String>,
     }
 
     /// Tells a broker that the sender has records for share groups, and no fetch that waits for

@@ -64,7 +64,7 @@ fn the_demo_has_history_and_lag_and_a_restart_neither_repeats_events_nor_leaves_
 
     let demo = laptop.start("dev --demo");
     await_groups(&laptop, |group| {
-        let is_behind = group["lag"].as_i64() > Some(0) && group["pace"] == "reading";
+        let is_behind = group["lag"].as_i64() > Some(0) && group["trend"] == "reading";
         group["members"] == 1 && (is_behind || group["group"] == "demo-mailer")
     });
     assert!(first_value(&laptop, "dlq.demo-emails", "")["to"].is_string());

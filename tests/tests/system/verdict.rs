@@ -160,7 +160,7 @@ async fn each_broken_pipeline_is_named_until_it_is_repaired() {
     site.run("topic trim audit --offset 60 -y");
     let broken = [OLD_PASSWORD, LOSS, SILENT, HANGING];
     let rows = site.await_verdict(&broken, &broken);
-    assert!(rows.iter().any(|row| row.starts_with("deleted unread | wrong")), "{rows:#?}");
+    assert!(rows.iter().any(|row| row.starts_with("deleted unread | error")), "{rows:#?}");
     assert!(rows.iter().any(|row| row.starts_with("stopped group | ok | Group experiment")));
     assert!(!site.page("ops", "/").contains(HEALTHY));
     assert!(

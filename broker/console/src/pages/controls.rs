@@ -119,8 +119,8 @@ pub(super) fn tabs(tabs: &[(String, String)], here: &str) -> Markup {
 
 /// Renders the state of a group. A group that is in trouble shows that instead, because "Stable"
 /// only describes its membership.
-pub(super) fn group_badge(state: &str, pace: &str) -> Markup {
-    badge(if matches!(pace, "stuck" | "stopped" | "abandoned") { pace } else { state })
+pub(super) fn group_badge(state: &str, trend: &str) -> Markup {
+    badge(if matches!(trend, "stuck" | "stopped" | "abandoned") { trend } else { state })
 }
 
 /// Renders a state as a badge: green if it is the normal one, red if it needs attention.

@@ -50,7 +50,7 @@ pub(super) async fn page(
         format!("/groups/{}?{}{list}=", in_path(&name), repeat(&context.fields, &others))
     };
     let mut backlogs = Vec::from_iter(&group.backlogs);
-    backlogs.sort_by_key(|backlog| std::cmp::Reverse((backlog.pace(), backlog.age_ms)));
+    backlogs.sort_by_key(|backlog| std::cmp::Reverse((backlog.trend(), backlog.age_ms)));
     let (backlogs, topic_links) =
         paging::page(&backlogs, context.fields.text("topics"), &address("topics"));
     let mut by_lag = Vec::from_iter(&group.positions);
@@ -98,7 +98,7 @@ fn tiles(group: &GroupLag) -> Markup {
             div { dt { "State" } dd { (description.state) } }
             div { dt { "Lag" } dd { (groups::lag(group)) } }
             @if let Some(worst) = Backlog::worst(&group.backlogs) {
-                div { dt { "Pace" } dd { (badge(worst.pace().name())) } }
+                div { dt { "Trend" } dd { (badge(worst.trend().name())) } }
                 div { dt { "Oldest unread" } dd { (groups::time(worst.age_ms)) } }
             }
             div { dt { "Members" } dd { (description.members.len()) } }
@@ -164,7 +164,7 @@ fn lag_chart(context: &PageContext, group: &GroupLag, samples: Vec<Samples>) -> 
 fn unread(backlogs: &[&Backlog]) -> Markup {
     let head = html! {
         th scope="col" { "Topic" }
-        th scope="col" { "Pace" }
+        th scope="col" { "Trend" }
         th.number scope="col" { "Oldest unread" }
         th.number.wide scope="col" { "No progress for" }
         th.number.wide scope="col" { "Catches up in" }
@@ -175,7 +175,7 @@ fn unread(backlogs: &[&Backlog]) -> Markup {
         @for it in backlogs {
             tr {
                 td.name { a href={ "/topics/" (it.topic) } { (it.topic) } }
-                td { (badge(it.pace().name())) }
+                td { (badge(it.trend().name())) }
                 td.number { (groups::time(it.age_ms)) }
                 @for ms in [it.age_ms.map(|_| it.stalled_ms), it.catch_up_ms, it.expires_ms] { td.number.wide { (groups::time(ms)) } }
                 td.number.wide { (numbers::whole(it.deleted_unread)) }

@@ -43,7 +43,7 @@ pub(super) async fn page(State(console): State<Console>, viewer: Viewer) -> Resp
             h1 { "Cluster overview" }
             p.quiet { code { (broker.cluster_id()) } ", as seen by node " (snapshot.here) }
         }
-        (verdict(&snapshot, found, pipelines))
+        (health_report(&snapshot, found, pipelines))
         (snapshot.work(broker, || warnings::section(broker, &snapshot, &viewer)))
         (tiles(&snapshot, &listed))
         (chart::load(&history))
@@ -58,7 +58,11 @@ pub(super) async fn page(State(console): State<Console>, viewer: Viewer) -> Resp
     layout("Overview", "/", &content).into_response()
 }
 
-fn verdict(snapshot: &ClusterSnapshot, of_cluster: Vec<Finding>, pipelines: Pipelines) -> Markup {
+fn health_report(
+    snapshot: &ClusterSnapshot,
+    of_cluster: Vec<Finding>,
+    pipelines: Pipelines,
+) -> Markup {
     let summary = pipelines.summary.clone();
     let found = pipelines.after(of_cluster);
     html! {
@@ -134,7 +138,7 @@ fn lagging(groups: &[GroupLag]) -> Markup {
         @for group in groups {
             tr {
                 td.name { a href={ "/groups/" (in_path(&group.id)) } { (group.id) } }
-                td { (controls::group_badge(&group.state, &group.pace)) }
+                td { (controls::group_badge(&group.state, &group.trend)) }
                 td.number.wide { (group.members) }
                 td.number.wide { (super::groups::time(group.age_ms)) }
                 td.number {

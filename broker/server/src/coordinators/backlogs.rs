@@ -18,8 +18,8 @@ use crate::Broker;
 
 /// The time that the leaders may take to respond when a client asks for backlogs.
 const LEADERS_WAIT: Duration = Duration::from_secs(2);
-/// The time over which the pace of a group is measured.
-const PACE_WINDOW_MS: i64 = 60_000;
+/// The time over which the trend of a group is measured.
+const TREND_WINDOW_MS: i64 = 60_000;
 /// The minimum time between two samples of the lag, and thus the shortest measurement.
 const SAMPLE_MS: i64 = 2_000;
 /// The time for which a group that is missing from the lists is remembered. Its coordinator may
@@ -32,7 +32,7 @@ const ACTIVE_MS: i64 = 600_000;
 
 impl Broker {
     /// Returns the groups that this broker coordinates, with their lag in each partition whose
-    /// leader responds within `wait`. Each call is a sample for the pace of the groups, and reports
+    /// leader responds within `wait`. Each call is a sample for the trend of the groups, and reports
     /// the records that they have lost since the last one.
     pub fn groups_with_lag(self: &Arc<Self>, wait: Duration) -> BoxFuture<'_, Vec<Group>> {
         Box::pin(async move {
@@ -71,7 +71,7 @@ impl Broker {
     }
 
     fn report_loss(&self, backlog: &Backlog, records: i64) {
-        if backlog.pace() == LagTrend::Abandoned {
+        if backlog.trend() == LagTrend::Abandoned {
             return;
         }
         let Backlog { group, topic, .. } = backlog;
@@ -349,15 +349,15 @@ impl TopicHistory {
         backlog.age_ms = firsts.map(|first| now.saturating_sub(first.timestamp).max(0)).max();
         backlog.expires_ms = expires_ms(positions, backlog.age_ms.unwrap_or(0));
         let catch_up_ms = self.catch_up_ms(backlog.lag - backlog.uncommitted_lag, now);
-        backlog.catch_up_ms =
-            catch_up_ms.filter(|_| backlog.age_ms.is_some() && backlog.stalled_ms < PACE_WINDOW_MS);
+        backlog.catch_up_ms = catch_up_ms
+            .filter(|_| backlog.age_ms.is_some() && backlog.stalled_ms < TREND_WINDOW_MS);
         Some(Backlog { deleted_unread: self.deleted_unread, ..backlog })
     }
 
     fn catch_up_ms(&mut self, lag: i64, now: i64) -> Option<i64> {
         // Records that retention deletes are no progress.
         let unread = lag + self.deleted_unread;
-        self.lags.retain(|(at, _)| (0..=PACE_WINDOW_MS).contains(&(now - at)));
+        self.lags.retain(|(at, _)| (0..=TREND_WINDOW_MS).contains(&(now - at)));
         if self.lags.back().is_none_or(|(at, _)| now - at >= SAMPLE_MS) {
             self.lags.push_back((now, unread));
         }

@@ -34,7 +34,7 @@ pub(super) enum Pause {
 
 impl Pause {
     /// Returns the sentence for an operator.
-    pub(super) fn obstacle(self) -> String {
+    pub(super) fn blocker(self) -> String {
         let cause = match self {
             Self::Moving => "The partition moves to another leader",
             Self::Stopping => "The leader stops",

@@ -466,9 +466,9 @@ impl SharePartition {
             waiting: census.waiting,
             blocked: census.blocked,
             archiving: census.archiving,
-            obstacles: [
+            blockers: [
                 state.state_failure.clone(),
-                state.pause.map(Pause::obstacle),
+                state.pause.map(Pause::blocker),
                 state.dead_letter_failure.clone(),
                 state.oversized_dead_letters.clone(),
                 census.limit,

@@ -391,7 +391,7 @@ observed! {
     /// The longest time for which one of a group's offsets in a topic has not advanced although
     /// records were waiting.
     GROUP_STALLED: Gauge ["group", "topic"] = "sapwood_group_stalled_seconds";
-    /// The time until a group has read all records of a topic, at the pace of the last minute.
+    /// The time until a group has read all records of a topic, at the rate of the last minute.
     /// Omitted unless its lag is falling.
     GROUP_CATCH_UP: Gauge ["group", "topic"] = "sapwood_group_catch_up_seconds";
     /// The estimated time until retention deletes a record that a group has not committed. Omitted

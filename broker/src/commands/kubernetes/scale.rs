@@ -117,7 +117,7 @@ impl PostUpgrade {
             )];
             for index in (0..wanted).filter(|_| is_current) {
                 let pod = api.find(Object::Pod(&format!("{}-{index}", self.cluster.name))).await?;
-                lines.extend(obstacle(&pod, &set["status"]["updateRevision"])?);
+                lines.extend(blocker(&pod, &set["status"]["updateRevision"])?);
             }
             let report = lines.join("\n  ");
             if report != reported {
@@ -131,7 +131,7 @@ impl PostUpgrade {
 
 /// Returns the reason why a pod cannot run, if Kubernetes gives one. Fails if its broker has
 /// refused the configuration of this revision.
-fn obstacle(pod: &Value, revision: &Value) -> Result<Option<String>, Failure> {
+fn blocker(pod: &Value, revision: &Value) -> Result<Option<String>, Failure> {
     let list = |name: &str| pod["status"][name].as_array().into_iter().flatten();
     let name = pod["metadata"]["name"].as_str().unwrap_or_default();
     let explain = |state: &Value| {

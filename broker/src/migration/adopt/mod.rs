@@ -131,7 +131,7 @@ impl Adopt {
                     .advise("--yes continues despite warnings"))
             }
             (errors, _) => {
-                let errors = counted(errors, "obstacle");
+                let errors = counted(errors, "blocker");
                 Err(Failure::failed(format!("this node cannot be adopted: {errors}")))
             }
         }

@@ -1,4 +1,4 @@
-//! Findings: the obstacles to a migration, and the differences after it.
+//! Findings: the blockers of a migration, and the differences after it.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -15,7 +15,7 @@ use crate::migration::kraft::releases;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Impact {
     /// The method cannot be used.
-    Obstacle,
+    Blocker,
     /// The operator must act before or during the migration.
     Action,
     /// The cluster did not provide the facts for a check.
@@ -27,7 +27,7 @@ pub(super) enum Impact {
 impl Impact {
     pub(super) fn name(self) -> &'static str {
         match self {
-            Self::Obstacle => "obstacle",
+            Self::Blocker => "blocker",
             Self::Action => "action",
             Self::Unchecked => "unchecked",
             Self::Note => "note",
@@ -35,7 +35,7 @@ impl Impact {
     }
 }
 
-/// An obstacle or a difference.
+/// A blocker or a difference.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Finding {
     pub(super) impact: Impact,
@@ -91,19 +91,19 @@ fn schemas(source: &Source) -> Option<Finding> {
 }
 
 fn adoption(source: &Source) -> Vec<Finding> {
-    let obstacle = |detail: &str| Finding::new(Impact::Obstacle, "metadata", detail);
+    let blocker = |detail: &str| Finding::new(Impact::Blocker, "metadata", detail);
     let readable: Vec<i16> = releases::stable().iter().map(|(_, level, _)| *level).collect();
     let finding = match source.metadata_level() {
-        _ if source.is_sapwood => obstacle("the cluster already runs Sapwood")
+        _ if source.is_sapwood => blocker("the cluster already runs Sapwood")
             .advise("Use a link to move it to another cluster"),
         Some(level) if readable.contains(&level) => return Vec::new(),
-        None if source.uses_zookeeper() => obstacle("the cluster stores its metadata in ZooKeeper")
+        None if source.uses_zookeeper() => blocker("the cluster stores its metadata in ZooKeeper")
             .advise("Use a link, or first migrate to KRaft with Kafka 3.9"),
         Some(level) if Some(&level) > readable.last() => {
-            obstacle(&format!("metadata.version {level} is newer than this release of Sapwood"))
+            blocker(&format!("metadata.version {level} is newer than this release of Sapwood"))
                 .advise("Use a link, or a newer release of Sapwood")
         }
-        _ => obstacle("the cluster does not have the metadata of Apache Kafka 3.3 or later")
+        _ => blocker("the cluster does not have the metadata of Apache Kafka 3.3 or later")
             .advise("Use a link"),
     };
     vec![finding]
@@ -113,7 +113,7 @@ fn link(source: &Source) -> Vec<Finding> {
     let mut findings = Vec::new();
     if source.release().is_none() {
         let detail = "the cluster is older than Kafka 2.1, and does not report leader epochs";
-        findings.push(Finding::new(Impact::Obstacle, "release", detail).advise("Upgrade Kafka"));
+        findings.push(Finding::new(Impact::Blocker, "release", detail).advise("Upgrade Kafka"));
     }
     if let Some(users) = source.users.filter(|users| *users > 0) {
         let advice = if source.uses_zookeeper() {
@@ -273,7 +273,7 @@ fn topic_settings(source: &Source, method: Method) -> Vec<Finding> {
         }
         let detail = alter::check(Target::Topic, key, value).err()?.to_string();
         Some(match method {
-            Method::Adopt => Finding::new(Impact::Obstacle, subject, detail)
+            Method::Adopt => Finding::new(Impact::Blocker, subject, detail)
                 .advise("Remove the setting in Kafka, or use a link"),
             Method::Link => Finding::new(Impact::Action, subject, detail)
                 .advise("Check that the copies can do without this setting"),
@@ -284,7 +284,7 @@ fn topic_settings(source: &Source, method: Method) -> Vec<Finding> {
 
 fn tiering(subject: String, method: Method) -> Finding {
     match method {
-        Method::Adopt => Finding::new(Impact::Obstacle, subject, UNREADABLE)
+        Method::Adopt => Finding::new(Impact::Blocker, subject, UNREADABLE)
             .advise("Use a link, or give up the remote records with `adopt --local-only`"),
         Method::Link => Finding::new(Impact::Action, subject, "a copy is tiered only if Sapwood has an object store")
             .advise("Set remote.store.url before you create the link, or check that the disks can hold all records"),
@@ -331,15 +331,15 @@ mod tests {
     #[test]
     fn a_cluster_with_zookeeper_can_only_be_linked() {
         assert_eq!(kafka_2_8().release(), Some("2.8"));
-        assert_eq!(subjects(&kafka_2_8(), Method::Adopt, Impact::Obstacle), ["metadata"]);
-        assert!(subjects(&kafka_2_8(), Method::Link, Impact::Obstacle).is_empty());
+        assert_eq!(subjects(&kafka_2_8(), Method::Adopt, Impact::Blocker), ["metadata"]);
+        assert!(subjects(&kafka_2_8(), Method::Link, Impact::Blocker).is_empty());
     }
 
     #[test]
     fn a_cluster_without_leader_epochs_cannot_be_linked() {
         let versions = [(ApiKey::Fetch as i16, 0..=8)].into_iter().collect();
         let source = Source { versions, ..Source::default() };
-        assert_eq!(subjects(&source, Method::Link, Impact::Obstacle), ["release"]);
+        assert_eq!(subjects(&source, Method::Link, Impact::Blocker), ["release"]);
     }
 
     #[test]
@@ -348,7 +348,7 @@ mod tests {
         let tiered = ("remote.storage.enable".to_owned(), "true".to_owned());
         source.overridden.insert(tiered, vec!["clicks".to_owned()]);
         let subject = "remote.storage.enable=true of 1 topic (clicks)".to_owned();
-        assert!(subjects(&source, Method::Adopt, Impact::Obstacle).contains(&subject));
+        assert!(subjects(&source, Method::Adopt, Impact::Blocker).contains(&subject));
         assert!(subjects(&source, Method::Link, Impact::Action).contains(&subject));
     }
 

@@ -1,6 +1,6 @@
 //! `sapwood migrate`: inspects a running Kafka cluster, and plans its migration to Sapwood.
 //!
-//! The command only reads. It collects facts ([`source`]), derives the obstacles and differences
+//! The command only reads. It collects facts ([`source`]), derives the blockers and differences
 //! from them ([`findings`]), chooses a [`Method`], and prints the commands to run ([`steps`],
 //! [`report`]). It is part of the broker, because it checks the cluster's settings against the
 //! broker's own configuration rules.

@@ -27,14 +27,14 @@ pub(super) struct Report<'a> {
     /// The method that the findings and steps are for.
     method: Method,
     findings: Vec<Finding>,
-    /// The steps; none if there is an obstacle.
+    /// The steps; none if there is a blocker.
     steps: Vec<Step>,
 }
 
 impl<'a> Report<'a> {
-    /// Plans for the wanted method, or else for the first one without an obstacle.
+    /// Plans for the wanted method, or else for the first one without a blocker.
     pub(super) fn new(source: &'a Source, wanted: Option<Method>, endpoints: &Endpoints) -> Self {
-        let is_possible = |method: &Method| obstacle(source, *method).is_none();
+        let is_possible = |method: &Method| blocker(source, *method).is_none();
         let recommended = || Method::ALL.into_iter().find(is_possible);
         let method = wanted.or_else(recommended).unwrap_or(Method::Link);
         let steps =
@@ -42,9 +42,9 @@ impl<'a> Report<'a> {
         Self { source, method, findings: findings::of(source, method), steps }
     }
 
-    /// Fails if the planned method has an obstacle.
+    /// Fails if the planned method has a blocker.
     pub(super) fn verdict(&self) -> Result<(), Failure> {
-        let Some(Finding { subject, detail, advice, .. }) = obstacle(self.source, self.method)
+        let Some(Finding { subject, detail, advice, .. }) = blocker(self.source, self.method)
         else {
             return Ok(());
         };
@@ -116,12 +116,12 @@ impl<'a> Report<'a> {
     fn methods(&self) -> Listing {
         let mut listing = Listing::new(METHODS);
         for method in Method::ALL {
-            let obstacle = obstacle(self.source, method);
-            let detail = obstacle.as_ref().map_or_else(
+            let blocker = blocker(self.source, method);
+            let detail = blocker.as_ref().map_or_else(
                 || method.summary().to_owned(),
-                |obstacle| format!("{}: {}", obstacle.subject, obstacle.detail),
+                |blocker| format!("{}: {}", blocker.subject, blocker.detail),
             );
-            listing.row([method.name().into(), obstacle.is_none().into(), detail.into()]);
+            listing.row([method.name().into(), blocker.is_none().into(), detail.into()]);
         }
         listing
     }
@@ -144,7 +144,7 @@ impl<'a> Report<'a> {
     }
 }
 
-/// Returns the first obstacle to a method.
-fn obstacle(source: &Source, method: Method) -> Option<Finding> {
-    findings::of(source, method).into_iter().find(|finding| finding.impact == Impact::Obstacle)
+/// Returns the first blocker of a method.
+fn blocker(source: &Source, method: Method) -> Option<Finding> {
+    findings::of(source, method).into_iter().find(|finding| finding.impact == Impact::Blocker)
 }

@@ -70,7 +70,7 @@ fn adoption(source: &Source, endpoints: &Endpoints) -> Vec<Step> {
     let cluster = format!("-b {}{login}", endpoints.source);
     let mut steps = vec![
         Step::run(
-            "On each node, check the configuration and the disks. The only obstacle should be that Kafka is still running.",
+            "On each node, check the configuration and the disks. The only blocker should be that Kafka is still running.",
             "sapwood server adopt --config server.properties --dry-run",
         ),
         Step::manual("Stop all of Kafka's brokers, and then its controllers."),

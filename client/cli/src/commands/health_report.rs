@@ -1,4 +1,4 @@
-//! Collects the facts for the verdict, with which `doctor` and `top` begin.
+//! Collects the facts for the health report, with which `doctor` and `top` begin.
 
 use std::cmp::Reverse;
 use std::time::Duration;

@@ -141,7 +141,7 @@ fn dead_brokers_are_named_as_the_cause() {
     ];
     await_rows(&expected, failed);
     let findings = doctor(&at);
-    assert_eq!(findings[0], format!("cause | wrong | {cause} | {advice}"));
+    assert_eq!(findings[0], format!("cause | error | {cause} | {advice}"));
     assert!(findings.iter().any(|row| row.starts_with("pipelines | warning")), "{findings:#?}");
     for command in
         [&["doctor"][..], &["cluster", "health"], &["cluster", "health", "--can-stop", "3"]]
@@ -298,7 +298,7 @@ async fn a_replica_that_is_being_added_does_not_make_its_partition_under_replica
     {
         assert!(health.contains(&row.to_owned()), "{health:#?}");
     }
-    assert!(doctor(&at).contains(&"replicas are in sync | wrong | degraded-0 | null".to_owned()));
+    assert!(doctor(&at).contains(&"replicas are in sync | error | degraded-0 | null".to_owned()));
 }
 
 #[test]

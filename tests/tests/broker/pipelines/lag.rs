@@ -28,7 +28,7 @@ async fn a_group_sees_the_age_of_its_backlog_its_expiry_and_the_records_that_it_
         client.admin().commit_offsets(group, &offsets).await.expect("a commit");
     };
     commit("indexers", 1).await;
-    let row = pipeline.await_row("group lag indexers", |row| !row["pace"].is_null());
+    let row = pipeline.await_row("group lag indexers", |row| !row["trend"].is_null());
     let hours = |field: &str| row[field].as_f64().map(|ms| (ms / HOUR_MS as f64).round());
     assert_eq!(
         (hours("oldest_unread_ms"), hours("expires_ms"), &row["deleted_unread"]),
@@ -51,12 +51,12 @@ async fn a_group_sees_the_age_of_its_backlog_its_expiry_and_the_records_that_it_
         client.leave_open("t", Record::new(name("logs"), "y")).await.expect("a transaction");
     producer.commit_transaction().await.expect("it is committed");
     commit("indexers", 5).await;
-    pipeline.await_row("group lag indexers", |row| row["pace"] == "caught up" && row["lag"] == 1);
+    pipeline.await_row("group lag indexers", |row| row["trend"] == "caught up" && row["lag"] == 1);
     pipeline.run("group lag indexers --max-age 1s");
 
     // A consumer of committed records gets nothing that it could commit.
     let producer =
         client.leave_open("t", Record::new(name("logs"), "z")).await.expect("a transaction");
     producer.abort_transaction().await.expect("it is aborted");
-    pipeline.await_row("group lag indexers", |row| row["pace"] == "caught up" && row["lag"] == 3);
+    pipeline.await_row("group lag indexers", |row| row["trend"] == "caught up" && row["lag"] == 3);
 }

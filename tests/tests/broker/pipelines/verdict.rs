@@ -210,7 +210,7 @@ async fn members_that_never_commit_have_a_backlog_in_both_protocols() {
         let has_backlog = || {
             pipeline.produce("logs", b"a line\n");
             written += 1;
-            pipeline.rows(&lag).iter().any(|row| !row["pace"].is_null()).then_some(())
+            pipeline.rows(&lag).iter().any(|row| !row["trend"].is_null()).then_some(())
         };
         wait::until_slowly("a backlog", LIMIT, has_backlog).expect(group);
         let row = pipeline.await_row(&lag, |row| row["lag"] == written);
@@ -305,7 +305,7 @@ fn on_a_terminal_doctor_opens_with_its_verdict_and_fits_80_columns() {
     let screen = doctor(&pipeline.0.address().to_string());
     // This machine's disk may be nearly full.
     let is_idle = screen.starts_with("The cluster is healthy. No client is writing records");
-    assert!(is_idle || screen.contains("wrong    log dir"), "{screen}");
+    assert!(is_idle || screen.contains("error    log dir"), "{screen}");
     assert_has(&screen, "a controller is active");
     assert!(doctor("127.0.0.1:1").starts_with("Something is broken. Found 2 problems"));
 }

@@ -91,7 +91,7 @@ async fn one_slow_record_does_not_stall_its_partition() {
         assert_eq!(quick.take(500), counted(first..first + 99, 1));
         slow.assert_idle();
         assert!(
-            queue.describe().await.obstacles[0].contains("share.partition.max.record.locks=100")
+            queue.describe().await.blockers[0].contains("share.partition.max.record.locks=100")
         );
         quick.decide(first..first + 99, AcknowledgeType::Accept);
     }

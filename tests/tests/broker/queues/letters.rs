@@ -11,8 +11,8 @@ const COPY: (&str, &str) = ("errors.deadletterqueue.copy.record.enable", "true")
 const DROP: (&str, &str) = ("errors.deadletterqueue.on.failure", "drop");
 const MISSING: &str = "__dlq.errors.content.missing";
 
-async fn await_obstacle(queue: &Queue, text: &str) -> String {
-    let find = async || queue.describe().await.obstacles.into_iter().find(|why| why.contains(text));
+async fn await_blocker(queue: &Queue, text: &str) -> String {
+    let find = async || queue.describe().await.blockers.into_iter().find(|why| why.contains(text));
     wait::until_async(text, LIMIT, async || find().await.is_some()).await.expect("it is given");
     find().await.expect("it lasts")
 }
@@ -63,7 +63,7 @@ async fn dead_letters_wait_for_their_topic_even_across_a_crash() {
     let mut ada = queue.join("ada");
     ada.take(2);
     ada.decide(0..2, AcknowledgeType::Reject);
-    await_obstacle(&queue, "topic dlq.jobs does not exist").await;
+    await_blocker(&queue, "topic dlq.jobs does not exist").await;
     assert_eq!(queue.progress().await, (Some(0), Some(2)));
     queue.broker.kill();
     queue.broker.restart().expect("it starts");
@@ -142,14 +142,14 @@ async fn a_letter_that_is_too_large_waits_for_a_higher_limit_while_others_pass()
     let queue = start_narrow(&[&large, b"small"]).await;
     let _ada = reject(&queue, 0..2);
     assert_eq!(queue.dead_letters(1).await[0].value.as_deref(), Some(&b"small"[..]));
-    let why = await_obstacle(&queue, "max.message.bytes=2000").await;
+    let why = await_blocker(&queue, "max.message.bytes=2000").await;
     let size = why.strip_prefix("The dead letter of offset 0 has ").expect(&why);
     let size: usize = size.split(' ').next().and_then(|it| it.parse().ok()).expect(&why);
     assert_eq!(queue.progress().await.0, Some(0));
     queue.run(&format!("topic alter dlq.jobs -c max.message.bytes={size}"));
     assert_eq!(queue.dead_letters(2).await[1].value.as_deref(), Some(&large[..]));
     await_end(&queue, 2).await;
-    assert_eq!(queue.describe().await.obstacles, [""; 0]);
+    assert_eq!(queue.describe().await.blockers, [""; 0]);
 }
 
 #[tokio::test]
@@ -157,11 +157,11 @@ async fn a_letter_obeys_the_compression_settings_of_its_topic() {
     let queue = start_narrow(&[&[b'x'; 5_000]]).await;
     queue.run("topic alter dlq.jobs -c compression.type=uncompressed");
     let _ada = reject(&queue, 0..1);
-    await_obstacle(&queue, "max.message.bytes=2000").await;
+    await_blocker(&queue, "max.message.bytes=2000").await;
     queue.run(
         "topic alter dlq.jobs -c compression.type=gzip -c max.decompressed.message.bytes=3000",
     );
-    await_obstacle(&queue, "max.decompressed.message.bytes=3000").await;
+    await_blocker(&queue, "max.decompressed.message.bytes=3000").await;
     queue.run("topic alter dlq.jobs -c max.decompressed.message.bytes=6000");
     assert_eq!(queue.dead_letters(1).await[0].value.as_deref(), Some(&[b'x'; 5_000][..]));
 }
@@ -173,7 +173,7 @@ async fn a_letter_without_content_says_why() {
     write_compressed(&queue, &vec![0; 65 << 20], &[]);
     let _ada = reject(&queue, 0..4);
     queue.dead_letters(2).await;
-    await_obstacle(&queue, "the largest of 2").await;
+    await_blocker(&queue, "the largest of 2").await;
     queue.run("topic trim jobs --offset 1 -y");
     // New metadata spares the wait for the next review.
     queue.run("topic create other");
@@ -205,7 +205,7 @@ async fn letters_wait_when_their_group_no_longer_names_a_topic() {
     queue.write(1);
     let _ada = reject(&queue, 0..1);
     queue.set(&[(NAME.0, "")]).await.expect("it is valid");
-    await_obstacle(&queue, "no longer names a topic").await;
+    await_blocker(&queue, "no longer names a topic").await;
     queue.create_dead_letter_topic().await;
     assert_eq!(queue.progress().await, (Some(0), Some(1)));
     queue.set(&[NAME]).await.expect("it is allowed");
@@ -241,12 +241,12 @@ async fn a_new_group_that_skips_records_says_so() {
     queue.write(3);
     let mut ada = queue.join("ada");
     ada.assert_idle();
-    assert!(await_obstacle(&queue, TRACE).await.contains("sapwood group seek"));
+    assert!(await_blocker(&queue, TRACE).await.contains("sapwood group seek"));
     assert!(queue.run("group describe workers").contains(TRACE));
     assert!(http::get(queue.http, "/events").expect("the page").body.contains(TRACE));
     queue.write(1);
     assert_eq!(ada.take_offsets(9), [3]);
     ada.decide(3..4, AcknowledgeType::Accept);
-    assert_eq!(queue.describe().await.obstacles, [""; 0]);
+    assert_eq!(queue.describe().await.blockers, [""; 0]);
     assert_eq!(queue.broker.child().output().matches("skips earlier records").count(), 1);
 }

@@ -35,7 +35,7 @@ async fn any_broker_shows_and_changes_the_whole_cluster() {
     let client = TestClient::to(cluster.brokers[0].address());
     let topic = orders(&client).await;
     for visitor in &visitors {
-        visitor.sees("/groups/py", "State Empty Lag 12 Pace");
+        visitor.sees("/groups/py", "State Empty Lag 12 Trend");
         visitor.sees("/groups/py", "Members 0");
         visitor.sees("/groups", "py Empty 0 orders");
         visitor.sees("/topics/orders", "Records 20 Size");

@@ -109,7 +109,7 @@ fn the_lists_lead_from_a_topic_to_its_partitions_clients_and_groups() {
 
     top.press("1i").sees("__consumer_offsets");
     top.press("?").sees("Pause and resume");
-    top.press("v").sees("╭ Verdict");
+    top.press("v").sees("╭ Findings");
 }
 
 #[test]

@@ -62,7 +62,7 @@ impl Log {
     pub(super) fn await_advice(&self, check: &str) -> String {
         let find = || {
             let mut findings = self.doctor().into_iter().filter(|it| it["try"].is_string());
-            findings.find(|finding| finding["check"] == check && finding["verdict"] != "ok")
+            findings.find(|finding| finding["check"] == check && finding["status"] != "ok")
         };
         let finding = wait::until_slowly(check, LIMIT, find)
             .unwrap_or_else(|_| panic!("{:#?}", self.doctor()));
@@ -78,7 +78,7 @@ impl Log {
                 findings.iter().any(|finding| finding["check"] == "object store of broker 1");
             let complains = findings
                 .iter()
-                .any(|finding| finding["check"] == check && finding["verdict"] != "ok");
+                .any(|finding| finding["check"] == check && finding["status"] != "ok");
             (is_checked && !complains).then_some(())
         };
         let gone = wait::until_slowly(check, LIMIT, is_gone);

@@ -20,18 +20,18 @@ fn page(address: SocketAddr, path: &str) -> String {
     http::get(address, path).expect("the page").body
 }
 
-/// Returns the verdict and the detail of each check of `doctor` whose name begins like this.
+/// Returns the status and the detail of each check of `doctor` whose name begins like this.
 fn findings(log: &Log, check: &str) -> Vec<String> {
     let printed = CmdOutput::by_sapwood(&["doctor", "-o", "json", "-b", &log.leader.to_string()]);
     let all: Vec<Value> = serde_json::from_str(&printed.expect("it runs").out).expect("JSON");
     let text = |value: &Value| value.as_str().expect("a text").to_owned();
     let found = all.iter().filter(|it| text(&it["check"]).starts_with(check));
-    found.map(|it| format!("{}: {}", text(&it["verdict"]), text(&it["detail"]))).collect()
+    found.map(|it| format!("{}: {}", text(&it["status"]), text(&it["detail"]))).collect()
 }
 
 #[track_caller]
-fn await_finding(log: &Log, check: &str, verdict: &str, detail: &str) {
-    let fits = |it: &String| it.starts_with(verdict) && it.contains(detail);
+fn await_finding(log: &Log, check: &str, status: &str, detail: &str) {
+    let fits = |it: &String| it.starts_with(status) && it.contains(detail);
     let found =
         wait::until_slowly("a finding", LIMIT, || findings(log, check).into_iter().find(fits));
     assert!(found.is_ok(), "{:?}", findings(log, check));
@@ -117,7 +117,7 @@ fn doctor_tests_the_store_and_names_what_is_wrong() {
     drop(second);
 
     fs::rename(folder.root(), folder.root().with_file_name("away")).expect("the store goes away");
-    await_finding(log, STORE, "wrong", "cannot write file://");
+    await_finding(log, STORE, "error", "cannot write file://");
 }
 
 #[test]

@@ -84,11 +84,11 @@ fn sample(
 #[test]
 fn a_group_that_commits_the_same_offset_is_stuck_and_counts_each_lost_record_once() {
     let backlogs = &mut Backlogs::default();
-    assert_eq!(sample(backlogs, 100, 1, [0, 100, 100], 100).pace(), LagTrend::CaughtUp);
-    assert_eq!(sample(backlogs, 110, 1, [0, 100, 110], 110).pace(), LagTrend::Reading);
+    assert_eq!(sample(backlogs, 100, 1, [0, 100, 100], 100).trend(), LagTrend::CaughtUp);
+    assert_eq!(sample(backlogs, 110, 1, [0, 100, 110], 110).trend(), LagTrend::Reading);
     let stuck = sample(backlogs, 200, 1, [0, 100, 200], 200);
     assert_eq!(
-        (stuck.pace(), stuck.age_ms, stuck.stalled_ms, stuck.expires_ms),
+        (stuck.trend(), stuck.age_ms, stuck.stalled_ms, stuck.expires_ms),
         (LagTrend::Stuck, Some(100_000), 90_000, Some(900_000))
     );
     for (second, start, lost) in [(210, 130, 30), (220, 130, 30), (230, 190, 90)] {
@@ -113,11 +113,11 @@ fn a_partition_without_an_offset_stalls_only_after_a_record_has_arrived() {
         measure(backlogs, second, group(&[Some(end), None]), up_to(end)).expect("a backlog")
     };
     for quiet in [at(100, 100), at(200, 100)] {
-        assert_eq!((quiet.pace(), quiet.lag), (LagTrend::CaughtUp, 0));
+        assert_eq!((quiet.trend(), quiet.lag), (LagTrend::CaughtUp, 0));
     }
-    assert_eq!(at(210, 101).pace(), LagTrend::Reading);
+    assert_eq!(at(210, 101).trend(), LagTrend::Reading);
     let stuck = at(270, 110);
-    assert_eq!((stuck.pace(), stuck.uncommitted_partition), (LagTrend::Stuck, Some(1)));
+    assert_eq!((stuck.trend(), stuck.uncommitted_partition), (LagTrend::Stuck, Some(1)));
     assert_eq!((stuck.has_committed, stuck.uncommitted_lag, stuck.expires_ms), (true, 110, None));
 }
 
@@ -129,7 +129,7 @@ fn only_a_transaction_that_stays_open_is_a_stall() {
         measure(backlogs, second, group(&[Some(50)]), log).expect("a backlog")
     };
     for second in (100..=300).step_by(10) {
-        assert_eq!(at(second, second - 1).pace(), LagTrend::Reading, "at {second}");
+        assert_eq!(at(second, second - 1).trend(), LagTrend::Reading, "at {second}");
     }
     let blocked = at(360, 299);
     assert_eq!((blocked.stalled_ms, blocked.blocked_partition), (60_000, Some(0)));
@@ -145,7 +145,7 @@ fn an_earlier_transaction_blocks_new_members_but_no_group_that_has_passed_it() {
         };
         let [.., last] = [100, 110, 170].map(at);
         let last = last.expect("a backlog");
-        assert_eq!((last.pace(), last.blocked_partition), (LagTrend::Stuck, blocked_partition));
+        assert_eq!((last.trend(), last.blocked_partition), (LagTrend::Stuck, blocked_partition));
     }
 }
 
@@ -169,9 +169,9 @@ fn a_falling_lag_gives_the_time_to_catch_up() {
 
 #[test]
 fn a_new_coordinator_tells_a_crashed_group_from_an_abandoned_one() {
-    let pace = |second| sample(&mut Backlogs::default(), second, 0, [0, 100, 200], 100).pace();
+    let trend = |second| sample(&mut Backlogs::default(), second, 0, [0, 100, 200], 100).trend();
     assert_eq!(
-        [130, 1_000, 100_000].map(pace),
+        [130, 1_000, 100_000].map(trend),
         [LagTrend::Reading, LagTrend::Stopped, LagTrend::Abandoned]
     );
 }

@@ -92,7 +92,7 @@ impl Problem {
 impl PartitionReport {
     fn print(&self, out: &mut (dyn Write + Send)) -> io::Result<()> {
         let state = match self.problems.len() {
-            0 => paint_state("verdict", "ok"),
+            0 => paint_state("status", "ok"),
             count => paint_state("problems", &counted(count as u64, "problem")),
         };
         let holes = match self.holes {

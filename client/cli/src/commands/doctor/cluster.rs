@@ -52,7 +52,7 @@ pub(super) async fn all(cluster: &Cluster) -> (Vec<Finding>, Vec<Finding>) {
     if let Err(error) = &survey.controller
         && error.kind() == Kind::Denied
     {
-        findings.push(Finding { verdict: CheckStatus::Warning, ..Finding::failed(RIGHTS, error) });
+        findings.push(Finding { status: CheckStatus::Warning, ..Finding::failed(RIGHTS, error) });
         return (causes, findings);
     }
     findings.extend(checks::of_nodes(&survey).into_iter().map(finding));

@@ -9,7 +9,7 @@ pub(super) const PASSED: &str = "yes";
 /// The name of the finding that the user may not inspect the cluster.
 pub(super) const RIGHTS: &str = "rights";
 
-/// The health report of a check, in the order of severity.
+/// The status of a check, in order of severity.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum CheckStatus {
     /// There is no problem.
@@ -25,7 +25,7 @@ impl CheckStatus {
         match self {
             Self::Ok => "ok",
             Self::Warning => "warning",
-            Self::Error => "wrong",
+            Self::Error => "error",
         }
     }
 }
@@ -35,7 +35,7 @@ impl CheckStatus {
 pub(super) struct Finding {
     /// The subject of the check.
     pub(super) check: String,
-    pub(super) verdict: CheckStatus,
+    pub(super) status: CheckStatus,
     /// The details of the result.
     pub(super) detail: String,
     /// The advice, if there is any.
@@ -48,7 +48,7 @@ impl Finding {
     pub(super) fn ok(check: impl Into<String>, detail: impl Into<String>) -> Self {
         let check = check.into();
         let detail = detail.into();
-        Self { check, verdict: CheckStatus::Ok, detail, advice: None, has_sentences: false }
+        Self { check, status: CheckStatus::Ok, detail, advice: None, has_sentences: false }
     }
 
     pub(super) fn warning(
@@ -57,17 +57,17 @@ impl Finding {
         advice: impl Into<String>,
     ) -> Self {
         let advice = Some(advice.into());
-        Self { verdict: CheckStatus::Warning, advice, ..Self::ok(check, detail) }
+        Self { status: CheckStatus::Warning, advice, ..Self::ok(check, detail) }
     }
 
     /// Converts the result of a rule of [`client::health`].
     pub(super) fn of_rule(check: &str, found: health::Finding) -> Self {
-        let verdict = match found.severity {
+        let status = match found.severity {
             Severity::Notice => CheckStatus::Ok,
             Severity::Warning => CheckStatus::Warning,
             Severity::Error => CheckStatus::Error,
         };
-        Self { verdict, has_sentences: true, ..Self::warning(check, found.cause, found.advice) }
+        Self { status, has_sentences: true, ..Self::warning(check, found.cause, found.advice) }
     }
 
     /// Creates the finding of a check whose request failed.
@@ -80,13 +80,13 @@ impl Finding {
         detail: impl Into<String>,
         advice: Option<String>,
     ) -> Self {
-        Self { verdict: CheckStatus::Error, advice, ..Self::ok(check, detail) }
+        Self { status: CheckStatus::Error, advice, ..Self::ok(check, detail) }
     }
 }
 
 impl From<Warning> for Finding {
     fn from(Warning { subject, detail, advice, is_critical }: Warning) -> Self {
-        let verdict = if is_critical { CheckStatus::Error } else { CheckStatus::Warning };
-        Self { verdict, ..Self::warning(subject, detail, advice) }
+        let status = if is_critical { CheckStatus::Error } else { CheckStatus::Warning };
+        Self { status, ..Self::warning(subject, detail, advice) }
     }
 }

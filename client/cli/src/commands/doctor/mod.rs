@@ -42,7 +42,7 @@ pub struct Doctor {
 }
 
 const COLUMNS: &[Column] =
-    &[Column::text("check"), Column::text("verdict"), Column::text("detail"), Column::text("try")];
+    &[Column::text("check"), Column::text("status"), Column::text("detail"), Column::text("try")];
 
 impl Doctor {
     pub(super) async fn run(self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
@@ -54,14 +54,14 @@ impl Doctor {
         let (addresses, (causes, others)) =
             tokio::join!(network::bootstrap(cluster.options()), Box::pin(cluster::all(&cluster)));
         findings.extend(addresses.into_iter().chain(others));
-        // The findings about pipelines come before the checks that have the same health report.
-        findings.sort_by_key(|finding| Reverse((finding.verdict, finding.has_sentences)));
+        // The findings about pipelines come before the checks that have the same status.
+        findings.sort_by_key(|finding| Reverse((finding.status, finding.has_sentences)));
         findings.splice(..0, causes);
         match terminal_width().filter(|_| self.output.format == OutputFormat::Table) {
             Some(width) => write!(out, "{}", report::render(&findings, width))?,
             None => self.output.print(out, &listing(&findings))?,
         }
-        match findings.iter().filter(|finding| finding.verdict == CheckStatus::Error).count() {
+        match findings.iter().filter(|finding| finding.status == CheckStatus::Error).count() {
             // The command fails, so that a script does not mistake an unchecked cluster for a
             // healthy one.
             0 if findings.iter().any(|finding| finding.check == RIGHTS) => {
@@ -69,7 +69,7 @@ impl Doctor {
                     .because("this user may not describe the cluster"))
             }
             0 => Ok(()),
-            wrong => Err(Failure::unhealthy(format!("{} found", counted(wrong, "problem")))),
+            errors => Err(Failure::unhealthy(format!("{} found", counted(errors, "problem")))),
         }
     }
 }
@@ -79,7 +79,7 @@ fn listing(findings: &[Finding]) -> Listing {
     for finding in findings {
         listing.row([
             finding.check.as_str().into(),
-            finding.verdict.word().into(),
+            finding.status.word().into(),
             finding.detail.as_str().into(),
             finding.advice.as_deref().into(),
         ]);

@@ -19,7 +19,7 @@ pub(super) async fn all(admin: &Admin, survey: &Survey) -> Vec<Finding> {
         Vec::from_iter(collected.silent_broker().map(|it| Finding::of_rule(CHECK, it)));
     findings
         .extend(problems.map(|(kind, it)| Finding::of_rule(&kind.name().replace('_', " "), it)));
-    if findings.iter().all(|finding| finding.verdict == CheckStatus::Ok) {
+    if findings.iter().all(|finding| finding.status == CheckStatus::Ok) {
         let summary = if collected.lacks_report() {
             Finding::warning(CHECK, collected.summary(), SEE_HEALTH)
         } else {

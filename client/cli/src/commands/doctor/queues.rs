@@ -23,15 +23,15 @@ pub(super) async fn all(admin: &Admin) -> Vec<Finding> {
         let check = format!("share group {group}");
         let queues = admin.queues(group).await;
         findings.extend(queues.error.iter().map(|error| Finding::failed(&check, error)));
-        let obstacles = queues
+        let blockers = queues
             .partitions
             .values()
             .flat_map(|partition| &partition.records)
-            .flat_map(|it| &it.obstacles);
+            .flat_map(|it| &it.blockers);
         let advice =
             format!("`{}` shows the partitions", command_line("sapwood group describe", group, ""));
         findings.extend(
-            BTreeSet::from_iter(obstacles)
+            BTreeSet::from_iter(blockers)
                 .into_iter()
                 .map(|why| Finding::warning(&check, why, &advice)),
         );

@@ -20,7 +20,7 @@ pub(super) fn render(findings: &[Finding], width: usize) -> String {
     let width = width.min(WIDTH_MAX);
     let (passed, notable): (Vec<_>, Vec<_>) = findings
         .iter()
-        .partition(|finding| finding.verdict == CheckStatus::Ok && finding.advice.is_none());
+        .partition(|finding| finding.status == CheckStatus::Ok && finding.advice.is_none());
     let paragraphs = notable.into_iter().map(paragraph).chain(passed_checks(&passed));
     let mut blocks = vec![wrap(&headline(findings), width, 0)];
     blocks.extend(paragraphs.map(|text| wrap(&text, width, INDENT).replace(UNBROKEN_SPACE, " ")));
@@ -28,10 +28,10 @@ pub(super) fn render(findings: &[Finding], width: usize) -> String {
 }
 
 fn headline(findings: &[Finding]) -> String {
-    let count = |verdict| findings.iter().filter(|finding| finding.verdict == verdict).count();
+    let count = |status| findings.iter().filter(|finding| finding.status == status).count();
     let problems = counted(count(CheckStatus::Error), "problem");
     let warnings = counted(count(CheckStatus::Warning), "warning");
-    let (tone, verdict, rest) =
+    let (tone, headline, rest) =
         match (count(CheckStatus::Error), findings.iter().find(|finding| is_summary(finding))) {
             (0, summary) if findings.iter().any(|finding| finding.check == RIGHTS) => {
                 let rest =
@@ -47,17 +47,17 @@ fn headline(findings: &[Finding]) -> String {
             }
             _ => (Tone::Bad, "Something is broken.", format!("Found {problems} and {warnings}.")),
         };
-    format!("{} {rest}", paint(Tone::Bold, &paint(tone, verdict)))
+    format!("{} {rest}", paint(Tone::Bold, &paint(tone, headline)))
 }
 
 fn is_summary(finding: &Finding) -> bool {
-    finding.check == pipelines::CHECK && finding.verdict == CheckStatus::Ok
+    finding.check == pipelines::CHECK && finding.status == CheckStatus::Ok
 }
 
 fn paragraph(finding: &Finding) -> String {
-    let label = match finding.verdict {
-        CheckStatus::Error => label(Tone::Bad, finding.verdict.word()),
-        CheckStatus::Warning => label(Tone::Warning, finding.verdict.word()),
+    let label = match finding.status {
+        CheckStatus::Error => label(Tone::Bad, finding.status.word()),
+        CheckStatus::Warning => label(Tone::Warning, finding.status.word()),
         CheckStatus::Ok => label(Tone::Dim, "note"),
     };
     let detail = printable(&finding.detail);

@@ -66,10 +66,7 @@ async fn probe(admin: &Admin, store: &Store) -> Option<Finding> {
         }
         Err(error) if error.kind() == Kind::Denied => {
             let advice = "run this as a user with Alter on the cluster, which a test object needs";
-            Finding {
-                verdict: CheckStatus::Ok,
-                ..Finding::warning(check, "was not tested", advice)
-            }
+            Finding { status: CheckStatus::Ok, ..Finding::warning(check, "was not tested", advice) }
         }
         Err(error) => Finding::failed(&check, &error),
     })

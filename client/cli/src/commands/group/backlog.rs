@@ -11,7 +11,7 @@ const REUSED_FOR: std::time::Duration = std::time::Duration::from_secs(1);
 
 /// The columns of [`backlog_cells`].
 pub(crate) const BACKLOG_COLUMNS: [Column; 6] = [
-    Column::text("pace").essential(),
+    Column::text("trend").essential(),
     Column::number("oldest_unread_ms").titled("behind by"),
     Column::number("stalled_ms").minor(),
     Column::number("catch_up_ms").titled("catches up"),
@@ -37,7 +37,7 @@ pub(super) async fn backlogs(admin: &Admin, groups: &[String]) -> Vec<Backlog> {
 pub(crate) fn backlog_cells(backlog: Option<&Backlog>) -> [Cell; 6] {
     let time = |get: fn(&Backlog) -> Option<i64>| Cell::span(backlog.and_then(get));
     [
-        backlog.map(|it| it.pace().name()).into(),
+        backlog.map(|it| it.trend().name()).into(),
         time(|it| it.age_ms),
         time(|it| it.age_ms.map(|_| it.stalled_ms)),
         time(|it| it.catch_up_ms),

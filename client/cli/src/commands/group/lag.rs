@@ -44,7 +44,7 @@ pub struct Lag {
 }
 
 const GROUPS: &[Column] = &{
-    let [pace, age, stalled, catch_up, expires, deleted] = BACKLOG_COLUMNS;
+    let [trend, age, stalled, catch_up, expires, deleted] = BACKLOG_COLUMNS;
     let [group, state] = [Column::text("group"), Column::text("state")];
     let [members, partitions, lag] = [
         Column::number("members").minor(),
@@ -58,7 +58,7 @@ const GROUPS: &[Column] = &{
         partitions,
         lag,
         Column::number("worst_partition_lag").titled("worst lag").wide(),
-        pace,
+        trend,
         age,
         stalled,
         catch_up,
@@ -67,7 +67,7 @@ const GROUPS: &[Column] = &{
     ]
 };
 const TOPICS: &[Column] = &{
-    let [pace, age, stalled, catch_up, expires, deleted] = BACKLOG_COLUMNS;
+    let [trend, age, stalled, catch_up, expires, deleted] = BACKLOG_COLUMNS;
     let [group, topic, partitions, lag] = [
         Column::text("group"),
         Column::text("topic").essential(),
@@ -80,7 +80,7 @@ const TOPICS: &[Column] = &{
         partitions,
         lag,
         Column::number("worst_partition_lag").titled("worst lag").wide(),
-        pace,
+        trend,
         age,
         stalled,
         catch_up,

@@ -53,8 +53,8 @@ const TOPICS: &[Column] = &[
 ];
 
 const GROUPS: &[Column] = &{
-    let [pace, age, stalled, catch_up, expires, deleted] = BACKLOG_COLUMNS;
-    [Column::text("group"), pace, age, stalled, catch_up, expires, deleted]
+    let [trend, age, stalled, catch_up, expires, deleted] = BACKLOG_COLUMNS;
+    [Column::text("group"), trend, age, stalled, catch_up, expires, deleted]
 };
 
 impl Top {
@@ -86,7 +86,7 @@ impl Top {
             by_group.entry(&it.group).or_default().push(it);
         }
         let mut worst: Vec<_> = by_group.into_values().filter_map(Backlog::worst).collect();
-        worst.sort_by_key(|it| std::cmp::Reverse((it.pace(), it.age_ms)));
+        worst.sort_by_key(|it| std::cmp::Reverse((it.trend(), it.age_ms)));
 
         let traffic = merge_topics(clients.iter().flat_map(|client| client.topics.clone()));
         let mut topics = Listing::new(TOPICS);

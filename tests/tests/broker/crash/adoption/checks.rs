@@ -63,7 +63,7 @@ fn a_dry_run_describes_the_node() {
 }
 
 #[test]
-fn all_obstacles_are_listed_at_once_and_a_real_run_changes_nothing() {
+fn all_blockers_are_listed_at_once_and_a_real_run_changes_nothing() {
     let dir = TempDir::new().expect("a directory");
     let [_, mut node, _] = three_nodes(&dir);
     let data = node.log_dir();
@@ -140,7 +140,7 @@ fn a_directory_of_another_node_or_of_zookeeper_is_refused() {
 }
 
 #[test]
-fn obstacles_in_the_metadata_are_found_and_all_groups_are_counted() {
+fn blockers_in_the_metadata_are_found_and_all_groups_are_counted() {
     let dir = TempDir::new().expect("a directory");
     let [_, _, node] = three_nodes(&dir);
     let topic_id = Uuid::from_u128(7 << 64);
@@ -184,7 +184,7 @@ fn obstacles_in_the_metadata_are_found_and_all_groups_are_counted() {
 }
 
 #[test]
-fn obstacles_in_the_directories_are_found() {
+fn blockers_in_the_directories_are_found() {
     let dir = TempDir::new().expect("a directory");
     let [mut node, ..] = three_nodes(&dir);
     let data = node.log_dir();

@@ -45,7 +45,7 @@ fn keys(app: &App) -> Vec<(&'static str, &'static str)> {
         ("/", "filter"),
         ("s", "sort"),
         ("p", if app.is_paused { "resume" } else { "pause" }),
-        ("v", "verdict"),
+        ("v", "health"),
         ("r", "reverse"),
         ("i", if app.shows_internal { "hide internal" } else { "show internal" }),
     ]);

@@ -17,7 +17,7 @@ use crate::output::counted;
 /// updates.
 pub(super) fn draw_title(frame: &mut Frame<'_>, area: Rect, app: &App) {
     let pause = app.facts.pause(app.page.list().kind.source()).max(app.interval);
-    let pace = if app.is_paused {
+    let refresh = if app.is_paused {
         Span::styled(" PAUSED ", style(Tone::Warning).reversed())
     } else {
         Span::styled(format!(" every {} ", Value::time(pause)), DIM)
@@ -26,12 +26,12 @@ pub(super) fn draw_title(frame: &mut Frame<'_>, area: Rect, app: &App) {
     let address = elide(&printable(first), usize::from(area.width) / 4);
     let mut line = Line::from_iter([Span::styled(" sapwood top  ", ACCENT), Span::raw(address)]);
     for count in counts(app) {
-        if line.width() + 3 + count.width() + pace.width() <= usize::from(area.width) {
+        if line.width() + 3 + count.width() + refresh.width() <= usize::from(area.width) {
             line.extend([Span::styled(" · ", DIM), count]);
         }
     }
     frame.render_widget(line, area);
-    frame.render_widget(pace.into_right_aligned_line(), area);
+    frame.render_widget(refresh.into_right_aligned_line(), area);
 }
 
 fn counts(app: &App) -> Vec<Span<'static>> {
@@ -83,7 +83,7 @@ pub(super) fn health_report(app: &App, width: usize) -> Vec<Line<'static>> {
         [true, true] => {
             (problem.map_or(Tone::Good, |it| tone(it.severity)), health_report.headline().into())
         }
-        _ => (Tone::Quiet, format!("Last verdict: {}", health_report.headline())),
+        _ => (Tone::Quiet, format!("Last health report: {}", health_report.headline())),
     };
     let emphasis = if tone == Tone::Quiet { DIM } else { style(tone).patch(BOLD) };
     let mut lines = marked(&mark(tone), wrap_within(words(&headline, emphasis), width, 2));

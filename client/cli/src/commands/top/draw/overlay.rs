@@ -21,7 +21,7 @@ const KEYS: &[(&str, &str)] = &[
     ("/", "Filter by words in any text; !word excludes"),
     ("s S r", "Sort by the next or previous column, or in reverse"),
     ("i", "Show internal topics and admin tools too"),
-    ("v", "Read all findings of the verdict"),
+    ("v", "Read all findings of the health report"),
     ("p Space", "Pause and resume"),
     ("q Ctrl-C", "Quit"),
 ];
@@ -50,7 +50,7 @@ pub(super) fn draw(
     let inner = panel().inner(area);
     let (title, mut lines) = match overlay {
         Overlay::Help => (" Help ", help(inner.width.into())),
-        Overlay::Findings => (" Verdict ", findings(app, usize::from(inner.width) - 2)),
+        Overlay::Findings => (" Findings ", findings(app, usize::from(inner.width) - 2)),
     };
     let hidden = lines.len().saturating_sub(inner.height.into());
     let scroll = scroll.min(hidden);
@@ -81,7 +81,7 @@ fn definitions(terms: &[(&str, &str)], style: Style, width: usize) -> Vec<Line<'
 
 fn findings(app: &App, width: usize) -> Vec<Line<'static>> {
     let Some(health_report) = &app.facts.health_report else {
-        return vec![Line::styled("There is no verdict yet.", DIM)];
+        return vec![Line::styled("There is no health report yet.", DIM)];
     };
     let statement = |tone: Tone, text: &str| {
         let emphasis = if tone == Tone::Quiet { BOLD } else { style(tone).patch(BOLD) };

@@ -83,7 +83,7 @@ const CLIENTS: &[Column] = &[
 
 const GROUPS: &[Column] = &[
     text("GROUP"),
-    state("PACE"),
+    state("TREND"),
     number("LAG", 9),
     number("BEHIND", 7),
     number("MEMBERS", 0),

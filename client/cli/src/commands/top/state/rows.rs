@@ -183,7 +183,7 @@ fn group(name: &str, it: &Group, topic: Option<&str>) -> Row {
         backlog.as_ref().and_then(get).map_or(Value::Unknown, Value::Millis)
     };
     let figures = [
-        backlog.as_ref().map_or(Value::Unknown, |it| pace(it.pace())),
+        backlog.as_ref().map_or(Value::Unknown, |it| trend(it.trend())),
         count(it.lag(topic)),
         time(|it| it.age_ms),
         count(it.member_count()),
@@ -197,14 +197,14 @@ fn group(name: &str, it: &Group, topic: Option<&str>) -> Row {
     Row::new(Item::Group(name.to_owned()), figures, false)
 }
 
-fn pace(pace: LagTrend) -> Value {
-    let tone = match pace {
+fn trend(trend: LagTrend) -> Value {
+    let tone = match trend {
         LagTrend::Abandoned => Tone::Quiet,
         LagTrend::CaughtUp | LagTrend::Reading => Tone::Good,
         LagTrend::Stuck => Tone::Bad,
         _ => Tone::Warning,
     };
-    Value::State(tone, pace.name())
+    Value::State(tone, trend.name())
 }
 
 fn offsets(facts: &Facts, subject: &Item) -> Vec<Row> {
