@@ -6,11 +6,11 @@ use bytes::Bytes;
 use client::consumer::Record;
 use client::coordinator_topics::CoordinatorTopic;
 use client::filter;
+use http_server::Allowance;
 use schemas::{Decoded, Schema, SchemaId};
 use serde_json::Value;
 use tokio::time::Instant;
 
-use super::allowance::Allowance;
 use super::query::ClusterQuery;
 use super::schema_cache::TOO_SLOW;
 use super::search::{self, Level, PAGE_WORKERS};

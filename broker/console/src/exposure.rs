@@ -1,11 +1,11 @@
 //! Decides whom the HTTP port shows its pages without a login. It is never more open than the
 //! listeners.
 
-use std::net::{IpAddr, SocketAddr};
+use std::net::SocketAddr;
 
 use client::address::Address;
-use client::platform::is_loopback;
 use config::BrokerConfig;
+use http_server::{configured_names, has_open_listener, is_among};
 use server::lifecycle::registration::host_name;
 
 const METRICS_ONLY: &str = "This port serves only metrics and health checks (http.console.mode).";
@@ -49,37 +49,4 @@ impl Exposure {
         let Some(known) = &self.hosts else { return true };
         header.parse().is_ok_and(|Address { host, .. }| is_among(&host, known))
     }
-}
-
-/// Returns whether everyone who reaches a port can also use a listener without a login. `own` is
-/// the host that the port binds.
-pub(crate) fn has_open_listener(
-    config: &BrokerConfig,
-    own: Option<&String>,
-    is_local: bool,
-) -> bool {
-    let listeners = &config.cluster.listeners;
-    let has_clients = listeners.iter().any(|listener| !listener.for_controllers);
-    listeners.iter().any(|listener| {
-        let host = &listener.bind.host;
-        let is_everywhere =
-            host.is_empty() || host.parse().is_ok_and(|ip: IpAddr| ip.is_unspecified());
-        listener.for_controllers != has_clients
-            && !listener.authenticates()
-            && (is_local || is_everywhere || Some(host) == own)
-    })
-}
-
-/// Returns the host names of the broker that its configuration has.
-pub(crate) fn configured_names(config: &BrokerConfig) -> impl Iterator<Item = String> {
-    let listeners = config.cluster.listeners.iter();
-    let advertised = listeners.filter_map(|it| Some(&it.advertised.as_ref()?.host));
-    config.telemetry.http_allowed_hosts.iter().chain(advertised).cloned()
-}
-
-/// Returns whether a host has one of these names, or cannot be rebound.
-pub(crate) fn is_among(host: &str, names: &[String]) -> bool {
-    is_loopback(host)
-        || host.parse::<IpAddr>().is_ok()
-        || names.iter().any(|name| name.eq_ignore_ascii_case(host))
 }

@@ -10,13 +10,13 @@ use std::io;
 use std::time::Duration;
 
 use config::HostPort;
+use http_server::spawn_until_stopped;
 use tokio::io::AsyncWriteExt;
 use tokio::net::TcpStream;
 use tokio::time::{MissedTickBehavior, interval, timeout};
 use tracing::{info, warn};
 
 use super::metrics;
-use super::port::spawn_until_stopped;
 use super::state::Console;
 
 /// The time limit for connecting, and for writing one round of samples.

@@ -5,94 +5,24 @@
 //! The brokers check all other permissions, because pages send their requests as that user
 //! ([`super::sessions`]). Health checks need no login, because supervisors have no credentials.
 
-use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
-use std::sync::atomic::AtomicBool;
-use std::sync::atomic::Ordering::Relaxed;
 
 use axum::extract::{Extension, Request, State};
 use axum::http::{HeaderMap, StatusCode, header};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 use config::SecurityProtocol;
-use parking_lot::Mutex;
+use http_server::{HttpConnection, Login, Rejection};
 use protocol::acl::{CLUSTER_NAME, Operation, ResourceType};
 use protocol::impersonation::Impersonation;
 use server::Broker;
 use server::access::LoginThrottle;
-use server::access::audit::{ANONYMOUS, Client, Interface};
+use server::access::audit::ANONYMOUS;
 use server::access::auth::Requester;
 use server::access::permissions::Permissions;
-use server::scheduling::{Origin, Tenant};
 
 use super::exposure::BYPASS;
-use super::login::{Login, Rejection, Verified};
 use super::state::Console;
-
-/// The client at the other end of a connection.
-#[derive(Debug)]
-pub(crate) struct Visitor {
-    address: SocketAddr,
-    /// The connection takes its turns as the first user that logs in on it.
-    origin: Origin,
-    /// The principal of its last login.
-    principal: Mutex<Option<Arc<str>>>,
-    pub(crate) verified: Mutex<Option<Verified>>,
-    is_admitted: AtomicBool,
-}
-
-impl Visitor {
-    pub(crate) fn new(address: SocketAddr) -> Arc<Self> {
-        let origin = Origin::new(address.ip());
-        Arc::new(Self {
-            address,
-            origin,
-            principal: Mutex::default(),
-            verified: Mutex::default(),
-            is_admitted: AtomicBool::new(false),
-        })
-    }
-
-    /// Returns its identity for the broker's scheduler.
-    pub(crate) fn origin(&self) -> Origin {
-        self.origin.clone()
-    }
-
-    pub(crate) fn address(&self) -> IpAddr {
-        self.address.ip()
-    }
-
-    /// Returns the principal of its certificate.
-    pub(crate) fn tls_principal(&self) -> Option<&Arc<str>> {
-        self.origin.tls_principal.get()
-    }
-
-    /// Describes it for the audit log.
-    pub(crate) fn client(&self, principal: Arc<str>) -> Client {
-        Client::new(principal, self.address(), "", Interface::Http)
-    }
-
-    /// Records a login. Returns whether the last one was by another principal.
-    pub(crate) fn change_principal(&self, principal: &Arc<str>) -> bool {
-        self.origin.user.get_or_init(|| Arc::clone(principal));
-        self.principal.lock().replace(Arc::clone(principal)).as_ref() != Some(principal)
-    }
-
-    /// Records that one of its requests has had the login that the port requires.
-    pub(crate) fn admit(&self) {
-        self.is_admitted.store(true, Relaxed);
-    }
-
-    /// Returns whether it was ever admitted.
-    pub(crate) fn is_admitted(&self) -> bool {
-        self.is_admitted.load(Relaxed)
-    }
-
-    /// Returns the tenant of its last request.
-    pub(crate) fn tenant(&self) -> Tenant {
-        Tenant::of(self.principal.lock().as_ref(), self.address())
-    }
-}
 
 /// Marks the request of a user who may read topics, but may not describe the cluster. It gets only
 /// the pages of records.
@@ -171,7 +101,7 @@ pub(crate) fn why_closed(console: &Console) -> Option<&'static str> {
 /// an [`Impersonation`].
 pub(crate) async fn require_login(
     State(console): State<Console>,
-    Extension(from): Extension<Arc<Visitor>>,
+    Extension(from): Extension<Arc<HttpConnection>>,
     mut request: Request,
     next: Next,
 ) -> Response {
@@ -192,7 +122,7 @@ pub(crate) async fn require_login(
             Err(response) => return response,
         };
         principal = permissions.principal().expect("an authorizer checks the rights").to_owned();
-        if is_reader(broker, Requester { principal: &principal, host: from.address.ip() }) {
+        if is_reader(broker, Requester { principal: &principal, host: from.address() }) {
             request.extensions_mut().insert(Reader);
         } else if permissions
             .require(Operation::Describe, ResourceType::Cluster, CLUSTER_NAME)
@@ -203,7 +133,7 @@ pub(crate) async fn require_login(
         request.extensions_mut().insert(permissions);
     }
     from.admit();
-    request.extensions_mut().insert(Impersonation { principal, address: from.address.ip() });
+    request.extensions_mut().insert(Impersonation { principal, address: from.address() });
     next.run(request).await
 }
 
@@ -226,7 +156,7 @@ fn ask_for_login() -> Response {
 /// Returns the user's rights, if the password is right.
 async fn log_in(
     broker: &Broker,
-    from: &Visitor,
+    from: &HttpConnection,
     headers: &HeaderMap,
 ) -> Result<Permissions, Response> {
     let header = headers.get(header::AUTHORIZATION).ok_or_else(ask_for_login)?;
@@ -237,19 +167,5 @@ async fn log_in(
         Err(Rejection::Throttled) => {
             Err((StatusCode::TOO_MANY_REQUESTS, LoginThrottle::TOO_MANY).into_response())
         }
-    }
-}
-
-/// Returns whether a browser has sent the request on behalf of another site. Browsers send
-/// `Sec-Fetch-Site` only to HTTPS and loopback addresses, and `Origin` to all. A request with
-/// neither does not come from a current browser, and the form's token decides alone.
-pub(crate) fn is_cross_site(headers: &HeaderMap) -> bool {
-    let text = |name: &str| headers.get(name).map(|value| value.to_str().unwrap_or_default());
-    match (text("sec-fetch-site"), text("origin")) {
-        (Some(site), _) => site != "same-origin",
-        (None, Some(origin)) => {
-            origin.split_once("://").is_none_or(|(_, host)| Some(host) != text("host"))
-        }
-        (None, None) => false,
     }
 }

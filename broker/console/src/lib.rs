@@ -1,5 +1,4 @@
-//! The HTTP port: metrics, health checks, and the web console. The schema registry's port is here
-//! too (`registry_port`).
+//! The HTTP port: metrics, health checks, and the web console.
 //!
 //! The port is bound before the log directories are opened, so that a supervisor can follow a long
 //! recovery. The broker does not depend on it: the console holds locks briefly, serves a limited
@@ -7,7 +6,6 @@
 //! loopback address by default, because it requires no login unless access control lists are
 //! enabled (`guard`).
 
-mod allowance;
 mod changes;
 mod condition;
 mod consumers;
@@ -22,7 +20,6 @@ mod health;
 mod history;
 mod lag;
 mod lag_history;
-mod login;
 mod metrics;
 mod observe;
 mod observer;
@@ -30,14 +27,12 @@ mod pages;
 mod partition_metrics;
 mod port;
 mod query;
-mod registry_port;
 mod report;
 mod routes;
 mod sampler;
 mod schema_cache;
 mod search;
 mod sessions;
-mod site;
 mod snapshot;
 mod startup;
 mod state;
@@ -47,5 +42,4 @@ mod transactions;
 
 pub use graphite::Graphite;
 pub use port::{Bound, bind};
-pub use registry_port::RegistryPort;
 pub use state::Console;

@@ -6,6 +6,7 @@ use axum::extract::{Extension, State};
 use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use client::health::{PipelineFacts, ProblemKind};
+use http_server::Allowance;
 use protocol::impersonation::Impersonation;
 use server::Broker;
 use server::link;
@@ -14,7 +15,6 @@ use server::telemetry::rows::*;
 use server::telemetry::{Compat, OTHERS, Page, PageLimits};
 use tokio::task::JoinError;
 
-use super::allowance::Allowance;
 use super::derived::Threads;
 use super::observer::ANSWER_WAIT;
 use super::partition_metrics::{PartitionMetrics, reporter};

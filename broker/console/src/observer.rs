@@ -14,8 +14,8 @@ use protocol::ids::NodeId;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use server::Broker;
+use server::api::ConsoleHandler;
 use server::peers::clock_check::Skew;
-use server::peers::reports::Reporter;
 use tokio::time::timeout;
 
 use super::events::{Events, EventsCopy};
@@ -95,15 +95,16 @@ impl<T> PeerResponse<T> {
     }
 }
 
-/// Asks all registered brokers at once, including this one.
+/// Asks all registered brokers at once. `observer` answers for this one.
 pub(crate) async fn query_all<T: DeserializeOwned>(
+    observer: &Observer,
     broker: &Arc<Broker>,
     question: &Question,
 ) -> Vec<(NodeId, PeerResponse<T>)> {
     let query_one = |(id, is_fenced): (NodeId, bool)| async move {
         let wait = if is_fenced { FENCED_WAIT } else { ANSWER_WAIT };
         let wait = if id == broker.node_id() { Duration::MAX } else { wait };
-        (id, query_broker(broker, id, question, wait).await)
+        (id, query_broker(observer, broker, id, question, wait).await)
     };
     let all: Vec<_> = broker.image().brokers().iter().map(|one| (one.id, one.fenced)).collect();
     join_all(all.into_iter().map(query_one)).await
@@ -111,6 +112,7 @@ pub(crate) async fn query_all<T: DeserializeOwned>(
 
 /// Asks one broker, which may be this one.
 async fn query_broker<T: DeserializeOwned>(
+    observer: &Observer,
     broker: &Arc<Broker>,
     id: NodeId,
     question: &Question,
@@ -119,7 +121,7 @@ async fn query_broker<T: DeserializeOwned>(
     let question = encode(question).unwrap_or_default();
     let answer = async {
         if id == broker.node_id() {
-            Ok(Arc::clone(broker).report(question).await)
+            Ok(observer.handle(broker, question).await)
         } else {
             Box::pin(broker.fetch_report("console", id, question)).await
         }
@@ -135,26 +137,32 @@ async fn query_broker<T: DeserializeOwned>(
 
 /// Asks all brokers, and returns the answers that they give.
 pub(crate) async fn answers<T: DeserializeOwned>(
+    observer: &Observer,
     broker: &Arc<Broker>,
     question: &Question,
 ) -> Vec<T> {
-    query_all(broker, question).await.into_iter().filter_map(|(_, answer)| answer.given()).collect()
+    query_all(observer, broker, question)
+        .await
+        .into_iter()
+        .filter_map(|(_, answer)| answer.given())
+        .collect()
 }
 
 fn encode(value: &impl Serialize) -> Option<Bytes> {
     serde_json::to_vec(value).ok().map(Bytes::from)
 }
 
-impl Reporter for Observer {
-    fn answer(
-        self: Arc<Self>,
-        broker: Arc<Broker>,
+impl ConsoleHandler for Observer {
+    fn handle<'a>(
+        &'a self,
+        broker: &'a Arc<Broker>,
         question: Bytes,
-    ) -> BoxFuture<'static, Option<Bytes>> {
+    ) -> BoxFuture<'a, Option<Bytes>> {
         Box::pin(async move {
             match serde_json::from_slice(&question).ok()? {
-                Question::Report => encode(&self.report(&broker).await),
+                Question::Report => encode(&self.report(broker).await),
                 Question::Lag => {
+                    let broker = Arc::clone(broker);
                     let measure = move || async move {
                         Some(lag::report(broker.groups_with_lag(EXTENTS_WAIT).await))
                     };
@@ -196,7 +204,7 @@ impl Observer {
         // This broker's own start causes events. Let the others record them first.
         tokio::time::sleep(SAMPLE_INTERVAL).await;
         let requested_at = broker.date();
-        let answers = query_all::<EventsCopy>(broker, &Question::Events).await.into_iter();
+        let answers = query_all::<EventsCopy>(self, broker, &Question::Events).await.into_iter();
         let copies = answers.filter_map(|(id, answer)| Some((id, answer.given()?)));
         if let Some((id, copy)) = copies.min_by_key(|(_, copy)| copy.complete_since) {
             self.events.lock().adopt(id, copy, requested_at);

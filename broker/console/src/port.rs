@@ -6,13 +6,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use config::{HostPort, HttpListener};
-use platform::watch;
+use http_server::{Limits, Site};
 use server::net::port::Port;
 use server::net::tls::ServerTls;
-use tokio::task::JoinHandle;
 use tracing::warn;
 
-use super::site::{Limits, Site};
 use super::state::Console;
 
 const LIMITS: Limits =
@@ -62,19 +60,4 @@ impl Bound {
         let router = (self.routes)(console);
         Site { router, limits: LIMITS, broker, stopping }.serve(self.port, self.tls);
     }
-}
-
-/// Spawns a task that is dropped once the broker has stopped. It keeps running during the shutdown,
-/// so that a supervisor can see that the broker is stopping.
-pub(crate) fn spawn_until_stopped(
-    mut stopping: watch::Receiver<bool>,
-    task: impl Future<Output = ()> + Send + 'static,
-) -> JoinHandle<()> {
-    let stopped = async move { while stopping.changed().await.is_ok() {} };
-    tokio::spawn(async move {
-        tokio::select! {
-            () = task => {}
-            () = stopped => {}
-        }
-    })
 }

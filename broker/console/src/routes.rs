@@ -7,9 +7,9 @@ use axum::middleware::Next;
 use axum::response::Response;
 use axum::routing::get;
 use axum::{Router, middleware};
+use http_server::HttpConnection;
 use server::scheduling::TenantLimiter;
 
-use super::guard::Visitor;
 use super::state::Console;
 use super::{guard, health, metrics, pages};
 
@@ -46,7 +46,7 @@ impl Console {
 /// Lets requests begin one by one, and tenants take turns. The others sleep meanwhile, so a health
 /// check never queues behind them.
 async fn take_turns(
-    Extension(from): Extension<Arc<Visitor>>,
+    Extension(from): Extension<Arc<HttpConnection>>,
     request: Request,
     next: Next,
 ) -> Response {

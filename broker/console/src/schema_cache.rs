@@ -5,12 +5,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use client::consumer::Record;
+use http_server::Allowance;
 use schemas::{Decoder, Registry};
 use server::scheduling::{Reservation, TenantLimiter};
 use tokio::sync::Mutex;
 use tokio::time::timeout;
 
-use super::allowance::Allowance;
 use super::search::Parts;
 
 /// The note for a page whose records have not been decoded for lack of time.

@@ -11,13 +11,12 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use client::Cluster;
+use http_server::Allowance;
 use parking_lot::Mutex;
 use protocol::impersonation::Impersonation;
 use server::Broker;
 use server::scheduling::Reservation;
 use server::telemetry::choices::MemoryCategory;
-
-use super::allowance::Allowance;
 
 /// The client id of all sessions.
 pub(crate) const CLIENT_ID: &str = "sapwood-console";

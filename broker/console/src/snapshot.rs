@@ -14,7 +14,7 @@ use raft::{QuorumInfo, RaftHost};
 use server::Broker;
 
 use super::condition::{self, UnhealthyPartition};
-use super::observer::{PeerResponse, Question, query_all};
+use super::observer::{Observer, PeerResponse, Question, query_all};
 use super::report::Report;
 
 /// The time after which a voter that has not responded to the active controller counts as down.
@@ -86,9 +86,9 @@ pub(crate) enum Status {
 
 impl ClusterSnapshot {
     /// Asks all brokers and the active controller.
-    pub(crate) async fn take(broker: Arc<Broker>) -> Option<Self> {
+    pub(crate) async fn take(observer: Arc<Observer>, broker: Arc<Broker>) -> Option<Self> {
         let (answers, quorum) = tokio::join!(
-            query_all::<Report>(&broker, &Question::Report),
+            query_all::<Report>(&observer, &broker, &Question::Report),
             broker.controller().describe_quorum()
         );
         broker.blocking(move |broker| Self::of(broker, answers, quorum)).await.ok()

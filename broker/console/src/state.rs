@@ -10,6 +10,7 @@ use config::BrokerConfig;
 use platform::{Cached, Tasks, watch};
 use raft::RaftHost;
 use server::Broker;
+use server::api::ConsoleHandler;
 use server::telemetry::Compat;
 use tracing::info;
 
@@ -92,7 +93,6 @@ impl Console {
     /// and events.
     pub fn opened(&self, broker: &Arc<Broker>, tasks: &Tasks) {
         let first = self.observer.since.set(broker.platform().clock.instant()).is_ok()
-            && broker.reporter().set(self.observer.clone()).is_ok()
             && self.broker.set(Arc::clone(broker)).is_ok();
         assert!(first, "a broker starts once");
         if broker.authorizer().is_some() {
@@ -112,11 +112,18 @@ impl Console {
         });
     }
 
+    /// Returns the handler that answers the consoles of the other brokers.
+    pub fn handler(&self) -> Arc<dyn ConsoleHandler> {
+        self.observer.clone()
+    }
+
     /// Returns the state of the cluster; `None` if the broker is starting, or if the snapshot takes
     /// longer than `wait`.
     pub(crate) async fn snapshot(&self, wait: Duration) -> Option<Arc<ClusterSnapshot>> {
         let broker = self.broker()?;
-        self.surveys.get(wait, || ClusterSnapshot::take(Arc::clone(broker))).await
+        self.surveys
+            .get(wait, || ClusterSnapshot::take(Arc::clone(&self.observer), Arc::clone(broker)))
+            .await
     }
 
     /// Returns the facts of all brokers about pipelines. They are incomplete if the broker is

@@ -10,13 +10,12 @@ use aws_lc_rs::rand::SystemRandom;
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use client::moment::Moment;
+use http_server::Allowance;
 use parking_lot::Mutex;
 use protocol::ids::TimestampMs;
 use server::scheduling::Reservation;
 use tokio::sync::oneshot;
 use tokio::time::timeout;
-
-use super::allowance::Allowance;
 
 /// The time for which a result waits for its browser to follow the redirect.
 const RESULT_LIFETIME: Duration = Duration::from_secs(60);

@@ -12,14 +12,17 @@
 //! | `api` | the answer to a request, as a pure function of a catalog |
 //! | `replica` | keeps this broker's catalog current |
 //! | `service` | runs a request: pulls, answers, appends, and repeats |
-//! | `caller_permissions` | the caller's permissions |
+//! | `permissions` | the caller's permissions |
+//! | `port` | the HTTP port |
 
 mod api;
 mod catalog;
 mod part;
 mod permissions;
+mod port;
 mod record;
 mod replica;
 mod service;
 
-pub use service::install;
+pub use port::RegistryPort;
+pub use service::SchemaRegistry;

@@ -21,9 +21,11 @@ use futures::future::BoxFuture;
 use parking_lot::Mutex;
 use protocol::acl::Operation;
 use protocol::extension::{CallRegistry, RegistryReply};
+use protocol::ids::TopicName;
 use server::Broker;
+use server::api::RegistryHandler;
 use server::scheduling::{MemoryPool, Tenant, TenantLimiter, WorkQueue};
-use server::schemas::{Caller, SchemaLogError, SchemaService};
+use server::schemas::{Caller, SchemaLogError, disabled_reply};
 use server::telemetry::choices::MemoryCategory;
 use tokio::time::{Instant, sleep};
 
@@ -56,23 +58,9 @@ const ASSURED_BYTES: usize = 4 << 20;
 
 const TOO_MUCH: &str = "This user has too many requests in progress, or too many unread responses";
 
-/// Lets a broker answer the registry's requests. Nothing is loaded or started before the first one.
-pub fn install(broker: &Arc<Broker>) {
-    broker.schema_service().get_or_init(|| {
-        Arc::new(Service {
-            replica: Arc::default(),
-            workers: WorkQueue::with_shares(
-                &broker.platform().workers,
-                WORKERS,
-                WORKERS_PER_TENANT,
-            ),
-            changing: TenantLimiter::new(1, 1),
-        })
-    });
-}
-
+/// The schema registry of one broker.
 #[derive(Debug)]
-struct Service {
+pub struct SchemaRegistry {
     replica: Arc<Replica>,
     workers: WorkQueue,
     /// Orders this broker's changes, which would otherwise make each other's appends fail.
@@ -98,14 +86,17 @@ enum RetryReason {
     Log(SchemaLogError),
 }
 
-impl SchemaService for Service {
-    fn call(
-        self: Arc<Self>,
-        broker: Arc<Broker>,
+impl RegistryHandler for SchemaRegistry {
+    fn handle<'a>(
+        &'a self,
+        broker: &'a Arc<Broker>,
         caller: Caller,
         call: CallRegistry,
-    ) -> BoxFuture<'static, RegistryReply> {
+    ) -> BoxFuture<'a, RegistryReply> {
         Box::pin(async move {
+            if !is_served(broker) {
+                return disabled_reply();
+            }
             let memory_pool = broker.memory_pools().of(&caller.tenant);
             let bytes = BODY_COPIES * call.body.len();
             if !has_headroom(&memory_pool, bytes) {
@@ -113,7 +104,7 @@ impl SchemaService for Service {
             }
             let mut reservation = memory_pool.reserve(MemoryCategory::Schemas, bytes);
             let reply = match Request::parse(&call) {
-                Ok(request) => self.serve(&Job::new(broker, caller, request)).await,
+                Ok(request) => self.serve(&Job::new(Arc::clone(broker), caller, request)).await,
                 Err(reply) => reply,
             };
             // Other methods may have made a change, and their replies are not much larger than
@@ -127,7 +118,17 @@ impl SchemaService for Service {
     }
 }
 
-impl Service {
+impl SchemaRegistry {
+    /// Creates the registry of a broker. Nothing is loaded or started before the first request.
+    pub fn new(broker: &Broker) -> Self {
+        let workers = &broker.platform().workers;
+        Self {
+            replica: Arc::default(),
+            workers: WorkQueue::with_shares(workers, WORKERS, WORKERS_PER_TENANT),
+            changing: TenantLimiter::new(1, 1),
+        }
+    }
+
     async fn serve(&self, job: &Arc<Job>) -> RegistryReply {
         let reply = match self.look_up(job).await {
             Some(reply) => reply,
@@ -255,6 +256,15 @@ impl Service {
         }
         Err(RetryReason::Outdated)
     }
+}
+
+/// Returns whether the registry answers requests. A broker that has a port for it, or whose cluster
+/// has taken over `_schemas`, answers reads even without `schema.registry.enable`.
+fn is_served(broker: &Broker) -> bool {
+    let config = broker.config();
+    config.schemas.enable
+        || config.schemas.listener.address.is_some()
+        || broker.image().is_registry_topic(TopicName::SCHEMAS)
 }
 
 fn has_headroom(memory_pool: &MemoryPool, bytes: usize) -> bool {

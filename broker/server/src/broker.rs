@@ -26,11 +26,9 @@ use crate::logs::notices::Notices;
 use crate::net::permit::ConnectionCounts;
 use crate::peers::Peers;
 use crate::peers::clock_check::ClockCheck;
-use crate::peers::reports::Reporter;
 use crate::queues::Shares;
 use crate::replication::Replication;
 use crate::scheduling::{FairScheduler, MemoryPools};
-use crate::schemas::Schemas;
 use crate::telemetry::Metrics;
 
 /// The least memory for other nodes, in bytes. They get half as much as the clients otherwise.
@@ -53,7 +51,6 @@ pub struct Broker {
     pub(crate) replication: Replication,
     pub(crate) shares: Shares,
     pub(crate) links: LinkSources,
-    pub(crate) schemas: Schemas,
     pub(crate) records: RecordResources,
 }
 
@@ -242,11 +239,6 @@ impl Broker {
     /// Returns the comparison of this node's clock with the others.
     pub fn clock_check(&self) -> &ClockCheck {
         &self.node.peers.clock_check
-    }
-
-    /// Returns the slot in which the console registers to answer other consoles.
-    pub fn reporter(&self) -> &OnceLock<Arc<dyn Reporter>> {
-        &self.node.peers.reporter
     }
 
     /// Returns the state of the other nodes.

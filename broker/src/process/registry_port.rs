@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use config::BrokerConfig;
-use console::RegistryPort;
 use platform::watch;
+use registry::RegistryPort;
 use server::lifecycle::StartError;
 use server::lifecycle::listeners::Bound;
 use server::net::tls::ServerTls;

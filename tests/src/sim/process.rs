@@ -13,7 +13,9 @@ use platform::{Clock, Platform, Random, Workers};
 use protocol::ids::NodeId;
 use rand::rngs::SmallRng;
 use rand::{RngExt, SeedableRng};
+use registry::SchemaRegistry;
 use server::Broker;
+use server::api::ExtensionHandlers;
 use server::lifecycle::{Node, OpenedNode, StartError, StreamListener};
 use server::restore::{self, Outcome, Progress, Request, RestoreError};
 use storage::disk::{FolderCopy, MemDisk};
@@ -147,11 +149,12 @@ impl Process {
         let clients_at =
             if self.role.is_broker() { vec![endpoint("PLAINTEXT", PORT)] } else { Vec::new() };
         let node = node.join(clients_at).await?;
+        let mut extensions = ExtensionHandlers::NONE;
         if node.broker().config().schemas.enable {
-            registry::install(node.broker());
+            extensions.registry = Some(Arc::new(SchemaRegistry::new(node.broker())));
         }
         if self.role.is_broker() {
-            let clients = StreamListener::new(&node, "PLAINTEXT");
+            let clients = StreamListener::new(&node, "PLAINTEXT", extensions);
             network.plug(Address::new(self.host.clone(), PORT), clients);
         }
         let broker = Arc::downgrade(node.broker());

@@ -7,12 +7,12 @@ use axum::http::StatusCode;
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 use futures::StreamExt;
+use http_server::Allowance;
 use protocol::impersonation::Impersonation;
 use server::scheduling::Reservation;
 
 use super::add_security_headers;
 use super::context::PageError;
-use crate::allowance::Allowance;
 use crate::state::Console;
 
 /// The reservation for a request or a stream, besides its records: its head, its queries, and its

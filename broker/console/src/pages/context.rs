@@ -7,6 +7,7 @@ use axum::http::StatusCode;
 use axum::http::request::Parts;
 use axum::response::{IntoResponse, Response};
 use client::error::Kind;
+use http_server::Allowance;
 use maud::{Markup, html};
 use protocol::acl::{Operation, ResourceType};
 use protocol::impersonation::Impersonation;
@@ -14,7 +15,6 @@ use server::Broker;
 use server::access::auth::Requester;
 
 use super::layout::layout;
-use crate::allowance::Allowance;
 use crate::guard::{Mode, Reader};
 use crate::query::{ClusterQuery, sentence};
 use crate::state::Console;

@@ -57,8 +57,8 @@ pub(super) async fn page(
     let Some(broker) = console.broker() else { return starting() };
     let now = broker.date();
     let (requests, notices) = tokio::join!(
-        answers::<Vec<(u64, Requested)>>(broker, &Question::Requesters),
-        answers::<Vec<Notice>>(broker, &Question::Notices)
+        answers::<Vec<(u64, Requested)>>(&console.observer, broker, &Question::Requesters),
+        answers::<Vec<Notice>>(&console.observer, broker, &Question::Notices)
     );
     let requests = requests.concat();
     let notices = notices.concat();

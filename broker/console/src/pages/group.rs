@@ -36,8 +36,11 @@ pub(super) async fn page(
 ) -> Result<Markup, PageError> {
     let inquiry = context.inquire().await?;
     let question = Question::LagHistory(name.clone());
-    let (group, samples) =
-        Box::pin(join(find(&context, &inquiry, &name), answers(&context.broker, &question))).await;
+    let (group, samples) = Box::pin(join(
+        find(&context, &inquiry, &name),
+        answers(&context.console.observer, &context.broker, &question),
+    ))
+    .await;
     let group = group?;
     let description = &group.description;
     let needs = (Operation::Delete, ResourceType::Group, name.as_str());

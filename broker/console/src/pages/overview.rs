@@ -26,7 +26,7 @@ pub(super) async fn page(State(console): State<Console>, viewer: Viewer) -> Resp
     let Some(broker) = console.broker() else { return starting() };
     let (snapshot, lags, facts) = tokio::join!(
         console.snapshot(SURVEY_WAIT),
-        answers(broker, &Question::Lag),
+        answers(&console.observer, broker, &Question::Lag),
         console.pipelines(SURVEY_WAIT)
     );
     let Some(snapshot) = snapshot else { return overloaded() };

@@ -5,12 +5,12 @@ use std::time::Duration;
 use client::Error;
 use client::consumer::Record;
 use client::filter::{self, Conditions, Filter, TimeRange};
+use http_server::Allowance;
 use protocol::ids::TimestampMs;
 use schemas::{Schema, Source};
 use tokio::time::Instant;
 
 use super::layout::in_path;
-use crate::allowance::Allowance;
 use crate::decode::{self, Decoder, Format};
 use crate::query::ClusterQuery;
 use crate::search::{PAGE_WORKERS, Parts, Search};

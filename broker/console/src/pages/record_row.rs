@@ -2,13 +2,13 @@
 //! JavaScript.
 
 use client::filter::Filter;
+use http_server::Allowance;
 use maud::{Markup, PreEscaped, html};
 
 use super::admission::refusal;
 use super::context::PageError;
 use super::marks::{self, marked};
 use super::record_query::{FORMAT_FIELDS, repeat};
-use crate::allowance::Allowance;
 use crate::decode::{Cell, DisplayRecord};
 use crate::search::Level;
 use crate::submissions::Fields;

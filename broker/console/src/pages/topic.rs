@@ -44,7 +44,7 @@ pub(super) async fn page(
         sizes(&inquiry, &all),
         records::newest(&context, &inquiry, &topic, RECORDS),
         consumers::groups(&inquiry, Some(&topic.name), may_see),
-        query_all(&context.broker, &question),
+        query_all(&context.console.observer, &context.broker, &question),
     ))
     .await;
     let clients = clients::of_topic(&inquiry, Some(&name)).await;

@@ -25,6 +25,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use client::consumer::Record;
 use client::filter::Filter;
+use http_server::Allowance;
 use protocol::ids::TopicPartition;
 use server::scheduling::{Reservation, TenantLimiter};
 use tokio::time::timeout_at;
@@ -35,7 +36,6 @@ pub(crate) use level::Level;
 pub(crate) use scan::{Goal, Scan};
 pub(crate) use workers::PAGE_WORKERS;
 
-use crate::allowance::Allowance;
 use crate::query::ClusterQuery;
 
 /// The number of bytes after which the search of a page stops.

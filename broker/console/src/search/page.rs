@@ -7,10 +7,10 @@
 use std::collections::BTreeMap;
 
 use client::consumer::Record;
+use http_server::Allowance;
 use server::scheduling::Reservation;
 
 use super::{Search, weight};
-use crate::allowance::Allowance;
 
 /// The size at which a page is full, even if it has fewer records than its limit.
 const PAGE_BYTES_MAX: usize = 8 << 20;

@@ -10,6 +10,7 @@ use client::admin::{Admin, Isolation, OffsetAt};
 use client::consumer::Peek;
 use client::{Cluster, Error, ErrorCode};
 use futures::stream::{FuturesUnordered, StreamExt};
+use http_server::Allowance;
 use protocol::ids::{TimestampMs, TopicPartition};
 use server::scheduling::TenantLimiter;
 use tokio::time::Instant;
@@ -18,7 +19,6 @@ use super::page::Page;
 use super::window::{Reader, Tally, Window};
 use super::workers::{PAGE_WORKERS, STREAM_WORKERS};
 use super::{BUDGET_BYTES, Found, Search, Stretch};
-use crate::allowance::Allowance;
 use crate::query::{ClusterQuery, sentence};
 use crate::schema_cache::{SchemaCache, TOO_SLOW};
 

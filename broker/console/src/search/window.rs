@@ -17,6 +17,7 @@ use bytes::Bytes;
 use client::consumer::{Peek, Record};
 use client::{Cluster, Error};
 use futures::future::{OptionFuture, join};
+use http_server::Allowance;
 use protocol::batch::Header;
 use protocol::ids::{Offset, TimestampMs, TopicPartition};
 use schemas::Decoder;
@@ -27,7 +28,6 @@ use super::page::is_overfull;
 use super::workers::Workers;
 use super::workspace::{BATCH_BYTES, Workspace};
 use super::{Histogram, Level, Search, weight};
-use crate::allowance::Allowance;
 use crate::schema_cache::SchemaCache;
 
 /// The size of the records that a worker matches before other searches get their turn.

@@ -5,9 +5,8 @@ use std::num::NonZero;
 use std::sync::LazyLock;
 use std::thread::available_parallelism;
 
+use http_server::Allowance;
 use server::scheduling::TenantLimiter;
-
-use crate::allowance::Allowance;
 
 /// The workers of pages, which have a deadline.
 pub(crate) static PAGE_WORKERS: Workers = Workers(TenantLimiter::new(4, 3));

@@ -7,9 +7,8 @@
 //! another fetch.
 
 use client::consumer::Peek;
+use http_server::Allowance;
 use server::scheduling::{Permit, Reservation, TenantLimiter};
-
-use crate::allowance::Allowance;
 
 /// The size of the largest batch that an ordinary workspace decompresses.
 pub(super) const BATCH_BYTES: usize = 2 << 20;

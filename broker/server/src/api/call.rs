@@ -10,6 +10,7 @@ use futures::future::BoxFuture;
 use protocol::codec::RequestBody;
 use protocol::header::RequestHead;
 
+use super::ExtensionHandlers;
 use super::access::Authorization;
 use super::peer::ClientConnection;
 use super::shape::Rejection;
@@ -183,6 +184,7 @@ impl<R: Send + 'static> Stage<R> {
 #[derive(Debug)]
 pub(crate) struct Call<'a> {
     pub(crate) broker: &'a Arc<Broker>,
+    pub(crate) handlers: &'a ExtensionHandlers,
     pub(crate) peer: &'a mut ClientConnection,
     pub(crate) head: &'a RequestHead,
     /// The client's permissions, for checks that depend on what the handler finds, such as the

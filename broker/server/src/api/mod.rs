@@ -40,6 +40,7 @@ pub(crate) use self::records::resources::RecordResources;
 
 pub(crate) use self::broker_handle::BrokerHandle;
 pub(crate) use self::call::RawResponse;
+pub use self::extensions::handlers::{ConsoleHandler, ExtensionHandlers, RegistryHandler};
 pub(crate) use self::node_login::log_in_node;
 pub(crate) use self::peer::ClientConnection;
 pub(crate) use self::pipeline::Dispatcher;

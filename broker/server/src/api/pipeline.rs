@@ -22,7 +22,7 @@ use super::meter::Meter;
 use super::peer::{ClientConnection, EndpointType};
 use super::security::sasl_authenticate;
 use super::shape::Rejection;
-use super::{cost, extensions, served};
+use super::{ExtensionHandlers, cost, extensions, served};
 use crate::Broker;
 use crate::access::LoginThrottle;
 use crate::access::audit::Interface;
@@ -70,11 +70,17 @@ pub(super) const fn row<A: Api>() -> Row {
 #[derive(Clone, Debug)]
 pub(crate) struct Dispatcher {
     broker: Arc<Broker>,
+    handlers: ExtensionHandlers,
 }
 
 impl Dispatcher {
+    /// Creates a dispatcher without a console or a registry, as for a controller listener.
     pub(crate) fn new(broker: Arc<Broker>) -> Self {
-        Self { broker }
+        Self::with_handlers(broker, ExtensionHandlers::NONE)
+    }
+
+    pub(crate) fn with_handlers(broker: Arc<Broker>, handlers: ExtensionHandlers) -> Self {
+        Self { broker, handlers }
     }
 
     /// Runs the part of a request that must finish before the connection's next request is handled.
@@ -135,7 +141,8 @@ impl Dispatcher {
         }
         let permissions =
             Permissions::new(&self.broker, || peer.client(client_id, Interface::Api(row.key)));
-        let call = Call { broker: &self.broker, peer, head: &head, permissions };
+        let call =
+            Call { broker: &self.broker, handlers: &self.handlers, peer, head: &head, permissions };
         let meter = Meter::of(&call).filter(|_| row.key != ApiKey::Heartbeat);
         let answer = (row.serve)(call, &mut frame).unwrap_or_else(|error| {
             RawResponse::Close(format!(

@@ -22,7 +22,7 @@ use super::registration::host_name;
 use crate::Broker;
 use crate::access::auth::{Issuer, ListenerAuth, PrincipalCell};
 use crate::access::client_quotas::CONNECTION_DELAY_MAX;
-use crate::api::Dispatcher;
+use crate::api::{Dispatcher, ExtensionHandlers};
 use crate::logs::descriptors::file_limit;
 use crate::net::connection::Limits;
 use crate::net::controllers::{ControllerHandler, NodeAdmission};
@@ -124,11 +124,12 @@ pub fn endpoints(bound: &[Bound]) -> Vec<Endpoint> {
 pub fn serve_clients(
     node: &Node,
     bound: Vec<Bound>,
+    extensions: ExtensionHandlers,
     shutdown: &watch::Sender<bool>,
 ) -> Vec<JoinHandle<()>> {
     let Node { broker, tasks, .. } = node;
     let resources = SharedResources::of_clients(broker);
-    let handlers = for_clients(broker);
+    let handlers = for_clients(broker, extensions);
     let config = broker.config();
     let clock = broker.node.platform.clock;
     let (own, others): (Vec<_>, Vec<_>) =
@@ -222,8 +223,8 @@ fn at_once() -> AcceptDelay {
     Arc::new(|_| Some(Duration::ZERO))
 }
 
-fn for_clients(broker: &Arc<Broker>) -> HandlerFactory {
-    let dispatcher = Dispatcher::new(Arc::clone(broker));
+fn for_clients(broker: &Arc<Broker>, extensions: ExtensionHandlers) -> HandlerFactory {
+    let dispatcher = Dispatcher::with_handlers(Arc::clone(broker), extensions);
     Arc::new(move |peer| Box::new((dispatcher.clone(), peer)))
 }
 
@@ -250,7 +251,7 @@ pub struct StreamListener {
 
 impl StreamListener {
     /// Creates a listener. The node must have registered an endpoint with this name.
-    pub fn new(node: &Node, name: &str) -> Self {
+    pub fn new(node: &Node, name: &str, extensions: ExtensionHandlers) -> Self {
         let broker = &node.broker;
         Self::with(
             &SharedResources::new(
@@ -259,7 +260,7 @@ impl StreamListener {
                 broker.node.platform.memory_bytes,
             ),
             name,
-            &for_clients(broker),
+            &for_clients(broker, extensions),
         )
     }
 

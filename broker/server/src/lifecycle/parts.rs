@@ -22,7 +22,6 @@ use crate::peers::Peers;
 use crate::queues::Shares;
 use crate::replication::Replication;
 use crate::scheduling::{DecompressionLimits, FairScheduler, MemoryPools, StoredState};
-use crate::schemas::Schemas;
 use crate::telemetry::Metrics;
 
 pub(super) struct Parts {
@@ -93,7 +92,6 @@ impl Parts {
             replication: Replication::default(),
             shares: Shares::default(),
             links: sources,
-            schemas: Schemas::default(),
             records: RecordResources::new(&platform, DecompressionLimits::new(budget)),
         };
         broker.set_budgets(budget);

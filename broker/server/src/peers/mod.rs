@@ -12,8 +12,8 @@ pub mod reports;
 
 use std::collections::BTreeMap;
 use std::io;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, Ordering};
-use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use arc_swap::ArcSwap;
@@ -35,7 +35,6 @@ pub(crate) use self::connections::Lane;
 use self::failures::{Failures, Symptom};
 use self::lease::LeaseTracker;
 use self::recently_failed::RecentlyFailed;
-use self::reports::Reporter;
 
 /// The beginning of the client ids with which a broker connects to others.
 pub(crate) const CLIENT_ID_PREFIX: &str = "broker-";
@@ -56,8 +55,6 @@ pub struct Peers {
     pub(crate) lease: Arc<LeaseTracker>,
     /// Compares this node's clock with those of the others.
     pub(crate) clock_check: Arc<ClockCheck>,
-    /// Answers the questions of other brokers' consoles. Empty in a simulation.
-    pub(crate) reporter: OnceLock<Arc<dyn Reporter>>,
     /// One connection for each broker and API that was used recently. Responses are sent in order,
     /// and the response to adding partitions to a transaction may wait until markers are written.
     /// Sending those markers on the same connection would deadlock.
@@ -88,7 +85,6 @@ impl Peers {
             recently_failed: RecentlyFailed::default(),
             lease: Arc::new(LeaseTracker::new(settings.load().broker(), platform.clock)),
             clock_check: Arc::default(),
-            reporter: OnceLock::new(),
             connections: Connections::default(),
             reached: Mutex::default(),
             failures: Failures::default(),

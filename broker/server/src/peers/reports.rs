@@ -3,37 +3,17 @@
 //! They travel in the extension [`QueryConsole`]. A broker may respond without an answer, which
 //! still shows that it is up. The console defines the contents; this module only carries them.
 
-use std::fmt::Debug;
-use std::sync::Arc;
-
 use bytes::Bytes;
-use futures::future::BoxFuture;
 use protocol::extension::QueryConsole;
 use protocol::ids::NodeId;
 
 use crate::Broker;
-
-/// Answers the questions of other brokers.
-pub trait Reporter: Debug + Send + Sync {
-    /// Returns the answer, or `None` if this release does not know the question.
-    fn answer(
-        self: Arc<Self>,
-        broker: Arc<Broker>,
-        question: Bytes,
-    ) -> BoxFuture<'static, Option<Bytes>>;
-}
 
 /// The error when a broker cannot be reached.
 #[derive(Clone, Copy, Debug)]
 pub struct Unreachable;
 
 impl Broker {
-    /// Returns this node's answer to a question, if it has one.
-    pub async fn report(self: Arc<Self>, question: Bytes) -> Option<Bytes> {
-        let reporter = Arc::clone(self.node.peers.reporter.get()?);
-        reporter.answer(self, question).await
-    }
-
     /// Asks another broker a question. Returns `None` if it responds without an answer. It answers
     /// the questions of a task in order.
     pub async fn fetch_report(

@@ -60,6 +60,7 @@ pub const LOGGERS: &[&str] = &[
 const MODULES: &[(&str, &str)] = &[
     ("sapwood_config", "broker::config"),
     ("sapwood_console", "broker::console"),
+    ("sapwood_http", "broker::console"),
     ("sapwood_platform", "broker::platform"),
     ("sapwood_raft", "broker::raft"),
     ("sapwood_registry", "broker::registry"),

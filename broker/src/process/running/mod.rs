@@ -1,11 +1,13 @@
 //! A running broker: a node and its listeners.
 
 use std::net::SocketAddr;
+use std::sync::Arc;
 
 use config::{BrokerConfig, Settings};
-use console::RegistryPort;
 use platform::Platform;
 use platform::watch;
+use registry::{RegistryPort, SchemaRegistry};
+use server::api::ExtensionHandlers;
 use server::lifecycle::StartError;
 use server::lifecycle::listeners::{Bound, bind_all, endpoints, serve_clients, serve_controllers};
 use server::lifecycle::{Node, OpenedNode};
@@ -61,13 +63,15 @@ impl Running {
         // Started before clients are served, so that the console includes all requests. Until then,
         // connections wait in the backlog.
         console.opened(&node.broker, &node.tasks);
-        registry::install(&node.broker);
+        let registry = Arc::new(SchemaRegistry::new(&node.broker));
         node.enter().await;
         if let Some(port) = &registry_port {
-            port.open_to(&node.broker);
+            port.open_to(&node.broker, &registry);
         }
         let registry_address = registry_port.as_ref().map(RegistryPort::address);
-        let mut listeners = serve_clients(&node, bound, &shutdown);
+        let extensions =
+            ExtensionHandlers { console: Some(console.handler()), registry: Some(registry) };
+        let mut listeners = serve_clients(&node, bound, extensions, &shutdown);
         listeners.extend(zookeeper.map(|port| port.serve(&node, shutdown.subscribe())));
         info!(node_id = node.broker.node_id().get(), cluster_id = %node.broker.cluster_id(), http = http_address.map(tracing::field::display), took = ?clock.instant().0, "the broker is ready");
         let for_controllers = last;

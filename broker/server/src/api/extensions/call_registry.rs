@@ -2,14 +2,15 @@
 //! connection.
 
 use super::prelude::*;
-use crate::schemas::Caller;
+use crate::schemas::{Caller, disabled_reply};
 
 impl Handler for CallRegistry {
     const ON_CONTROLLERS: bool = false;
     const NEEDS: &str = "as for the same request over HTTP";
 
     async fn handle(self, from: Sender) -> Result<RegistryReply, ApiError> {
-        let Sender { broker, tenant, permissions, .. } = from;
-        Ok(broker.call_registry(Caller { tenant, permissions }, self).await)
+        let Sender { broker, handlers, tenant, permissions, .. } = from;
+        let Some(registry) = handlers.registry else { return Ok(disabled_reply()) };
+        Ok(registry.handle(&broker, Caller { tenant, permissions }, self).await)
     }
 }

@@ -21,6 +21,7 @@ mod describe_store;
 mod describe_unread_records;
 mod describe_uploads;
 mod free_space;
+pub(super) mod handlers;
 mod hint_backlogs;
 mod import_users;
 mod initialize_store;
@@ -111,7 +112,8 @@ impl<E: Handler> Api for E {
         let client = call.peer.client(call.client_id(), Interface::Api(E::API));
         let broker = Arc::clone(call.broker);
         let tenant = call.peer.tenant();
-        let from = Sender { broker, client, tenant, permissions: call.permissions };
+        let handlers = call.handlers.clone();
+        let from = Sender { broker, handlers, client, tenant, permissions: call.permissions };
         let reply = async move {
             match Handler::handle(request, from).await {
                 Ok(content) => Reply { content: Some(content), ..Reply::default() },

@@ -12,6 +12,7 @@ impl Handler for QueryConsole {
     needs!(ClusterAction on Cluster);
 
     async fn handle(self, from: Sender) -> Result<Option<Bytes>, ApiError> {
-        Ok(from.broker.report(self.question).await)
+        let Some(console) = &from.handlers.console else { return Ok(None) };
+        Ok(console.handle(&from.broker, self.question).await)
     }
 }

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use super::handlers::ExtensionHandlers;
 use super::prelude::*;
 use crate::Broker;
 use crate::access::audit::Client;
@@ -11,6 +12,7 @@ use crate::scheduling::Tenant;
 /// The sender of a request, and the broker that it has reached.
 pub(super) struct Sender {
     pub(super) broker: Arc<Broker>,
+    pub(super) handlers: ExtensionHandlers,
     pub(super) client: Client,
     pub(super) tenant: Tenant,
     pub(super) permissions: Permissions,

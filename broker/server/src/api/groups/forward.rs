@@ -14,6 +14,7 @@ use protocol::ids::TopicName;
 use protocol::versions::oldest_current;
 use tokio::time::{Instant, sleep};
 
+use crate::api::ExtensionHandlers;
 use crate::api::prelude::*;
 use crate::peers::Lane;
 
@@ -52,7 +53,9 @@ pub(super) fn to_coordinator<A: Api + client::connection::Call>(
         while Instant::now() < deadline {
             if broker.coordinators.groups.is_available(&group) {
                 let mut peer = identity.to_peer();
-                let call = Call { broker: &broker, peer: &mut peer, head: &head, permissions };
+                let handlers = &ExtensionHandlers::NONE;
+                let call =
+                    Call { broker: &broker, handlers, peer: &mut peer, head: &head, permissions };
                 return A::handle(call, request);
             }
             let place = broker.image().coordinator(TopicName::CONSUMER_OFFSETS, &group);

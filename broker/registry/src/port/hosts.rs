@@ -1,5 +1,5 @@
 //! The host names under which the port serves. They prevent DNS rebinding, as those of the console
-//! do ([`crate::exposure`]).
+//! do.
 //!
 //! Only a browser can be tricked in that way. A program may use any name, such as
 //! `SERVICE.NAMESPACE` in Kubernetes, which looks like a public one.
@@ -9,9 +9,8 @@ use std::net::SocketAddr;
 use axum::http::{HeaderMap, header};
 use client::Address;
 use config::{BrokerConfig, HostPort};
+use http_server::{configured_names, is_among};
 use server::lifecycle::registration::host_name;
-
-use crate::exposure::{configured_names, is_among};
 
 /// Nobody can register a public name with one of these endings. Kubernetes and container engines
 /// use them.

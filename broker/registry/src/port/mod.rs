@@ -1,6 +1,5 @@
 //! The HTTP port of the schema registry. It turns each request into a [`CallRegistry`], and passes
-//! it to this process's broker, or to a cluster if the process is only a proxy. The crate
-//! `registry` routes, authorizes and answers it.
+//! it to this process's [`SchemaRegistry`], or to a cluster if the process is only a proxy.
 
 mod body;
 mod hosts;
@@ -20,6 +19,7 @@ use axum::http::{HeaderValue, Method, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use client::ClusterOptions;
 use config::{BrokerConfig, HostPort};
+use http_server::{HttpConnection, Limits, Site, is_cross_site};
 use platform::watch;
 use protocol::extension::{CallRegistry, RegistryReply};
 use server::Broker;
@@ -31,8 +31,7 @@ use self::hosts::Hosts;
 use self::local::Local;
 use self::proxy::Proxy;
 use self::refusal::Refusal;
-use super::guard::{Visitor, is_cross_site};
-use super::site::{Limits, Site};
+use crate::SchemaRegistry;
 
 /// Each producer and consumer keeps a connection. The pools of common clients give up an idle one
 /// before this port does.
@@ -126,9 +125,10 @@ impl RegistryPort {
         self.address
     }
 
-    /// Lets the port of a broker pass requests to that broker.
-    pub fn open_to(&self, broker: &Arc<Broker>) {
+    /// Lets the port of a broker pass requests to the registry of that broker.
+    pub fn open_to(&self, broker: &Arc<Broker>, registry: &Arc<SchemaRegistry>) {
         if let Backend::Local(local) = &self.state.backend {
+            local.registry.get_or_init(|| Arc::clone(registry));
             local.broker.get_or_init(|| Arc::clone(broker));
         }
     }
@@ -136,7 +136,7 @@ impl RegistryPort {
 
 async fn respond(
     State(state): State<Arc<HandlerState>>,
-    Extension(from): Extension<Arc<Visitor>>,
+    Extension(from): Extension<Arc<HttpConnection>>,
     request: Request,
 ) -> Response {
     let accepted = media_type::accepted(request.headers());
@@ -148,7 +148,11 @@ async fn respond(
 }
 
 impl HandlerState {
-    async fn answer(&self, from: &Visitor, request: Request) -> Result<RegistryReply, Refusal> {
+    async fn answer(
+        &self,
+        from: &HttpConnection,
+        request: Request,
+    ) -> Result<RegistryReply, Refusal> {
         let method = request.method();
         let headers = request.headers();
         if !self.hosts.serves(headers) {

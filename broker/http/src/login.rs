@@ -14,20 +14,22 @@ use server::access::audit::ANONYMOUS;
 use server::access::auth::{Issuer, is_password};
 use tracing::debug;
 
-use super::guard::Visitor;
+use crate::connection::HttpConnection;
 
 /// An attempt to log in.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Login<'a> {
-    pub(crate) broker: &'a Broker,
-    pub(crate) from: &'a Visitor,
+pub struct Login<'a> {
+    /// The broker whose users and throttle apply.
+    pub broker: &'a Broker,
+    /// The connection on which the credentials have arrived.
+    pub from: &'a HttpConnection,
     /// The name of the port in the audit log.
-    pub(crate) listener: &'static str,
+    pub listener: &'static str,
 }
 
 /// The reason why a login has failed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Rejection {
+pub enum Rejection {
     /// The credentials are malformed or wrong.
     Wrong,
     /// Too many logins of this user from this address have failed.
@@ -55,7 +57,7 @@ enum Proof {
 
 impl Login<'_> {
     /// Returns the principal of a `Basic` header, if the password is right.
-    pub(crate) async fn with_password(self, header: &HeaderValue) -> Result<Arc<str>, Rejection> {
+    pub async fn with_password(self, header: &HeaderValue) -> Result<Arc<str>, Rejection> {
         let (user, password) = credentials(header).ok_or(Rejection::Wrong)?;
         self.check_password(&user, &password).await?;
         Ok(self.admit(&user))
@@ -63,7 +65,7 @@ impl Login<'_> {
 
     /// Returns the principal of a `Basic` or `Bearer` header. The connection remembers the header
     /// while it stays valid.
-    pub(crate) async fn with_any(
+    pub async fn with_any(
         self,
         header: &HeaderValue,
         issuers: &[Arc<Issuer>],
@@ -107,7 +109,7 @@ impl Login<'_> {
     async fn check_password(self, user: &str, password: &str) -> Result<(), Rejection> {
         let image = self.broker.image();
         let config = self.broker.config();
-        // The hash takes a millisecond of the connection's turn. Handing the thread's tasks over
+        // The hash takes a millisecond of the connection's time slice. Handing the thread's tasks over
         // for each request would start a hundred threads, and the allocator keeps megabytes for
         // each.
         let verify = || {
@@ -133,7 +135,7 @@ impl Login<'_> {
         Ok((bearer.user, Proof::Token(bearer.until)))
     }
 
-    /// Verifies credentials at the pace that the broker allows, and records a failure.
+    /// Verifies credentials at the rate that the broker allows, and records a failure.
     async fn attempt<T>(
         self,
         scheme: &str,
@@ -162,7 +164,7 @@ impl Login<'_> {
 
     /// Makes this the principal of the connection. Every request has credentials, but only a change
     /// is audited as a login.
-    pub(crate) fn record(self, principal: &Arc<str>) {
+    pub fn record(self, principal: &Arc<str>) {
         if self.from.change_principal(principal) {
             let client = self.from.client(Arc::clone(principal));
             self.broker.access().record_login(&client, self.listener, true);

@@ -3,6 +3,7 @@
 use axum::extract::Request;
 use client::admin::Admin;
 use client::{Cluster, ClusterOptions};
+use http_server::HttpConnection;
 use parking_lot::Mutex;
 use protocol::extension::{CallRegistry, RegistryReply};
 use tokio::sync::Semaphore;
@@ -10,7 +11,6 @@ use tokio::time::timeout;
 
 use super::read_call;
 use super::refusal::Refusal;
-use crate::guard::Visitor;
 
 /// The maximum number of requests that are forwarded at once.
 const FORWARDED_MAX: usize = 32;
@@ -31,7 +31,7 @@ impl Proxy {
 
     pub(super) async fn answer(
         &self,
-        from: &Visitor,
+        from: &HttpConnection,
         request: Request,
     ) -> Result<RegistryReply, Refusal> {
         from.admit();

@@ -1,11 +1,11 @@
 //! The errors of the port itself, in Confluent's format.
 
+use http_server::Rejection;
 use protocol::extension::RegistryReply;
 use serde_json::json;
 use server::access::LoginThrottle;
 
 use super::body;
-use crate::login::Rejection;
 
 /// The reason why a request does not reach the registry.
 #[derive(Clone, Debug, PartialEq, Eq)]

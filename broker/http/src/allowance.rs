@@ -1,9 +1,9 @@
-//! An allowance: the part of a tenant's memory pool that the console may use
+//! An allowance: the part of a tenant's memory pool that its HTTP requests may use
 //! (docs/decisions/http-port.md).
 //!
 //! The console sends its own requests to the brokers as that tenant. It therefore never waits for
-//! room, which only those requests could free, and it takes no more than lasting state may, so that
-//! they can still pass.
+//! memory, which only those requests could free, and it reserves no more than stored state may, so
+//! that they can still pass.
 
 use std::sync::Arc;
 
@@ -16,37 +16,40 @@ use server::telemetry::choices::MemoryCategory;
 /// connections bounds the sum.
 const ASSURED_BYTES: usize = 1 << 20;
 
-/// The console's access to the memory pool of a visitor.
+/// An HTTP port's access to the memory pool of a user.
 #[derive(Clone, Debug)]
-pub(crate) struct Allowance(MemoryPool);
+pub struct Allowance(MemoryPool);
 
 impl Allowance {
-    pub(crate) fn of(broker: &Broker, user: &Impersonation) -> Self {
+    /// Returns the allowance of the tenant that this user belongs to.
+    pub fn of(broker: &Broker, user: &Impersonation) -> Self {
         let principal = Arc::<str>::from(user.principal.as_str());
         Self(broker.memory_pools().of(&Tenant::of(Some(&principal), user.address)))
     }
 
-    pub(crate) fn memory_pool(&self) -> &MemoryPool {
+    /// Returns the whole memory pool of the tenant.
+    pub fn memory_pool(&self) -> &MemoryPool {
         &self.0
     }
 
-    pub(crate) fn tenant(&self) -> &Tenant {
+    /// Returns the tenant.
+    pub fn tenant(&self) -> &Tenant {
         self.0.tenant()
     }
 
-    /// Charges memory that cannot be refused any more.
-    pub(crate) fn reserve(&self, bytes: usize) -> Reservation {
+    /// Reserves memory that cannot be refused any more.
+    pub fn reserve(&self, bytes: usize) -> Reservation {
         self.0.reserve(MemoryCategory::Console, bytes)
     }
 
-    /// Charges memory, unless the tenant holds too much already.
-    pub(crate) fn try_reserve(&self, bytes: usize) -> Option<Reservation> {
+    /// Reserves memory, unless the tenant holds too much already.
+    pub fn try_reserve(&self, bytes: usize) -> Option<Reservation> {
         (self.held() <= ASSURED_BYTES || self.has_headroom(bytes)).then(|| self.reserve(bytes))
     }
 
     /// Changes the size of a reservation before its memory is allocated. Returns false, and changes
-    /// nothing, if the tenant has no room.
-    pub(crate) fn try_resize(&self, reservation: &mut Reservation, bytes: usize) -> bool {
+    /// nothing, if the tenant has no headroom.
+    pub fn try_resize(&self, reservation: &mut Reservation, bytes: usize) -> bool {
         let more = bytes.saturating_sub(reservation.bytes());
         let fits = more == 0 || self.held() + more <= ASSURED_BYTES || self.has_headroom(more);
         if fits {
@@ -55,20 +58,20 @@ impl Allowance {
         fits
     }
 
-    /// Charges the memory of a step that holds a turn, and that never waits for the visitor. It
-    /// counts like a request, and the number of turns bounds the sum.
-    pub(crate) fn charge_step(&self, bytes: usize) -> Reservation {
+    /// Reserves the memory of a step that holds a permit, and that never waits for the client. It
+    /// counts like a request, and the number of permits bounds the sum.
+    pub fn charge_step(&self, bytes: usize) -> Reservation {
         self.0.reserve(MemoryCategory::Requests, bytes)
     }
 
     /// Returns whether this many more bytes are within the tenant's share of the budget.
-    pub(crate) fn has_headroom(&self, more: usize) -> bool {
+    pub fn has_headroom(&self, more: usize) -> bool {
         self.0.can_keep(self.held().saturating_add(more))
     }
 
     /// Returns whether the tenant must give up a stream, because its share has shrunk far below its
     /// memory usage.
-    pub(crate) fn is_exceeded(&self) -> bool {
+    pub fn is_exceeded(&self) -> bool {
         self.held() > 2 * ASSURED_BYTES && !self.0.can_keep(self.held() / 2)
     }
 

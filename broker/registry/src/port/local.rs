@@ -6,20 +6,19 @@ use std::sync::{Arc, OnceLock};
 use axum::extract::Request;
 use axum::http::{HeaderMap, header};
 use config::{BrokerConfig, HostPort};
+use http_server::{Allowance, HttpConnection, Login, has_open_listener};
 use protocol::extension::RegistryReply;
 use protocol::impersonation::Impersonation;
 use server::Broker;
 use server::access::audit::ANONYMOUS;
 use server::access::auth::Issuer;
 use server::access::permissions::Permissions;
+use server::api::RegistryHandler;
 use server::schemas::Caller;
 
 use super::read_call;
 use super::refusal::Refusal;
-use crate::allowance::Allowance;
-use crate::exposure::has_open_listener;
-use crate::guard::Visitor;
-use crate::login::Login;
+use crate::SchemaRegistry;
 
 const SECURED: &str = "A listener of the broker requires a login, so this port does too. \
      Send the password of a user, an OAuth token, or a client certificate";
@@ -31,6 +30,8 @@ const CONFINED: &str = "This port requires a login, because it would bypass the 
 pub(super) struct Local {
     /// Empty until the broker serves clients.
     pub(super) broker: Arc<OnceLock<Arc<Broker>>>,
+    /// Set before `broker`.
+    pub(super) registry: OnceLock<Arc<SchemaRegistry>>,
     logins: Logins,
     issuers: Vec<Arc<Issuer>>,
 }
@@ -75,7 +76,7 @@ impl Local {
         issuers: Vec<Arc<Issuer>>,
     ) -> Self {
         let logins = Logins::of(config, wanted, address.ip().is_loopback());
-        Self { broker: Arc::default(), logins, issuers }
+        Self { broker: Arc::default(), registry: OnceLock::new(), logins, issuers }
     }
 
     pub(super) fn requires_login(&self) -> bool {
@@ -85,10 +86,11 @@ impl Local {
     /// Answers a request. Its tenant pays for the body, and then for the reply until that is sent.
     pub(super) async fn answer(
         &self,
-        from: &Visitor,
+        from: &HttpConnection,
         request: Request,
     ) -> Result<RegistryReply, Refusal> {
         let broker = self.broker.get().ok_or(Refusal::Starting)?;
+        let registry = self.registry.get().ok_or(Refusal::Starting)?;
         let login = Login { broker, from, listener: "REGISTRY" };
         let principal = self.authenticate(login, request.headers()).await?;
         from.admit();
@@ -100,9 +102,9 @@ impl Local {
         let call =
             read_call(request, |bytes| allowance.try_resize(&mut reservation, bytes)).await?;
 
-        let permissions = Permissions::new(broker, || from.client(principal));
+        let permissions = Permissions::new(broker.access(), || from.client(principal));
         let caller = Caller { tenant: allowance.tenant().clone(), permissions };
-        let RegistryReply { status, body } = broker.call_registry(caller, call).await;
+        let RegistryReply { status, body } = registry.handle(broker, caller, call).await;
         // A change has happened by now, so its client must get the reply.
         if is_read && !allowance.try_resize(&mut reservation, body.len()) {
             return Err(Refusal::NoHeadroom);
