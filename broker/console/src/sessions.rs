@@ -51,14 +51,14 @@ impl Sessions {
     /// in to every broker again.
     pub(crate) fn for_reading(self: &Arc<Self>, broker: &Broker, user: &Impersonation) -> Cluster {
         let mut sessions = self.0.lock();
-        sessions.retain(|session| session.reservation.memory_pool().can_keep(0));
+        sessions.retain(|session| session.reservation.memory_pool().can_retain(0));
         if let Some(session) = sessions.iter().find(|session| session.user == *user) {
             return session.cluster.clone();
         }
         let cluster = connect(broker, user, RETRY_TIME, CHANGE_TIME);
         let reservation = Allowance::of(broker, user)
             .memory_pool()
-            .try_keep(MemoryCategory::Sessions, SESSION_BYTES);
+            .try_retain(MemoryCategory::Sessions, SESSION_BYTES);
         let Some(reservation) = reservation else { return cluster };
         if sessions.len() == SESSIONS_MAX {
             sessions.pop_front();

@@ -101,15 +101,22 @@ impl Console {
             );
         }
         let shared = (Arc::clone(broker), Arc::clone(&self.observer));
-        tasks.restarted("the sampling of traffic", &shared, |(broker, observer)| {
+        tasks.spawn_restartable("the sampling of traffic", &shared, |(broker, observer)| {
             sampler::run(broker, Arc::clone(&observer.history))
         });
-        tasks.restarted("the sampling of lag", &shared, |(broker, observer)| async move {
+        tasks.spawn_restartable("the sampling of lag", &shared, |(broker, observer)| async move {
             sampler::run_for_lag(&broker, &observer).await;
         });
-        tasks.restarted("the recording of events", &shared, |(broker, observer)| async move {
-            tokio::join!(events::record(&broker, &observer.events), observer.copy_events(&broker));
-        });
+        tasks.spawn_restartable(
+            "the recording of events",
+            &shared,
+            |(broker, observer)| async move {
+                tokio::join!(
+                    events::record(&broker, &observer.events),
+                    observer.copy_events(&broker)
+                );
+            },
+        );
     }
 
     /// Returns the handler that answers the consoles of the other brokers.

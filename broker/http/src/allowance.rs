@@ -66,13 +66,13 @@ impl Allowance {
 
     /// Returns whether this many more bytes are within the tenant's share of the budget.
     pub fn has_headroom(&self, more: usize) -> bool {
-        self.0.can_keep(self.held().saturating_add(more))
+        self.0.can_retain(self.held().saturating_add(more))
     }
 
     /// Returns whether the tenant must give up a stream, because its share has shrunk far below its
     /// memory usage.
     pub fn is_exceeded(&self) -> bool {
-        self.held() > 2 * ASSURED_BYTES && !self.0.can_keep(self.held() / 2)
+        self.held() > 2 * ASSURED_BYTES && !self.0.can_retain(self.held() / 2)
     }
 
     fn held(&self) -> usize {

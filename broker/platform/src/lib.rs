@@ -22,7 +22,7 @@ pub use self::clock::Clock;
 pub use self::random::Random;
 pub use self::shared_mutex::{SharedMutex, shared_locks_taken};
 pub use self::store::{Cursor, Object, Page, Pages, Retries, Store, StoreError, StoreErrorKind};
-pub use self::tasks::{OnPanic, Task, Tasks, pass_on, restart_after_panics, task_restarts};
+pub use self::tasks::{OnPanic, Task, Tasks, propagate_panic, restart_after_panics, task_restarts};
 pub use self::workers::Workers;
 
 use std::sync::Arc;

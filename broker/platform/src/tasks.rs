@@ -1,7 +1,7 @@
 //! The background tasks of a node. A task that died unnoticed would leave a node that keeps its
 //! role without doing its work.
 //!
-//! A task whose state can be rebuilt is restarted after a panic. Any other is vital: its panic
+//! A task whose state can be rebuilt is restarted after a panic. Any other is critical: its panic
 //! stops the node.
 
 use std::panic::{AssertUnwindSafe, resume_unwind};
@@ -28,7 +28,7 @@ static RESTARTS: AtomicU64 = AtomicU64::new(0);
 pub struct Tasks {
     all: Arc<Mutex<Vec<Arc<Task>>>>,
     spawned: Arc<Mutex<Vec<JoinHandle<()>>>>,
-    /// The name of a vital task that has panicked.
+    /// The name of a critical task that has panicked.
     failed: watch::Sender<Option<&'static str>>,
 }
 
@@ -54,13 +54,17 @@ pub struct Task {
 
 impl Tasks {
     /// Starts a task whose panic stops the node.
-    pub fn vital(&self, name: &'static str, work: impl Future<Output = ()> + Send + 'static) {
-        let task = tokio::spawn(self.guard(name, work));
+    pub fn spawn_critical(
+        &self,
+        name: &'static str,
+        work: impl Future<Output = ()> + Send + 'static,
+    ) {
+        let task = tokio::spawn(self.supervise_critical(name, work));
         self.spawned.lock().push(task);
     }
 
     /// Starts `run` with a clone of `state`, and again after each panic.
-    pub fn restarted<S, F>(
+    pub fn spawn_restartable<S, F>(
         &self,
         name: &'static str,
         state: &S,
@@ -75,14 +79,14 @@ impl Tasks {
         self.spawned.lock().push(tokio::spawn(restart_after_panics(name, start)));
     }
 
-    /// Like [`Self::vital`], for a task that the caller runs and ends itself, for example on a
-    /// thread of its own.
-    pub fn guard(
+    /// Like [`Self::spawn_critical`], for a task that the caller runs and ends itself, for example
+    /// on a thread of its own.
+    pub fn supervise_critical(
         &self,
         name: &'static str,
         work: impl Future<Output = ()> + Send + 'static,
     ) -> BoxFuture<'static, ()> {
-        let work = wakes::noted(self.add(name, OnPanic::Stop).run(Box::pin(work)));
+        let work = wakes::tracked(self.add(name, OnPanic::Stop).run(Box::pin(work)));
         let failed = self.failed.clone();
         Box::pin(async move {
             if AssertUnwindSafe(work).catch_unwind().await.is_err() {
@@ -91,7 +95,7 @@ impl Tasks {
         })
     }
 
-    /// Waits until a vital task has panicked, and returns its name. The panic itself is in the log.
+    /// Waits until a critical task has panicked, and returns its name. The panic itself is in the log.
     pub async fn failed(&self) -> &'static str {
         let mut failed = self.failed.subscribe();
         loop {
@@ -152,7 +156,7 @@ pub async fn restart_after_panics<F: Future<Output = ()>>(
     name: &'static str,
     mut start: impl FnMut() -> F,
 ) {
-    while AssertUnwindSafe(wakes::noted(start())).catch_unwind().await.is_err() {
+    while AssertUnwindSafe(wakes::tracked(start())).catch_unwind().await.is_err() {
         RESTARTS.fetch_add(1, Ordering::Relaxed);
         tracing::error!(
             task = name,
@@ -169,7 +173,7 @@ pub fn task_restarts() -> u64 {
 
 /// Resumes the panic of a task that was awaited. Does nothing if the task was aborted, as when the
 /// process ends.
-pub fn pass_on(failure: JoinError) {
+pub fn propagate_panic(failure: JoinError) {
     if let Ok(panic) = failure.try_into_panic() {
         resume_unwind(panic);
     }
@@ -182,10 +186,10 @@ mod tests {
     #[tokio::test]
     async fn a_task_that_panics_is_reported_but_one_that_ends_is_not() {
         let tasks = Tasks::default();
-        tasks.guard("this", async {}).await;
+        tasks.supervise_critical("this", async {}).await;
         assert_eq!(tasks.failed().now_or_never(), None);
         let part = tokio::spawn(async { panic!("deliberate panic") });
-        tasks.vital("that", async { pass_on(part.await.expect_err("it panics")) });
+        tasks.spawn_critical("that", async { propagate_panic(part.await.expect_err("it panics")) });
         assert_eq!(tasks.failed().await, "that");
     }
 }

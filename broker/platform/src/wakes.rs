@@ -4,8 +4,8 @@
 //! tokio's threads steal tasks from each other's queues. But each thread also keeps tasks in two
 //! places that no other can reach:
 //!
-//! - Its *LIFO slot* has the last task that it has woken. [`vacate_slot`] moves that task to the
-//!   queue.
+//! - Its *LIFO slot* has the last task that it has woken. [`vacate_lifo_slot`] moves that task to
+//!   the queue.
 //! - Its list of deferred wakes has the tasks that have yielded, or used up their budget.
 //!   [`yield_now`] and [`wake_if_deferred`] give these a second way to be woken.
 
@@ -38,7 +38,7 @@ struct Placeholder {
 ///
 /// Displacing a task wakes another thread, which costs more than an append. So one placeholder
 /// serves a series of calls, until a wake is [noted](note).
-pub fn vacate_slot() {
+pub fn vacate_lifo_slot() {
     let parent = task::try_id();
     let known = PLACEHOLDER.take().filter(|it| it.parent == parent && !it.task.is_finished());
     PLACEHOLDER.set(known.or_else(|| {
@@ -49,34 +49,34 @@ pub fn vacate_slot() {
 }
 
 /// Notes that this thread wakes a task, which takes the place of the placeholder.
-pub fn note() {
+pub fn record_wake() {
     // A thread that is ending may have lost the cell already.
     drop(PLACEHOLDER.try_with(Cell::take));
 }
 
 /// Wraps the future of a task, so that each of its wakes is [noted](note), and none is only
 /// deferred.
-pub fn noted<F: Future>(work: F) -> impl Future<Output = F::Output> {
+pub fn tracked<F: Future>(work: F) -> impl Future<Output = F::Output> {
     let mut work = Box::pin(work);
-    let noting = Arc::new(NotingWaker(AtomicWaker::new()));
-    let waker = Waker::from(Arc::clone(&noting));
+    let tracking = Arc::new(TrackingWaker(AtomicWaker::new()));
+    let waker = Waker::from(Arc::clone(&tracking));
     poll_fn(move |cx| {
-        noting.0.register(cx.waker());
+        tracking.0.register(cx.waker());
         let poll = work.as_mut().poll(&mut Context::from_waker(&waker));
         wake_if_deferred(&waker);
         poll
     })
 }
 
-struct NotingWaker(AtomicWaker);
+struct TrackingWaker(AtomicWaker);
 
-impl Wake for NotingWaker {
+impl Wake for TrackingWaker {
     fn wake(self: Arc<Self>) {
         self.wake_by_ref();
     }
 
     fn wake_by_ref(self: &Arc<Self>) {
-        note();
+        record_wake();
         self.0.wake();
     }
 }

@@ -96,7 +96,7 @@ impl Workers {
 
     /// Runs `work` for each item, on several threads, and returns the results in the order of the
     /// items.
-    pub fn each<I: Sync, T: Send>(
+    pub fn parallel_map<I: Sync, T: Send>(
         &self,
         items: &[I],
         threads: usize,

@@ -124,7 +124,7 @@ impl SchemaRegistry {
         let workers = &broker.platform().workers;
         Self {
             replica: Arc::default(),
-            workers: WorkQueue::with_shares(workers, WORKERS, WORKERS_PER_TENANT),
+            workers: WorkQueue::with_tenant_limit(workers, WORKERS, WORKERS_PER_TENANT),
             changing: TenantLimiter::new(1, 1),
         }
     }
@@ -269,7 +269,7 @@ fn is_served(broker: &Broker) -> bool {
 
 fn has_headroom(memory_pool: &MemoryPool, bytes: usize) -> bool {
     let held = memory_pool.held(MemoryCategory::Schemas);
-    held <= ASSURED_BYTES || memory_pool.can_keep(held + bytes)
+    held <= ASSURED_BYTES || memory_pool.can_retain(held + bytes)
 }
 
 impl Job {

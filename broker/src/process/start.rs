@@ -186,7 +186,7 @@ const EVENT_INTERVAL: u32 = 4;
 
 /// The minimum number of threads that serve connections, even with fewer processors: while some are
 /// busy with large requests, the remaining threads handle the other requests
-/// (docs/decisions/turns.md).
+/// (docs/decisions/scheduler.md).
 const THREADS_MIN: usize = 8;
 
 fn runtime() -> io::Result<tokio::runtime::Runtime> {

@@ -135,7 +135,8 @@ impl Socket {
     /// then reconnects and resumes its session.
     fn hold(&mut self, unsent_bytes: usize) -> Result<(), Closed> {
         self.reservation.resize(self.frames.reserved() + self.watch_bytes + unsent_bytes);
-        if self.reservation.bytes() <= ASSURED_BYTES || self.reservation.memory_pool().can_keep(0) {
+        if self.reservation.bytes() <= ASSURED_BYTES || self.reservation.memory_pool().can_retain(0)
+        {
             return Ok(());
         }
         Err(Closed(Some("the address exceeds its share of client.memory.max.bytes".into())))

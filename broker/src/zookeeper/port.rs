@@ -35,7 +35,7 @@ impl Port {
         let listener = config.zookeeper.client_listener(&config.cluster);
         let listener = listener.expect("the configuration was checked");
         let service = Arc::new(Service::new(Arc::clone(&node.broker), listener.name.to_string()));
-        tokio::spawn(node.tasks.guard("the ZooKeeper port", async move {
+        tokio::spawn(node.tasks.supervise_critical("the ZooKeeper port", async move {
             tokio::select! {
                 () = accept(&self.0, &service) => {}
                 () = Box::pin(log::follow(&service)) => {}

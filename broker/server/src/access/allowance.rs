@@ -15,7 +15,7 @@ const BYTES_MAX: usize = 24 << 20;
 /// Returns whether the tenant may add entries of this many bytes.
 pub(super) fn covers(memory_pool: &MemoryPool, more: usize) -> bool {
     let bytes = memory_pool.held(MemoryCategory::Activity) + more;
-    bytes <= BYTES_MAX && memory_pool.can_keep(HEADROOM_FACTOR * bytes)
+    bytes <= BYTES_MAX && memory_pool.can_retain(HEADROOM_FACTOR * bytes)
 }
 
 /// Returns whether the tenant has used more than half of its allowance.

@@ -123,13 +123,13 @@ impl ClientQuotas {
         now: Instant,
     ) -> Duration {
         let (shared, rate) = self.throttle(key, quota, now);
-        shared.throttle.note(used, rate, now);
+        shared.throttle.record(used, rate, now);
         let most = match key {
             QuotaKey::RequestTime => PAUSE_FOR_TIME_MAX,
             QuotaKey::Produced => PRODUCER_PAUSE_MAX,
             _ => PAUSE_MAX,
         };
-        let pause = shared.throttle.wait(rate, now).min(most);
+        let pause = shared.throttle.delay(rate, now).min(most);
         shared.count(used, pause, now);
         pause
     }

@@ -81,9 +81,9 @@ pub struct Access {
 pub(crate) fn start(broker: &Arc<Broker>, tasks: &Tasks) {
     if broker.access.audit.is_some() {
         // A broker must not serve clients that it cannot audit.
-        tasks.vital("the writer of the audit log", audit_writer::run(Arc::clone(broker)));
+        tasks.spawn_critical("the writer of the audit log", audit_writer::run(Arc::clone(broker)));
     }
-    tasks.restarted("the measuring of storage quotas", broker, quota_usage::run);
+    tasks.spawn_restartable("the measuring of storage quotas", broker, quota_usage::run);
 }
 
 impl Access {

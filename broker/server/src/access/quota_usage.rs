@@ -29,7 +29,7 @@ pub(super) async fn run(broker: Arc<Broker>) {
                 ledger.has_quotas().then_some(ledger)
             };
             next = broker.blocking(measure).await.unwrap_or_else(|failure| {
-                platform::pass_on(failure);
+                platform::propagate_panic(failure);
                 None
             });
         }

@@ -97,7 +97,9 @@ impl Broker {
 /// Starts the task, if the broker has a store.
 pub(crate) fn start(broker: &Arc<Broker>, tasks: &Tasks) {
     if let Some(remote) = broker.partitions.remote.clone().filter(|_| bucket_of(broker).is_some()) {
-        tasks.restarted("the backups", broker, move |it| watch::run(it, Arc::clone(&remote)));
+        tasks.spawn_restartable("the backups", broker, move |it| {
+            watch::run(it, Arc::clone(&remote))
+        });
     }
 }
 

@@ -116,8 +116,11 @@ impl Coordinators {
 /// starts its own task when it is loaded.
 pub(crate) fn start(broker: &Arc<Broker>, tasks: &Tasks) {
     let outbox = broker.coordinators.markers.lock().take().expect("a broker starts once");
-    tasks.vital("the delivery of transaction markers", markers::run(Arc::clone(broker), outbox));
-    tasks.restarted("the settling of coordinators' charges", broker, reservations::run);
+    tasks.spawn_critical(
+        "the delivery of transaction markers",
+        markers::run(Arc::clone(broker), outbox),
+    );
+    tasks.spawn_restartable("the settling of coordinators' charges", broker, reservations::run);
 }
 
 impl Broker {

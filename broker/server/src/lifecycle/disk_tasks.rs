@@ -91,7 +91,7 @@ pub(super) async fn run(
         if *may_change { perform(broker, log_dir, tasks) } else { Vec::new() }
     };
     broker.blocking(work).await.unwrap_or_else(|failure| {
-        platform::pass_on(failure);
+        platform::propagate_panic(failure);
         Vec::new()
     })
 }
@@ -107,26 +107,27 @@ fn perform(
     let unlisted = (!unlisted.is_empty()).then(|| dirs[log_dir].list(&unlisted).err()).flatten();
     let creations = tasks.iter().filter(|(_, task)| matches!(task, DiskTask::Create(..)));
     let threads = creations.count().min(PARALLEL_CREATIONS);
-    let outcomes = broker.node.platform.workers.each(&tasks, threads, |(id, task)| match task {
-        DiskTask::Create(topic_id, config) => {
-            let now = broker.node.platform.clock.wall();
-            let created = dirs.create(id, *topic_id, *config, now, log_dir);
-            created.map(Some).map_err(io::Error::other)
-        }
-        DiskTask::Restore(copy, config) => {
-            let restored = dirs.restore(copy, id, (*config, broker.node.platform.clock.wall()));
-            restored.map(|log| Some((copy.log_dir, log))).map_err(io::Error::other)
-        }
-        DiskTask::Trash(trashing) => trash(broker, log_dir, id, trashing).map(|()| None),
-        DiskTask::List => match &unlisted {
-            Some(error) => Err(io::Error::other(error.to_string())),
-            None => Ok(None),
-        },
-        DiskTask::Remove(hosted, how) => {
-            let log_dir = hosted.as_ref().map_or(log_dir, |hosted| settle(broker, hosted));
-            remove(broker, log_dir, id, *how).map(|()| None)
-        }
-    });
+    let outcomes =
+        broker.node.platform.workers.parallel_map(&tasks, threads, |(id, task)| match task {
+            DiskTask::Create(topic_id, config) => {
+                let now = broker.node.platform.clock.wall();
+                let created = dirs.create(id, *topic_id, *config, now, log_dir);
+                created.map(Some).map_err(io::Error::other)
+            }
+            DiskTask::Restore(copy, config) => {
+                let restored = dirs.restore(copy, id, (*config, broker.node.platform.clock.wall()));
+                restored.map(|log| Some((copy.log_dir, log))).map_err(io::Error::other)
+            }
+            DiskTask::Trash(trashing) => trash(broker, log_dir, id, trashing).map(|()| None),
+            DiskTask::List => match &unlisted {
+                Some(error) => Err(io::Error::other(error.to_string())),
+                None => Ok(None),
+            },
+            DiskTask::Remove(hosted, how) => {
+                let log_dir = hosted.as_ref().map_or(log_dir, |hosted| settle(broker, hosted));
+                remove(broker, log_dir, id, *how).map(|()| None)
+            }
+        });
     let finish = |((id, task), outcome)| Finished { id, task, queued_in: log_dir, outcome };
     tasks.into_iter().zip(outcomes).map(finish).collect()
 }

@@ -7,7 +7,7 @@ use engine::controller::ApiError;
 use raft::SubmitError;
 
 use crate::logs::dirs::LogsError;
-use crate::net::provider::JwksError;
+use crate::net::jwks::JwksError;
 use crate::net::tls_error::TlsError;
 
 /// The reason why a broker did not start, or had to stop.

@@ -26,9 +26,11 @@ use crate::api::{Dispatcher, ExtensionHandlers};
 use crate::logs::descriptors::file_limit;
 use crate::net::connection::Limits;
 use crate::net::controllers::{ControllerHandler, NodeAdmission};
-use crate::net::listener::{self, AcceptDelay, Connections, HandlerFactory, Shared, SocketOptions};
+use crate::net::jwks;
+use crate::net::listener::{
+    self, AcceptDelay, Connections, HandlerFactory, ListenerContext, SocketOptions,
+};
 use crate::net::permit::{ConnectionCounts, ConnectionLimits};
-use crate::net::provider;
 use crate::net::tls::ServerTls;
 use crate::scheduling::limit_refusals::LimitRefusals;
 use crate::scheduling::throttle::Throttle;
@@ -89,7 +91,7 @@ pub async fn bind_all(config: &BrokerConfig) -> Result<Vec<Bound>, StartError> {
             None => None,
             Some(logins) => {
                 let issuer = match &logins.oauth {
-                    Some(oauth) => Some(provider::open(oauth).await?),
+                    Some(oauth) => Some(jwks::open(oauth).await?),
                     None => None,
                 };
                 Some(Arc::new(ListenerAuth { logins, issuer }))
@@ -173,7 +175,7 @@ fn serve(
         let shared = resources.for_listener(listener.name.as_str(), handlers, shutdown);
         let limits = current_limits(Arc::clone(&resources.settings), listener);
         let rate = limits.clone();
-        let shared = Shared {
+        let shared = ListenerContext {
             tls,
             auth,
             connections_max: Arc::new(move || limits().connections),
@@ -184,7 +186,7 @@ fn serve(
             ),
             ..shared
         };
-        tokio::spawn(tasks.guard("a listener", listener::accept(socket, shared)))
+        tokio::spawn(tasks.supervise_critical("a listener", listener::accept(socket, shared)))
     };
     bound.into_iter().map(serve).collect()
 }
@@ -244,7 +246,7 @@ fn for_controllers(node: &OpenedNode) -> HandlerFactory {
 /// A listener without a socket. It serves the streams that it is given as if they were accepted
 /// connections.
 pub struct StreamListener {
-    shared: Shared,
+    shared: ListenerContext,
     connections: Connections,
     shutdown: watch::Sender<bool>,
 }
@@ -276,7 +278,7 @@ impl StreamListener {
     fn with(resources: &SharedResources, name: &str, handlers: &HandlerFactory) -> Self {
         let shutdown = watch::Sender::new(false);
         let shared = resources.for_listener(name, handlers, &shutdown);
-        Self { shared, connections: Connections::none(), shutdown }
+        Self { shared, connections: Connections::new(), shutdown }
     }
 
     /// Serves a client until the client or the listener closes the stream.
@@ -395,8 +397,8 @@ impl SharedResources {
         name: &str,
         handlers: &HandlerFactory,
         shutdown: &watch::Sender<bool>,
-    ) -> Shared {
-        Shared {
+    ) -> ListenerContext {
+        ListenerContext {
             listener: name.into(),
             handlers: Arc::clone(handlers),
             limits: self.limits,

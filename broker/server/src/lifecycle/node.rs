@@ -201,7 +201,7 @@ impl Node {
         replication::ReplicaVerifier::new(broker).resolve_alone().await;
         probe::start_watchdog(&broker.partitions, &tasks)?;
         let reconciler = reconciler.catch_up().await.map_err(failed)?;
-        tasks.vital("the metadata reconciler", reconciler.run());
+        tasks.spawn_critical("the metadata reconciler", reconciler.run());
         replication::start(broker, &tasks);
         coordinators::start(broker, &tasks);
         backups::start(broker, &tasks);
@@ -210,11 +210,15 @@ impl Node {
         broker.partitions.start(&tasks, &broker.access.quotas.stored);
         broker.node.peers.start(&tasks);
         access::start(broker, &tasks);
-        tasks.restarted("the sweep of fetch sessions", broker, RecordResources::sweep_sessions);
+        tasks.spawn_restartable(
+            "the sweep of fetch sessions",
+            broker,
+            RecordResources::sweep_sessions,
+        );
         let serves = watch::Sender::new(false);
         if let Some((registration, _)) = registration {
             let run = heartbeats::run(Arc::clone(broker), registration, serves.subscribe());
-            tasks.vital("the broker's heartbeats", run);
+            tasks.spawn_critical("the broker's heartbeats", run);
         }
         Ok(Self { broker: Arc::clone(broker), tasks, flushers, serves, _metadata: metadata })
     }
@@ -322,7 +326,7 @@ fn wake_queue(platform: &Platform, tasks: &Tasks) -> std::io::Result<Arc<WakeQue
     let (wakes, receiver) = WakeQueue::new()?;
     let wakes = Arc::new(wakes);
     let run = Arc::clone(&wakes);
-    tasks.vital("the wake queue", async move { run.run(receiver).await });
+    tasks.spawn_critical("the wake queue", async move { run.run(receiver).await });
     Ok(wakes)
 }
 

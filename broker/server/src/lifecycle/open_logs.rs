@@ -34,7 +34,7 @@ const OPENERS: usize = 16;
 fn open_all(broker: &Arc<Broker>, image: &Image, found: &[FoundLog]) -> Vec<Opened> {
     let wanted = broker.config().log.num_recovery_threads_per_data_dir;
     let threads = wanted.max(OPENERS);
-    broker.node.platform.workers.each(found, threads, |log| open_one(broker, image, log))
+    broker.node.platform.workers.parallel_map(found, threads, |log| open_one(broker, image, log))
 }
 
 fn open_one(broker: &Broker, image: &Image, found: &FoundLog) -> Opened {

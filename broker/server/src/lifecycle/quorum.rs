@@ -33,7 +33,7 @@ pub(super) async fn join_quorum(
         let controller = Arc::clone(controller);
         let arrival = Arc::clone(&arrival);
         let fetch = async move { controller.fetch_relayed_messages(&arrival).await };
-        tokio::spawn(tasks.guard("the fetching of metadata", fetch));
+        tokio::spawn(tasks.supervise_critical("the fetching of metadata", fetch));
     }
     let platform = platform.clone();
     let objection =
@@ -41,7 +41,7 @@ pub(super) async fn join_quorum(
     controller.join_quorum(&arrival, Box::pin(objection)).await?;
     let controller = Arc::clone(controller);
     let maintain = async move { controller.maintain_membership(&arrival).await };
-    tokio::spawn(tasks.guard("the membership in the quorum", maintain));
+    tokio::spawn(tasks.supervise_critical("the membership in the quorum", maintain));
     Ok(())
 }
 

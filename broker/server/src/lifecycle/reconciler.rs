@@ -14,7 +14,7 @@ use engine::machine::Instant;
 use engine::metadata::{Diff, Image, TopicDiff};
 use engine::partition::Leadership;
 use engine::reconcile::{self, Action, CoordinatorKind, Local, Origin, Role};
-use platform::pass_on;
+use platform::propagate_panic;
 use protocol::ErrorCode;
 use protocol::ids::{PartitionIndex, TopicId, TopicName, TopicPartition};
 use storage::dir::Retire;
@@ -96,7 +96,7 @@ impl Reconciler {
         let reports =
             restoration::report_lost(Arc::clone(&self.broker), self.restoration.lost.subscribe());
         if let (Err(failure), ()) = tokio::join!(self.follow_images(), reports) {
-            pass_on(failure);
+            propagate_panic(failure);
         }
     }
 

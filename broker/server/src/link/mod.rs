@@ -54,7 +54,7 @@ const RESTART_DELAY: Duration = Duration::from_secs(5);
 
 /// Starts the tasks that follow the links in the metadata.
 pub(crate) fn start(broker: &Arc<Broker>, tasks: &Tasks) {
-    tasks.restarted("the copying of links", broker, run);
+    tasks.spawn_restartable("the copying of links", broker, run);
 }
 
 /// Runs the tasks of all links, and restarts those of a link whose definition changes. Aborting it

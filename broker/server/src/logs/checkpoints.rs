@@ -33,7 +33,7 @@ impl Partitions {
     pub(crate) fn close_logs(&self) -> bool {
         let workers = &self.node.platform.workers;
         let mut all_closed =
-            !workers.each(&self.registry.partitions(), CLOSERS, close).contains(&false);
+            !workers.parallel_map(&self.registry.partitions(), CLOSERS, close).contains(&false);
         // The next start keeps such a replica if it has been assigned to this broker again.
         for hosted in std::mem::take(&mut *self.retired.lock()).values() {
             all_closed &= hosted.unverified_reason().is_none()

@@ -156,18 +156,20 @@ impl Partitions {
     /// needed before that.
     pub(crate) fn start(self: &Arc<Self>, tasks: &Tasks, stored: &StoredBytes) {
         for log_dir in self.dirs.ids() {
-            tasks.restarted("the maintenance of a log dir", self, move |it| {
+            tasks.spawn_restartable("the maintenance of a log dir", self, move |it| {
                 maintenance::run(it, log_dir)
             });
-            tasks.restarted("the probe of a disk", self, move |it| dirs::probe::run(it, log_dir));
+            tasks.spawn_restartable("the probe of a disk", self, move |it| {
+                dirs::probe::run(it, log_dir)
+            });
         }
-        tasks.restarted("the lazy syncs", &self.flush_queue, FlushQueue::run_lazy_syncs);
-        tasks.restarted("the reviews of partitions", self, dirty_set::run_reviews);
-        tasks.restarted("the eviction of producers", self, producer_eviction::run);
-        tasks.restarted("the mover", self, dirs::mover::run);
+        tasks.spawn_restartable("the lazy syncs", &self.flush_queue, FlushQueue::run_lazy_syncs);
+        tasks.spawn_restartable("the reviews of partitions", self, dirty_set::run_reviews);
+        tasks.spawn_restartable("the eviction of producers", self, producer_eviction::run);
+        tasks.spawn_restartable("the mover", self, dirs::mover::run);
         space::start(self, tasks, stored);
         damage::scrubber::start(self, tasks);
-        tasks.restarted(
+        tasks.spawn_restartable(
             "the proposals of remote segments and log starts",
             self,
             remote::proposals::run,

@@ -21,7 +21,7 @@ pub(crate) fn produce_rules(
     topic: &TopicConfig,
     produce_version: i16,
     now: TimestampMs,
-    unpacking: DecompressionLimits,
+    decompression_limits: DecompressionLimits,
 ) -> Rules {
     let compression = stored_compression(topic);
     Rules {
@@ -35,9 +35,9 @@ pub(crate) fn produce_rules(
         max_unpacked_record_size: topic.max_decompressed_message_bytes,
         // Compaction holds all records of a batch in memory, and recompression may do so too.
         unpacked_len_max: if topic.cleanup_policy.compact || compression.is_some() {
-            unpacking.held_len_max()
+            decompression_limits.held_len_max()
         } else {
-            unpacking.batch_len_max()
+            decompression_limits.batch_len_max()
         },
         now,
     }

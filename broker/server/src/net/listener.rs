@@ -40,7 +40,7 @@ pub(crate) type AcceptDelay = Arc<dyn Fn(IpAddr) -> Option<Duration> + Send + Sy
 
 /// The state that the connections of one listener share.
 #[derive(Clone)]
-pub(crate) struct Shared {
+pub(crate) struct ListenerContext {
     /// The listener's name, which determines the broker addresses that its clients are given.
     pub(crate) listener: Arc<str>,
     pub(crate) handlers: HandlerFactory,
@@ -95,9 +95,9 @@ pub(crate) fn bind(address: SocketAddr, options: &SocketOptions) -> io::Result<T
 }
 
 /// Accepts connections until the broker shuts down. Returns once all of them have ended.
-pub(crate) async fn accept(listener: TcpListener, shared: Shared) {
+pub(crate) async fn accept(listener: TcpListener, shared: ListenerContext) {
     let mut shutdown = shared.shutdown.clone();
-    let connections = Connections::none();
+    let connections = Connections::new();
     loop {
         if let Some(tls) = &shared.tls {
             shared.metrics.certificate_expiry.set(tls.ends());
@@ -146,7 +146,7 @@ pub(crate) fn spawn_connection<S>(
     stream: S,
     address: SocketAddr,
     tls_principal: PrincipalCell,
-    shared: &Shared,
+    shared: &ListenerContext,
     connections: &Connections,
 ) where
     S: AsyncRead + AsyncWrite + Unpin + Send + 'static,
@@ -223,7 +223,7 @@ pub(crate) fn spawn_connection<S>(
 /// Returns the delay and the permit of a new connection, or the limit that it exceeds.
 fn admit(
     ip: IpAddr,
-    shared: &Shared,
+    shared: &ListenerContext,
     connections: &Connections,
 ) -> Result<(Duration, ConnectionPermit), Usage> {
     let exceeded =
@@ -262,7 +262,7 @@ pub(crate) struct Connections {
 }
 
 impl Connections {
-    pub(crate) fn none() -> Self {
+    pub(crate) fn new() -> Self {
         Self { live: watch::Sender::new(()) }
     }
 

@@ -1,7 +1,7 @@
 //! The network: listeners and connections, and the limits on their resources.
 //!
 //! `listener` accepts connections, `permit` counts them, `connection` reads requests and writes
-//! responses, `controllers` responds to other controllers, `provider` reads the keys of token
+//! responses, `controllers` responds to other controllers, `jwks` reads the keys of token
 //! issuers, `outbox` holds unsent responses, `memory` charges a connection's memory to its tenant,
 //! `query` keeps a request whose response may not fit, `arrival` times a large request.
 
@@ -13,13 +13,13 @@ mod connection_memory;
 pub(crate) mod controllers;
 mod expiry;
 mod in_flight;
+pub(crate) mod jwks;
 mod limits;
 pub(crate) mod listener;
 mod outbox;
 pub(crate) mod permit;
 pub mod port;
 pub(crate) mod principal;
-pub(crate) mod provider;
 mod query;
 mod reloaded;
 mod requests;

@@ -98,7 +98,7 @@ impl Peers {
 
     /// Starts the comparison of the clocks.
     pub(crate) fn start(self: &Arc<Self>, tasks: &Tasks) {
-        tasks.restarted("the comparison of clocks", self, clock::run);
+        tasks.spawn_restartable("the comparison of clocks", self, clock::run);
     }
 
     /// Returns the broker epoch of this process, or −1 until it has registered.
@@ -245,7 +245,7 @@ impl Peers {
             let response = connection.send(request, version, wait).await?;
             // That has woken the writer of a shared connection, which this thread's next append
             // must not hold up.
-            wakes::note();
+            wakes::record_wake();
             response.await
         };
         // A broker that dies silently never responds, and others take over its partitions long

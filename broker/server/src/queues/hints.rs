@@ -156,7 +156,7 @@ pub(super) async fn send(broker: Arc<Broker>) {
             let peers = Arc::clone(&broker.node.peers);
             let request = Arc::clone(&request);
             let call = async move { drop(peers.call_for_task("hints", peer, &*request, 0).await) };
-            pending.entry(peer).or_insert_with(|| calls.spawn(platform::wakes::noted(call)));
+            pending.entry(peer).or_insert_with(|| calls.spawn(platform::wakes::tracked(call)));
         }
         sleep(INTERVAL).await;
     }

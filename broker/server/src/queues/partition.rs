@@ -267,7 +267,7 @@ impl SharePartition {
         memory_pool: &MemoryPool,
     ) -> Option<Arc<Self>> {
         let Some(reservation) =
-            memory_pool.try_keep(MemoryCategory::Windows, own_bytes(&key) + TASK_BYTES)
+            memory_pool.try_retain(MemoryCategory::Windows, own_bytes(&key) + TASK_BYTES)
         else {
             memory_pool.record_session_refusal();
             return None;
@@ -328,7 +328,10 @@ impl SharePartition {
             let size = window.size();
             state.reservation.resize(own_bytes(&self.key) + TASK_BYTES + size * TRACKED_BYTES);
             let is_crowded = size > TRACKED_MIN
-                && !state.reservation.memory_pool().can_spare(MemoryCategory::Windows, 0);
+                && !state
+                    .reservation
+                    .memory_pool()
+                    .can_retain_with_margin(MemoryCategory::Windows, 0);
             window.set_crowded(is_crowded);
             is_crowded
         })

@@ -123,7 +123,7 @@ impl Sessions {
     ) -> Result<SessionGuard, ErrorCode> {
         let mut all = self.all.lock();
         let mut replaced = all.remove(&key);
-        if replaced.is_none() && !memory_pool.can_keep(own_bytes(&key)) {
+        if replaced.is_none() && !memory_pool.can_retain(own_bytes(&key)) {
             memory_pool.record_session_refusal();
             return Err(ErrorCode::ShareSessionLimitReached);
         }

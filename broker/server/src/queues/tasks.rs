@@ -20,9 +20,9 @@ const PRUNE_CHECK_INTERVAL: Duration = Duration::from_secs(10);
 
 /// Starts the tasks.
 pub(crate) fn start(broker: &Arc<Broker>, tasks: &Tasks) {
-    tasks.vital("the delivery to share groups", drive(Arc::clone(broker)));
-    tasks.restarted("the pruning of share states", broker, prune);
-    tasks.restarted("the hints at backlogs", broker, hints::send);
+    tasks.spawn_critical("the delivery to share groups", drive(Arc::clone(broker)));
+    tasks.spawn_restartable("the pruning of share states", broker, prune);
+    tasks.spawn_restartable("the hints at backlogs", broker, hints::send);
 }
 
 /// Starts the drivers, and tells them of new metadata. Runs until it is aborted, which also aborts
@@ -37,7 +37,7 @@ async fn drive(broker: Arc<Broker>) {
             // A driver that panics closes its share-partition, and the next fetch loads it again.
             Some(_) = drivers.join_next() => {}
             new = broker.shares.take_new() => for share in new {
-                drivers.spawn(platform::wakes::noted(driver::run(Arc::clone(&broker), share)));
+                drivers.spawn(platform::wakes::tracked(driver::run(Arc::clone(&broker), share)));
             },
             Ok(()) = images.changed() => {
                 let image = Arc::clone(&images.borrow_and_update());

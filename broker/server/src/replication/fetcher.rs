@@ -287,8 +287,8 @@ impl Fetcher {
         };
         let rate = rate as f64;
         let now = platform.clock.instant();
-        throttle.note(bytes, rate, now);
-        Some(throttle.wait(rate, now))
+        throttle.record(bytes, rate, now);
+        Some(throttle.delay(rate, now))
     }
 
     /// Handles the response for one partition, and adds it to `awaited` if the leader waits for its

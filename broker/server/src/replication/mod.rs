@@ -75,10 +75,10 @@ impl Replication {
 
 /// Starts the tasks.
 pub(crate) fn start(broker: &Arc<Broker>, tasks: &Tasks) {
-    tasks.vital("the tracking of in-sync replicas", in_sync::run(Arc::clone(broker)));
-    tasks.vital("the comparison of replicas", ReplicaVerifier::new(broker).run());
-    tasks.vital("the election of unclean leaders", unclean::run(Arc::clone(broker)));
-    tasks.vital("the handovers of partitions", handovers::run(Arc::clone(broker)));
-    tasks.vital("the balancer", balancer::run(Arc::clone(broker)));
-    tasks.vital("replication", fetchers::run(Arc::clone(broker)));
+    tasks.spawn_critical("the tracking of in-sync replicas", in_sync::run(Arc::clone(broker)));
+    tasks.spawn_critical("the comparison of replicas", ReplicaVerifier::new(broker).run());
+    tasks.spawn_critical("the election of unclean leaders", unclean::run(Arc::clone(broker)));
+    tasks.spawn_critical("the handovers of partitions", handovers::run(Arc::clone(broker)));
+    tasks.spawn_critical("the balancer", balancer::run(Arc::clone(broker)));
+    tasks.spawn_critical("replication", fetchers::run(Arc::clone(broker)));
 }

@@ -37,7 +37,7 @@ use engine::metadata::backup::{Backup, BackupName, CoordinatorBackup};
 use engine::metadata::{BackupRecord, Image, Record, RemoteLogRecord};
 use engine::restore::{Destination, Restored};
 use futures::future::join_all;
-use platform::{Platform, Store, Workers, pass_on};
+use platform::{Platform, Store, Workers, propagate_panic};
 use protocol::ids::Offset;
 use storage::dir::ClusterId;
 use storage::disk::AnyDisk;
@@ -387,7 +387,7 @@ async fn blocking<T: Send + 'static>(
     job: impl FnOnce() -> Result<T, RestoreError> + Send + 'static,
 ) -> Result<T, RestoreError> {
     workers.run(job).await.unwrap_or_else(|failure| {
-        pass_on(failure);
+        propagate_panic(failure);
         Err(RestoreError::Interrupted)
     })
 }

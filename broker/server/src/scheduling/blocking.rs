@@ -26,7 +26,7 @@ pub(crate) fn in_slot<T>(slot: Arc<dyn Slot>, turn: impl FnOnce() -> T) -> T {
 
 /// Runs `work` on the current thread, after the thread's slot and its other tasks have moved to
 /// other threads.
-pub(crate) fn step_aside<T>(work: impl FnOnce() -> T) -> T {
+pub(crate) fn block_in_place<T>(work: impl FnOnce() -> T) -> T {
     if !Handle::try_current().is_ok_and(|it| it.runtime_flavor() == RuntimeFlavor::MultiThread) {
         return work();
     }

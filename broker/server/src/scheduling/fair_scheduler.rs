@@ -164,7 +164,7 @@ impl FairScheduler {
         };
         self.unlock(state, begun);
         if needs_reviews && let Some(runtime) = &self.runtime {
-            wakes::note();
+            wakes::record_wake();
             runtime.spawn(Arc::clone(self).run_reviews());
         }
     }
@@ -294,7 +294,7 @@ impl Member {
     }
 
     fn wake_task(&self) {
-        wakes::note();
+        wakes::record_wake();
         self.task.wake();
     }
 }

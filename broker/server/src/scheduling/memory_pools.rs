@@ -285,8 +285,8 @@ impl MemoryPool {
 
     /// Charges state that outlives its request, such as a session. Returns `None` if it would take
     /// the last of the tenant's headroom.
-    pub fn try_keep(&self, category: MemoryCategory, bytes: usize) -> Option<Reservation> {
-        self.can_spare(category, bytes).then(|| self.reserve(category, bytes))
+    pub fn try_retain(&self, category: MemoryCategory, bytes: usize) -> Option<Reservation> {
+        self.can_retain_with_margin(category, bytes).then(|| self.reserve(category, bytes))
     }
 
     /// Returns whether the tenant may hold this many more bytes.
@@ -311,7 +311,7 @@ impl MemoryPool {
     /// Returns whether the tenant may keep this many more bytes beyond a request. Such state gets
     /// half of its headroom, so that its requests can still pass. No tenant's requests and
     /// responses count, so a burst does not cause a session to be refused.
-    pub fn can_keep(&self, more: usize) -> bool {
+    pub fn can_retain(&self, more: usize) -> bool {
         let (kept, free) = self.kept_and_free(more);
         kept <= free / 2
     }
@@ -325,10 +325,10 @@ impl MemoryPool {
         (kept, memory_pools.left_by(&memory_pools.kept).saturating_sub(more))
     }
 
-    /// Like [`Self::can_keep`], but a quarter of the holding's size must remain. State that can
+    /// Like [`Self::can_retain`], but a quarter of the holding's size must remain. State that can
     /// wait, or is only a cache, then cannot keep the tenant's consumers from opening sessions.
-    pub(crate) fn can_spare(&self, category: MemoryCategory, more: usize) -> bool {
-        self.can_keep(more.saturating_add(self.held(category) / 4))
+    pub(crate) fn can_retain_with_margin(&self, category: MemoryCategory, more: usize) -> bool {
+        self.can_retain(more.saturating_add(self.held(category) / 4))
     }
 
     /// Waits until the tenant may start another query.
@@ -460,7 +460,7 @@ impl Reservation {
     /// Changes the size of state that outlives its request. Returns false, and changes nothing, if
     /// the tenant cannot keep that much.
     pub fn try_resize(&mut self, bytes: usize) -> bool {
-        let fits = bytes <= self.bytes || self.memory_pool.can_keep(bytes - self.bytes);
+        let fits = bytes <= self.bytes || self.memory_pool.can_retain(bytes - self.bytes);
         if fits {
             self.resize(bytes);
         }

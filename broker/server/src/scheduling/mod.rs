@@ -2,6 +2,7 @@
 //! up the others.
 
 pub(crate) mod blocking;
+mod decompression;
 mod fair_scheduler;
 pub(crate) mod limit_refusals;
 mod memory_pools;
@@ -11,9 +12,9 @@ mod stored_state;
 mod tenant;
 mod tenant_limiter;
 pub(crate) mod throttle;
-mod unpacking;
 pub(crate) mod work_queue;
 
+pub(crate) use self::decompression::DecompressionLimits;
 pub use self::fair_scheduler::{FairScheduler, Origin};
 pub use self::memory_pools::{MemoryPool, MemoryPools, Reservation};
 pub(crate) use self::memory_pools::{
@@ -22,5 +23,4 @@ pub(crate) use self::memory_pools::{
 pub(crate) use self::stored_state::{StoredReservation, StoredState};
 pub use self::tenant::{ANONYMOUS, Tenant};
 pub use self::tenant_limiter::{Permit, TenantLimiter, TenantPermit};
-pub(crate) use self::unpacking::DecompressionLimits;
 pub use self::work_queue::WorkQueue;

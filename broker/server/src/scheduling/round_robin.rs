@@ -9,9 +9,9 @@ use engine::metadata::QuotaEntity;
 #[derive(Debug)]
 pub(crate) enum QueuePosition {
     /// Before all tenants.
-    First,
+    Priority,
     /// Behind the other items of this tenant.
-    Of(QuotaEntity),
+    Tenant(QuotaEntity),
 }
 
 #[derive(Debug)]
@@ -30,7 +30,7 @@ impl<T> Default for RoundRobinQueue<T> {
 
 impl<T> RoundRobinQueue<T> {
     pub(crate) fn push(&mut self, turn: QueuePosition, item: T) {
-        let QueuePosition::Of(tenant) = turn else { return self.first.push_back(item) };
+        let QueuePosition::Tenant(tenant) = turn else { return self.first.push_back(item) };
         let items = self.items.entry(tenant).or_insert_with_key(|tenant| {
             self.order.push_back(tenant.clone());
             VecDeque::new()
@@ -62,12 +62,13 @@ mod tests {
     #[test]
     fn a_quiet_tenant_waits_for_one_item_of_a_busy_one() {
         let mut turns = RoundRobinQueue::default();
-        let of = |name: &str| QueuePosition::Of(QuotaEntity::Topic(EntityName::Name(name.into())));
+        let of =
+            |name: &str| QueuePosition::Tenant(QuotaEntity::Topic(EntityName::Name(name.into())));
         for item in 1..=3 {
             turns.push(of("busy"), item);
         }
         turns.push(of("quiet"), 10);
-        turns.push(QueuePosition::First, 0);
+        turns.push(QueuePosition::Priority, 0);
         assert_eq!(Vec::from_iter(std::iter::from_fn(|| turns.pop())), [0, 1, 10, 2, 3]);
     }
 }

@@ -35,14 +35,14 @@ impl Excess {
 
 impl Throttle {
     /// Records usage, at a rate in bytes per second.
-    pub(crate) fn note(&self, bytes: usize, rate: f64, now: Instant) {
+    pub(crate) fn record(&self, bytes: usize, rate: f64, now: Instant) {
         let mut excess = self.0.lock();
         *excess =
             Excess { bytes: excess.left(rate, now) + bytes as f64, at: now.max(excess.at), rate };
     }
 
     /// Returns how long usage must pause at this rate.
-    pub(crate) fn wait(&self, rate: f64, now: Instant) -> Duration {
+    pub(crate) fn delay(&self, rate: f64, now: Instant) -> Duration {
         let seconds = self.0.lock().left(rate, now) / rate;
         Duration::try_from_secs_f64(seconds).unwrap_or(Duration::MAX).saturating_sub(AHEAD)
     }
@@ -62,11 +62,11 @@ impl Throttle {
         most: Duration,
         now: Instant,
     ) -> Result<Duration, Duration> {
-        let wait = self.wait(rate, now);
+        let wait = self.delay(rate, now);
         if wait > most {
             return Err(wait - most);
         }
-        self.note(bytes, rate, now);
+        self.record(bytes, rate, now);
         Ok(wait)
     }
 }
@@ -100,7 +100,7 @@ impl Backlog {
     }
 
     /// Returns the part of a lag that has arrived on top of the backlog.
-    pub(crate) fn arrivals(&self, lag: u64) -> u64 {
+    pub(crate) fn excess_lag(&self, lag: u64) -> u64 {
         self.least.lock().map_or(0, |least| lag.saturating_sub(least))
     }
 
@@ -131,12 +131,12 @@ mod tests {
     fn the_average_rate_stays_within_the_limit() {
         let throttle = Throttle::default();
         let at = |seconds| Instant(Duration::from_secs(seconds));
-        let wait = |rate, now| throttle.wait(rate, at(now)).as_secs();
-        throttle.note(1_000, 1_000.0, at(5));
+        let wait = |rate, now| throttle.delay(rate, at(now)).as_secs();
+        throttle.record(1_000, 1_000.0, at(5));
         assert_eq!(wait(1_000.0, 5), 0, "a burst of one second is allowed");
-        throttle.note(3_000, 1_000.0, at(5));
+        throttle.record(3_000, 1_000.0, at(5));
         assert_eq!((wait(1_000.0, 5), wait(1_000.0, 7), wait(1_000.0, 8)), (3, 1, 0));
-        throttle.note(3_000, 1_000.0, at(100));
+        throttle.record(3_000, 1_000.0, at(100));
         assert_eq!(wait(1_000.0, 100), 2, "unused quota does not accumulate");
         assert_eq!(wait(3_000.0, 100), 0, "a higher rate takes effect at once");
     }
@@ -147,9 +147,9 @@ mod tests {
         let lags = [1_000, 900, 1_050, 950, 870, 0];
         assert_eq!(lags.map(|lag| backlog.reduce(100, lag)), [100, 100, 0, 0, 30, 100]);
         backlog.record_active(Instant(STALL));
-        assert_eq!(backlog.arrivals(500), 500);
+        assert_eq!(backlog.excess_lag(500), 500);
         backlog.record_active(Instant(3 * STALL));
-        assert_eq!((backlog.arrivals(500), backlog.reduce(100, 400)), (0, 100));
+        assert_eq!((backlog.excess_lag(500), backlog.reduce(100, 400)), (0, 100));
     }
 
     #[test]

@@ -16,17 +16,17 @@ impl WorkQueue {
     /// Creates a queue for jobs that need a processor, of which `jobs_max` fit into memory.
     pub(crate) fn new(workers: &Workers, jobs_max: usize) -> Self {
         let processors = std::thread::available_parallelism().map_or(1, usize::from);
-        Self::with_width(workers, processors.div_ceil(2).min(jobs_max))
+        Self::with_concurrency(workers, processors.div_ceil(2).min(jobs_max))
     }
 
     /// Creates a queue for jobs that wait for a device, of which `width` may run at once.
-    pub(crate) fn with_width(workers: &Workers, width: usize) -> Self {
-        Self::with_shares(workers, width, width)
+    pub(crate) fn with_concurrency(workers: &Workers, width: usize) -> Self {
+        Self::with_tenant_limit(workers, width, width)
     }
 
     /// Creates a queue in which `width` jobs run at once, but only `share` of one tenant. So a
     /// tenant's long jobs make no other wait.
-    pub fn with_shares(workers: &Workers, width: usize, share: usize) -> Self {
+    pub fn with_tenant_limit(workers: &Workers, width: usize, share: usize) -> Self {
         Self { limiter: TenantLimiter::new(width, share), workers: workers.clone() }
     }
 

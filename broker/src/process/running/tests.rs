@@ -70,9 +70,9 @@ impl Machine {
         load(&sources).into_settings().expect("the settings are valid").0
     }
 
-    /// Starts the node once for each vital task that is not in `tested`, and makes that task panic.
-    /// Returns the node, started again.
-    async fn fail_vital_tasks(&self, tested: &mut BTreeSet<&'static str>) -> Running {
+    /// Starts the node once for each critical task that is not in `tested`, and makes that task
+    /// panic. Returns the node, started again.
+    async fn fail_critical_tasks(&self, tested: &mut BTreeSet<&'static str>) -> Running {
         loop {
             let running = self.start().await;
             let mut all = running.node.tasks.all().into_iter();
@@ -91,7 +91,7 @@ impl Machine {
 /// Before, eight of twelve tasks would have died unnoticed, among them the one for retention and
 /// checkpoints.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_task_that_panics_is_restarted_unless_it_is_vital() {
+async fn a_task_that_panics_is_restarted_unless_it_is_critical() {
     let [machine, _] = Machine::pair();
     let running = machine.start().await;
     let mut restarted = running.node.tasks.all();
@@ -118,11 +118,11 @@ async fn a_task_that_panics_is_restarted_unless_it_is_vital() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_vital_task_that_panics_stops_the_broker() {
+async fn a_critical_task_that_panics_stops_the_broker() {
     let [controller, broker] = Machine::pair();
     let mut tested = BTreeSet::new();
-    let controller = controller.fail_vital_tasks(&mut tested).await;
-    broker.fail_vital_tasks(&mut tested).await.stop().await;
+    let controller = controller.fail_critical_tasks(&mut tested).await;
+    broker.fail_critical_tasks(&mut tested).await.stop().await;
     controller.stop().await;
     for name in [
         "a flusher",

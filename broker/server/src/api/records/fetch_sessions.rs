@@ -113,7 +113,7 @@ impl Sessions {
     /// Ends the idle sessions, and those that their tenants can no longer keep.
     pub(crate) fn sweep(&self, now: Instant) {
         let is_over =
-            |it: &Cached| now.since(it.used_at) >= IDLE_MAX || !it.memory_pool.can_keep(0);
+            |it: &Cached| now.since(it.used_at) >= IDLE_MAX || !it.memory_pool.can_retain(0);
         for shard in &self.shards {
             let ids: Vec<i32> = shard.lock().keys().copied().collect();
             // One at a time, because each one that ends makes room for the others of its tenant.

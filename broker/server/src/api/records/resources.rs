@@ -33,10 +33,10 @@ pub(crate) struct RecordResources {
 }
 
 impl RecordResources {
-    pub(crate) fn new(platform: &Platform, unpacking: DecompressionLimits) -> Self {
-        let large = unpacking.jobs_max(unpacking.held_len_max());
+    pub(crate) fn new(platform: &Platform, decompression_limits: DecompressionLimits) -> Self {
+        let large = decompression_limits.jobs_max(decompression_limits.held_len_max());
         // Small conversions get a quarter of the budget.
-        let small = unpacking.jobs_max(4 * SMALL_LEN_MAX);
+        let small = decompression_limits.jobs_max(4 * SMALL_LEN_MAX);
         Self {
             fetch_sessions: Sessions::new(platform.random.fork()),
             decompressions: WorkQueue::new(&platform.workers, large),
@@ -70,7 +70,7 @@ pub(crate) fn affordable_bytes(memory_pool: &MemoryPool) -> usize {
 
 impl Broker {
     /// Returns the limits for decompressing records, which follow the present budget.
-    pub(crate) fn unpacking(&self) -> DecompressionLimits {
+    pub(crate) fn decompression_limits(&self) -> DecompressionLimits {
         DecompressionLimits::new(self.memory_pools.budget())
     }
 }

@@ -43,7 +43,7 @@ impl Copier {
         let clock = self.broker.node.platform.clock;
         let rate = self.source.spec.bytes_per_second_max.map(|rate| rate as f64);
         let pause =
-            rate.map_or(Duration::ZERO, |rate| self.source.throttle.wait(rate, clock.instant()));
+            rate.map_or(Duration::ZERO, |rate| self.source.throttle.delay(rate, clock.instant()));
         if !pause.is_zero() {
             return sleep(pause.min(THROTTLE_WAIT_MAX)).await;
         }
@@ -64,7 +64,7 @@ impl Copier {
         };
         let (bytes, out_of_range) = self.handle_response(partitions, response, sent_at).await;
         if let Some(rate) = rate {
-            self.source.throttle.note(bytes, rate, clock.instant());
+            self.source.throttle.record(bytes, rate, clock.instant());
         }
         if !out_of_range.is_empty() {
             Box::pin(self.out_of_range(&out_of_range)).await;

@@ -51,9 +51,9 @@ struct Scrubber {
 pub(in crate::logs) fn start(partitions: &Arc<Partitions>, tasks: &Tasks) {
     let scrubber = Scrubber { partitions: Arc::clone(partitions) };
     for log_dir in partitions.dirs.ids() {
-        tasks.restarted("the scrubber", &scrubber, move |it| scrub_regularly(it, log_dir));
+        tasks.spawn_restartable("the scrubber", &scrubber, move |it| scrub_regularly(it, log_dir));
     }
-    tasks.restarted("the inspection of suspicious reads", &scrubber, scrub_suspects);
+    tasks.spawn_restartable("the inspection of suspicious reads", &scrubber, scrub_suspects);
 }
 
 async fn scrub_suspects(scrubber: Scrubber) {

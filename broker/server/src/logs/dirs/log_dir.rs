@@ -85,7 +85,7 @@ impl LogDir {
             journal: journals::open(platform, &store, log_dirs)?,
             monitor: Arc::new(monitor),
             syncs: Arc::default(),
-            cold_reads: WorkQueue::with_width(&platform.workers, COLD_READS_MAX),
+            cold_reads: WorkQueue::with_concurrency(&platform.workers, COLD_READS_MAX),
             retention: Mutex::default(),
             removals: Removals::default(),
             over_quota: ArcSwap::default(),

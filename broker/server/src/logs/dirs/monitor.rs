@@ -19,7 +19,7 @@ use platform::wakes;
 use storage::disk::DiskCalls;
 use tokio::time::Instant;
 
-use crate::scheduling::blocking::step_aside;
+use crate::scheduling::blocking::block_in_place;
 
 /// The time for which a thread waits for a lock before it steps aside.
 const INLINE_WAIT: Duration = Duration::from_millis(10);
@@ -176,7 +176,7 @@ impl DiskMonitor {
     pub(crate) fn write<T>(&self, write: impl FnOnce() -> T) -> T {
         let _operation = self.begin();
         let inline = if self.may_be_stuck() { None } else { self.inline.begin() };
-        if inline.is_some() { write() } else { step_aside(write) }
+        if inline.is_some() { write() } else { block_in_place(write) }
     }
 
     /// Takes a lock that is held during such writes. Returns `None` once the wait is too long, or
@@ -200,7 +200,7 @@ impl DiskMonitor {
             let began = Instant::now();
             let attempts =
                 (0_u64..).take_while(|_| began.elapsed() < limit && !self.is_stuck_for(limit));
-            step_aside(|| attempts.into_iter().find_map(|_| mutex.try_lock_for(CHECK_INTERVAL)))
+            block_in_place(|| attempts.into_iter().find_map(|_| mutex.try_lock_for(CHECK_INTERVAL)))
         })
     }
 }
@@ -221,7 +221,7 @@ impl InlineWrites {
         self.running.fetch_update(Relaxed, Relaxed, one_more).ok()?;
         if self.has_several_dirs {
             // The last task that this thread has woken may serve another log dir.
-            wakes::vacate_slot();
+            wakes::vacate_lifo_slot();
         }
         Some(InlineWrite(self))
     }

@@ -152,7 +152,7 @@ impl Job {
         }
         let source = lock(&self.partitions, &self.pending)?.log().copy_source();
         let lag = self.copy.missing_bytes(&source)?;
-        let max_bytes = (rate / STEPS_PER_SECOND).max(1) + self.backlog.arrivals(lag);
+        let max_bytes = (rate / STEPS_PER_SECOND).max(1) + self.backlog.excess_lag(lag);
         let step = self.step(max_bytes.min(STEP_BYTES_MAX))?;
         let bytes = self.backlog.reduce(step.bytes, lag.saturating_sub(step.bytes));
         Ok(CopyStep { bytes, ..step })

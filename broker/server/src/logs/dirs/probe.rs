@@ -74,6 +74,6 @@ pub(crate) fn start_watchdog(partitions: &Partitions, tasks: &Tasks) -> io::Resu
             sleep(interval).await;
         }
     };
-    let task = tasks.guard("the disk watchdog", watch);
+    let task = tasks.supervise_critical("the disk watchdog", watch);
     partitions.node.platform.workers.spawn_dedicated("disk-watchdog", || task, drop)
 }

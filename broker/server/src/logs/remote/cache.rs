@@ -197,7 +197,7 @@ impl Cache {
 /// Starts the loader.
 pub(super) fn start(partitions: &Arc<Partitions>, remote: &Arc<Remote>, tasks: &Tasks) {
     let remote = Arc::clone(remote);
-    tasks.restarted("the reads from the store", partitions, move |partitions| {
+    tasks.spawn_restartable("the reads from the store", partitions, move |partitions| {
         loader::run(partitions, Arc::clone(&remote))
     });
 }

@@ -102,12 +102,14 @@ impl Uploads {
 pub(super) fn start(partitions: &Arc<Partitions>, remote: &Arc<Remote>, tasks: &Tasks) {
     let uploader = Uploader { partitions: Arc::clone(partitions), remote: Arc::clone(remote) };
     for log_dir in partitions.dirs.ids() {
-        tasks.restarted("the choice of uploads", &uploader, move |it| it.visit_regularly(log_dir));
+        tasks.spawn_restartable("the choice of uploads", &uploader, move |it| {
+            it.visit_regularly(log_dir)
+        });
     }
-    tasks.restarted("the uploads", &uploader, transfer::run);
-    tasks.restarted("the listings of remote segments", &uploader, listings::run);
-    tasks.restarted("the confirmations of remote segments", &uploader, confirmations::run);
-    tasks.restarted("the repairs of remote segments", &uploader, repairs::run);
+    tasks.spawn_restartable("the uploads", &uploader, transfer::run);
+    tasks.spawn_restartable("the listings of remote segments", &uploader, listings::run);
+    tasks.spawn_restartable("the confirmations of remote segments", &uploader, confirmations::run);
+    tasks.spawn_restartable("the repairs of remote segments", &uploader, repairs::run);
 }
 
 /// Returns whether the new records of a topic go to the store.

@@ -34,13 +34,15 @@ pub(super) const SPACE_CHECK: Duration = Duration::from_secs(1);
 /// Starts the tasks. Retention is a part of the [maintenance](super::maintenance) of each log dir.
 pub(super) fn start(partitions: &Arc<Partitions>, tasks: &Tasks, stored: &StoredBytes) {
     for log_dir in partitions.dirs.ids() {
-        tasks.restarted("the relief of a disk", partitions, move |it| pressure::run(it, log_dir));
+        tasks.spawn_restartable("the relief of a disk", partitions, move |it| {
+            pressure::run(it, log_dir)
+        });
     }
     let stored = stored.clone();
-    tasks.restarted("the trash", partitions, move |it| trash::run(it, stored.clone()));
-    tasks.restarted("the settling of undeleted partitions", partitions, undeleted::run);
-    tasks.restarted("the budgets", partitions, budgets::run);
+    tasks.spawn_restartable("the trash", partitions, move |it| trash::run(it, stored.clone()));
+    tasks.spawn_restartable("the settling of undeleted partitions", partitions, undeleted::run);
+    tasks.spawn_restartable("the budgets", partitions, budgets::run);
     if partitions.config().log.cleaner_enable {
-        tasks.restarted("the cleaner", partitions, cleaner::run);
+        tasks.spawn_restartable("the cleaner", partitions, cleaner::run);
     }
 }

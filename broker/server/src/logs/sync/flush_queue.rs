@@ -155,7 +155,7 @@ impl FlushQueue {
     fn push(&self, hosted: Arc<HostedPartition>) {
         self.of(&hosted)
             .new
-            .push(QueuePosition::First, SyncRequest { hosted, since: Instant::now() });
+            .push(QueuePosition::Priority, SyncRequest { hosted, since: Instant::now() });
     }
 
     /// Passes a request to the segment flushers. The coordinators' partitions come first. Other
@@ -163,9 +163,11 @@ impl FlushQueue {
     pub(crate) fn request_flush(&self, request: SyncRequest, image: &Image) {
         let topic = &request.hosted.id.topic;
         let turn = match image.quotas().prefixes_of(topic).next() {
-            _ if image.is_own_topic(topic) => QueuePosition::First,
-            Some(prefix) => QueuePosition::Of(prefix.clone()),
-            None => QueuePosition::Of(QuotaEntity::Topic(EntityName::Name(topic.as_str().into()))),
+            _ if image.is_own_topic(topic) => QueuePosition::Priority,
+            Some(prefix) => QueuePosition::Tenant(prefix.clone()),
+            None => {
+                QueuePosition::Tenant(QuotaEntity::Topic(EntityName::Name(topic.as_str().into())))
+            }
         };
         self.of(&request.hosted).flushes.push(turn, request);
     }

@@ -67,7 +67,7 @@ pub(crate) fn start(
         {
             let (ended, has_ended) = oneshot::channel();
             let flusher = Flusher { partitions: Arc::clone(partitions), log_dir };
-            let task = tasks.guard("a flusher", flusher.run(role));
+            let task = tasks.supervise_critical("a flusher", flusher.run(role));
             let name = format!("{name}-{}", log_dir.index());
             partitions.node.platform.workers.spawn_dedicated(
                 &name,

@@ -44,7 +44,7 @@ fn the_excess_of_one_tenant_takes_no_room_from_another() {
     let _excess = ada.reserve(MemoryCategory::Responses, 5000);
     assert!(!ada.has_headroom(0) && bob.has_headroom(300) && !bob.has_headroom(301));
     let _kept = ada.reserve(MemoryCategory::Sessions, 5000);
-    assert!(bob.can_keep(200) && !bob.can_keep(201));
+    assert!(bob.can_retain(200) && !bob.can_retain(201));
 }
 
 #[test]
@@ -52,7 +52,7 @@ fn unsent_responses_that_fill_the_budget_cost_nobody_a_session() {
     let (memory_pools, users) = memory_pools();
     let _unsent = users.map(|user| user.reserve(MemoryCategory::Responses, 600));
     assert_eq!(memory_pools.free(), 0);
-    assert!(memory_pools.of(&Tenant::Principal("cy".into())).can_keep(400));
+    assert!(memory_pools.of(&Tenant::Principal("cy".into())).can_retain(400));
 }
 
 #[test]
@@ -67,16 +67,17 @@ fn unsent_records_leave_room_for_requests() {
 #[test]
 fn windows_leave_room_for_the_sessions_of_their_tenant() {
     let (_, [ada, _]) = memory_pools();
-    let _windows = Vec::from_iter(std::iter::from_fn(|| ada.try_keep(MemoryCategory::Windows, 10)));
+    let _windows =
+        Vec::from_iter(std::iter::from_fn(|| ada.try_retain(MemoryCategory::Windows, 10)));
     assert_eq!(ada.held(MemoryCategory::Windows), 320);
-    assert!(ada.can_spare(MemoryCategory::Sessions, 80));
+    assert!(ada.can_retain_with_margin(MemoryCategory::Sessions, 80));
 }
 
 #[test]
 fn stored_state_takes_no_room_from_requests_or_sessions() {
     let (_, [ada, _]) = memory_pools();
     let _groups = ada.reserve(MemoryCategory::Coordinators, 900);
-    assert!(ada.has_headroom(600) && ada.can_keep(400));
+    assert!(ada.has_headroom(600) && ada.can_retain(400));
 }
 
 #[test]

@@ -110,7 +110,8 @@ impl FetchContext {
             let mut round =
                 memory_pool.run(&records.conversions, move || round.convert_small()).await;
             if round.large.is_some() {
-                let len_max = self.broker.unpacking().held_len_max().min(UNPACKED_LEN_MAX);
+                let len_max =
+                    self.broker.decompression_limits().held_len_max().min(UNPACKED_LEN_MAX);
                 let convert = move || round.convert_large(len_max);
                 round = memory_pool.run(&records.decompressions, convert).await;
             }

@@ -466,12 +466,12 @@ impl FetchContext {
         let sent = &self.broker.replication.throttles.sent;
         let now = self.broker.node.platform.clock.instant();
         let rate = self.broker.config().replication.leader_replication_throttled_rate as f64;
-        if !sent.wait(rate, now).is_zero() {
+        if !sent.delay(rate, now).is_zero() {
             return fetch_nothing(partition, fetch);
         }
         let fetched = partition.fetch(fetch)?;
         let bytes = fetched.plan.as_ref().map_or(0, ReadPlan::bytes_len);
-        sent.note(bytes, rate, now);
+        sent.record(bytes, rate, now);
         Ok(fetched)
     }
 

@@ -123,7 +123,7 @@ impl Session {
     ) -> Option<Self> {
         let entries = wanted.iter().map(|(key, wanted)| (key.clone(), Entry::new(*wanted, 0)));
         let partitions: IndexMap<Key, Entry> = entries.collect();
-        let reservation = memory_pool.try_keep(MemoryCategory::Sessions, bytes(&partitions))?;
+        let reservation = memory_pool.try_retain(MemoryCategory::Sessions, bytes(&partitions))?;
         Some(Self {
             next_epoch: 1,
             fetches: 0,

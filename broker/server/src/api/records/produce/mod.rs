@@ -247,8 +247,9 @@ impl ProduceContext {
             self.check_schemas_writable()?;
         }
         let hosted = Arc::clone(topic.partition(index).ok_or_else(missing)?);
-        let unpacking = self.broker.unpacking();
-        let rules = produce_rules(&topic.config(), self.version, self.broker.date(), unpacking);
+        let decompression_limits = self.broker.decompression_limits();
+        let rules =
+            produce_rules(&topic.config(), self.version, self.broker.date(), decompression_limits);
         let bytes = data.records.unwrap_or_default();
         let records = Records::validate_inline(bytes, rules, unpacked_left)?;
         if self.transaction.is_none() && records.transaction().is_some() {

@@ -82,10 +82,10 @@ impl Api for ShareFetchRequest {
         match (&mut fetch).now_or_never() {
             Some((response, None)) => return Stage::Ready(response),
             // The connection takes a permit only from a response that has waited.
-            Some(with_permit) => task.spawn(platform::wakes::noted(async { with_permit })),
+            Some(with_permit) => task.spawn(platform::wakes::tracked(async { with_permit })),
             // A response is only polled once its client has read the earlier ones. That must not
             // hold up the other members in a queue.
-            None => task.spawn(platform::wakes::noted(fetch)),
+            None => task.spawn(platform::wakes::tracked(fetch)),
         };
         let permit_slot = call.peer.permit_slot.clone();
         Stage::waiting(async move {

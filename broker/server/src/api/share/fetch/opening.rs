@@ -180,7 +180,7 @@ pub(super) async fn select(
             _ => joined(selected.into_iter().map(|(batch, ..)| batch.into_bytes()).collect()),
         };
     }
-    let len_max = broker.unpacking().held_len_max().min(OPENED_BYTES_MAX);
+    let len_max = broker.decompression_limits().held_len_max().min(OPENED_BYTES_MAX);
     let rebuild = move || {
         let mut growth_left = GROWTH_BYTES_MAX;
         let reduced = |(batch, _, sparse): (RecordBatch, _, Option<Vec<_>>)| {

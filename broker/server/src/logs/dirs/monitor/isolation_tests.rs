@@ -57,7 +57,7 @@ fn a_write_that_hangs_holds_up_no_task_that_an_earlier_write_has_woken() {
     assert_isolated(|monitor, disks, sender| async move {
         let (append, appended) = oneshot::channel();
         let (wait, waits) = oneshot::channel();
-        tokio::spawn(wakes::noted(async move {
+        tokio::spawn(wakes::tracked(async move {
             wait.send(()).expect("the writer waits");
             appended.await.expect("the writer appends");
             sender.send(())

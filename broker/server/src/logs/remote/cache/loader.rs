@@ -112,13 +112,13 @@ pub(super) async fn run(partitions: Arc<Partitions>, remote: Arc<Remote>) {
             next_tick = now.after(TICK);
         }
         let rate = partitions.config().remote.fetch_max_bytes_per_second.max(1) as f64;
-        while throttle.wait(rate, now).is_zero()
+        while throttle.delay(rate, now).is_zero()
             && let Some((key, bytes, load)) = cache.start_next(now)
         {
-            throttle.note(bytes - OVERHEAD_BYTES, rate, now);
+            throttle.record(bytes - OVERHEAD_BYTES, rate, now);
             running.push(Box::pin(complete(&partitions, &remote, key, load)));
         }
-        let pause = Some(throttle.wait(rate, now)).filter(|pause| !pause.is_zero());
+        let pause = Some(throttle.delay(rate, now)).filter(|pause| !pause.is_zero());
         let pause = pause.unwrap_or(TICK).min(next_tick.since(now));
         let is_in_use = cache.report_use();
         tokio::select! {

@@ -44,9 +44,9 @@ impl Budget {
         loop {
             let rate = partitions.config().remote.copy_max_bytes_per_second.max(1) as f64;
             let now = partitions.node.platform.clock.instant();
-            let wait = throttle.wait(rate, now);
+            let wait = throttle.delay(rate, now);
             if wait.is_zero() {
-                throttle.note(bytes as usize, rate, now);
+                throttle.record(bytes as usize, rate, now);
                 return;
             }
             // The rate may be raised meanwhile.

@@ -48,9 +48,9 @@ mod tests {
     #[test]
     fn the_limits_follow_the_budget() {
         let limits = |budget| {
-            let unpacking = DecompressionLimits::new(budget);
-            let held = unpacking.held_len_max();
-            (unpacking.batch_len_max(), held, unpacking.jobs_max(held))
+            let decompression_limits = DecompressionLimits::new(budget);
+            let held = decompression_limits.held_len_max();
+            (decompression_limits.batch_len_max(), held, decompression_limits.jobs_max(held))
         };
         assert_eq!(limits(1 << 20), (16 << 20, 16 << 20, 1));
         assert_eq!(limits(128 << 20), (64 << 20, 64 << 20, 1));
