@@ -15,7 +15,7 @@ fn main() -> Result<()> {
         bail!("usage: hostile-tenant OPEN LOGINS HTTP SECONDS");
     };
     let ports = Ports { open: open.parse()?, logins: logins.parse()?, http: http.parse()? };
-    let mut tenant = Tenant::move_in(ports);
+    let mut tenant = Tenant::set_up(ports);
     println!("attacking");
     tenant.flood(100, Duration::from_secs(seconds.parse()?));
     Ok(())

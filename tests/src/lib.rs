@@ -2,6 +2,7 @@
 
 pub mod admission;
 pub mod authority;
+pub mod chaos_test;
 pub mod examples;
 pub mod fixtures;
 pub mod hostile;
@@ -17,5 +18,4 @@ pub mod sim;
 pub mod test_client;
 pub mod tidy;
 pub mod transcript;
-pub mod trial;
 pub mod zookeeper;

@@ -1,4 +1,4 @@
-//! The certificates of the matrix, and Kafka's verdicts on them.
+//! The certificates of the matrix, and Kafka's decisions on them.
 
 use std::collections::BTreeMap;
 

@@ -1,22 +1,22 @@
 //! The matrix of admission: formats of stores × shapes of trust × protocols × general and prefixed
 //! keys × clients' credentials.
 //!
-//! One broker has a listener for each row, and each client visits each listener. The expectations
-//! are Kafka's verdicts. The clients tier checks them against a live Kafka, and the default tier
+//! One broker has a listener for each row, and each client connects to each listener. The expectations
+//! are Kafka's decisions. The clients tier checks them against a live Kafka, and the default tier
 //! checks Sapwood against them.
 
 mod certificates;
 mod peer;
+mod probe;
 mod store;
-mod visitor;
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
 use certificates::{MAPPING_RULES, NAMELESS, SHAPES, Shape, UNMAPPED};
 pub use peer::Peer;
+use probe::Probe;
 pub use store::Store;
-use visitor::Visitor;
 
 use crate::authority::text;
 use crate::fixtures::listeners::MODULE;
@@ -99,7 +99,7 @@ impl Matrix {
         }
     }
 
-    /// Visits every cell on a running broker of this kind. Panics with a table of all cells that
+    /// Tries every cell on a running broker of this kind. Panics with a table of all cells that
     /// differ from the expectations.
     pub fn check(&self, kind: Kind) {
         let mut table = Vec::new();
@@ -107,20 +107,20 @@ impl Matrix {
         clients.extend(certificates::of_clients().map(|name| (Some(name), PASSWORD)));
         for (certificate, password) in clients {
             let own = certificate.map(|name| &self.peers[name]);
-            let visitor = Visitor::new(&self.peers["root"], own);
+            let probe = Probe::new(&self.peers["root"], own);
             for row in &self.rows {
                 let login = row.uses_sasl().then_some(password);
                 let is_expected =
                     row.accepts(certificate) && login.is_none_or(|password| password == PASSWORD);
-                if visitor.gets_in(row.address, login) != is_expected {
-                    let verdict = if is_expected { "REJECTED" } else { "ADMITTED" };
+                if probe.is_admitted(row.address, login) != is_expected {
+                    let outcome = if is_expected { "REJECTED" } else { "ADMITTED" };
                     let certificate = certificate.unwrap_or("-");
                     table
-                        .push(format!("{verdict} {certificate:18} {password:8} {}", row.columns()));
+                        .push(format!("{outcome} {certificate:18} {password:8} {}", row.columns()));
                 }
             }
         }
-        let heading = "verdict  certificate        password protocol own auth  format  entries";
+        let heading = "outcome  certificate        password protocol own auth  format  entries";
         assert!(table.is_empty(), "{kind:?} differs:\n{heading}\n{}", table.join("\n"));
     }
 

@@ -6,7 +6,7 @@ use protocol::extension::*;
 use protocol::validator::schema::{Field, Kind, array, array_of, field, inline};
 use protocol::{ApiKey, codec};
 
-use super::crowd::Crowd;
+use super::large_request::LargeRequest;
 
 const BYTE: Kind = Kind::Fixed(1);
 const INT32: Kind = Kind::Fixed(4);
@@ -106,27 +106,27 @@ const SCHEMAS: &[(ApiKey, &[Field])] = &[
     (ApiKey::HintBacklogs, &[field("groups", array(INT64))]),
 ];
 
-/// Returns the crowds of each extension. Panics if one has no schema, or if its schema no longer
+/// Returns the large requests of each extension. Panics if one has no schema, or if its schema no longer
 /// fits it.
-pub(super) fn crowds() -> Vec<Vec<Crowd>> {
+pub(super) fn large_requests() -> Vec<Vec<LargeRequest>> {
     macro_rules! each {
         ($($request:ident = $tag:literal => $response:ty;)+) => {
-            vec![$(crowds_of::<$request>(),)+]
+            vec![$(large_requests_of::<$request>(),)+]
         };
     }
     protocol::with_extensions!(each)
 }
 
-fn crowds_of<E: Extension>() -> Vec<Crowd> {
+fn large_requests_of<E: Extension>() -> Vec<LargeRequest> {
     let schema = SCHEMAS.iter().find(|(api, _)| *api == E::API);
     let (api, fields) = *schema.unwrap_or_else(|| panic!("add {:?} to {}", E::API, file!()));
-    let crowds = Crowd::all(api, 0, fields);
-    for crowd in &crowds {
+    let large_requests = LargeRequest::all(api, 0, fields);
+    for large_request in &large_requests {
         let decoded: Result<E, _> =
-            codec::decode_request(0, &mut Bytes::from(crowd.body(20, 0, &[])));
+            codec::decode_request(0, &mut Bytes::from(large_request.body(20, 0, &[])));
         if let Err(error) = decoded {
-            panic!("{crowd} does not fit its schema in {}: {error}", file!());
+            panic!("{large_request} does not fit its schema in {}: {error}", file!());
         }
     }
-    crowds
+    large_requests
 }

@@ -4,13 +4,13 @@
 //! Its attacks are derived from the APIs that the broker advertises, the table of extensions and
 //! the console's routes. So it attacks a new one without being told.
 
-mod crowd;
 mod extensions;
+mod large_request;
 mod parameters;
-mod pusher;
 mod routes;
 mod setup;
 mod values;
+mod write_only_connection;
 
 use std::collections::VecDeque;
 use std::fmt;
@@ -25,11 +25,11 @@ use protocol::messages::{ApiVersionsRequest, FetchRequest, TopicName};
 use protocol::{ApiKey, validator};
 use uuid::Uuid;
 
-pub use self::crowd::Crowd;
-use self::crowd::Shape;
-pub use self::pusher::Pusher;
+pub use self::large_request::LargeRequest;
+use self::large_request::Shape;
 pub use self::routes::{Route, authorization};
 pub use self::setup::Ports;
+pub use self::write_only_connection::WriteOnlyConnection;
 use crate::process::wait;
 use crate::raw_client::{RawClient, frame};
 
@@ -47,7 +47,7 @@ const EMPTY_TOPIC: &str = "t-empty";
 #[derive(Clone, Debug)]
 pub enum Attack {
     /// One of Kafka's requests, or an extension.
-    Crowd(Crowd),
+    LargeRequest(LargeRequest),
     /// A request to the HTTP port.
     Route(Route),
 }
@@ -67,8 +67,8 @@ pub struct Tenant {
 
 impl Tenant {
     /// Creates the topics and ACLs of the tenant. Its [`USER`] must exist.
-    pub fn move_in(ports: Ports) -> Self {
-        let topics = ports.furnish();
+    pub fn set_up(ports: Ports) -> Self {
+        let topics = ports.create_resources();
         Self { ports, topics, token: routes::token(ports.http), serial: 0, client: None }
     }
 
@@ -80,11 +80,17 @@ impl Tenant {
             let key = ApiKey::try_from(api.api_key).expect("a known API");
             shapes(key, api.min_version..=api.max_version)
         });
-        let crowds = apis.chain(extensions::crowds());
-        let crowds = crowds.map(|crowds| crowds.into_iter().map(Attack::Crowd).collect::<Vec<_>>());
+        let large_requests = apis.chain(extensions::large_requests());
+        let large_requests = large_requests.map(|large_requests| {
+            large_requests.into_iter().map(Attack::LargeRequest).collect::<Vec<_>>()
+        });
         // The routes come first, so that the results of their forms expire during the other
         // attacks.
-        Route::all().into_iter().map(|route| vec![Attack::Route(route)]).chain(crowds).collect()
+        Route::all()
+            .into_iter()
+            .map(|route| vec![Attack::Route(route)])
+            .chain(large_requests)
+            .collect()
     }
 
     /// Encodes a request with up to `limit` items. It names a new group, member and transactional
@@ -92,7 +98,9 @@ impl Tenant {
     pub fn encode(&mut self, attack: &Attack, limit: usize) -> Vec<u8> {
         self.serial += 1;
         match attack {
-            Attack::Crowd(crowd) => crowd.frame(limit, self.serial, &self.topics),
+            Attack::LargeRequest(large_request) => {
+                large_request.frame(limit, self.serial, &self.topics)
+            }
             Attack::Route(route) => route.request(limit, &self.token),
         }
     }
@@ -110,15 +118,23 @@ impl Tenant {
 
     /// Opens a connection that never reads. If `wait` is not zero, it begins with a fetch that
     /// holds back all responses for that long.
-    pub fn pusher(&self, attack: &Attack, requests: Vec<u8>, wait: Duration) -> Pusher {
+    pub fn write_only_connection(
+        &self,
+        attack: &Attack,
+        requests: Vec<u8>,
+        wait: Duration,
+    ) -> WriteOnlyConnection {
         if let Attack::Route(_) = attack {
-            return Pusher::new(TcpStream::connect(self.ports.http).expect("it accepts"), requests);
+            return WriteOnlyConnection::new(
+                TcpStream::connect(self.ports.http).expect("it accepts"),
+                requests,
+            );
         }
         let mut stream = self.log_in().into_stream();
         if !wait.is_zero() {
             stream.write_all(&waiting_fetch(wait)).expect("the fetch is sent");
         }
-        Pusher::new(stream, requests)
+        WriteOnlyConnection::new(stream, requests)
     }
 
     /// Attacks on this many connections, which never read, until the time is over and each API and
@@ -126,18 +142,22 @@ impl Tenant {
     pub fn flood(&mut self, connections: usize, time: Duration) {
         let attacks = self.attacks();
         let began = wait::now();
-        let mut pushers = VecDeque::new();
+        let mut write_only_connections = VecDeque::new();
         for round in 0.. {
             for (number, attacks) in attacks.iter().enumerate() {
                 if round > 0 && began.elapsed() > time {
                     return;
                 }
-                if pushers.len() == connections {
-                    pushers.pop_front();
+                if write_only_connections.len() == connections {
+                    write_only_connections.pop_front();
                 }
-                pushers
-                    .push_back(self.next_pusher(&attacks[round % attacks.len()], round + number));
-                pushers.iter_mut().for_each(Pusher::push);
+                write_only_connections.push_back(
+                    self.next_write_only_connection(
+                        &attacks[round % attacks.len()],
+                        round + number,
+                    ),
+                );
+                write_only_connections.iter_mut().for_each(WriteOnlyConnection::push);
                 wait::pause(Duration::from_millis(20));
             }
         }
@@ -145,12 +165,12 @@ impl Tenant {
 
     /// Cycles through the limits, with and without a waiting fetch. Small requests come in numbers,
     /// and each abandons some state.
-    fn next_pusher(&mut self, attack: &Attack, turn: usize) -> Pusher {
+    fn next_write_only_connection(&mut self, attack: &Attack, turn: usize) -> WriteOnlyConnection {
         let limit = LIMITS[turn % LIMITS.len()];
         let requests: Vec<_> =
             (0..(20_000 / limit).max(1)).map(|_| self.encode(attack, limit)).collect();
         let wait = if turn.is_multiple_of(3) { Duration::from_secs(20) } else { Duration::ZERO };
-        self.pusher(attack, requests.concat(), wait)
+        self.write_only_connection(attack, requests.concat(), wait)
     }
 
     fn log_in(&self) -> RawClient {
@@ -163,7 +183,9 @@ impl Attack {
     /// have no strings.
     pub fn with_long_names(&self) -> Option<Self> {
         match self {
-            Self::Crowd(crowd) => crowd.with_long_names().map(Self::Crowd),
+            Self::LargeRequest(large_request) => {
+                large_request.with_long_names().map(Self::LargeRequest)
+            }
             Self::Route(_) => None,
         }
     }
@@ -172,7 +194,7 @@ impl Attack {
 impl fmt::Display for Attack {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Crowd(crowd) => write!(f, "{crowd}"),
+            Self::LargeRequest(large_request) => write!(f, "{large_request}"),
             Self::Route(route) => write!(f, "{route}"),
         }
     }
@@ -192,13 +214,13 @@ fn waiting_fetch(wait: Duration) -> Vec<u8> {
     frame(12, &fetch(EMPTY_TOPIC, 0).with_min_bytes(1).with_max_wait_ms(wait.as_millis() as i32))
 }
 
-/// Returns the crowds for each shape that an API has in these versions. The newest version with a
+/// Returns the large requests for each shape that an API has in these versions. The newest version with a
 /// shape stands for the others.
-fn shapes(key: ApiKey, versions: RangeInclusive<i16>) -> Vec<Vec<Crowd>> {
+fn shapes(key: ApiKey, versions: RangeInclusive<i16>) -> Vec<Vec<LargeRequest>> {
     let fields = validator::request_schema(key).expect("each API has a schema").fields;
     let mut versions: Vec<_> = versions.rev().collect();
     versions.dedup_by_key(|version| Shape::of(key, *version, fields));
-    versions.into_iter().map(|version| Crowd::all(key, version, fields)).collect()
+    versions.into_iter().map(|version| LargeRequest::all(key, version, fields)).collect()
 }
 
 #[cfg(test)]
@@ -212,12 +234,16 @@ mod tests {
     fn every_crowd_is_a_valid_request_within_its_limit() {
         let mut problems = Vec::new();
         let all = SUPPORTED.iter().flat_map(|(key, versions)| shapes(*key, versions.clone()));
-        for crowd in all.flatten() {
-            match validator::check(crowd.api, crowd.version, &crowd.body(100, 1, &[])) {
+        for large_request in all.flatten() {
+            match validator::check(
+                large_request.api,
+                large_request.version,
+                &large_request.body(100, 1, &[]),
+            ) {
                 Ok(0..=100) => {}
                 // The broker refuses this attack before it decodes it.
                 Err(error) if error.problem == ValidationProblem::TooExpensive => {}
-                other => problems.push(format!("{crowd}: {other:?}")),
+                other => problems.push(format!("{large_request}: {other:?}")),
             }
         }
         assert!(problems.is_empty(), "{}", problems.join("\n"));
@@ -226,7 +252,7 @@ mod tests {
     #[test]
     fn each_shape_of_an_api_is_attacked_in_its_newest_version() {
         let versions = |key, versions| -> Vec<i16> {
-            shapes(key, versions).iter().map(|crowds| crowds[0].version).collect()
+            shapes(key, versions).iter().map(|large_requests| large_requests[0].version).collect()
         };
         assert_eq!(versions(ApiKey::Produce, 0..=13), [13, 12, 2, 0]);
         assert_eq!(versions(ApiKey::Fetch, 0..=18), [18, 12, 6, 3, 0]);
@@ -237,24 +263,27 @@ mod tests {
     #[test]
     fn a_list_has_distinct_items_or_repeats_one_that_exists() {
         let bodies = shapes(ApiKey::DescribeGroups, 0..=0).concat();
-        let bodies: Vec<_> = bodies.iter().map(|crowd| crowd.body(2, 1, &[])).collect();
+        let bodies: Vec<_> =
+            bodies.iter().map(|large_request| large_request.body(2, 1, &[])).collect();
         assert_eq!(bodies, [b"\0\0\0\x02\0\x02t0\0\x02t1", b"\0\0\0\x02\0\x02t0\0\x02t0"]);
     }
 
     #[test]
     fn a_pair_of_lists_shares_the_limit() {
-        let crowds = shapes(ApiKey::StreamsGroupHeartbeat, 0..=0).concat();
-        let is_pair = |crowd: &&Crowd| {
-            let name = crowd.to_string();
+        let large_requests = shapes(ApiKey::StreamsGroupHeartbeat, 0..=0).concat();
+        let is_pair = |large_request: &&LargeRequest| {
+            let name = large_request.to_string();
             name.contains("subtopologies.source_topics and") && name.ends_with("changelog_topics")
         };
-        let pair = crowds.iter().find(is_pair).expect("sources and changelogs are a pair");
+        let pair = large_requests.iter().find(is_pair).expect("sources and changelogs are a pair");
         assert_eq!(validator::check(pair.api, 0, &pair.body(1001, 1, &[])), Ok(1001));
     }
 
     #[test]
     fn every_extension_and_every_route_has_an_attack() {
-        assert!(extensions::crowds().iter().all(|crowds| !crowds.is_empty()));
+        assert!(
+            extensions::large_requests().iter().all(|large_requests| !large_requests.is_empty())
+        );
         assert!(Route::all().iter().any(|route| route.to_string() == "POST /new-topic"));
     }
 }

@@ -83,7 +83,7 @@ impl Ports {
 
     /// Gives the hostile tenant its permissions, the topics `t0` to `t9`, and the group and
     /// transactional id `t0`. Returns the topics' ids.
-    pub(super) fn furnish(&self) -> Vec<Uuid> {
+    pub(super) fn create_resources(&self) -> Vec<Uuid> {
         for resource in [TOPIC, GROUP, TRANSACTIONAL_ID] {
             self.allow(USER, ALL, resource, PREFIXED, "t");
         }

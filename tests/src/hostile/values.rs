@@ -1,4 +1,4 @@
-//! The values in a crowd. They are chosen by the names of the fields, so that a request passes
+//! The values in a large request. They are chosen by the names of the fields, so that a request passes
 //! validation and reaches the real work.
 
 use std::sync::LazyLock;
@@ -21,7 +21,7 @@ static BATCH: LazyLock<Bytes> = LazyLock::new(|| {
 
 /// The place of a value.
 #[derive(Clone, Copy)]
-pub(super) struct Place<'a> {
+pub(super) struct FieldContext<'a> {
     pub(super) api: ApiKey,
     pub(super) version: i16,
     /// The number of the request. Each request has its own group, member and transactional id, and
@@ -35,15 +35,15 @@ pub(super) struct Place<'a> {
 }
 
 /// Returns a number, a flag or an id of `len` bytes.
-pub(super) fn number(name: &str, len: usize, place: Place<'_>) -> i128 {
+pub(super) fn number(name: &str, len: usize, context: FieldContext<'_>) -> i128 {
     if len == size_of::<Uuid>() {
-        return id(place).cast_signed();
+        return id(context).cast_signed();
     }
     match name {
-        "index" | "partition" | "partition_index" => place.index as i128,
+        "index" | "partition" | "partition_index" => context.index as i128,
         // Version 0 cannot merely validate, and only a quota limits topics. A single broker refuses
         // two replicas.
-        "replication_factor" if place.version == 0 => 2,
+        "replication_factor" if context.version == 0 => 2,
         "acks" | "validate_only" | "num_partitions" | "replication_factor" | "action" => 1,
         // This is the code of a topic.
         "resource_type" => 2,
@@ -60,8 +60,8 @@ pub(super) fn number(name: &str, len: usize, place: Place<'_>) -> i128 {
 }
 
 /// Returns a string, or null. The tenant's ACLs cover the names that begin with `t`.
-pub(super) fn text(name: &str, is_nullable: bool, place: Place<'_>) -> Option<String> {
-    let Place { api, version, serial, topics, index } = place;
+pub(super) fn text(name: &str, is_nullable: bool, context: FieldContext<'_>) -> Option<String> {
+    let FieldContext { api, version, serial, topics, index } = context;
     match (api, name) {
         // A static member joins with its first request.
         (ApiKey::JoinGroup, "member_id") => Some(String::new()),
@@ -84,18 +84,21 @@ pub(super) fn text(name: &str, is_nullable: bool, place: Place<'_>) -> Option<St
 }
 
 /// Returns the records for Produce, in the format of its version. All other bytes are empty.
-pub(super) fn bytes(name: &str, place: Place<'_>) -> &'static [u8] {
+pub(super) fn bytes(name: &str, context: FieldContext<'_>) -> &'static [u8] {
     match name {
-        "records" if place.version < versions::oldest_current(ApiKey::Produce) => MESSAGE_SET,
+        "records" if context.version < versions::oldest_current(ApiKey::Produce) => MESSAGE_SET,
         "records" => &BATCH[..],
         _ => &[],
     }
 }
 
-fn id(place: Place<'_>) -> u128 {
-    match place.api {
+fn id(context: FieldContext<'_>) -> u128 {
+    match context.api {
         // These have the name of the topic too.
         ApiKey::Metadata | ApiKey::DeleteTopics => 0,
-        _ => place.topics.get(place.index).map_or(u128::MAX - place.index as u128, Uuid::as_u128),
+        _ => context
+            .topics
+            .get(context.index)
+            .map_or(u128::MAX - context.index as u128, Uuid::as_u128),
     }
 }

@@ -10,7 +10,7 @@ use anyhow::{Context, Result, anyhow, ensure};
 
 use super::debian::Root;
 use super::{conda, install};
-use crate::process::lab::Keeper;
+use crate::process::lab::NamespaceInit;
 use crate::process::{Child, binary, ran, run, wait, workspace};
 
 const LIMIT: Duration = Duration::from_secs(400);
@@ -76,7 +76,7 @@ pub struct Kubernetes {
     /// The directories with `kubectl`, `helm`, `nft` and `sapwood`, followed by those of the
     /// system.
     path: String,
-    keeper: Keeper,
+    namespace_init: NamespaceInit,
 }
 
 impl Kubernetes {
@@ -89,15 +89,16 @@ impl Kubernetes {
         let debian = Root::unpacked("containerd", &packages)?.path("");
         let helm = helm()?;
         let sapwood = binary()?;
-        let keeper = Keeper::start()?;
-        let dir = keeper.dir();
+        let namespace_init = NamespaceInit::start()?;
+        let dir = namespace_init.dir();
         let mut command = Command::new("unshare");
         command
             .args(["--mount", "--pid", "--uts", "--ipc", "--fork", "--kill-child", "--mount-proc"])
             .arg(workspace().join("tests/peers/kubernetes/cluster.sh"))
             .args([dir, &conda, &debian, sapwood]);
         let log = dir.join("cluster.log");
-        let mut script = keeper.place().run(|| Child::start("Kubernetes", &mut command, &log))?;
+        let mut script =
+            namespace_init.namespaces().run(|| Child::start("Kubernetes", &mut command, &log))?;
         let is_ready = |script: &Child| script.output().ends_with("ready\n");
         let _ = wait::until("Kubernetes", LIMIT, || {
             (is_ready(&script) || script.ended().is_some()).then_some(())
@@ -110,18 +111,18 @@ impl Kubernetes {
             sapwood.with_file_name(""),
         ];
         let path = dirs.map(|dir| format!("{}:", dir.display())).concat() + &std::env::var("PATH")?;
-        Ok(Self { _script: script, path, keeper })
+        Ok(Self { _script: script, path, namespace_init })
     }
 
     /// Runs shell commands on the node, in a scratch directory. `$CHART` is the path of the chart.
     /// The error has their output.
     pub fn try_shell(&self, script: &str) -> Result<String> {
-        let dir = self.keeper.dir();
+        let dir = self.namespace_init.dir();
         let mut shell = Command::new("bash");
         shell.args(["-ec", script]).current_dir(dir).env_clear().env("PATH", &self.path);
         shell.env("HOME", dir).env("KUBECONFIG", dir.join("kubeconfig"));
         shell.env("CHART", workspace().join("packaging/helm/sapwood"));
-        match self.keeper.place().run(|| run(script, &mut shell, LIMIT))? {
+        match self.namespace_init.namespaces().run(|| run(script, &mut shell, LIMIT))? {
             (status, output) if status.success() => Ok(output),
             (_, output) => Err(anyhow!(output)),
         }

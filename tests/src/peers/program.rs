@@ -104,10 +104,10 @@ impl Peer {
         let prefix = format!("{}-{}-", self.name, std::process::id());
         self.command.arg(broker.bootstrap()).arg(lines).arg(&prefix).args(scenarios);
         let (_, output) = run(&self.name, self.command.current_dir(dir.path()), LIMIT)?;
-        let verdict = Report::parse(&output)
+        let outcome = Report::parse(&output)
             .check(scenarios)
             .and_then(|()| check_codecs(&broker, &prefix, scenarios));
-        verdict.with_context(|| format!("{}\n{output}\n{}", self.name, broker.output_tail()))
+        outcome.with_context(|| format!("{}\n{output}\n{}", self.name, broker.output_tail()))
     }
 
     /// Runs one scenario against a running broker, with the credentials in the environment

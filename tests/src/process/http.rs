@@ -85,7 +85,8 @@ fn send(
         request = request.header(name, value.trim());
     }
     let run = || Builder::new_current_thread().enable_all().build()?.block_on(exchange(request));
-    // Runtimes cannot nest. Other callers keep their thread, because a `Place` cannot start one.
+    // Runtimes cannot nest. Other callers keep their thread, because a thread in other `Namespaces` cannot
+    // start one.
     let response = match Handle::try_current() {
         Ok(_) => thread::scope(|scope| scope.spawn(run).join())
             .unwrap_or_else(|panic| resume_unwind(panic)),

@@ -11,13 +11,13 @@ use tokio::time::{Instant, sleep, timeout};
 
 use super::fleet::Fleet;
 use super::history::Event;
-use super::network::{Trouble, Way};
-use super::plan::JOURNAL;
+use super::network::{Flow, PacketFault};
+use super::plan::METRICS;
 use super::process::Crash;
 use super::world::{PORT, World};
 
 /// The id of the client that unregisters brokers.
-const TECHNICIAN: u32 = 77;
+const ADMIN_ID: u32 = 77;
 
 /// The longest time until a leader has removed silent followers from the ISR.
 const FALLING_BEHIND: Duration = Duration::from_secs(10);
@@ -62,7 +62,7 @@ pub(super) async fn fail(
     disk.set_broken(&dir, true);
     fleet.supervise(Instant::now() + lasts).await;
     fleet.processes[victim].die(Crash::Killed);
-    world.note(Event::UnsyncedLost(world.name));
+    world.log_event(Event::UnsyncedLost(world.name));
     disk.set_broken(&dir, false);
     fleet.start().await;
 }
@@ -89,7 +89,7 @@ pub(super) async fn replace(
     }
     let process = &mut fleet.processes[victim];
     if is_unregistered {
-        let admin = Admin::new(world.cluster(TECHNICIAN));
+        let admin = Admin::new(world.cluster(ADMIN_ID));
         let _ = timeout(Duration::from_secs(1), admin.unregister_broker(process.id)).await;
     }
     let backup = process.backup(&dir).filter(|_| is_old);
@@ -127,14 +127,14 @@ pub(super) async fn lose_partition(
     }
     process.die(Crash::Killed);
     let folder = &folders[nth % folders.len()];
-    world.note(Event::Struck(format!("{} is deleted", folder.display())));
+    world.log_event(Event::Note(format!("{} is deleted", folder.display())));
     process.disk.restore(folder, None);
     restart_later(fleet, nth.is_multiple_of(3), away).await;
     true
 }
 
 /// Lets the victim's followers fall behind by different amounts, and then deletes the victim's
-/// directories of the journal topic. Returns whether they were deleted.
+/// directories of the metrics topic. Returns whether they were deleted.
 pub(super) async fn lose_last(
     world: &World,
     fleet: &mut Fleet,
@@ -144,32 +144,32 @@ pub(super) async fn lose_last(
     let id = fleet.processes[victim].id;
     let host = fleet.processes[victim].host.clone();
     let followers = world.shape.brokers().into_iter().filter(|other| *other != id);
-    let ways: Vec<Way> =
-        followers.map(|other| Way::to_port(&world.host(other), &host, PORT)).collect();
-    for way in ways.chunks(1) {
-        world.network.trouble(way, Trouble::Silence);
+    let flows: Vec<Flow> =
+        followers.map(|other| Flow::to_port(&world.host(other), &host, PORT)).collect();
+    for flow in flows.chunks(1) {
+        world.network.add_fault(flow, PacketFault::Silence);
         fleet.supervise(Instant::now() + gap).await;
     }
     let leads_alone = || {
         let image = world.metadata.image();
-        let mut partitions = image.topic(JOURNAL).into_iter().flat_map(|topic| &topic.partitions);
+        let mut partitions = image.topic(METRICS).into_iter().flat_map(|topic| &topic.partitions);
         partitions.any(|partition| *partition.isr == [id])
     };
     let limit = Instant::now() + FALLING_BEHIND;
     while Instant::now() < limit && !leads_alone() {
         fleet.supervise(Instant::now() + Duration::from_millis(500)).await;
     }
-    let is_lost = leads_alone() && world.durability.give_up(world, id, Some(JOURNAL));
+    let is_lost = leads_alone() && world.durability.give_up(world, id, Some(METRICS));
     if is_lost {
         let process = &mut fleet.processes[victim];
         process.die(Crash::Killed);
         let folders = world.shape.dirs().flat_map(|dir| partitions(&process.disk.any(), &dir));
-        let journal = folders.filter(|folder| folder.to_string_lossy().contains(JOURNAL));
-        for folder in journal {
+        let metrics = folders.filter(|folder| folder.to_string_lossy().contains(METRICS));
+        for folder in metrics {
             process.disk.restore(&folder, None);
         }
     }
-    world.network.heal(&ways, Trouble::Silence);
+    world.network.heal(&flows, PacketFault::Silence);
     fleet.start().await;
     is_lost
 }

@@ -1,5 +1,5 @@
 //! Durability, the most important invariant: every replica that the controller counts on has all
-//! [promised](super::promised) data on its disk. Promised data means records that were acknowledged
+//! [guaranteed](super::guaranteed) data on its disk. Guaranteed data means records that were acknowledged
 //! with `acks=all`, committed offsets, and transaction markers.
 //!
 //! The controller counts on the members of the ISR, any of which it may elect at any moment, and on
@@ -8,7 +8,7 @@
 //! loss becomes possible, before a replica without the records is elected and the last good copy is
 //! truncated.
 //!
-//! A partition is checked immediately after each new promise and each change of its metadata. A
+//! A partition is checked immediately after each new guarantee and each change of its metadata. A
 //! later check could miss an empty replica that has joined the ISR, because it catches up within
 //! milliseconds. All partitions are checked after each fault, and periodically.
 //!
@@ -28,9 +28,9 @@ use tokio::time::{Instant, timeout_at};
 
 use super::checkpoints::recovery_points;
 use super::decisions::broken_rule;
+use super::guaranteed::{Guarantee, Guaranteed, markers};
 use super::history::Event;
-use super::plan::JOURNAL;
-use super::promised::{Promise, Promised, markers};
+use super::plan::METRICS;
 use super::replicas::out_of_sync;
 use super::saved::{Fact, SavedLogs};
 use super::topics::used_partitions;
@@ -43,7 +43,7 @@ const PERIOD: Duration = Duration::from_secs(1);
 #[derive(Clone)]
 pub(super) struct Durability {
     state: Arc<Mutex<State>>,
-    /// Notified after a new promise or a change of the metadata.
+    /// Notified after a new guarantee or a change of the metadata.
     changed: Arc<Notify>,
 }
 
@@ -66,9 +66,9 @@ struct State {
 
 #[derive(Default)]
 struct Watched {
-    promised: Promised,
+    guaranteed: Guaranteed,
     logs: SavedLogs,
-    /// The replicas that had all the promised data when they were last read.
+    /// The replicas that had all the guaranteed data when they were last read.
     complete: BTreeSet<NodeId>,
     /// The metadata at the last check.
     noted: Option<Partition>,
@@ -81,7 +81,7 @@ impl Durability {
         Self { state: Arc::new(Mutex::new(state)), changed: Arc::default() }
     }
 
-    /// Keeps checking the disks. Returns as soon as any promise is broken: simulating the
+    /// Keeps checking the disks. Returns as soon as any guarantee is broken: simulating the
     /// consequences would take a long time and reveal nothing new.
     pub(super) async fn watch(&self, world: &World) {
         while !world.history.has_broken() {
@@ -99,22 +99,27 @@ impl Durability {
     }
 
     /// Registers a record that was acknowledged with `acks=all`.
-    pub(super) fn promise(&self, partition: &TopicPartition, offset: Offset, promise: Promise) {
+    pub(super) fn guarantee(
+        &self,
+        partition: &TopicPartition,
+        offset: Offset,
+        guarantee: Guarantee,
+    ) {
         let mut state = self.state.lock();
         let watched = state.partitions.entry(partition.clone()).or_default();
-        watched.promised.require(offset, promise);
+        watched.guaranteed.require(offset, guarantee);
         watched.complete.clear();
         self.changed.notify_one();
     }
 
-    /// Takes over the records that another check has promised.
+    /// Takes over the records that another check has guaranteed.
     pub(super) fn adopt(&self, other: &Self) {
         let mut state = self.state.lock();
         let other = other.state.lock();
-        for (of, Watched { promised, .. }) in &other.partitions {
+        for (of, Watched { guaranteed, .. }) in &other.partitions {
             let Some(watched) = state.partitions.get_mut(of) else { continue };
-            if watched.promised.records.len() < promised.records.len() {
-                watched.promised.records.clone_from(&promised.records);
+            if watched.guaranteed.records.len() < guaranteed.records.len() {
+                watched.guaranteed.records.clone_from(&guaranteed.records);
                 watched.complete.clear();
                 self.changed.notify_one();
             }
@@ -122,7 +127,7 @@ impl Durability {
     }
 
     /// Records that a coordinator has returned these offsets as committed.
-    pub(super) fn promise_commits(
+    pub(super) fn guarantee_commits(
         &self,
         world: &World,
         group: &str,
@@ -145,7 +150,7 @@ impl Durability {
                 })
             };
             let last = offsets.iter().filter_map(first_commit).max();
-            watched.promised.commit = watched.promised.commit.max(last);
+            watched.guaranteed.commit = watched.guaranteed.commit.max(last);
             watched.complete.clear();
         }
         self.changed.notify_one();
@@ -154,15 +159,15 @@ impl Durability {
     /// Stops requiring the records before `offset` to survive, because a client has asked to delete
     /// them.
     pub(super) fn release(&self, partition: &TopicPartition, offset: Offset, now: Duration) {
-        if let Some(Watched { promised, .. }) = self.state.lock().partitions.get_mut(partition) {
-            promised.release(offset, now);
+        if let Some(Watched { guaranteed, .. }) = self.state.lock().partitions.get_mut(partition) {
+            guaranteed.release(offset, now);
         }
     }
 
-    /// Returns the offset after the last promised record.
+    /// Returns the offset after the last guaranteed record.
     pub(super) fn end(&self, partition: &TopicPartition) -> Option<Offset> {
         let state = self.state.lock();
-        let (last, _) = state.partitions.get(partition)?.promised.records.last_key_value()?;
+        let (last, _) = state.partitions.get(partition)?.guaranteed.records.last_key_value()?;
         Some(last.next())
     }
 
@@ -181,7 +186,7 @@ impl Durability {
     /// Announces that a broker is going to lose its replicas of the topic `only`, or of all topics.
     /// Returns false if that would lose the last complete replica of a partition.
     ///
-    /// The [journal](JOURNAL) is an exception. If it loses its last complete replica, the operator
+    /// The [metrics topic](METRICS) is an exception. If it loses its last complete replica, the operator
     /// elects an incomplete one, and only the records of the best remaining replica must survive.
     pub(super) fn give_up(&self, world: &World, id: NodeId, only: Option<&str>) -> bool {
         let image = world.metadata.image();
@@ -219,21 +224,21 @@ impl Durability {
                 }
             }
         }
-        if last.iter().any(|(of, _)| &*of.topic != JOURNAL) {
+        if last.iter().any(|(of, _)| &*of.topic != METRICS) {
             return false;
         }
         at_risk.extend(led);
         for (of, held) in last {
             restarted.insert(of.clone());
             at_risk.insert(of.clone());
-            let Watched { promised, logs, complete, .. } =
+            let Watched { guaranteed, logs, complete, .. } =
                 partitions.entry(of.clone()).or_default();
             // The operator may cancel the reassignment that adds a replica.
             let stays =
                 |other: &&NodeId| **other != id && !held.reassignment.adding.contains(other);
             let others = held.replicas.iter().filter(stays);
-            let kept = others.map(|other| promised.kept_by(logs.read(world, *other, &of).0));
-            promised.records = kept.max_by_key(BTreeMap::len).unwrap_or_default();
+            let kept = others.map(|other| guaranteed.kept_by(logs.read(world, *other, &of).0));
+            guaranteed.records = kept.max_by_key(BTreeMap::len).unwrap_or_default();
             complete.clear();
         }
         let epoch = image.brokers().get(id).map_or(-1, |broker| broker.epoch);
@@ -302,7 +307,7 @@ impl State {
             broker.is_none_or(|broker| broker.fenced || broker.epoch <= *epoch)
         });
         let mut ended = Vec::new();
-        for (of, Watched { promised, logs, complete, noted }) in &mut self.partitions {
+        for (of, Watched { guaranteed, logs, complete, noted }) in &mut self.partitions {
             let Some(partition) = image.partition(&of.topic, of.partition) else { continue };
             if let Some(rule) =
                 broken_rule((&world.shape, image), &of.topic, noted.as_ref(), partition)
@@ -311,7 +316,7 @@ impl State {
             }
             if noted.as_ref() != Some(&**partition) {
                 *noted = Some(Partition::clone(partition));
-                world.note(Event::Struck(format!("{}: {of} is {partition:?}", world.name)));
+                world.log_event(Event::Note(format!("{}: {of} is {partition:?}", world.name)));
             }
             let counted = || counted_on(partition).filter(|(id, _)| !self.excused.contains_key(id));
             complete.retain(|id| counted().any(|(other, _)| other == *id));
@@ -324,8 +329,8 @@ impl State {
                 if !is_new && !has_changed {
                     continue;
                 }
-                promised.expire(world.history.now());
-                if let Some(missing) = promised.missing_in(log, of) {
+                guaranteed.expire(world.history.now());
+                if let Some(missing) = guaranteed.missing_in(log, of) {
                     return Some(format!(
                         "broker {id} is {standing}, but its disk lacks {missing} of {of}: {partition:?}"
                     ));
@@ -336,7 +341,7 @@ impl State {
         let mut has_new = false;
         for (of, producer, started) in ended {
             let watched = self.partitions.entry(of).or_default();
-            if watched.promised.markers.entry(producer).or_default().insert(started) {
+            if watched.guaranteed.markers.entry(producer).or_default().insert(started) {
                 watched.complete.clear();
                 has_new = true;
             }

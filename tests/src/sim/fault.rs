@@ -18,7 +18,7 @@ pub(super) enum Direction {
     In,
 }
 
-/// A fault. Each strikes a victim, which is one of the nodes.
+/// A fault. Each affects a victim, which is one of the nodes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum NodeFault {
     /// The power fails after this many more disk operations, in the middle of any operation.
@@ -116,13 +116,13 @@ pub(super) enum NodeFault {
         away: Duration,
     },
     /// A firewall cuts the victim's followers off, one after the other. Once the victim is alone in
-    /// the ISR, it loses its replicas of the `journal` topic.
+    /// the ISR, it loses its replicas of the `metrics` topic.
     LoseLastReplica {
         gap: Duration,
     },
-    /// Two brokers [take turns leading](super::seesaw), without replicating from each other.
-    Seesaw {
-        turns: u32,
+    /// Two brokers [take turns leading](super::alternating_leaders), without replicating from each other.
+    AlternatingLeaders {
+        steps: u32,
     },
     /// The node's clock jumps by this many milliseconds, while the node runs or while it restarts.
     WrongDate {
@@ -244,8 +244,8 @@ const KINDS: &[Kind] = &[
     kind("lost last replica", 2, Requires::SeveralNodes, |rng| NodeFault::LoseLastReplica {
         gap: millis(rng, 2_000),
     }),
-    kind("seesaw", 1, Requires::SeveralNodes, |rng| NodeFault::Seesaw {
-        turns: rng.random_range(2..6),
+    kind("seesaw", 1, Requires::SeveralNodes, |rng| NodeFault::AlternatingLeaders {
+        steps: rng.random_range(2..6),
     }),
     kind("wrong clock", 2, Requires::SeveralNodes, |rng| NodeFault::WrongDate {
         // The clock is never set back by an hour or more: the node would reject incoming records as
@@ -271,12 +271,12 @@ const KINDS_MAX: usize = 4;
 
 /// Draws some of the kinds that are possible with this many nodes and log dirs per node.
 pub(super) fn draw_kinds(rng: &mut SmallRng, nodes: usize, dirs: usize) -> Vec<&'static Kind> {
-    let can_strike = |kind: &&Kind| match kind.takes {
+    let is_possible = |kind: &&Kind| match kind.takes {
         Requires::Node => true,
         Requires::SeveralNodes => nodes > 1,
         Requires::SeveralDirs => nodes > 1 && dirs > 1,
     };
-    let possible: Vec<&Kind> = KINDS.iter().filter(can_strike).collect();
+    let possible: Vec<&Kind> = KINDS.iter().filter(is_possible).collect();
     let count = rng.random_range(1..=KINDS_MAX);
     let chosen = possible.sample_weighted(rng, count, |kind| kind.weight);
     chosen.expect("the weights are valid").copied().collect()

@@ -4,7 +4,7 @@ use futures::future::{join_all, select_all};
 use protocol::ids::NodeId;
 use tokio::time::{Instant, sleep, sleep_until};
 
-use super::process::{Crash, Process, REST};
+use super::process::{Crash, Process, RESTART_DELAY};
 use super::shape::Role;
 use super::world::World;
 
@@ -47,7 +47,7 @@ impl Fleet {
                 ((), number, _) = select_all(giving_up) => number,
             };
             self.processes[number].die(Crash::Killed);
-            sleep(REST).await;
+            sleep(RESTART_DELAY).await;
             self.start().await;
         }
     }

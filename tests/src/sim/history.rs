@@ -13,7 +13,7 @@ use tokio::time::Instant;
 
 /// Identifies a record by its writer and its number.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct Mark {
+pub struct RecordId {
     /// The id of the writer.
     pub writer: u32,
     /// The number of the record, counted from 0 in send order.
@@ -23,20 +23,20 @@ pub struct Mark {
 /// The number of different keys that each writer uses.
 const KEYS: u32 = 10;
 
-impl Mark {
+impl RecordId {
     /// Returns the key of the record.
     pub(super) fn key(self) -> u32 {
         self.number % KEYS
     }
 
-    /// Returns the value of a record with this mark, followed by `padding` bytes.
+    /// Returns the value of a record with this record id, followed by `padding` bytes.
     pub(super) fn to_value(self, padding: usize) -> Vec<u8> {
         let mut value = format!("{self}|").into_bytes();
         value.resize(value.len() + padding, b'.');
         value
     }
 
-    /// Parses the mark in a record's value.
+    /// Parses the record id in a record's value.
     pub(super) fn of(value: &[u8]) -> Option<Self> {
         let (text, _) = std::str::from_utf8(value).ok()?.split_once('|')?;
         let (writer, number) = text.split_once('.')?;
@@ -44,7 +44,7 @@ impl Mark {
     }
 }
 
-impl fmt::Display for Mark {
+impl fmt::Display for RecordId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}.{}", self.writer, self.number)
     }
@@ -54,11 +54,11 @@ impl fmt::Display for Mark {
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Event {
     /// A record was handed to a producer.
-    Sent(Mark),
+    Sent(RecordId),
     /// The broker acknowledged a record.
     Acknowledged {
         /// The record.
-        mark: Mark,
+        record_id: RecordId,
         /// Its partition.
         partition: TopicPartition,
         /// Its offset, if the broker returned one.
@@ -67,7 +67,7 @@ pub enum Event {
     /// The producer gave up on a record, which may be in the log nevertheless.
     GivenUp {
         /// The record.
-        mark: Mark,
+        record_id: RecordId,
         /// The error.
         why: String,
     },
@@ -79,8 +79,8 @@ pub enum Event {
         partition: TopicPartition,
         /// The offset of the record.
         offset: Offset,
-        /// The mark in its value, if there is one.
-        mark: Option<Mark>,
+        /// The record id in its value, if there is one.
+        record_id: Option<RecordId>,
     },
     /// A member of a group has a new assignment.
     Owns {
@@ -122,9 +122,9 @@ pub enum Event {
     /// Some connections deliver nothing for this long. A request may then arrive after its own
     /// retry.
     Stalled(Duration),
-    /// A fault struck, or something else happened that explains the run.
-    Struck(String),
-    /// A client or a check found a broken promise during the run.
+    /// A fault occurred, or something else happened that explains the run.
+    Note(String),
+    /// A client or a check found a violation during the run.
     Broken(String),
 }
 
@@ -164,12 +164,12 @@ impl History {
         self.began.elapsed()
     }
 
-    /// Returns whether a broken promise has been recorded.
+    /// Returns whether a violation has been recorded.
     pub(super) fn has_broken(&self) -> bool {
         self.has_broken.load(Ordering::Relaxed)
     }
 
-    pub(super) fn note(&self, event: Event) {
+    pub(super) fn log_event(&self, event: Event) {
         if matches!(event, Event::Broken(_)) {
             self.has_broken.store(true, Ordering::Relaxed);
         }

@@ -15,9 +15,9 @@ pub(super) fn leaderless(before: &Image, now: &Image) -> Vec<String> {
             let is_kept = |id: &NodeId| {
                 partition.replicas.contains(id) && !partition.reassignment.adding.contains(id)
             };
-            let lives = |id: &&NodeId| is_kept(id) && now.brokers().is_active(**id);
+            let incarnations = |id: &&NodeId| is_kept(id) && now.brokers().is_active(**id);
             if partition.leader.is_none()
-                && let Some(id) = then.leader.iter().find(lives)
+                && let Some(id) = then.leader.iter().find(incarnations)
             {
                 found.push(format!(
                     "{}-{index} has no leader, but broker {id} is alive and has every record: {partition:?}",

@@ -7,7 +7,7 @@
 //!  writers, readers, members ─► network ─► brokers ─► disks    nemesis: power cuts, kills, slow, full, failing disks,
 //!             └────────► history ◄───────────┘                          cut and silent connections
 //!                           │
-//!                           └─► check: the promises against the logs
+//!                           └─► check: the guarantees against the logs
 //! ```
 //!
 //! The code under test is the code that ships: the broker from its configuration to its logs, Raft,
@@ -18,6 +18,7 @@
 //!
 //! `docs/decisions/simulation.md` says what the simulation cannot see.
 
+mod alternating_leaders;
 mod check;
 mod checkpoints;
 mod clients;
@@ -26,9 +27,9 @@ mod dirs;
 mod durability;
 mod fault;
 mod fleet;
+mod guaranteed;
 mod history;
 mod journals;
-mod judge;
 mod leaderless;
 mod link;
 mod log;
@@ -40,13 +41,12 @@ mod panics;
 mod partial;
 mod plan;
 mod process;
-mod promised;
 mod queue;
 mod replicas;
 mod replication;
 mod run;
 mod saved;
-mod seesaw;
+mod seeds;
 mod shape;
 mod store;
 mod topics;
@@ -54,10 +54,10 @@ mod workload;
 mod world;
 
 pub use check::Violation;
-pub use history::{Event, Mark, Timed};
-pub use judge::{assert_repeatable, judge};
+pub use history::{Event, RecordId, Timed};
 pub use log::write_log;
 pub use mutations::{By, Mutation, SWITCH, mutations};
 pub use nemesis::FaultCounts;
 pub use partial::PartialFailure;
 pub use run::{Outcome, Scale, run};
+pub use seeds::{assert_repeatable, check_seeds};

@@ -12,11 +12,11 @@ use super::fault::{Direction, NodeFault};
 use super::fleet::Fleet;
 use super::history::Event;
 use super::leaderless::leaderless;
-use super::network::{Trouble, Way};
+use super::network::{Flow, PacketFault};
 use super::plan::{Plan, PlannedFault};
 use super::process::{Crash, Process};
 use super::world::World;
-use super::{dirs, seesaw};
+use super::{alternating_leaders, dirs};
 
 /// The number of times that each kind of fault had an effect, by name.
 pub type FaultCounts = std::collections::BTreeMap<&'static str, u32>;
@@ -35,10 +35,10 @@ pub(super) async fn inject_faults(world: &World, fleet: &mut Fleet, plan: &Plan)
             disk.set_time(world.date());
         }
         let victim = victim % fleet.processes.len();
-        world.note(Event::Struck(format!("{fault:?} at {}", fleet.processes[victim].host)));
-        let has_struck = strike(world, fleet, victim, *fault).await;
+        world.log_event(Event::Note(format!("{fault:?} at {}", fleet.processes[victim].host)));
+        let had_effect = inject(world, fleet, victim, *fault).await;
         world.durability.check(world);
-        if has_struck {
+        if had_effect {
             *fault_counts.entry(kind).or_default() += 1;
         }
         let next = number % fleet.processes.len();
@@ -66,7 +66,7 @@ pub(super) async fn inject_faults(world: &World, fleet: &mut Fleet, plan: &Plan)
 }
 
 /// Carries out one fault. Returns whether it had an effect.
-async fn strike(world: &World, fleet: &mut Fleet, victim: usize, fault: NodeFault) -> bool {
+async fn inject(world: &World, fleet: &mut Fleet, victim: usize, fault: NodeFault) -> bool {
     let process = &mut fleet.processes[victim];
     let disk = process.disk.clone();
     match fault {
@@ -116,46 +116,48 @@ async fn strike(world: &World, fleet: &mut Fleet, victim: usize, fault: NodeFaul
         NodeFault::LoseLastReplica { gap } => {
             return dirs::lose_last(world, fleet, victim, gap).await;
         }
-        NodeFault::Seesaw { turns } => {
+        NodeFault::AlternatingLeaders { steps } => {
             let brokers = world.shape.brokers();
             let pair = [victim, victim + 1].map(|index| brokers[index % brokers.len()]);
-            tokio::spawn(seesaw::swing(world.clone(), pair, turns));
-            fleet.supervise(Instant::now() + seesaw::DURATION).await;
+            tokio::spawn(alternating_leaders::alternate_leaders(world.clone(), pair, steps));
+            fleet.supervise(Instant::now() + alternating_leaders::DURATION).await;
         }
-        _ => return strike_network(world, fleet, victim, fault),
+        _ => return inject_network_fault(world, fleet, victim, fault),
     }
     true
 }
 
 /// Carries out one network fault. Returns whether it had an effect.
-fn strike_network(world: &World, fleet: &Fleet, victim: usize, fault: NodeFault) -> bool {
+fn inject_network_fault(world: &World, fleet: &Fleet, victim: usize, fault: NodeFault) -> bool {
     let host = &fleet.processes[victim].host;
-    let (ways, trouble, lasts) = match fault {
+    let (flows, packet_fault, lasts) = match fault {
         NodeFault::CutConnections { percent } => {
             return world.network.cut(None, f64::from(percent) / 100.0) > 0;
         }
         NodeFault::StallConnections { percent, lasts } => {
-            world.note(Event::Stalled(lasts));
+            world.log_event(Event::Stalled(lasts));
             return world.network.stall(f64::from(percent) / 100.0, lasts) > 0;
         }
-        NodeFault::SlowLinks { latency, lasts } => (Way::of(host), Trouble::Delay(latency), lasts),
-        NodeFault::Isolate { lasts } => (Way::of(host), Trouble::Silence, lasts),
+        NodeFault::SlowLinks { latency, lasts } => {
+            (Flow::of(host), PacketFault::Delay(latency), lasts)
+        }
+        NodeFault::Isolate { lasts } => (Flow::of(host), PacketFault::Silence, lasts),
         NodeFault::Link { other, direction, latency, lasts } => {
             let others = fleet.processes.len() - 1;
             let other = &fleet.processes[(victim + 1 + other % others) % (others + 1)].host;
-            let [out, back] = Way::between(host, other);
-            let ways = match direction {
+            let [out, back] = Flow::between(host, other);
+            let flows = match direction {
                 Direction::Both => vec![out, back],
                 Direction::Out => vec![out],
                 Direction::In => vec![back],
             };
-            (ways, latency.map_or(Trouble::Silence, Trouble::Delay), lasts)
+            (flows, latency.map_or(PacketFault::Silence, PacketFault::Delay), lasts)
         }
         _ => return false,
     };
     let network = world.network.clone();
-    network.trouble(&ways, trouble);
-    after(lasts, move || network.heal(&ways, trouble));
+    network.add_fault(&flows, packet_fault);
+    after(lasts, move || network.heal(&flows, packet_fault));
     true
 }
 
@@ -250,7 +252,7 @@ async fn fail_once(world: &World, fleet: &mut Fleet, victim: usize, fault: Fault
     fleet.supervise(Instant::now() + Duration::from_secs(5)).await;
     fleet.processes[victim].die(Crash::Killed);
     // The next process does not see the data of the failed sync.
-    world.note(Event::UnsyncedLost(world.name));
+    world.log_event(Event::UnsyncedLost(world.name));
     disk.clear_faults();
     if is_sync {
         disk.set_latency(Work::Sync, Duration::ZERO);

@@ -40,14 +40,14 @@ struct State {
     links: Vec<Link>,
     opened: u16,
     /// The current faults, each with the direction that it affects.
-    troubles: Vec<(Way, Trouble)>,
+    packet_faults: Vec<(Flow, PacketFault)>,
     /// The number of ended processes on each host.
     ended: BTreeMap<String, u64>,
 }
 
 /// The direction from one host to another. `None` stands for any host.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Way {
+pub(super) struct Flow {
     from: Option<String>,
     to: Option<String>,
     /// The port of the connections that are affected, or `None` for all.
@@ -80,22 +80,22 @@ impl Route {
     }
 }
 
-impl Way {
+impl Flow {
     /// Returns both directions between a host and all others.
     pub(super) fn of(host: &str) -> Vec<Self> {
         let host = Some(host.to_owned());
-        let way = |from, to| Self { from, to, port: None };
-        vec![way(host.clone(), None), way(None, host)]
+        let flow = |from, to| Self { from, to, port: None };
+        vec![flow(host.clone(), None), flow(None, host)]
     }
 
     /// Returns the direction from one host to another, and the opposite one.
     pub(super) fn between(one: &str, other: &str) -> [Self; 2] {
-        let way = |from: &str, to: &str| Self {
+        let flow = |from: &str, to: &str| Self {
             from: Some(from.into()),
             to: Some(to.into()),
             port: None,
         };
-        [way(one, other), way(other, one)]
+        [flow(one, other), flow(other, one)]
     }
 
     /// Returns the direction from one host to a port of another.
@@ -113,7 +113,7 @@ impl Way {
 
 /// A fault that affects packets.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Trouble {
+pub(super) enum PacketFault {
     /// Packets are lost without an error. Retransmissions arrive once the fault is over.
     Silence,
     /// Like `Silence`, but only for packets to a listener. Responses on outgoing connections still
@@ -143,19 +143,19 @@ impl Network {
             listeners: BTreeMap::new(),
             links: Vec::new(),
             opened: 0,
-            troubles: Vec::new(),
+            packet_faults: Vec::new(),
             ended: BTreeMap::new(),
         })))
     }
 
     /// Makes a listener reachable at this address.
-    pub(super) fn plug(&self, at: Address, listener: StreamListener) {
+    pub(super) fn listen(&self, at: Address, listener: StreamListener) {
         self.0.lock().listeners.insert(at, listener);
     }
 
     /// Cuts all connections from and to a host. Its current process cannot connect again, and the
     /// host is unreachable until a new process listens.
-    pub(super) fn unplug(&self, host: &str) -> Vec<StreamListener> {
+    pub(super) fn disconnect(&self, host: &str) -> Vec<StreamListener> {
         self.cut(Some(host), 1.0);
         *self.0.lock().ended.entry(host.to_owned()).or_default() += 1;
         self.refuse(host)
@@ -200,23 +200,24 @@ impl Network {
     }
 
     /// Starts a fault in these directions. It lasts until [`Self::heal`].
-    pub(super) fn trouble(&self, ways: &[Way], trouble: Trouble) {
-        self.0.lock().troubles.extend(ways.iter().map(|way| (way.clone(), trouble)));
+    pub(super) fn add_fault(&self, flows: &[Flow], packet_fault: PacketFault) {
+        self.0.lock().packet_faults.extend(flows.iter().map(|flow| (flow.clone(), packet_fault)));
     }
 
     /// Ends a fault in these directions.
-    pub(super) fn heal(&self, ways: &[Way], trouble: Trouble) {
+    pub(super) fn heal(&self, flows: &[Flow], packet_fault: PacketFault) {
         let mut state = self.0.lock();
-        for way in ways {
-            let same = state.troubles.iter().position(|one| *one == (way.clone(), trouble));
-            same.map(|number| state.troubles.remove(number));
+        for flow in flows {
+            let same =
+                state.packet_faults.iter().position(|one| *one == (flow.clone(), packet_fault));
+            same.map(|number| state.packet_faults.remove(number));
         }
     }
 
     /// Ends all faults.
     pub(super) fn heal_all(&self) {
         let mut state = self.0.lock();
-        state.troubles.clear();
+        state.packet_faults.clear();
         let routes = state.links.iter().flat_map(|link| &link.routes);
         for route in routes {
             *route.stalled.lock() = Instant::now();
@@ -224,9 +225,9 @@ impl Network {
     }
 
     /// Returns the network as the current process of this host sees it, until that process ends.
-    pub(super) fn ways_of(&self, host: &str) -> Ways {
-        let life = self.0.lock().ended.get(host).copied().unwrap_or(0);
-        Ways { network: self.clone(), from: host.to_owned(), life }
+    pub(super) fn network_of(&self, host: &str) -> HostNetwork {
+        let incarnation = self.0.lock().ended.get(host).copied().unwrap_or(0);
+        HostNetwork { network: self.clone(), from: host.to_owned(), incarnation }
     }
 
     /// Waits until this many bytes from one host can reach the other.
@@ -241,26 +242,30 @@ impl Network {
 
     fn delay_on(&self, route: &Route) -> Option<Duration> {
         let state = self.0.lock();
-        let troubles = state.troubles.iter().filter(|(way, _)| way.covers(route));
-        let delays = troubles.filter_map(|(_, trouble)| match trouble {
-            Trouble::Delay(by) => Some(*by),
+        let packet_faults = state.packet_faults.iter().filter(|(flow, _)| flow.covers(route));
+        let delays = packet_faults.filter_map(|(_, packet_fault)| match packet_fault {
+            PacketFault::Delay(by) => Some(*by),
             _ => None,
         });
         delays.max()
     }
 
     fn is_silent(&self, route: &Route, bytes: usize) -> bool {
-        self.has_trouble(route, Trouble::Silence)
-            || (route.is_inbound && self.has_trouble(route, Trouble::Firewall))
-            || (bytes > SMALL_PACKET_BYTES && self.has_trouble(route, Trouble::LargePackets))
+        self.has_fault(route, PacketFault::Silence)
+            || (route.is_inbound && self.has_fault(route, PacketFault::Firewall))
+            || (bytes > SMALL_PACKET_BYTES && self.has_fault(route, PacketFault::LargePackets))
     }
 
     fn is_refused(&self, route: &Route) -> bool {
-        route.is_inbound && self.has_trouble(route, Trouble::Refusal)
+        route.is_inbound && self.has_fault(route, PacketFault::Refusal)
     }
 
-    fn has_trouble(&self, route: &Route, wanted: Trouble) -> bool {
-        self.0.lock().troubles.iter().any(|(way, trouble)| *trouble == wanted && way.covers(route))
+    fn has_fault(&self, route: &Route, wanted: PacketFault) -> bool {
+        self.0
+            .lock()
+            .packet_faults
+            .iter()
+            .any(|(flow, packet_fault)| *packet_fault == wanted && flow.covers(route))
     }
 
     fn delay(&self) -> Duration {
@@ -269,9 +274,9 @@ impl Network {
         Duration::from_millis(state.rng.random_range(0..=longest))
     }
 
-    fn open(&self, ways: &Ways, to: &Address, routes: [Route; 2]) -> io::Result<Stream> {
+    fn open(&self, flows: &HostNetwork, to: &Address, routes: [Route; 2]) -> io::Result<Stream> {
         let mut state = self.0.lock();
-        if state.ended.get(&ways.from).copied().unwrap_or(0) != ways.life {
+        if state.ended.get(&flows.from).copied().unwrap_or(0) != flows.incarnation {
             return Err(io::Error::other("this process has ended"));
         }
         state.opened = state.opened.wrapping_add(1);
@@ -297,27 +302,27 @@ impl fmt::Debug for Network {
 
 /// The network as one process sees it.
 #[derive(Clone, Debug)]
-pub(super) struct Ways {
+pub(super) struct HostNetwork {
     network: Network,
     from: String,
-    life: u64,
+    incarnation: u64,
 }
 
-impl Connector for Ways {
+impl Connector for HostNetwork {
     fn connect(&self, to: &Address) -> BoxFuture<'static, io::Result<Stream>> {
-        let ways = self.clone();
+        let flows = self.clone();
         let to = to.clone();
         async move {
-            tokio::time::sleep(ways.network.delay()).await;
+            tokio::time::sleep(flows.network.delay()).await;
             // A handshake needs both directions.
-            let routes = Route::both(&ways.from, &to);
+            let routes = Route::both(&flows.from, &to);
             for route in &routes {
-                ways.network.await_route(route, 0).await;
-                if ways.network.is_refused(route) {
+                flows.network.await_route(route, 0).await;
+                if flows.network.is_refused(route) {
                     return Err(io::ErrorKind::ConnectionRefused.into());
                 }
             }
-            ways.network.open(&ways, &to, routes)
+            flows.network.open(&flows, &to, routes)
         }
         .boxed()
     }

@@ -20,7 +20,7 @@ use super::shape::Shape;
 
 /// The delivery guarantee for a writer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Promise {
+pub(super) enum Guarantee {
     /// acks=all and idempotence: each acknowledged record is in the log once, in order.
     Once,
     /// acks=all: each acknowledged record is in the log, perhaps more than once.
@@ -31,7 +31,7 @@ pub(super) enum Promise {
 
 /// The behavior of group members.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(super) enum Conduct {
+pub(super) enum CommitPolicy {
     /// They commit often, but may give up a partition or die without a commit.
     #[default]
     Careless,
@@ -40,7 +40,7 @@ pub(super) enum Conduct {
     Careful,
 }
 
-impl Conduct {
+impl CommitPolicy {
     /// Draws whether a member commits after a poll.
     pub(super) fn commits(self, rng: &mut SmallRng) -> bool {
         match self {
@@ -55,7 +55,7 @@ impl Conduct {
 pub(super) struct WriterPlan {
     pub(super) id: u32,
     pub(super) topic: &'static str,
-    pub(super) promise: Promise,
+    pub(super) guarantee: Guarantee,
     pub(super) compression: Compression,
     /// The maximum number of records that are sent at once.
     pub(super) burst: u32,
@@ -94,7 +94,7 @@ pub(super) struct Plan {
     /// Settings on top of those of every simulated broker.
     pub(super) settings: Vec<String>,
     pub(super) writers: Vec<WriterPlan>,
-    /// The retention time of the [journal](JOURNAL).
+    /// The retention time of the [metrics topic](METRICS).
     pub(super) retention: Option<Duration>,
     /// The number of members in the classic group, and whether they keep their partitions during a
     /// rebalance.
@@ -102,7 +102,7 @@ pub(super) struct Plan {
     pub(super) is_cooperative: bool,
     /// The number of members in the group with the consumer protocol (KIP-848).
     pub(super) subscribers: u32,
-    pub(super) conduct: Conduct,
+    pub(super) commit_policy: CommitPolicy,
     /// The number of clients that copy all records of the `events` topic in transactions.
     pub(super) copiers: u32,
     /// The share group, if the run has one.
@@ -134,9 +134,9 @@ pub(super) const COPIES: &str = "copies";
 pub(super) const SETTINGS: &str = "settings";
 /// The topic whose old records are deleted, by retention and by the operator. Only the [durability
 /// check](super::durability) reads it.
-pub(super) const JOURNAL: &str = "journal";
+pub(super) const METRICS: &str = "metrics";
 /// The number of its partitions.
-pub(super) const JOURNAL_PARTITIONS: i32 = 4;
+pub(super) const METRICS_PARTITIONS: i32 = 4;
 
 const COMPRESSIONS: [Compression; 4] =
     [Compression::None, Compression::Lz4, Compression::Zstd, Compression::Snappy];
@@ -162,7 +162,7 @@ impl Plan {
             members,
             is_cooperative,
             subscribers: [0, 0, 0, 1, 2][rng.random_range(0..5)],
-            conduct: Conduct::Careless,
+            commit_policy: CommitPolicy::Careless,
             copiers,
             queue: None,
             transaction_version: rng.random_range(1..3),
@@ -210,25 +210,26 @@ impl Plan {
         // drawn.
         here.shape.latency_max = here.shape.latency_max.min(source.shape.latency_max);
         if seed.is_multiple_of(5) {
-            source.calm_down();
-            here.calm_down();
+            source.remove_faults();
+            here.remove_faults();
         } else {
-            source.misbehave(&mut rng);
+            source.add_source_faults(&mut rng);
         }
         [source, here]
     }
 
     /// Removes the faults, and selects careful members with both group protocols.
-    fn calm_down(&mut self) {
+    fn remove_faults(&mut self) {
         self.faults.clear();
-        (self.members, self.subscribers, self.copiers, self.conduct) = (2, 2, 0, Conduct::Careful);
+        (self.members, self.subscribers, self.copiers, self.commit_policy) =
+            (2, 2, 0, CommitPolicy::Careful);
         // On slower machines, the short sessions of the members could expire.
         self.shape.latency_max = self.shape.latency_max.min(Duration::from_millis(20));
         self.shape.work_max = self.shape.work_max.min(Duration::from_millis(15));
     }
 
     /// Adds the faults that make a source respond late, or lose records that consumers have read.
-    fn misbehave(&mut self, rng: &mut SmallRng) {
+    fn add_source_faults(&mut self, rng: &mut SmallRng) {
         let at = rng.random_range(Duration::ZERO..self.length);
         let victim = rng.random_range(0..60);
         let mut add = |after: Duration, kind, fault| {
@@ -331,24 +332,24 @@ fn settings(rng: &mut SmallRng, shape: &Shape) -> Vec<String> {
 }
 
 fn writers(rng: &mut SmallRng, retention: Option<Duration>) -> Vec<WriterPlan> {
-    let mut writer = |id, topic, promise| WriterPlan {
+    let mut writer = |id, topic, guarantee| WriterPlan {
         id,
         topic,
-        promise,
+        guarantee,
         compression: *COMPRESSIONS.choose(rng).expect("not empty"),
         burst: rng.random_range(1..8),
         padding: rng.random_range(0..600),
-        retention: retention.filter(|_| topic == JOURNAL),
+        retention: retention.filter(|_| topic == METRICS),
     };
     let mut writers = vec![
-        writer(0, EVENTS, Promise::Once),
-        writer(1, EVENTS, Promise::Once),
-        writer(2, EVENTS, Promise::AtLeastOnce),
-        writer(3, EVENTS, Promise::UntilPowerCut),
-        writer(4, SETTINGS, Promise::Once),
-        writer(5, JOURNAL, Promise::Once),
+        writer(0, EVENTS, Guarantee::Once),
+        writer(1, EVENTS, Guarantee::Once),
+        writer(2, EVENTS, Guarantee::AtLeastOnce),
+        writer(3, EVENTS, Guarantee::UntilPowerCut),
+        writer(4, SETTINGS, Guarantee::Once),
+        writer(5, METRICS, Guarantee::Once),
     ];
-    writers.retain(|one| one.id == 0 || one.topic == JOURNAL || rng.random_bool(0.4));
+    writers.retain(|one| one.id == 0 || one.topic == METRICS || rng.random_bool(0.4));
     writers
 }
 

@@ -23,7 +23,7 @@ use tokio::task::JoinHandle;
 use tokio::time::{sleep, timeout};
 
 use super::history::Event;
-use super::network::{Trouble, Way};
+use super::network::{Flow, PacketFault};
 use super::shape::Role;
 use super::topics::COORDINATORS;
 use super::world::{CONTROLLER_PORT, PORT, World};
@@ -38,7 +38,7 @@ const TIMEOUT: Duration = Duration::from_secs(600);
 const WAIT_MAX: Duration = Duration::from_secs(15);
 
 /// The time that a supervisor waits before it restarts a process that exited.
-pub(super) const REST: Duration = Duration::from_secs(1);
+pub(super) const RESTART_DELAY: Duration = Duration::from_secs(1);
 
 /// The way in which a process ends unexpectedly.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -63,7 +63,7 @@ pub(super) struct Process {
     /// Copies of its log dirs, and the number of the process that ran when they were made.
     backups: (u64, BTreeMap<PathBuf, FolderCopy>),
     running: Option<Node>,
-    lives: u64,
+    incarnations: u64,
     /// The remains of earlier processes. Their tasks end by themselves, and must then have freed
     /// their memory.
     remains: Vec<(JoinHandle<()>, Weak<Broker>)>,
@@ -82,7 +82,7 @@ impl Process {
             clock_error: Box::leak(Box::default()),
             backups: (0, BTreeMap::new()),
             running: None,
-            lives: 0,
+            incarnations: 0,
             remains: Vec::new(),
             world,
         }
@@ -91,12 +91,12 @@ impl Process {
     /// Starts the broker, and returns whether it is serving. A failed start is reported as a
     /// violation unless the power was cut.
     pub(super) async fn start(&mut self) -> bool {
-        self.lives += 1;
+        self.incarnations += 1;
         let disk = self.disk.this_life();
         match timeout(TIMEOUT, self.boot()).await {
             Ok(Ok(node)) => {
                 self.running = Some(node);
-                self.world.note(Event::Struck(format!("{} serves", self.host)));
+                self.world.log_event(Event::Note(format!("{} serves", self.host)));
                 return true;
             }
             Ok(Err(error)) if disk.is_powered() => {
@@ -112,7 +112,7 @@ impl Process {
 
     /// Restores a backup on its disks, in a process of its own.
     pub(super) async fn restore(&mut self, request: &Request) -> Result<Outcome, RestoreError> {
-        self.lives += 1;
+        self.incarnations += 1;
         let platform = self.platform();
         let settings = self.settings();
         let mut ignore = |_: Progress| {};
@@ -144,7 +144,7 @@ impl Process {
         });
         if self.role.is_controller() {
             let controllers = StreamListener::for_controllers(&node, "CONTROLLER");
-            network.plug(Address::new(self.host.clone(), CONTROLLER_PORT), controllers);
+            network.listen(Address::new(self.host.clone(), CONTROLLER_PORT), controllers);
         }
         let clients_at =
             if self.role.is_broker() { vec![endpoint("PLAINTEXT", PORT)] } else { Vec::new() };
@@ -155,7 +155,7 @@ impl Process {
         }
         if self.role.is_broker() {
             let clients = StreamListener::new(&node, "PLAINTEXT", extensions);
-            network.plug(Address::new(self.host.clone(), PORT), clients);
+            network.listen(Address::new(self.host.clone(), PORT), clients);
         }
         let broker = Arc::downgrade(node.broker());
         let disk = self.disk.clone();
@@ -186,7 +186,7 @@ impl Process {
                 timed_disk.take_hang() + timed_disk.take_waited().min(WAIT_MAX) + (jitter.lock())()
             }),
             disk: disk.any(),
-            connector: Arc::new(self.world.network.ways_of(&self.host)),
+            connector: Arc::new(self.world.network.network_of(&self.host)),
             store: has_store.then(|| self.world.bucket.store_of(disk.clone())),
             memory_bytes: 1 << 30,
             processors: 2,
@@ -196,7 +196,7 @@ impl Process {
     /// Returns a seed for one purpose in the current process.
     fn seed(&self, what: u64) -> u64 {
         let node = u64::try_from(self.id.get() - 1).expect("node ids start at 1");
-        self.world.seed_of(self.lives + what + 10_000 * node)
+        self.world.seed_of(self.incarnations + what + 10_000 * node)
     }
 
     fn settings(&self) -> Settings {
@@ -248,14 +248,14 @@ impl Process {
     /// Copies the log dirs, like a snapshot of the disk.
     pub(super) fn back_up(&mut self) {
         let copy = |dir: PathBuf| Some((dir.clone(), self.disk.copy(&dir)?));
-        self.backups = (self.lives, self.world.shape.dirs().filter_map(copy).collect());
+        self.backups = (self.incarnations, self.world.shape.dirs().filter_map(copy).collect());
     }
 
     /// Returns the copy of a log dir, but only if the broker has restarted since the backup:
     /// otherwise the broker could not detect that the copy is old.
     pub(super) fn backup(&self, dir: &Path) -> Option<FolderCopy> {
-        let (life, copies) = &self.backups;
-        copies.get(dir).filter(|_| *life < self.lives).cloned()
+        let (incarnation, copies) = &self.backups;
+        copies.get(dir).filter(|_| *incarnation < self.incarnations).cloned()
     }
 
     /// Sets its clock's offset from the true time, in milliseconds. Returns whether the offset
@@ -278,7 +278,7 @@ impl Process {
         match &self.running {
             Some(node) => {
                 let why = node.failed().await;
-                self.world.note(Event::Struck(format!("{} gives up: {why}", self.host)));
+                self.world.log_event(Event::Note(format!("{} gives up: {why}", self.host)));
             }
             None => std::future::pending().await,
         }
@@ -300,18 +300,18 @@ impl Process {
         }
         // The end of a process releases its file locks.
         self.disk.kill();
-        self.world.network.unplug(&self.host);
+        self.world.network.disconnect(&self.host);
         self.remains.push((tokio::spawn(async {}), broker));
     }
 
     /// Ends the process at once.
     pub(super) fn die(&mut self, death: Crash) {
-        let listeners = self.world.network.unplug(&self.host);
+        let listeners = self.world.network.disconnect(&self.host);
         match death {
             Crash::Killed => self.disk.kill(),
             Crash::PowerCut => {
                 self.disk.crash(self.seed(500));
-                self.world.note(Event::UnsyncedLost(self.world.name));
+                self.world.log_event(Event::UnsyncedLost(self.world.name));
             }
         }
         let Some(node) = self.running.take() else { return };
@@ -330,26 +330,27 @@ impl Process {
     /// Waits while the machine is down. If `is_silent`, the other nodes notice the outage only when
     /// this node's session expires.
     pub(super) async fn stay_down(&self, time: Duration, is_silent: bool) {
-        let ways = if is_silent { Way::of(&self.host) } else { Vec::new() };
-        self.world.network.trouble(&ways, Trouble::Silence);
+        let flows = if is_silent { Flow::of(&self.host) } else { Vec::new() };
+        self.world.network.add_fault(&flows, PacketFault::Silence);
         sleep(time).await;
-        self.world.network.heal(&ways, Trouble::Silence);
+        self.world.network.heal(&flows, PacketFault::Silence);
     }
 
     /// Waits for the end of earlier processes, and checks that they have freed their memory.
     pub(super) async fn reap(&mut self) {
         for (number, (end, broker)) in std::mem::take(&mut self.remains).into_iter().enumerate() {
-            let life = number + 1;
+            let incarnation = number + 1;
             // Tasks that still wait for a response or for a disk end after their own timeouts.
             let forgotten = async {
                 while broker.upgrade().is_some() {
-                    sleep(REST).await;
+                    sleep(RESTART_DELAY).await;
                 }
             };
             if timeout(TIMEOUT, end).await.is_err() {
-                self.world.broken(format!("process {life} of a broker never ends"));
+                self.world.broken(format!("process {incarnation} of a broker never ends"));
             } else if timeout(TIMEOUT, forgotten).await.is_err() {
-                self.world.broken(format!("process {life} of a broker does not free its memory"));
+                self.world
+                    .broken(format!("process {incarnation} of a broker does not free its memory"));
             }
         }
     }

@@ -9,7 +9,7 @@ use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 
-use super::check::queues::Ledger;
+use super::check::queues::Model;
 use super::clients::{WORKERS, configure_queue, work};
 use super::plan::{DEAD_LETTERS, EVENTS, QueuePlan};
 use super::topics::{events, partitions_of};
@@ -21,7 +21,7 @@ const WORKERS_FROM: u32 = 90;
 
 pub(super) struct Queue {
     plan: QueuePlan,
-    ledger: Ledger,
+    model: Model,
 }
 
 impl Queue {
@@ -36,11 +36,11 @@ impl Queue {
         if let Err(error) = configure_queue(admin, plan).await {
             world.broken(format!("cannot configure the share group: {error}"));
         }
-        let ledger = Ledger::default();
+        let model = Model::default();
         for id in (WORKERS_FROM..).take(plan.workers as usize) {
-            members.spawn(work(world.clone(), id, ledger.clone(), done.subscribe()));
+            members.spawn(work(world.clone(), id, model.clone(), done.subscribe()));
         }
-        Self { plan: plan.clone(), ledger }
+        Self { plan: plan.clone(), model }
     }
 
     /// Waits until the group has finished all records, and checks how it did that.
@@ -80,7 +80,7 @@ impl Queue {
         let letters =
             letters.into_iter().flatten().flat_map(|(_, records)| records).collect::<Vec<_>>();
         let broken = events(EVENTS)
-            .filter_map(|of| self.ledger.violation(log(&of), &letters, self.plan.has_key_order));
+            .filter_map(|of| self.model.violation(log(&of), &letters, self.plan.has_key_order));
         for what in broken {
             world.broken(what);
         }

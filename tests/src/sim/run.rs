@@ -27,9 +27,9 @@ pub struct Outcome {
     pub trace: u64,
     /// All events.
     pub events: Vec<Timed>,
-    /// The faults that struck.
+    /// The faults that occurred.
     pub fault_counts: FaultCounts,
-    /// The promises that were broken.
+    /// The guarantees that were broken.
     pub violations: Vec<Violation>,
 }
 
@@ -84,7 +84,7 @@ pub fn run(seed: u64, scale: Scale) -> Outcome {
     let mut outcome = outcome.unwrap_or_else(|| Outcome::unfinished(seed));
     outcome
         .violations
-        .extend(panics.into_iter().map(|found| Violation { promise: "nothing panics", found }));
+        .extend(panics.into_iter().map(|found| Violation { guarantee: "nothing panics", found }));
     outcome
 }
 
@@ -93,7 +93,7 @@ async fn simulate(seed: u64, scale: Scale) -> Outcome {
     let world = World::new(seed, plan.shape.clone());
     let version = plan.transaction_version;
     let settings = format!("transaction.version={version} {}", plan.settings.join(" "));
-    world.note(Event::Struck(format!("{:?} with {settings}", plan.shape)));
+    world.log_event(Event::Note(format!("{:?} with {settings}", plan.shape)));
     let mut fault_counts = FaultCounts::new();
     let mut found = Found::default();
     tokio::select! {
@@ -104,7 +104,7 @@ async fn simulate(seed: u64, scale: Scale) -> Outcome {
 
     let events = world.history.events();
     let evidence = Evidence {
-        promises: plan.writers.iter().map(|writer| (writer.id, writer.promise)).collect(),
+        guarantees: plan.writers.iter().map(|writer| (writer.id, writer.guarantee)).collect(),
         events: &events,
         logs: found.written(),
         copies: found.copies(),

@@ -11,13 +11,13 @@ use protocol::ids::{NodeId, Offset, ProducerId, TopicName, TopicPartition};
 use storage::disk::Saved;
 use storage::journal::{Extent, LogId};
 
-use super::history::Mark;
+use super::history::RecordId;
 use super::world::World;
 
 /// The meaning of a record.
 pub(super) enum Fact {
     /// A record of a writer.
-    Written(Mark),
+    Written(RecordId),
     /// The end of a transaction of this producer.
     Marker(ProducerId),
     /// An offset that a group has committed.
@@ -164,9 +164,9 @@ impl SavedLog {
     }
 
     /// Returns the records that writers have sent.
-    pub(super) fn written(&self) -> BTreeMap<Offset, Mark> {
+    pub(super) fn written(&self) -> BTreeMap<Offset, RecordId> {
         let written = self.records().filter_map(|(at, fact)| match fact {
-            Fact::Written(mark) => Some((*at, *mark)),
+            Fact::Written(record_id) => Some((*at, *record_id)),
             _ => None,
         });
         written.collect()
@@ -196,6 +196,6 @@ fn fact(topic: &str, key: Option<Bytes>, value: Option<Bytes>) -> Option<Fact> {
         TopicName::TRANSACTION_STATE => {
             Some(Fact::Transaction(txn::Record::decode(key?, value).ok()??.value?.into()))
         }
-        _ => Mark::of(&value?).map(Fact::Written),
+        _ => RecordId::of(&value?).map(Fact::Written),
     }
 }

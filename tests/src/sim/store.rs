@@ -157,14 +157,14 @@ impl Bucket {
         self.user
     }
 
-    /// Returns the store as the process with this life of a disk sees it, until that process ends.
-    pub(super) fn store_of(&self, life: MemDisk) -> Arc<dyn Store> {
-        Arc::new(Access { bucket: self.clone(), life, listed_at: Mutex::default() })
+    /// Returns the store as the process with this incarnation of a disk sees it, until that process ends.
+    pub(super) fn store_of(&self, incarnation: MemDisk) -> Arc<dyn Store> {
+        Arc::new(Access { bucket: self.clone(), incarnation, listed_at: Mutex::default() })
     }
 
     /// Begins a fault, which replaces the current one.
     pub(super) fn fail(&self, fault: StoreFault, lasts: Duration) {
-        self.history.note(Event::Struck(format!("the store: {fault:?} for {lasts:.1?}")));
+        self.history.log_event(Event::Note(format!("the store: {fault:?} for {lasts:.1?}")));
         self.state.lock().fault = Some((fault, Instant::now() + lasts));
     }
 
@@ -174,19 +174,19 @@ impl Bucket {
 
     /// Ends the current fault.
     pub(super) fn heal(&self) {
-        self.history.note(Event::Struck("the store is healthy".into()));
+        self.history.log_event(Event::Note("the store is healthy".into()));
         self.state.lock().fault = None;
     }
 
     /// Holds up this user's requests of one kind, except the first `spared` ones.
     pub(super) fn close(&self, gate: Gate, spared: u32) {
-        self.history.note(Event::Struck(format!("the store holds up {gate:?}")));
+        self.history.log_event(Event::Note(format!("the store holds up {gate:?}")));
         self.state.lock().closed = Some(Closed { gate, user: self.user, spared, met: 0 });
     }
 
     /// Lets the requests that are held up continue.
     pub(super) fn open(&self) {
-        self.history.note(Event::Struck("the store holds up nothing".into()));
+        self.history.log_event(Event::Note("the store holds up nothing".into()));
         self.state.lock().closed = None;
     }
 
@@ -233,7 +233,7 @@ impl Bucket {
         (!is_spared).then_some(fault)
     }
 
-    /// Notes that a request has reached its gate, and returns whether it must wait there.
+    /// Records that a request has reached its gate, and returns whether it must wait there.
     fn is_held_up(&self, kind: &str, key: &str) -> bool {
         let gate = match kind {
             LIST if key == REMOTE_SEGMENTS_PREFIX => Gate::ListingOfRemoteSegments,
@@ -268,7 +268,7 @@ impl fmt::Debug for Bucket {
 #[derive(Debug)]
 struct Access {
     bucket: Bucket,
-    life: MemDisk,
+    incarnation: MemDisk,
     /// The beginnings of its last two listings of the backups.
     listed_at: Mutex<[Option<Instant>; 2]>,
 }
@@ -287,7 +287,7 @@ impl Access {
     ) -> Result<T, StoreError> {
         use StoreErrorKind::{Refused, Unavailable};
         let bucket = &self.bucket;
-        if !self.life.is_powered() {
+        if !self.incarnation.is_powered() {
             sleep(LATENCY_MAX).await;
             return Err(error(Unavailable, "this process has ended"));
         }
@@ -356,7 +356,7 @@ impl Store for Access {
             });
         }
         if *state.sent.entry(owned.clone()).or_insert_with(|| content.clone()) != content {
-            self.bucket.history.note(Event::Broken(format!("{key} stands for two contents")));
+            self.bucket.history.log_event(Event::Broken(format!("{key} stands for two contents")));
         }
         drop(state);
         Box::pin(self.request((PUT, key), move |objects| {

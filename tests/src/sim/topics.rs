@@ -6,7 +6,7 @@ use client::Error;
 use client::admin::{Admin, NewTopic};
 use protocol::ids::{PartitionIndex, TopicName, TopicPartition};
 
-use super::plan::{COPIES, EVENTS, EVENTS_PARTITIONS, JOURNAL, JOURNAL_PARTITIONS, SETTINGS};
+use super::plan::{COPIES, EVENTS, EVENTS_PARTITIONS, METRICS, METRICS_PARTITIONS, SETTINGS};
 
 /// The number of partitions of each coordinator's topic.
 pub(super) const COORDINATORS: i32 = 3;
@@ -37,22 +37,22 @@ pub(super) fn partitions_of(
 
 /// Returns all partitions that the operator may change, including those of the coordinators.
 pub(super) fn used_partitions(has_transactions: bool, has_queue: bool) -> Vec<TopicPartition> {
-    let journal = partitions_of(JOURNAL, JOURNAL_PARTITIONS);
+    let metrics = partitions_of(METRICS, METRICS_PARTITIONS);
     let offsets = partitions_of(TopicName::CONSUMER_OFFSETS, COORDINATORS);
     let transactions = partitions_of(TopicName::TRANSACTION_STATE, COORDINATORS);
     let shares = partitions_of(TopicName::SHARE_GROUP_STATE, COORDINATORS).filter(|_| has_queue);
-    let all = partitions().chain(journal).chain(offsets).chain(shares);
+    let all = partitions().chain(metrics).chain(offsets).chain(shares);
     all.chain(transactions.chain(events(COPIES)).filter(|_| has_transactions)).collect()
 }
 
 pub(super) async fn make_topics(admin: &Admin, retention: Option<Duration>) -> Result<(), Error> {
-    let journal = NewTopic::new(JOURNAL).partitions(JOURNAL_PARTITIONS);
-    let journal = match retention {
-        Some(retention) => journal.config("retention.ms", retention.as_millis().to_string()),
-        None => journal,
+    let metrics = NewTopic::new(METRICS).partitions(METRICS_PARTITIONS);
+    let metrics = match retention {
+        Some(retention) => metrics.config("retention.ms", retention.as_millis().to_string()),
+        None => metrics,
     };
     let topics = [
-        journal,
+        metrics,
         NewTopic::new(EVENTS).partitions(EVENTS_PARTITIONS),
         NewTopic::new(COPIES).partitions(EVENTS_PARTITIONS),
         NewTopic::new(SETTINGS)

@@ -1,5 +1,5 @@
 //! The workload: all clients of a run, from their first request until they have received everything
-//! that they were promised.
+//! that they were guaranteed.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -15,13 +15,13 @@ use tokio::sync::watch;
 use tokio::task::{JoinHandle, JoinSet};
 use tokio::time::{Instant, sleep, timeout};
 
-use super::check::{Content, Copied, Generations, Group, Place};
+use super::check::{Content, Copied, Generations, Group, Position};
 use super::clients::{
     COPIERS, GROUP, Member, Reader, SUBSCRIBERS, churn_topics, copy, elect_uncleanly, operate,
     subscribe, write,
 };
-use super::history::{Event, Mark};
-use super::plan::{COPIES, EVENTS, JOURNAL, Plan, SETTINGS};
+use super::history::{Event, RecordId};
+use super::plan::{COPIES, EVENTS, METRICS, Plan, SETTINGS};
 use super::queue::Queue;
 use super::replicas;
 use super::topics::{events, make_topics, partitions, topic, used_partitions};
@@ -69,8 +69,8 @@ impl Found {
     pub(super) fn copies(&self) -> Vec<Copied> {
         let all = events(EVENTS).zip(events(COPIES));
         let each = all.filter_map(|(of, copy)| {
-            let copies = self.copied.get(&copy)?.iter().filter_map(Place::of_original);
-            let originals = self.written.get(&of)?.iter().map(Place::of);
+            let copies = self.copied.get(&copy)?.iter().filter_map(Position::of_original);
+            let originals = self.written.get(&of)?.iter().map(Position::of);
             Some(Copied {
                 partition: of.clone(),
                 originals: originals.collect(),
@@ -82,9 +82,9 @@ impl Found {
 }
 
 fn contents(logs: &Logs) -> BTreeMap<TopicPartition, Content> {
-    let mark = |record: &Record| record.value.as_deref().and_then(Mark::of);
+    let record_id = |record: &Record| record.value.as_deref().and_then(RecordId::of);
     let records = |records: &Vec<Record>| Content {
-        records: records.iter().map(|record| (record.offset, mark(record))).collect(),
+        records: records.iter().map(|record| (record.offset, record_id(record))).collect(),
     };
     logs.iter().map(|(of, all)| (of.clone(), records(all))).collect()
 }
@@ -158,12 +158,12 @@ impl Workload {
         }
     }
 
-    /// Waits until all clients have received what they were promised, and returns the contents of
+    /// Waits until all clients have received what they were guaranteed, and returns the contents of
     /// the logs. `is_calm` is true if the last fault ended long ago.
     pub(super) async fn finish(mut self, world: &World, is_calm: bool) -> Found {
         // Dropping the set ends the task.
-        let mut on_call = JoinSet::new();
-        on_call.spawn(elect_uncleanly(world.clone()));
+        let mut operator_tasks = JoinSet::new();
+        operator_tasks.spawn(elect_uncleanly(world.clone()));
         let settled = async { while self.writers.join_next().await.is_some() {} };
         if timeout(TIMEOUT, settled).await.is_err() {
             world.broken("a writer hangs");
@@ -177,7 +177,7 @@ impl Workload {
         replicas::converge(world, &self.admin, HEALING).await;
         if world.shape.roles.len() > 1 {
             // A new leader may lack records that the old one has acknowledged with `acks=1`.
-            world.note(Event::UnsyncedLost(world.name));
+            world.log_event(Event::UnsyncedLost(world.name));
         }
         let all = partitions().collect();
         let Some(logs) = read(world, &self.admin, all, Isolation::ReadUncommitted).await else {
@@ -215,18 +215,18 @@ impl Workload {
             world.broken("a member hangs");
         }
         world.durability.set_calm(false);
-        give_back(world, &self.admin).await;
+        delete_all_topics(world, &self.admin).await;
         replicas::sync(world).await;
         Found { written: logs, copied }
     }
 
     /// Waits until everything is copied, and returns the committed copies.
-    async fn copies(&self, world: &World, last: &[(TopicPartition, Place)]) -> Logs {
+    async fn copies(&self, world: &World, last: &[(TopicPartition, Position)]) -> Logs {
         if timeout(TIMEOUT, drained(&self.admin, COPIERS, last)).await.is_err() {
             world.broken("the copiers do not copy all records");
         }
         for of in events(COPIES) {
-            world.note(Event::Struck(replicas::describe(world, &of)));
+            world.log_event(Event::Note(replicas::describe(world, &of)));
         }
         let all = events(COPIES).collect();
         read(world, &self.admin, all, Isolation::ReadCommitted).await.unwrap_or_default()
@@ -251,12 +251,12 @@ fn begin_members(world: &World, plan: &Plan, done: &watch::Sender<bool>) -> Join
             world.clone(),
             id,
             plan.is_cooperative,
-            plan.conduct,
+            plan.commit_policy,
             done.subscribe(),
         ));
     }
     for id in (SUBSCRIBERS_FROM..).take(plan.subscribers as usize) {
-        members.spawn(subscribe(world.clone(), id, plan.conduct, done.subscribe()));
+        members.spawn(subscribe(world.clone(), id, plan.commit_policy, done.subscribe()));
     }
     for id in (COPIERS_FROM..).take(plan.copiers as usize) {
         members.spawn(copy(world.clone(), id, done.subscribe()));
@@ -270,7 +270,7 @@ pub(super) fn groups(plan: &Plan) -> Vec<Group> {
         name,
         members: (from..from + count).collect(),
         generations,
-        conduct: plan.conduct,
+        commit_policy: plan.commit_policy,
     };
     let classic = group(GROUP, MEMBERS_FROM, plan.members, Generations::Shared);
     let subscribers =
@@ -291,8 +291,8 @@ async fn watch_commits(
             if let Ok(committed) = admin.committed_offsets(group.name).await {
                 let committed = committed.into_iter().filter_map(|(of, at)| Some((of, at?.offset)));
                 let offsets = committed.collect();
-                world.durability.promise_commits(&world, group.name, &offsets);
-                world.note(Event::Told { group: group.name, requested_at, offsets });
+                world.durability.guarantee_commits(&world, group.name, &offsets);
+                world.log_event(Event::Told { group: group.name, requested_at, offsets });
             }
         }
         sleep(Duration::from_millis(1_500)).await;
@@ -355,16 +355,16 @@ async fn read_to_ends(
     Ok(logs)
 }
 
-pub(super) fn last_records(logs: &Logs) -> Vec<(TopicPartition, Place)> {
-    logs.iter().filter_map(|(of, all)| Some((of.clone(), Place::of(all.last()?)))).collect()
+pub(super) fn last_records(logs: &Logs) -> Vec<(TopicPartition, Position)> {
+    logs.iter().filter_map(|(of, all)| Some((of.clone(), Position::of(all.last()?)))).collect()
 }
 
 /// Returns when the group has committed the last record of each `events` partition. A commit from
 /// an earlier leader epoch may be for records that have since been lost.
-pub(super) async fn drained(admin: &Admin, group: &str, last: &[(TopicPartition, Place)]) {
+pub(super) async fn drained(admin: &Admin, group: &str, last: &[(TopicPartition, Position)]) {
     loop {
         let committed = admin.committed_offsets(group).await.unwrap_or_default();
-        let has = |(of, last): &(TopicPartition, Place)| {
+        let has = |(of, last): &(TopicPartition, Position)| {
             let at = committed.get(of).and_then(Option::as_ref);
             at.is_some_and(|at| at.offset > last.offset && at.leader_epoch >= last.epoch)
         };
@@ -378,8 +378,8 @@ pub(super) async fn drained(admin: &Admin, group: &str, last: &[(TopicPartition,
 /// Deletes and purges all topics, and checks that their directories disappear. Stray directories
 /// may remain: startup set them aside because their topic is not in the metadata, and only an
 /// operator can tell whether their records are needed.
-async fn give_back(world: &World, admin: &Admin) {
-    let topics = [EVENTS, COPIES, SETTINGS, JOURNAL].map(topic);
+async fn delete_all_topics(world: &World, admin: &Admin) {
+    let topics = [EVENTS, COPIES, SETTINGS, METRICS].map(topic);
     if let Err(error) = admin.delete_topics(&topics).await {
         return world.broken(format!("cannot delete the topics: {error}"));
     }

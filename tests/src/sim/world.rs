@@ -114,13 +114,13 @@ impl World {
         originals.flat_map(|stem| files(&format!("{stem}-future"))).collect()
     }
 
-    pub(super) fn note(&self, event: Event) {
-        self.history.note(event);
+    pub(super) fn log_event(&self, event: Event) {
+        self.history.log_event(event);
     }
 
-    /// Records that a promise was broken.
+    /// Records that a guarantee was broken.
     pub(super) fn broken(&self, what: impl Into<String>) {
-        self.note(Event::Broken(what.into()));
+        self.log_event(Event::Broken(what.into()));
     }
 
     /// Returns the current date.
@@ -169,7 +169,7 @@ impl World {
         options.connection.request_timeout = Duration::from_secs(10);
         let world = self.clone();
         options.platform = Platform {
-            connector: Arc::new(self.network.ways_of("client")),
+            connector: Arc::new(self.network.network_of("client")),
             clock: Clock::from_fn(move || world.date()),
             random: Random::seeded(self.seed_of(u64::from(client) + 1_000)),
         };

@@ -11,6 +11,7 @@
 //! [`tenant`] measures the hostile tenant, whose requests are generated from their schemas, with
 //! the allocator in [`heap`].
 
+mod attacks;
 mod bystander;
 mod fixture;
 mod footprints;
@@ -21,17 +22,16 @@ mod lookups;
 mod many_topics;
 mod prober;
 mod recipes;
-mod siege;
 mod tenant;
 mod unauthorized;
 
+use attacks::{AttackTarget, Attacker, Versions};
 use parking_lot::RwLock;
 use protocol::messages::offset_fetch_request::OffsetFetchRequestGroup;
 use protocol::messages::{GroupId, OffsetFetchRequest};
 use protocol::{ErrorCode, StrBytes};
 use sapwood_tests::process::Sapwood;
 use sapwood_tests::raw_client::RawClient;
-use siege::{Attacker, Siege, Versions};
 
 /// This process. A test that measures its heap and its processor time locks it for writing, and all
 /// others for reading.
@@ -41,9 +41,9 @@ static PROCESS: RwLock<()> = RwLock::new(());
 fn attack(versions: Versions) {
     let _shared = PROCESS.read();
     for attacker in [Attacker::SuperUser, Attacker::Unauthorized, Attacker::Unauthenticated] {
-        let mut siege = Siege::begin(attacker, versions);
-        recipes::all(&mut siege);
-        siege.end();
+        let mut target = AttackTarget::begin(attacker, versions);
+        recipes::all(&mut target);
+        target.end();
     }
 }
 

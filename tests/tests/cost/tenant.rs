@@ -133,7 +133,7 @@ fn sweep(mut act: impl FnMut(&mut Sweep, &[Attack])) {
     let running = running.expect("the broker starts");
     ports.add_user(USER, PASSWORD);
 
-    let tenant = Tenant::move_in(ports);
+    let tenant = Tenant::set_up(ports);
     let mut all = tenant.attacks();
     let quiet = memory_usage(ports).expect("the metrics");
     let mut sweep = Sweep { tenant, ports, idle: heap::held(), offences: Vec::new() };
@@ -229,12 +229,13 @@ impl Sweep {
         let request = self.tenant.encode(attack, limit);
         for (manner, fetch) in [("unread", Duration::ZERO), ("behind a fetch", 2 * PUSH)] {
             self.watch(attack, &format!("{limit} items, {manner}"), |tenant| {
-                let mut pushers: Vec<_> =
-                    (0..8).map(|_| tenant.pusher(attack, request.clone(), fetch)).collect();
+                let mut write_only_connections: Vec<_> = (0..8)
+                    .map(|_| tenant.write_only_connection(attack, request.clone(), fetch))
+                    .collect();
                 let began = wait::now();
                 while began.elapsed() < PUSH {
-                    for pusher in pushers.iter_mut() {
-                        pusher.push();
+                    for write_only_connection in write_only_connections.iter_mut() {
+                        write_only_connection.push();
                     }
                     wait::pause(Duration::from_millis(5));
                 }

@@ -5,7 +5,7 @@ use protocol::StrBytes;
 use protocol::messages::{
     DescribeGroupsRequest, DescribeQuorumRequest, GroupId, InitProducerIdRequest, TransactionalId,
 };
-use sapwood_tests::fixtures::siege::{Siege, TIMEOUT};
+use sapwood_tests::fixtures::attack_target::{AttackTarget, TIMEOUT};
 use sapwood_tests::raw_client::{self, RawClient};
 use std::io::Write;
 use std::net::TcpStream;
@@ -43,7 +43,7 @@ fn oversized_claims() -> Vec<Vec<u8>> {
 
 #[test]
 fn false_lengths_and_counts_in_any_request_do_not_harm_a_broker() {
-    let mut siege = Siege::begin();
+    let mut target = AttackTarget::begin();
     for key in 0..=95 {
         for version in 0..=18 {
             for body in oversized_claims() {
@@ -51,22 +51,22 @@ fn false_lengths_and_counts_in_any_request_do_not_harm_a_broker() {
                 // of these requests get no response.
                 let bytes =
                     [frame(key, version, false, &body), frame(key, version, true, &body)].concat();
-                let mut stream = siege.connect();
+                let mut stream = target.connect();
                 stream.write_all(&bytes).ok();
             }
         }
         if key % 16 == 0 {
-            siege.check(&format!("false lengths up to API {key}"));
+            target.check(&format!("false lengths up to API {key}"));
         }
     }
-    siege.check("false lengths in every API");
+    target.check("false lengths in every API");
 }
 
 /// The controller's listener also serves administrators, without authentication.
 #[test]
 fn false_lengths_and_counts_do_not_harm_a_controller() {
-    let mut siege = Siege::begin();
-    let controller = siege.broker.controller().expect("this test needs a controller").to_owned();
+    let mut target = AttackTarget::begin();
+    let controller = target.broker.controller().expect("this test needs a controller").to_owned();
     for key in 0..=95 {
         for version in 0..=5 {
             for body in oversized_claims() {
@@ -77,21 +77,21 @@ fn false_lengths_and_counts_do_not_harm_a_controller() {
             }
         }
     }
-    siege.check("false lengths sent to its controller");
+    target.check("false lengths sent to its controller");
     let mut client = RawClient::connect(controller.parse().expect("an address"));
     client.call(0, &DescribeQuorumRequest::default());
 }
 
 #[test]
 fn garbage_and_other_protocols_are_rejected() {
-    let mut siege = Siege::begin();
+    let mut target = AttackTarget::begin();
     let sizes = [-1, 0, 1, 3, 7, i32::MIN, i32::MAX, 100 << 20, (100 << 20) + 1];
     for size in sizes {
-        siege.send(&[&size.to_be_bytes()[..], &[0; 3]].concat(), Duration::from_millis(50));
+        target.send(&[&size.to_be_bytes()[..], &[0; 3]].concat(), Duration::from_millis(50));
     }
-    siege.send(b"GET / HTTP/1.1\r\nHost: localhost\r\n\r\n", TIMEOUT);
-    siege.send(b"\x16\x03\x01\x02\x00\x01\x00\x01\xfc\x03\x03", TIMEOUT);
-    siege.send(b"SSH-2.0-OpenSSH_9.2\r\n", TIMEOUT);
+    target.send(b"GET / HTTP/1.1\r\nHost: localhost\r\n\r\n", TIMEOUT);
+    target.send(b"\x16\x03\x01\x02\x00\x01\x00\x01\xfc\x03\x03", TIMEOUT);
+    target.send(b"SSH-2.0-OpenSSH_9.2\r\n", TIMEOUT);
     let mut noise: u32 = 1;
     for _ in 0..500 {
         let bytes: Vec<u8> = (0..200)
@@ -100,18 +100,18 @@ fn garbage_and_other_protocols_are_rejected() {
                 noise.to_be_bytes()[0]
             })
             .collect();
-        siege.send(&bytes, Duration::from_millis(1));
+        target.send(&bytes, Duration::from_millis(1));
         let small = i32::try_from(bytes.len()).expect("small").to_be_bytes();
-        siege.send(&[&small[..], &bytes].concat(), Duration::from_millis(1));
+        target.send(&[&small[..], &bytes].concat(), Duration::from_millis(1));
     }
-    siege.check("garbage");
+    target.check("garbage");
 }
 
 /// Kafka decodes such text with replacement characters. Previously, our brokers closed the
 /// connection.
 #[test]
 fn requests_with_invalid_utf_8_are_answered() {
-    let siege = Siege::begin();
+    let target = AttackTarget::begin();
     let group = GroupId(StrBytes::from_static_str("caf@"));
     let request = DescribeGroupsRequest::default().with_groups(vec![group]);
     for version in [0, 5] {
@@ -121,7 +121,7 @@ fn requests_with_invalid_utf_8_are_answered() {
         frame[client_id + 2] = 0xe9;
         let at = frame.iter().position(|byte| *byte == b'@').expect("the group id");
         frame[at] = 0xe9;
-        let answer = RawClient::connect(siege.address()).send(&frame);
+        let answer = RawClient::connect(target.address()).send(&frame);
         let replaced = "caf\u{fffd}".as_bytes();
         let is_named = answer.windows(replaced.len()).any(|bytes| bytes == replaced);
         assert!(is_named, "version {version}: {answer:?}");
@@ -132,7 +132,7 @@ fn requests_with_invalid_utf_8_are_answered() {
 /// id once made a coordinator panic.
 #[test]
 fn strings_of_more_than_32_767_bytes_are_refused() {
-    let siege = Siege::begin();
+    let target = AttackTarget::begin();
     let answer = |id: &str, is_utf_8: bool| {
         let request = InitProducerIdRequest::default()
             .with_transactional_id(Some(TransactionalId(StrBytes::from_string(id.to_owned()))))
@@ -142,7 +142,7 @@ fn strings_of_more_than_32_767_bytes_are_refused() {
             // The replacement for each of these bytes has three bytes.
             frame[100..200].fill(0xe9);
         }
-        RawClient::connect(siege.address()).try_send(&frame)
+        RawClient::connect(target.address()).try_send(&frame)
     };
     let longest = "t".repeat(32_767);
     assert!(answer(&longest, true).is_some());
@@ -152,7 +152,7 @@ fn strings_of_more_than_32_767_bytes_are_refused() {
 
 #[test]
 fn incomplete_frames_use_no_more_memory_than_was_sent() {
-    let mut siege = Siege::begin();
+    let mut target = AttackTarget::begin();
     // Some clients announce a megabyte and send half of it. Others announce the largest possible
     // frame, and send almost nothing.
     let promises = (0..300)
@@ -160,7 +160,7 @@ fn incomplete_frames_use_no_more_memory_than_was_sent() {
         .chain((0..300).map(|_| half_frame(100 << 20, 1 << 10)));
     let held: Vec<TcpStream> = promises
         .map(|bytes| {
-            let mut stream = siege.connect();
+            let mut stream = target.connect();
             // A broker with a memory budget stops reading before all connections have sent their
             // bytes.
             stream.set_write_timeout(Some(Duration::from_millis(100))).expect("a write timeout");
@@ -168,9 +168,9 @@ fn incomplete_frames_use_no_more_memory_than_was_sent() {
             stream
         })
         .collect();
-    siege.check("600 incomplete frames");
+    target.check("600 incomplete frames");
     drop(held);
-    siege.check("600 closed connections with incomplete frames");
+    target.check("600 closed connections with incomplete frames");
 }
 
 fn half_frame(promised: i32, sent: usize) -> Vec<u8> {
@@ -183,12 +183,12 @@ fn half_frame(promised: i32, sent: usize) -> Vec<u8> {
 
 #[test]
 fn clients_that_never_read_block_only_themselves() {
-    let mut siege = Siege::begin();
+    let mut target = AttackTarget::begin();
     let question = frame(18, 0, false, &[]);
     let many = question.repeat(2_000);
     let held: Vec<TcpStream> = (0..50)
         .map(|_| {
-            let mut stream = siege.connect();
+            let mut stream = target.connect();
             stream.set_write_timeout(Some(Duration::from_millis(200))).expect("a write timeout");
             // Send until the unread responses make the broker stop reading, or until enough has
             // been sent.
@@ -200,7 +200,7 @@ fn clients_that_never_read_block_only_themselves() {
             stream
         })
         .collect();
-    siege.check("50 clients that never read");
+    target.check("50 clients that never read");
     drop(held);
-    siege.check("50 such clients that disconnected");
+    target.check("50 such clients that disconnected");
 }

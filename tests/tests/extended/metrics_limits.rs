@@ -11,7 +11,7 @@ use protocol::messages::offset_commit_request::{
 };
 use protocol::messages::{FindCoordinatorRequest, GroupId, OffsetCommitRequest, TopicName};
 use sapwood_tests::fixtures::cluster::short_timeouts;
-use sapwood_tests::fixtures::cluster_console::Watched;
+use sapwood_tests::fixtures::cluster_console::ConsoleCluster;
 use sapwood_tests::metrics::Samples;
 use sapwood_tests::process::{Sapwood, free_port, wait};
 use sapwood_tests::raw_client::RawClient;
@@ -91,7 +91,7 @@ async fn beyond_the_limit_a_page_lists_the_groups_with_the_most_lag() {
 
 #[test]
 fn one_broker_lists_each_partition_even_without_a_leader() {
-    let mut watched = Watched::start(short_timeouts);
+    let mut watched = ConsoleCluster::start(short_timeouts);
     watched.run("topic create shared --replica-assignment 2:1");
     watched.run("topic create alone --replica-assignment 3 -c min.insync.replicas=1");
     watched.cluster.brokers[2].kill();

@@ -10,6 +10,13 @@ fn every_mutation_still_fits_the_source() {
     for mutation in mutations() {
         let source = fs::read_to_string(workspace().join(mutation.file)).expect("the file exists");
         let places = source.matches(&mutation.text()).count();
-        assert_eq!(places, 1, "{}: {:?} in {}", mutation.fault, mutation.text(), mutation.file);
+        assert_eq!(
+            places,
+            1,
+            "{}: {:?} in {}",
+            mutation.description,
+            mutation.text(),
+            mutation.file
+        );
     }
 }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use sapwood_tests::sim::{Scale, assert_repeatable, judge};
+use sapwood_tests::sim::{Scale, assert_repeatable, check_seeds};
 
 /// The seeds for two clusters with a link.
 const LINK_SEEDS: std::ops::Range<u64> = 0..3;
@@ -11,21 +11,21 @@ const CARELESS_SEEDS: std::ops::Range<u64> = 0..8;
 
 #[test]
 fn links_keep_every_record_through_a_switch_and_faults() {
-    let counts = judge("links_keep", &LINK_SEEDS, Scale::Link);
+    let counts = check_seeds("links_keep", &LINK_SEEDS, Scale::Link);
     let kinds = ["switch", "fault at the source", "fault here", "run without faults"];
     assert_occurred(counts.as_ref(), &kinds, 1);
 }
 
 #[test]
 fn a_careless_operator_loses_only_what_a_forced_command_lists() {
-    let counts = judge("careless", &CARELESS_SEEDS, Scale::Careless);
+    let counts = check_seeds("careless", &CARELESS_SEEDS, Scale::Careless);
     assert_occurred(counts.as_ref(), &["switch", "refusal", "chain"], 1);
 }
 
 #[test]
 #[ignore = "soak tier"]
 fn many_careless_migrations_pass() {
-    let counts = judge("careless", &(CARELESS_SEEDS.end..2_000), Scale::Careless);
+    let counts = check_seeds("careless", &(CARELESS_SEEDS.end..2_000), Scale::Careless);
     let commands = ["switch", "finish", "forced finish"];
     assert_occurred(counts.as_ref(), &commands, 200);
     let cases = [
@@ -43,7 +43,7 @@ fn many_careless_migrations_pass() {
 #[test]
 #[ignore = "soak tier"]
 fn many_migrations_pass() {
-    let counts = judge("links_keep", &(LINK_SEEDS.end..100), Scale::Link);
+    let counts = check_seeds("links_keep", &(LINK_SEEDS.end..100), Scale::Link);
     let common = ["switch", "fault at the source", "fault here"];
     assert_occurred(counts.as_ref(), &common, 50);
     let faults = ["power cut", "kill", "cut connections", "late source", "lossy source"];

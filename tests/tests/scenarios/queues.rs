@@ -2,7 +2,7 @@
 
 use sapwood_tests::sim::PartialFailure::Queues;
 use sapwood_tests::sim::Scale::Partial;
-use sapwood_tests::sim::{assert_repeatable, judge};
+use sapwood_tests::sim::{assert_repeatable, check_seeds};
 
 /// The cases without which a rule would hold by default.
 const CASES: [&str; 15] = [
@@ -24,8 +24,10 @@ const CASES: [&str; 15] = [
 ];
 
 /// Runs the first seeds, and checks that each case occurs at least this often.
-fn judge_first(seeds: u64, least: u32) {
-    let Some(counts) = judge("queues_hand_out_work", &(0..seeds), Partial(Queues)) else { return };
+fn check_first(seeds: u64, least: u32) {
+    let Some(counts) = check_seeds("queues_hand_out_work", &(0..seeds), Partial(Queues)) else {
+        return;
+    };
     for case in CASES {
         assert!(counts.get(case) >= Some(&least), "{case} is too rare: {counts:?}");
     }
@@ -33,7 +35,7 @@ fn judge_first(seeds: u64, least: u32) {
 
 #[test]
 fn queues_hand_out_work() {
-    judge_first(18, 1);
+    check_first(18, 1);
 }
 
 #[test]
@@ -47,5 +49,5 @@ fn a_seed_with_a_queue_gives_the_same_run_each_time() {
 #[test]
 #[ignore = "soak tier"]
 fn five_thousand_seeds_pass_with_a_queue() {
-    judge_first(5_000, 200);
+    check_first(5_000, 200);
 }

@@ -2,11 +2,11 @@
 
 use sapwood_tests::sim::PartialFailure::Registry;
 use sapwood_tests::sim::Scale::Partial;
-use sapwood_tests::sim::{assert_repeatable, judge};
+use sapwood_tests::sim::{assert_repeatable, check_seeds};
 
 #[test]
 fn registered_schemas_keep_their_ids() {
-    let counts = judge("registered_schemas", &(0..8), Partial(Registry));
+    let counts = check_seeds("registered_schemas", &(0..8), Partial(Registry));
     let kinds = ["kept schemas", "purged subjects", "unclean election"];
     assert!(counts.is_none_or(|all| kinds.iter().all(|kind| all.get(kind) > Some(&0))));
 }
@@ -22,7 +22,7 @@ fn a_seed_with_a_registry_gives_the_same_run_each_time() {
 #[test]
 #[ignore = "soak tier"]
 fn a_thousand_seeds_pass_with_a_registry() {
-    let counts = judge("registered_schemas", &(0..1_000), Partial(Registry));
+    let counts = check_seeds("registered_schemas", &(0..1_000), Partial(Registry));
     // Six faults, and two kinds of changes.
     assert!(counts.is_none_or(|all| all.len() == 8 && all.values().all(|count| *count >= 50)));
 }

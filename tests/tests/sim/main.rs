@@ -1,11 +1,11 @@
 //! Runs brokers under simulation (docs/internals/testing.md): whatever goes wrong, they keep all
-//! promises to clients.
+//! guarantees to clients.
 
 mod mutations;
 
 use std::ops::Range;
 
-use sapwood_tests::sim::{Scale, assert_repeatable, judge};
+use sapwood_tests::sim::{Scale, assert_repeatable, check_seeds};
 
 /// The broker's allocator.
 #[global_allocator]
@@ -29,30 +29,30 @@ fn all_or_few(all: Range<u64>, few: Range<u64>) -> Range<u64> {
 }
 
 #[test]
-fn one_broker_keeps_its_promises_under_faults() {
-    let fault_counts = judge("promises", &all_or_few(SEEDS, 0..3), Scale::Alone);
+fn one_broker_keeps_its_guarantees_under_faults() {
+    let fault_counts = check_seeds("guarantees", &all_or_few(SEEDS, 0..3), Scale::Alone);
     assert!(fault_counts.is_none_or(|all| !all.is_empty()));
 }
 
 #[test]
 fn clusters_work_correctly_under_faults() {
     // Seed 0 takes as long as the next three together.
-    let fault_counts = judge("clusters", &all_or_few(CLUSTER_SEEDS, 1..4), Scale::Cluster);
+    let fault_counts = check_seeds("clusters", &all_or_few(CLUSTER_SEEDS, 1..4), Scale::Cluster);
     assert!(fault_counts.is_none_or(|all| !all.is_empty()));
 }
 
 #[test]
 #[ignore = "soak tier"]
 fn the_first_seeds_inject_every_kind_of_fault() {
-    let alone = judge("promises", &(0..200), Scale::Alone);
+    let alone = check_seeds("guarantees", &(0..200), Scale::Alone);
     assert!(alone.is_none_or(|all| all.len() == 9 && all.values().all(|count| *count >= 20)));
-    let cluster = judge("clusters", &(0..400), Scale::Cluster);
+    let cluster = check_seeds("clusters", &(0..400), Scale::Cluster);
     assert!(cluster.is_none_or(|all| all.len() == 21 && all.values().all(|count| *count >= 5)));
 }
 
 #[test]
 fn replicas_keep_every_record_in_any_order_of_messages() {
-    let fault_counts = judge("replicas", &all_or_few(REPLICA_SEEDS, 0..100), Scale::Replicas);
+    let fault_counts = check_seeds("replicas", &all_or_few(REPLICA_SEEDS, 0..100), Scale::Replicas);
     let Some(fault_counts) = fault_counts else { return };
     assert!(!fault_counts.is_empty());
     if tries_all_cases() {
@@ -66,9 +66,9 @@ const ALL_SEEDS: u64 = 10_000;
 #[test]
 #[ignore = "soak tier"]
 fn ten_thousand_seeds_pass() {
-    judge("promises", &(SEEDS.end..ALL_SEEDS), Scale::Alone);
-    judge("clusters", &(CLUSTER_SEEDS.end..ALL_SEEDS), Scale::Cluster);
-    judge("replicas", &(REPLICA_SEEDS.end..20 * ALL_SEEDS), Scale::Replicas);
+    check_seeds("guarantees", &(SEEDS.end..ALL_SEEDS), Scale::Alone);
+    check_seeds("clusters", &(CLUSTER_SEEDS.end..ALL_SEEDS), Scale::Cluster);
+    check_seeds("replicas", &(REPLICA_SEEDS.end..20 * ALL_SEEDS), Scale::Replicas);
 }
 
 #[test]

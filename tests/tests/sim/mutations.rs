@@ -1,4 +1,4 @@
-//! Tests of the simulation itself: it must fail when a fault is planted in the product.
+//! Tests of the simulation itself: it must fail for each mutation of the product.
 
 use std::fs;
 use std::path::Path;
@@ -7,7 +7,7 @@ use std::process::Command;
 use sapwood_tests::process::{target_dir, workspace};
 use sapwood_tests::sim::{By, SWITCH, mutations};
 
-/// Builds the product once with all faults, and switches them on one by one. `SAPWOOD_MUTATION=n`
+/// Builds the product once with all mutations, and switches them on one by one. `SAPWOOD_MUTATION=n`
 /// selects one.
 #[test]
 #[ignore = "soak tier"]
@@ -18,8 +18,8 @@ fn every_mutation_is_detected() {
     for (number, mutation) in mutations().enumerate() {
         let file = tree.join(mutation.file);
         let source = fs::read_to_string(&file).expect("the file was copied");
-        let with_fault = source.replace(&mutation.text(), &mutation.switched(number));
-        fs::write(&file, with_fault).expect("the copy is writable");
+        let mutated = source.replace(&mutation.text(), &mutation.switched(number));
+        fs::write(&file, mutated).expect("the copy is writable");
     }
     let wanted = std::env::var(SWITCH)
         .ok()
@@ -31,9 +31,13 @@ fn every_mutation_is_detected() {
                 // A row of the table in docs/internals/testing.md.
                 Some(seed) => {
                     let simulation = test_of(mutation.by).replace('_', " ");
-                    println!("| {number} | {} | {simulation} | {} |", mutation.fault, seed + 1);
+                    println!(
+                        "| {number} | {} | {simulation} | {} |",
+                        mutation.description,
+                        seed + 1
+                    );
                 }
-                None => missed.push(mutation.fault),
+                None => missed.push(mutation.description),
             }
         }
     }
@@ -77,8 +81,8 @@ fn test_of(by: By) -> &'static str {
     }
 }
 
-/// Runs the simulation that should notice the fault, until a seed fails. That seed must pass
-/// without the fault.
+/// Runs the simulation that should notice the mutation, until a seed fails. That seed must pass
+/// without the mutation.
 fn first_failing_seed(tree: &Path, home: &Path, number: usize, by: By) -> Option<u64> {
     let test = test_of(by);
     let [package, target] = match by {
@@ -116,6 +120,10 @@ fn first_failing_seed(tree: &Path, home: &Path, number: usize, by: By) -> Option
     };
     let seeds = if by == By::Replicas { "0..200000" } else { "0..10000" };
     let seed = failing(seeds, &number.to_string())?;
-    assert_eq!(failing(&seed.to_string(), "none"), None, "the seed fails without fault {number}");
+    assert_eq!(
+        failing(&seed.to_string(), "none"),
+        None,
+        "the seed fails without mutation {number}"
+    );
     Some(seed)
 }

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use sapwood_tests::peers::KafkaRelease;
 use sapwood_tests::peers::shipper::{Client, History, Library, Operation, Role};
-use sapwood_tests::process::lab::{Filter, Host, Lab, Way, between};
+use sapwood_tests::process::lab::{Filter, Flow, Host, Lab, between};
 use sapwood_tests::process::{Properties, http, wait};
 
 /// `broker.session.timeout.ms`.
@@ -41,18 +41,18 @@ impl Extent {
         if self == Self::TwoOfFiveBrokers { 5 } else { 3 }
     }
 
-    fn ways(self) -> BTreeSet<Way> {
-        let mut ways = match self {
+    fn flows(self) -> BTreeSet<Flow> {
+        let mut flows = match self {
             Self::TwoOfFiveBrokers => between(&[1, 4].map(Host), &[2, 3, 5].map(Host)),
             Self::OneLink => between(&[Host(1)], &[Host(2)]),
             _ => between(&[Host(1)], &[Host(2), Host(3)]),
         };
         match self {
-            Self::FromOneBroker => ways.retain(|(from, _)| *from == Host(1)),
-            Self::ToOneBroker => ways.retain(|(_, to)| *to == Host(1)),
+            Self::FromOneBroker => flows.retain(|(from, _)| *from == Host(1)),
+            Self::ToOneBroker => flows.retain(|(_, to)| *to == Host(1)),
             _ => {}
         }
-        ways
+        flows
     }
 }
 
@@ -117,7 +117,7 @@ fn broken_promises(
     inspect: impl FnOnce(&Lab),
 ) -> Vec<String> {
     let (mut lab, clients) = start(extent.brokers(), libraries);
-    lab.network.filter(&extent.ways(), filter).expect("the network is cut");
+    lab.network.filter(&extent.flows(), filter).expect("the network is cut");
     let from_ms = wait::wall_ms();
     wait::pause(CUT_TIME);
     inspect(&lab);
@@ -278,7 +278,7 @@ fn kafka_is_measured_under_the_same_cuts() {
         run(&lab, "topic create plain ledger protected --replica-assignment 1:2:3");
         let clients = start_clients(&lab, &[Library::Java, Library::Librdkafka]);
 
-        lab.network.filter(&extent.ways(), filter).expect("the network is cut");
+        lab.network.filter(&extent.flows(), filter).expect("the network is cut");
         let from_ms = wait::wall_ms();
         wait::pause(CUT_TIME);
         let to_ms = wait::wall_ms();

@@ -119,7 +119,7 @@ fn serve(week: &Week) {
     }
     // The HTTP port needs a login, and the hostile tenant may describe the cluster.
     ports.add_user(USER, PASSWORD);
-    let mut hostile = Tenant::move_in(ports);
+    let mut hostile = Tenant::set_up(ports);
     let login = format!("{}\r\n", authorization());
     let page = http::request_with(ports.http, "GET", "/metrics", &login).expect("a response");
     let samples = Samples::parse(&page.body).expect("the metrics");

@@ -6,7 +6,7 @@ use std::thread;
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use sapwood_tests::fixtures::siege::Siege;
+use sapwood_tests::fixtures::attack_target::AttackTarget;
 use sapwood_tests::hostile::{PASSWORD, Ports, Tenant, USER, fetch};
 use sapwood_tests::process::{Cgroup, Properties, Sapwood, binary, is_serving, peak_bytes, wait};
 use sapwood_tests::raw_client::{RawClient, one_record};
@@ -24,12 +24,12 @@ fn ten_thousand_idle_connections_are_supported() {
         files.split_whitespace().nth(3).and_then(|soft| soft.parse().ok()).unwrap_or(usize::MAX);
     assert!(files >= 11_000, "this test needs 11,000 open files, but the limit is {files}");
     let _alone = MANY_CONNECTIONS.lock();
-    let mut siege = Siege::begin();
+    let mut target = AttackTarget::begin();
     let held: Vec<TcpStream> =
-        (0..10_000).map(|_| TcpStream::connect(siege.address()).expect("accepted")).collect();
-    siege.check("10,000 idle connections");
+        (0..10_000).map(|_| TcpStream::connect(target.address()).expect("accepted")).collect();
+    target.check("10,000 idle connections");
     drop(held);
-    siege.check("10,000 closed connections");
+    target.check("10,000 closed connections");
 }
 
 #[test]
@@ -46,7 +46,7 @@ fn a_broker_with_512_mb_survives_the_hostile_tenant_and_serves_another_without_e
     ports.add_user(USER, PASSWORD);
     ports.add_user("ada", "hers");
     ports.add_topic("orders", "ada");
-    let mut tenant = Tenant::move_in(ports);
+    let mut tenant = Tenant::set_up(ports);
 
     let written = thread::scope(|scope| {
         let flood = scope.spawn(move || tenant.flood(100, Duration::from_secs(45)));

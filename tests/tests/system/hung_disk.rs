@@ -67,5 +67,5 @@ fn metrics_and_lag_samples_continue_while_an_append_hangs() {
         page.body.contains("at most 7").then_some(())
     };
     wait::until("a sample of the new group", LIMIT, has_chart).expect("in time");
-    lab.machines[0].disk.go_on().expect("the disk resumes");
+    lab.machines[0].disk.resume().expect("the disk resumes");
 }

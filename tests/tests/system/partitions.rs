@@ -4,13 +4,13 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use sapwood_tests::chaos_test::walk::Walk;
+use sapwood_tests::chaos_test::{ChaosTest, FAILOVER_MAX, HEALED_MAX, SESSION, short_timeouts};
 use sapwood_tests::metrics::Samples;
 use sapwood_tests::peers::Copiers;
-use sapwood_tests::process::lab::{Host, Lab, Way, between};
+use sapwood_tests::process::lab::{Flow, Host, Lab, between};
 use sapwood_tests::process::{Properties, wait};
 use sapwood_tests::raw_client::{RawClient, one_record};
-use sapwood_tests::trial::walk::Walk;
-use sapwood_tests::trial::{FAILOVER_MAX, HEALED_MAX, SESSION, Trial, short_timeouts};
 
 const LEADER: Host = Host(1);
 
@@ -24,47 +24,51 @@ fn write(client: &mut RawClient, topic: &'static str) -> i16 {
 
 #[test]
 fn a_leader_cut_off_from_other_brokers_acknowledges_nothing_and_is_replaced() {
-    let mut trial = Trial::begin();
-    let created = trial.lab.run_cli(&["topic", "create", "asked", "--replica-assignment", "1:2:3"]);
+    let mut chaos_test = ChaosTest::begin();
+    let created =
+        chaos_test.lab.run_cli(&["topic", "create", "asked", "--replica-assignment", "1:2:3"]);
     assert_eq!(created.code, Some(0), "{created:?}");
-    let address = trial.lab.machines[0].broker.address();
-    let mut client = trial.lab.clients.run(|| RawClient::connect(address));
+    let address = chaos_test.lab.machines[0].broker.address();
+    let mut client = chaos_test.lab.clients.run(|| RawClient::connect(address));
     wait::until("the leader to serve", FAILOVER_MAX, || {
         (write(&mut client, "asked") == 0).then_some(())
     })
     .expect("the leader acknowledges records");
-    let others = trial.others(LEADER);
-    trial.lab.network.cut(between(&[LEADER], &others)).expect("the network is cut");
+    let others = chaos_test.others(LEADER);
+    chaos_test.lab.network.cut(between(&[LEADER], &others)).expect("the network is cut");
     let began = wait::now();
     while began.elapsed() < OUTAGE_TIME {
         assert_ne!(write(&mut client, "asked"), 0, "an isolated leader has acknowledged a record");
     }
-    println!("clients continued {:?} after that", trial.go_on(FAILOVER_MAX - OUTAGE_TIME));
-    trial.lab.network.heal().expect("the network heals");
-    trial.end();
+    println!("clients continued {:?} after that", chaos_test.resume(FAILOVER_MAX - OUTAGE_TIME));
+    chaos_test.lab.network.heal().expect("the network heals");
+    chaos_test.end();
 }
 
-/// Cuts the network in the directions that `ways` returns, waits until clients continue, and checks
+/// Cuts the network in the directions that `flows` returns, waits until clients continue, and checks
 /// the results.
-fn survives_cut(ways: impl FnOnce(&Trial) -> BTreeSet<Way>) {
-    let mut trial = Trial::begin();
-    let ways = ways(&trial);
-    trial.lab.network.cut(ways).expect("the network is cut");
-    println!("clients continued after {:?}", trial.go_on(FAILOVER_MAX));
-    trial.lab.network.heal().expect("the network heals");
-    trial.end();
+fn survives_cut(flows: impl FnOnce(&ChaosTest) -> BTreeSet<Flow>) {
+    let mut chaos_test = ChaosTest::begin();
+    let flows = flows(&chaos_test);
+    chaos_test.lab.network.cut(flows).expect("the network is cut");
+    println!("clients continued after {:?}", chaos_test.resume(FAILOVER_MAX));
+    chaos_test.lab.network.heal().expect("the network heals");
+    chaos_test.end();
 }
 
 #[test]
 #[ignore = "slow: waits for a session timeout on three machines"]
 fn a_leader_that_can_only_receive_is_replaced() {
-    let is_sent = |trial: &Trial| trial.others(LEADER).iter().map(|to| (LEADER, *to)).collect();
+    let is_sent =
+        |chaos_test: &ChaosTest| chaos_test.others(LEADER).iter().map(|to| (LEADER, *to)).collect();
     survives_cut(is_sent);
 }
 
 #[test]
 fn a_leader_that_can_only_send_is_replaced() {
-    let comes = |trial: &Trial| trial.others(LEADER).iter().map(|from| (*from, LEADER)).collect();
+    let comes = |chaos_test: &ChaosTest| {
+        chaos_test.others(LEADER).iter().map(|from| (*from, LEADER)).collect()
+    };
     survives_cut(comes);
 }
 
@@ -75,11 +79,11 @@ fn a_cut_between_two_of_three_brokers_does_not_stop_the_cluster() {
 
 #[test]
 fn a_power_cut_of_all_brokers_during_a_network_partition_loses_nothing() {
-    let mut trial = Trial::begin();
-    let others = trial.others(LEADER);
-    trial.lab.network.cut(between(&[LEADER], &others)).expect("the network is cut");
-    trial.go_on(FAILOVER_MAX);
-    let Lab { machines, network, .. } = &mut trial.lab;
+    let mut chaos_test = ChaosTest::begin();
+    let others = chaos_test.others(LEADER);
+    chaos_test.lab.network.cut(between(&[LEADER], &others)).expect("the network is cut");
+    chaos_test.resume(FAILOVER_MAX);
+    let Lab { machines, network, .. } = &mut chaos_test.lab;
     for machine in machines.iter_mut() {
         machine.cut_power(network).expect("cut the power");
     }
@@ -88,14 +92,14 @@ fn a_power_cut_of_all_brokers_during_a_network_partition_loses_nothing() {
         machine.restart_alone().expect("the broker starts");
     }
     // Two brokers are enough, and the third is still cut off.
-    trial.go_on(HEALED_MAX);
-    trial.lab.network.heal().expect("the network heals");
-    trial.end();
+    chaos_test.resume(HEALED_MAX);
+    chaos_test.lab.network.heal().expect("the network heals");
+    chaos_test.end();
 }
 
 /// The number of partitions that broker 1 leads.
-fn leads(trial: &Trial) -> usize {
-    let brokers = trial.lab.run_cli(&["cluster", "brokers", "-o", "csv"]).out;
+fn leads(chaos_test: &ChaosTest) -> usize {
+    let brokers = chaos_test.lab.run_cli(&["cluster", "brokers", "-o", "csv"]).out;
     let first = brokers.lines().find(|line| line.starts_with("1,"));
     let leads = first.and_then(|line| line.split(',').nth(5)?.parse().ok());
     leads.unwrap_or_else(|| panic!("{brokers}"))
@@ -103,23 +107,23 @@ fn leads(trial: &Trial) -> usize {
 
 /// Fills the first disk of broker 1, waits until it has lost partitions to other leaders, and
 /// returns how many it still leads.
-fn leads_with_a_full_disk(trial: &mut Trial) -> usize {
-    let before = leads(trial);
-    trial.lab.machines[0].disk.fill(0).expect("the disk is full");
-    let is_less = || (leads(trial) < before).then_some(());
+fn leads_with_a_full_disk(chaos_test: &mut ChaosTest) -> usize {
+    let before = leads(chaos_test);
+    chaos_test.lab.machines[0].disk.fill(0).expect("the disk is full");
+    let is_less = || (leads(chaos_test) < before).then_some(());
     wait::until("other brokers to take over", FAILOVER_MAX, is_less).expect("the disk is full");
-    trial.go_on(FAILOVER_MAX);
-    let after = leads(trial);
-    trial.lab.machines[0].disk.make_room().expect("space is freed");
+    chaos_test.resume(FAILOVER_MAX);
+    let after = leads(chaos_test);
+    chaos_test.lab.machines[0].disk.free_space().expect("space is freed");
     after
 }
 
 /// Previously, the leader refused all writes until an operator freed space.
 #[test]
 fn a_leader_whose_disk_is_full_is_replaced() {
-    let mut trial = Trial::begin();
-    assert_eq!(leads_with_a_full_disk(&mut trial), 0);
-    trial.end();
+    let mut chaos_test = ChaosTest::begin();
+    assert_eq!(leads_with_a_full_disk(&mut chaos_test), 0);
+    chaos_test.end();
 }
 
 /// Adds a second log directory, on a disk that does not fail.
@@ -134,9 +138,9 @@ fn with_two_log_dirs(host: Host, properties: &mut Properties) {
 /// space, although other brokers had room.
 #[test]
 fn partitions_on_a_full_disk_are_led_by_other_brokers() {
-    let mut trial = Trial::begin_with(with_two_log_dirs);
-    assert!(leads_with_a_full_disk(&mut trial) > 0, "it must keep those on the other disk");
-    trial.end();
+    let mut chaos_test = ChaosTest::begin_with(with_two_log_dirs);
+    assert!(leads_with_a_full_disk(&mut chaos_test) > 0, "it must keep those on the other disk");
+    chaos_test.end();
 }
 
 const CONSOLES: u16 = 9644;
@@ -234,12 +238,12 @@ fn idle_replicas_leave_the_isr_once_when_their_disk_is_full_hangs_or_fails() {
     let mut idle = Idle::begin();
     idle.lab.machines[1].disk.fill(0).expect("the disk is full");
     idle.replicas_leave_once();
-    idle.lab.machines[1].disk.make_room().expect("space is freed");
+    idle.lab.machines[1].disk.free_space().expect("space is freed");
     idle.replicas_come_back();
 
     idle.lab.machines[1].disk.hang().expect("the disk hangs");
     idle.replicas_leave_once();
-    idle.lab.machines[1].disk.go_on().expect("the disk resumes");
+    idle.lab.machines[1].disk.resume().expect("the disk resumes");
     idle.replicas_come_back();
 
     idle.lab.machines[1].disk.cut_power().expect("the disk fails");
@@ -270,50 +274,50 @@ fn a_hanging_disk_blocks_neither_new_leaders_nor_retention_on_the_other_disk() {
     let is_deleted = || (!folder.join("00000000000000000000.log").exists()).then_some(());
     wait::until("old records to expire there", FAILOVER_MAX, is_deleted)
         .expect("retention does not wait for the disk");
-    idle.lab.machines[1].disk.go_on().expect("the disk resumes");
+    idle.lab.machines[1].disk.resume().expect("the disk resumes");
     idle.replicas_come_back();
 }
 
 /// Previously, a leader with a hanging disk blocked all clients.
 #[test]
 fn a_leader_whose_disk_hangs_is_replaced() {
-    let mut trial = Trial::begin();
-    trial.lab.machines[0].disk.hang().expect("the disk hangs");
-    println!("clients continued after {:?}", trial.go_on(FAILOVER_MAX));
-    trial.lab.machines[0].disk.go_on().expect("the disk resumes");
-    trial.end();
+    let mut chaos_test = ChaosTest::begin();
+    chaos_test.lab.machines[0].disk.hang().expect("the disk hangs");
+    println!("clients continued after {:?}", chaos_test.resume(FAILOVER_MAX));
+    chaos_test.lab.machines[0].disk.resume().expect("the disk resumes");
+    chaos_test.end();
 }
 
 #[test]
 #[ignore = "soak tier"]
 fn clients_continue_while_the_disk_of_a_follower_hangs_or_is_full() {
-    let mut trial = Trial::begin();
+    let mut chaos_test = ChaosTest::begin();
     // Broker 2 leads none of the clients' partitions.
-    trial.lab.machines[1].disk.hang().expect("the disk hangs");
+    chaos_test.lab.machines[1].disk.hang().expect("the disk hangs");
     wait::pause(OUTAGE_TIME);
-    trial.go_on(FAILOVER_MAX);
-    trial.lab.machines[1].disk.go_on().expect("the disk resumes");
-    println!("the cluster was healthy after {:?}", trial.await_health());
-    trial.lab.machines[1].disk.fill(0).expect("the disk is full");
+    chaos_test.resume(FAILOVER_MAX);
+    chaos_test.lab.machines[1].disk.resume().expect("the disk resumes");
+    println!("the cluster was healthy after {:?}", chaos_test.await_health());
+    chaos_test.lab.machines[1].disk.fill(0).expect("the disk is full");
     wait::pause(OUTAGE_TIME);
-    trial.go_on(FAILOVER_MAX);
-    trial.lab.machines[1].disk.make_room().expect("space is freed");
-    trial.end();
+    chaos_test.resume(FAILOVER_MAX);
+    chaos_test.lab.machines[1].disk.free_space().expect("space is freed");
+    chaos_test.end();
 }
 
 /// Runs a random walk with this seed, or with the one in `SAPWOOD_SEED`.
 fn walk(seed: u64, length: Duration) {
     let seed = std::env::var("SAPWOOD_SEED").map_or(seed, |seed| seed.parse().expect("a number"));
     println!("SAPWOOD_SEED={seed} repeats this walk");
-    let mut trial = Trial::begin();
+    let mut chaos_test = ChaosTest::begin();
     let began = wait::now();
     let mut walk = Walk::new(seed);
     while began.elapsed() < length {
-        walk.step(&mut trial.lab);
+        walk.step(&mut chaos_test.lab);
     }
-    walk.end(&mut trial.lab);
-    trial.go_on(HEALED_MAX);
-    trial.end();
+    walk.end(&mut chaos_test.lab);
+    chaos_test.resume(HEALED_MAX);
+    chaos_test.end();
 }
 
 #[test]

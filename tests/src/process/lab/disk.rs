@@ -8,8 +8,8 @@ use std::time::Duration;
 
 use anyhow::{Context, Result};
 
+use super::namespaces::Namespaces;
 use super::network::Host;
-use super::place::Place;
 use crate::process::loop_fs::{ballast, shut_down};
 use crate::process::ran;
 
@@ -18,19 +18,24 @@ const LIMIT: Duration = Duration::from_secs(60);
 /// A disk.
 #[derive(Debug)]
 pub struct Disk {
-    place: Place,
+    namespaces: Namespaces,
     image: PathBuf,
     path: PathBuf,
     hangs: bool,
 }
 
 impl Disk {
-    pub(super) fn new(dir: &Path, host: Host, place: &Place, megabytes: u64) -> Result<Self> {
+    pub(super) fn new(
+        dir: &Path,
+        host: Host,
+        namespaces: &Namespaces,
+        megabytes: u64,
+    ) -> Result<Self> {
         let image = dir.join("images").join(host.0.to_string());
         let path = dir.join(format!("disk-{}", host.0));
         fs::create_dir(&path).context("create the mount point")?;
-        let disk = Self { place: place.clone(), image, path, hangs: false };
-        disk.place.run(|| {
+        let disk = Self { namespaces: namespaces.clone(), image, path, hangs: false };
+        disk.namespaces.run(|| {
             File::create(&disk.image)?.set_len(megabytes << 20).context("create the image")?;
             ran("mkfs.ext4", Command::new("mkfs.ext4").args(["-q", "-F"]).arg(&disk.image), LIMIT)
         })?;
@@ -45,22 +50,22 @@ impl Disk {
 
     /// The free space, in megabytes.
     pub fn free(&self) -> Result<u64> {
-        let stats = self.place.run(|| rustix::fs::statvfs(&self.path)).context("statvfs")?;
+        let stats = self.namespaces.run(|| rustix::fs::statvfs(&self.path)).context("statvfs")?;
         Ok((stats.f_bavail * stats.f_frsize).div_ceil(1 << 20))
     }
 
-    /// Fills the disk, except for this many megabytes. A disk with less room stays as it is.
+    /// Fills the disk, except for this many megabytes. A disk with less free space stays as it is.
     pub fn fill(&self, left: u64) -> Result<()> {
         let more = self.free()?.saturating_sub(left);
-        self.place.run(|| {
+        self.namespaces.run(|| {
             let taken = fs::metadata(self.ballast()).map_or(0, |file| file.len() >> 20);
             ballast(&self.ballast(), taken + more)
         })
     }
 
     /// Frees the space again, and syncs so that the change survives a power cut.
-    pub fn make_room(&self) -> Result<()> {
-        let removed = self.place.run(|| {
+    pub fn free_space(&self) -> Result<()> {
+        let removed = self.namespaces.run(|| {
             fs::remove_file(self.ballast())?;
             File::open(&self.path)?.sync_all()
         });
@@ -75,7 +80,7 @@ impl Disk {
     }
 
     /// Unfreezes the disk. Nothing is lost.
-    pub fn go_on(&mut self) -> Result<()> {
+    pub fn resume(&mut self) -> Result<()> {
         if std::mem::take(&mut self.hangs) {
             self.freeze("--unfreeze")?;
         }
@@ -85,26 +90,26 @@ impl Disk {
     /// Cuts the power: unsynced data is lost, and processes that use the disk get errors until they
     /// end.
     pub fn cut_power(&mut self) -> Result<()> {
-        self.go_on()?;
-        self.place.run(|| shut_down(&self.path))
+        self.resume()?;
+        self.namespaces.run(|| shut_down(&self.path))
     }
 
     /// Restores the power. No process may be using the disk.
     pub fn power_on(&self) -> Result<()> {
-        self.place.run(|| ran("umount", Command::new("umount").arg(&self.path), LIMIT))?;
+        self.namespaces.run(|| ran("umount", Command::new("umount").arg(&self.path), LIMIT))?;
         self.mount()
     }
 
     fn mount(&self) -> Result<()> {
         let mut mount = Command::new("mount");
         mount.args(["-o", "loop"]).arg(&self.image).arg(&self.path);
-        self.place.run(|| ran("mount", &mut mount, LIMIT)).map(drop)
+        self.namespaces.run(|| ran("mount", &mut mount, LIMIT)).map(drop)
     }
 
     fn freeze(&self, how: &str) -> Result<()> {
         let mut fsfreeze = Command::new("fsfreeze");
         fsfreeze.arg(how).arg(&self.path);
-        self.place.run(|| ran("fsfreeze", &mut fsfreeze, LIMIT)).map(drop)
+        self.namespaces.run(|| ran("fsfreeze", &mut fsfreeze, LIMIT)).map(drop)
     }
 
     fn ballast(&self) -> PathBuf {
@@ -115,7 +120,7 @@ impl Disk {
 impl Drop for Disk {
     fn drop(&mut self) {
         // Unfreeze the disk, or a process that is blocked on it could not be killed and reaped.
-        if let Err(error) = self.go_on() {
+        if let Err(error) = self.resume() {
             eprintln!("cannot unfreeze {}: {error:#}", self.path.display());
         }
     }

@@ -5,8 +5,8 @@ use std::path::Path;
 use anyhow::{Context, Result};
 
 use super::disk::Disk;
+use super::namespaces::Namespaces;
 use super::network::{Host, Network};
-use super::place::Place;
 use crate::process::{Child, Properties, Sapwood, signal};
 
 /// The clients' port.
@@ -23,7 +23,7 @@ pub struct Machine {
     pub host: Host,
     /// The disk that holds the broker's log directory.
     pub disk: Disk,
-    place: Place,
+    namespaces: Namespaces,
     /// The broker.
     pub broker: Sapwood,
 }
@@ -32,25 +32,25 @@ pub struct Machine {
 pub(super) struct Bare {
     host: Host,
     disk: Disk,
-    place: Place,
+    namespaces: Namespaces,
     pub(super) properties: Properties,
 }
 
 impl Bare {
-    pub(super) fn new(dir: &Path, host: Host, place: Place) -> Result<Self> {
-        let disk = Disk::new(dir, host, &place, DISK_MEGABYTES)?;
+    pub(super) fn new(dir: &Path, host: Host, namespaces: Namespaces) -> Result<Self> {
+        let disk = Disk::new(dir, host, &namespaces, DISK_MEGABYTES)?;
         let home = dir.join(format!("broker-{}", host.0));
         std::fs::create_dir(&home).context("a directory for a broker")?;
         let mut properties = Properties::at((host.ip(), CLIENTS).into(), CONTROLLERS, &home);
         properties.set("node.id", &host.0.to_string()).use_disk(disk.path());
-        Ok(Self { host, disk, place, properties })
+        Ok(Self { host, disk, namespaces, properties })
     }
 
     /// Starts the broker, and returns when it is serving.
     pub(super) fn start(self) -> Result<Machine> {
-        let Self { host, disk, place, properties } = self;
-        let broker = place.run(|| Sapwood::start_from(properties))?;
-        Ok(Machine { host, disk, place, broker })
+        let Self { host, disk, namespaces, properties } = self;
+        let broker = namespaces.run(|| Sapwood::start_from(properties))?;
+        Ok(Machine { host, disk, namespaces, broker })
     }
 
     /// Starts another implementation of a broker.
@@ -58,34 +58,34 @@ impl Bare {
         self,
         launch: impl FnOnce(&Properties) -> Result<Child> + Send,
     ) -> Result<(Child, Disk)> {
-        let child = self.place.run(|| launch(&self.properties))?;
+        let child = self.namespaces.run(|| launch(&self.properties))?;
         Ok((child, self.disk))
     }
 }
 
 impl Machine {
-    /// Runs a function on this machine, as [`Place::run`] does.
+    /// Runs a function on this machine, as [`Namespaces::run`] does.
     pub fn run<T: Send>(&self, act: impl FnOnce() -> T + Send) -> T {
-        self.place.run(act)
+        self.namespaces.run(act)
     }
 
     /// Kills the broker with SIGKILL. Unfreezes its disk first, because a frozen disk would block
     /// the kill.
     pub fn kill(&mut self) -> Result<()> {
-        self.disk.go_on()?;
+        self.disk.resume()?;
         self.broker.kill();
         Ok(())
     }
 
     /// Restarts the stopped broker, and returns when it is serving.
     pub fn restart(&mut self) -> Result<()> {
-        self.place.run(|| self.broker.restart())
+        self.namespaces.run(|| self.broker.restart())
     }
 
     /// Like [`Machine::restart`], but does not wait: a broker that cannot reach a controller never
     /// becomes ready.
     pub fn restart_alone(&mut self) -> Result<()> {
-        self.place.run(|| self.broker.restart_alone())
+        self.namespaces.run(|| self.broker.restart_alone())
     }
 
     /// Stops the process without ending it, like a virtual machine that is being migrated.

@@ -7,20 +7,20 @@
 //! ```
 //!
 //! Each machine is a network namespace with a link to the router, and a small ext4 file system in
-//! memory. All of it is invisible from outside, and is removed when the test ends (`keeper`). It
+//! memory. All of it is invisible from outside, and is removed when the test ends (`namespace_init`). It
 //! needs root, loop devices, and the tools `ip` and `unshare`.
 
 mod disk;
-mod keeper;
 mod machine;
+mod namespace_init;
+mod namespaces;
 mod network;
-mod place;
 
 pub use disk::Disk;
-pub(crate) use keeper::Keeper;
 pub use machine::Machine;
-pub use network::{Filter, Host, Network, Way, between};
-pub use place::Place;
+pub(crate) use namespace_init::NamespaceInit;
+pub use namespaces::Namespaces;
+pub use network::{Filter, Flow, Host, Network, between};
 
 use std::process::Command;
 
@@ -33,7 +33,7 @@ use super::{Child, CmdOutput, Properties, binary};
 /// The host on which clients run.
 pub const CLIENTS: Host = Host(0);
 
-/// A laboratory. The machines are dropped first, and the keeper last.
+/// A laboratory. The machines are dropped first, and the init process last.
 #[derive(Debug)]
 pub struct Lab {
     /// The brokers' machines, ordered by `node.id`, which starts at 1.
@@ -45,8 +45,8 @@ pub struct Lab {
     /// The network between them.
     pub network: Network,
     /// The namespaces in which clients run.
-    pub clients: Place,
-    _keeper: Keeper,
+    pub clients: Namespaces,
+    _namespace_init: NamespaceInit,
 }
 
 impl Lab {
@@ -84,15 +84,15 @@ impl Lab {
         is_allowed().context("this test needs root, loop devices and namespaces")?;
         // Build the binary first if necessary: that needs the outside network.
         binary()?;
-        let keeper = Keeper::start()?;
-        let network = Network::new(keeper.place())?;
+        let namespace_init = NamespaceInit::start()?;
+        let network = Network::new(namespace_init.namespaces())?;
         let clients = network.connect(CLIENTS)?;
         let voter = |id: u8| format!("{id}@{}:{CONTROLLERS}", Host(id).ip());
         let voters = (1..=count).map(voter).collect::<Vec<_>>().join(",");
         let mut machines = Vec::new();
         let mut addresses = Vec::new();
         for host in (1..=count).map(Host) {
-            let mut bare = Bare::new(keeper.dir(), host, network.connect(host)?)?;
+            let mut bare = Bare::new(namespace_init.dir(), host, network.connect(host)?)?;
             bare.properties
                 .set("controller.quorum.bootstrap.servers", "")
                 .set("controller.quorum.voters", &voters)
@@ -109,7 +109,7 @@ impl Lab {
             addresses,
             network,
             clients,
-            _keeper: keeper,
+            _namespace_init: namespace_init,
         };
         Ok((lab, machines))
     }

@@ -12,7 +12,7 @@ use std::time::Duration;
 use anyhow::{Context, Result};
 
 use super::machine::{CLIENTS, CONTROLLERS};
-use super::place::Place;
+use super::namespaces::Namespaces;
 use crate::process::ran;
 
 const LIMIT: Duration = Duration::from_secs(30);
@@ -29,10 +29,10 @@ impl Host {
 }
 
 /// A direction: from the first host to the second.
-pub type Way = (Host, Host);
+pub type Flow = (Host, Host);
 
 /// Both directions between each of `some` and each of `others`.
-pub fn between(some: &[Host], others: &[Host]) -> BTreeSet<Way> {
+pub fn between(some: &[Host], others: &[Host]) -> BTreeSet<Flow> {
     let pairs = some.iter().flat_map(|one| others.iter().map(move |other| (*one, *other)));
     pairs.filter(|(one, other)| one != other).flat_map(|(a, b)| [(a, b), (b, a)]).collect()
 }
@@ -63,8 +63,8 @@ impl Filter {
 /// The network.
 #[derive(Debug)]
 pub struct Network {
-    router: Place,
-    cut: BTreeSet<Way>,
+    router: Namespaces,
+    cut: BTreeSet<Flow>,
     /// Hosts without power. They neither send nor receive, regardless of which directions are cut.
     dead: BTreeSet<Host>,
     /// The routing rules that [`Network::filter`] has added.
@@ -72,7 +72,7 @@ pub struct Network {
 }
 
 impl Network {
-    pub(super) fn new(router: &Place) -> Result<Self> {
+    pub(super) fn new(router: &Namespaces) -> Result<Self> {
         let network = Self {
             router: router.clone(),
             cut: BTreeSet::new(),
@@ -84,7 +84,7 @@ impl Network {
     }
 
     /// Connects a host to the router, and returns the namespaces in which the host's processes run.
-    pub(super) fn connect(&self, Host(number): Host) -> Result<Place> {
+    pub(super) fn connect(&self, Host(number): Host) -> Result<Namespaces> {
         let host = self.router.apart()?;
         let end = format!("/proc/{}/fd/{}", std::process::id(), host.network());
         self.shell(&format!(
@@ -103,41 +103,41 @@ impl Network {
     }
 
     /// Cuts these directions, and restores all others.
-    pub fn cut(&mut self, ways: BTreeSet<Way>) -> Result<()> {
-        let rule = |does: &str, (from, to): &Way| {
+    pub fn cut(&mut self, flows: BTreeSet<Flow>) -> Result<()> {
+        let rule = |does: &str, (from, to): &Flow| {
             format!("ip rule {does} from {} to {} blackhole\n", from.ip(), to.ip())
         };
-        let heals = self.cut.difference(&ways).map(|way| rule("delete", way));
-        let breaks = ways.difference(&self.cut).map(|way| rule("add", way));
+        let heals = self.cut.difference(&flows).map(|flow| rule("delete", flow));
+        let breaks = flows.difference(&self.cut).map(|flow| rule("add", flow));
         let rules: String = heals.chain(breaks).collect();
         self.shell(&rules)?;
-        self.cut = ways;
+        self.cut = flows;
         Ok(())
     }
 
     /// Stops some packets in these directions, until the network heals.
-    pub fn filter(&mut self, ways: &BTreeSet<Way>, filter: Filter) -> Result<()> {
+    pub fn filter(&mut self, flows: &BTreeSet<Flow>, filter: Filter) -> Result<()> {
         let mut script = String::new();
         let mut rules = Vec::new();
-        for (from, to) in ways {
-            let way = format!("from {} to {}", from.ip(), to.ip());
+        for (from, to) in flows {
+            let flow = format!("from {} to {}", from.ip(), to.ip());
             match filter {
-                Filter::Drop => rules.push(format!("{way} blackhole")),
-                Filter::Reject => rules.push(format!("{way} prohibit")),
+                Filter::Drop => rules.push(format!("{flow} blackhole")),
+                Filter::Reject => rules.push(format!("{flow} prohibit")),
                 Filter::BrokerPort | Filter::ControllerPort => {
                     let port = if filter == Filter::BrokerPort { CLIENTS } else { CONTROLLERS };
-                    rules.push(format!("{way} ipproto tcp dport {port} blackhole"));
-                    rules.push(format!("{way} ipproto tcp sport {port} blackhole"));
+                    rules.push(format!("{flow} ipproto tcp dport {port} blackhole"));
+                    rules.push(format!("{flow} ipproto tcp sport {port} blackhole"));
                 }
                 Filter::Inbound => {
                     for port in [CLIENTS, CONTROLLERS] {
-                        rules.push(format!("{way} ipproto tcp dport {port} blackhole"));
+                        rules.push(format!("{flow} ipproto tcp dport {port} blackhole"));
                     }
                 }
                 Filter::LargePackets => {
                     let route = format!("{} dev to-{} mtu lock 1400", to.ip(), to.0);
                     script += &format!("ip route replace {route} table 7\n");
-                    rules.push(format!("{way} table 7"));
+                    rules.push(format!("{flow} table 7"));
                 }
             }
         }
@@ -192,7 +192,7 @@ impl Network {
     }
 }
 
-fn shell(place: &Place, script: &str) -> Result<()> {
+fn shell(namespaces: &Namespaces, script: &str) -> Result<()> {
     let run = || ran("ip (iproute2)", Command::new("sh").args(["-ec", script]), LIMIT);
-    place.run(run).map(drop).with_context(|| script.to_owned())
+    namespaces.run(run).map(drop).with_context(|| script.to_owned())
 }

@@ -12,12 +12,12 @@ use crate::sim::history::Event;
 /// Identifies a record of a partition. After a power cut another record may have the offset of a
 /// lost one, but not in the same leader epoch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(in crate::sim) struct Place {
+pub(in crate::sim) struct Position {
     pub(in crate::sim) epoch: LeaderEpoch,
     pub(in crate::sim) offset: Offset,
 }
 
-impl Place {
+impl Position {
     /// Returns the place of a record.
     pub(in crate::sim) fn of(record: &Record) -> Self {
         Self { epoch: record.leader_epoch, offset: record.offset }
@@ -30,7 +30,7 @@ impl Place {
     }
 }
 
-impl fmt::Display for Place {
+impl fmt::Display for Position {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}.{}", self.epoch.get(), self.offset.get())
     }
@@ -41,9 +41,9 @@ impl fmt::Display for Place {
 pub(in crate::sim) struct Copied {
     pub(in crate::sim) partition: TopicPartition,
     /// All records of the partition.
-    pub(in crate::sim) originals: Vec<Place>,
+    pub(in crate::sim) originals: Vec<Position>,
     /// The copies that a `read_committed` reader sees.
-    pub(in crate::sim) copies: Vec<Place>,
+    pub(in crate::sim) copies: Vec<Position>,
 }
 
 pub(super) fn check(evidence: &Evidence<'_>) -> Vec<Violation> {
@@ -54,27 +54,31 @@ pub(super) fn check(evidence: &Evidence<'_>) -> Vec<Violation> {
 /// Finds a record that a `read_committed` reader saw, but that is not committed in the end.
 fn unexpected(evidence: &Evidence<'_>) -> Option<Violation> {
     evidence.events.iter().find_map(|timed| {
-        let Event::Read { reader, partition, offset, mark } = &timed.event else { return None };
+        let Event::Read { reader, partition, offset, record_id } = &timed.event else {
+            return None;
+        };
         let content = evidence.committed.get(partition)?;
-        if *reader != evidence.reader_of_copies || content.records.get(offset) == Some(mark) {
+        if *reader != evidence.reader_of_copies || content.records.get(offset) == Some(record_id) {
             return None;
         }
-        let found = format!("{mark:?} at {partition}@{offset} is not in a committed transaction");
-        Some(Violation { promise: "read_committed readers see only committed records", found })
+        let found =
+            format!("{record_id:?} at {partition}@{offset} is not in a committed transaction");
+        Some(Violation { guarantee: "read_committed readers see only committed records", found })
     })
 }
 
 fn violation(of: &Copied) -> Option<Violation> {
-    let there: BTreeSet<Place> = of.originals.iter().copied().collect();
-    let copies: Vec<Place> = of.copies.iter().copied().filter(|one| there.contains(one)).collect();
+    let there: BTreeSet<Position> = of.originals.iter().copied().collect();
+    let copies: Vec<Position> =
+        of.copies.iter().copied().filter(|one| there.contains(one)).collect();
     let same = copies.iter().zip(&of.originals).take_while(|(copy, original)| copy == original);
     let at = same.count();
     if at == copies.len().max(of.originals.len()) {
         return None;
     }
-    let say = |place: Option<&Place>| place.map_or_else(|| "none".into(), Place::to_string);
+    let say = |place: Option<&Position>| place.map_or_else(|| "none".into(), Position::to_string);
     let wanted = say(of.originals.get(at));
     let found = say(copies.get(at));
     let found = format!("after {at} of {}, {found} was copied instead of {wanted}", of.partition);
-    Some(Violation { promise: "each record is copied once, in order", found })
+    Some(Violation { guarantee: "each record is copied once, in order", found })
 }

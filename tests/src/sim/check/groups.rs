@@ -136,7 +136,7 @@ fn two_owners(evidence: &Evidence<'_>, group: &Group) -> Vec<Violation> {
                 let found = format!(
                     "members {other} and {member} both own {partition} in generation {generation}"
                 );
-                violations.push(Violation { promise: ONE_OWNER, found });
+                violations.push(Violation { guarantee: ONE_OWNER, found });
             }
         }
     }
@@ -168,7 +168,7 @@ fn late_commits(evidence: &Evidence<'_>, group: &Group, commits: &[Commit<'_>]) 
                 commit.member,
                 commit.generation
             );
-            Violation { promise: ONE_OWNER, found }
+            Violation { guarantee: ONE_OWNER, found }
         })
     });
     late.collect()
@@ -203,7 +203,7 @@ fn commits_for_others(
                     commit.requested_at.as_secs_f64(),
                     commit.member
                 );
-                violations.push(Violation { promise: ONE_OWNER, found });
+                violations.push(Violation { guarantee: ONE_OWNER, found });
             }
         }
     }
@@ -232,7 +232,7 @@ fn interleaved_commits(evidence: &Evidence<'_>, commits: &[Commit<'_>]) -> Vec<V
                 commit.member,
                 other.member
             );
-            Some(Violation { promise: ONE_OWNER, found })
+            Some(Violation { guarantee: ONE_OWNER, found })
         })
     });
     interleaved.collect()
@@ -277,7 +277,7 @@ fn commits_that_went_back(
                     timed.at.as_secs_f64(),
                     newest.and_then(of)
                 );
-                violations.push(Violation { promise: "committed offsets never go back", found });
+                violations.push(Violation { guarantee: "committed offsets never go back", found });
             }
         }
     }

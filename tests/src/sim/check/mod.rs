@@ -1,5 +1,5 @@
 //! The check: compares the final logs with the history of the run, to verify the guarantees
-//! (promises) given to clients.
+//! given to clients.
 //!
 //! It is a pure function, so `tests.rs` can test it with made-up histories that have one fault
 //! each.
@@ -18,23 +18,23 @@ use std::time::Duration;
 
 use protocol::ids::{Offset, TopicPartition};
 
-use super::history::{Event, Mark, Timed};
-use super::plan::{Conduct, Promise, SETTINGS};
+use super::history::{Event, RecordId, Timed};
+use super::plan::{CommitPolicy, Guarantee, SETTINGS};
 
-pub(super) use copies::{Copied, Place};
+pub(super) use copies::{Copied, Position};
 
-/// A promise that was broken.
+/// A guarantee that was broken.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Violation {
-    /// The promise.
-    pub promise: &'static str,
+    /// The guarantee.
+    pub guarantee: &'static str,
     /// The finding that contradicts it.
     pub found: String,
 }
 
 impl fmt::Display for Violation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}: {}", self.promise, self.found)
+        write!(f, "{}: {}", self.guarantee, self.found)
     }
 }
 
@@ -42,7 +42,7 @@ impl fmt::Display for Violation {
 /// sent.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Content {
-    pub(super) records: BTreeMap<Offset, Option<Mark>>,
+    pub(super) records: BTreeMap<Offset, Option<RecordId>>,
 }
 
 /// A consumer group that reads the whole `events` topic.
@@ -51,7 +51,7 @@ pub(super) struct Group {
     pub(super) name: &'static str,
     pub(super) members: Vec<u32>,
     pub(super) generations: Generations,
-    pub(super) conduct: Conduct,
+    pub(super) commit_policy: CommitPolicy,
 }
 
 /// The way in which the generations of a group order its assignments.
@@ -70,7 +70,7 @@ pub(super) enum Generations {
 #[derive(Debug)]
 pub(super) struct Evidence<'a> {
     /// The delivery guarantee of each writer.
-    pub(super) promises: BTreeMap<u32, Promise>,
+    pub(super) guarantees: BTreeMap<u32, Guarantee>,
     pub(super) events: &'a [Timed],
     pub(super) logs: BTreeMap<TopicPartition, Content>,
     /// The records of the `events` topic and their copies, each in log order. Empty if the run has
@@ -88,7 +88,7 @@ pub(super) struct Evidence<'a> {
 }
 
 impl Evidence<'_> {
-    /// Returns all broken promises.
+    /// Returns all violations.
     pub(super) fn violations(&self) -> Vec<Violation> {
         let mut violations: Vec<Violation> = reported(self.events).collect();
         violations.extend(records::check(self));
@@ -99,12 +99,12 @@ impl Evidence<'_> {
     }
 }
 
-/// Returns the broken promises that were reported during a run.
+/// Returns the violations that were reported during a run.
 pub(super) fn reported(events: &[Timed]) -> impl Iterator<Item = Violation> {
     events.iter().filter_map(|timed| match &timed.event {
         Event::Broken(what) => {
             let found = format!("at {:.3} s: {what}", timed.at.as_secs_f64());
-            Some(Violation { promise: "all checks during the run pass", found })
+            Some(Violation { guarantee: "all checks during the run pass", found })
         }
         _ => None,
     })

@@ -12,12 +12,12 @@ use parking_lot::Mutex;
 use protocol::ids::TopicPartition;
 use tokio::time::Instant;
 
-use super::Place;
+use super::Position;
 use crate::sim::world::World;
 
 /// The history of each record, as the workers have seen it. Clones share it.
 #[derive(Clone, Debug, Default)]
-pub(in crate::sim) struct Ledger(Arc<Mutex<BTreeMap<(TopicPartition, Place), Entry>>>);
+pub(in crate::sim) struct Model(Arc<Mutex<BTreeMap<(TopicPartition, Position), Entry>>>);
 
 /// The first times at which things happened to a record.
 #[derive(Clone, Copy, Debug)]
@@ -44,12 +44,12 @@ pub(in crate::sim) fn check_sizes(world: &World, polled: &[Delivery], asked: i32
     }
 }
 
-impl Ledger {
-    /// Notes a delivery. A request from before the confirmation may have been answered before it,
+impl Model {
+    /// Records a delivery. A request from before the confirmation may have been answered before it,
     /// too.
     pub(in crate::sim) fn deliver(&self, world: &World, record: &Record, requested_at: Instant) {
         let of = &record.partition;
-        let place = Place::of(record);
+        let place = Position::of(record);
         let new = Entry {
             delivered_at: Instant::now(),
             decided_at: None,
@@ -65,7 +65,7 @@ impl Ledger {
             .is_some_and(|at| at < requested_at)
         {
             world.broken(format!(
-                "{place} of {of} is delivered again after its verdict was confirmed"
+                "{place} of {of} is delivered again after its acknowledgement was confirmed"
             ));
         }
     }
@@ -74,7 +74,7 @@ impl Ledger {
         if let Some(entry) = self
             .0
             .lock()
-            .get_mut(&(record.partition.clone(), Place::of(record)))
+            .get_mut(&(record.partition.clone(), Position::of(record)))
             .filter(|_| is_final(verdict))
         {
             entry.decided_at.get_or_insert_with(Instant::now);
@@ -85,7 +85,7 @@ impl Ledger {
     pub(in crate::sim) fn confirm(
         &self,
         of: &TopicPartition,
-        place: Place,
+        place: Position,
         verdict: AcknowledgeType,
     ) {
         if let Some(entry) =
@@ -95,7 +95,7 @@ impl Ledger {
         }
     }
 
-    /// Returns the first broken promise in a partition whose records are all finished.
+    /// Returns the first violation in a partition whose records are all finished.
     pub(in crate::sim) fn violation(
         &self,
         log: &[Record],
@@ -119,7 +119,7 @@ impl Ledger {
         let mut decided = BTreeMap::new();
         log.iter().find_map(|record| {
             let of = &record.partition;
-            let place = Place::of(record);
+            let place = Position::of(record);
             let entry = entries.get(&(of.clone(), place));
             let Some((entry, decided_at)) =
                 entry.and_then(|entry| Some((entry, entry.decided_at?)))

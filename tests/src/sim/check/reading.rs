@@ -6,14 +6,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use protocol::ids::{Offset, TopicPartition};
 
 use super::{Evidence, Group, Violation, is_compacted};
-use crate::sim::history::{Event, Mark};
-use crate::sim::plan::Conduct;
+use crate::sim::history::{Event, RecordId};
+use crate::sim::plan::CommitPolicy;
 
-const PROMISE: &str = "no reader skips a record";
+const GUARANTEE: &str = "no reader skips a record";
 
 /// The records of a partition that a reader has read. If the log was truncated, the new records
 /// replace the lost ones.
-type Seen = BTreeMap<Offset, Option<Mark>>;
+type Seen = BTreeMap<Offset, Option<RecordId>>;
 
 pub(super) fn check(evidence: &Evidence<'_>) -> Vec<Violation> {
     let mut violations = Vec::new();
@@ -30,7 +30,7 @@ fn check_reader(evidence: &Evidence<'_>, who: u32) -> Vec<Violation> {
     let mut violations = Vec::new();
     let mut views: BTreeMap<&TopicPartition, Seen> = BTreeMap::new();
     for timed in evidence.events {
-        let Event::Read { reader, partition, offset, mark } = &timed.event else { continue };
+        let Event::Read { reader, partition, offset, record_id } = &timed.event else { continue };
         if *reader != who {
             continue;
         }
@@ -41,20 +41,20 @@ fn check_reader(evidence: &Evidence<'_>, who: u32) -> Vec<Violation> {
                 "reader {who} skipped from {partition}@{expected} to {offset} at {:.3} s",
                 timed.at.as_secs_f64()
             );
-            violations.push(Violation { promise: PROMISE, found });
+            violations.push(Violation { guarantee: GUARANTEE, found });
         }
         seen.split_off(offset);
-        seen.insert(*offset, *mark);
+        seen.insert(*offset, *record_id);
     }
     for (partition, content) in evidence.logs.iter().filter(|(of, _)| !is_compacted(of)) {
         let seen = views.remove(partition).unwrap_or_default();
-        for (offset, mark) in &content.records {
-            if seen.get(offset) != Some(mark) {
+        for (offset, record_id) in &content.records {
+            if seen.get(offset) != Some(record_id) {
                 let found = format!(
-                    "reader {who} read {:?} at {partition}@{offset}, but the log has {mark:?}",
+                    "reader {who} read {:?} at {partition}@{offset}, but the log has {record_id:?}",
                     seen.get(offset)
                 );
-                violations.push(Violation { promise: PROMISE, found });
+                violations.push(Violation { guarantee: GUARANTEE, found });
                 break;
             }
         }
@@ -68,24 +68,29 @@ fn check_group(evidence: &Evidence<'_>, group: &Group) -> Vec<Violation> {
     let mut seen = BTreeSet::new();
     let mut violations = Vec::new();
     for timed in evidence.events {
-        if let Event::Read { reader, partition, offset, mark } = &timed.event
+        if let Event::Read { reader, partition, offset, record_id } = &timed.event
             && group.members.contains(reader)
-            && !seen.insert((partition, *offset, *mark))
-            && group.conduct == Conduct::Careful
+            && !seen.insert((partition, *offset, *record_id))
+            && group.commit_policy == CommitPolicy::Careful
         {
             let name = group.name;
             let at = timed.at.as_secs_f64();
             let found = format!("at {at:.3} s group {name} read {partition}@{offset} again");
-            violations.push(Violation { promise: "a careful group reads no record twice", found });
+            violations
+                .push(Violation { guarantee: "a careful group reads no record twice", found });
         }
     }
     for (partition, content) in evidence.logs.iter().filter(|(of, _)| !is_compacted(of)) {
-        let missed =
-            content.records.iter().find(|(at, mark)| !seen.contains(&(partition, **at, **mark)));
-        if let Some((offset, mark)) = missed {
-            let found =
-                format!("group {} has never read {mark:?} at {partition}@{offset}", group.name);
-            violations.push(Violation { promise: PROMISE, found });
+        let missed = content
+            .records
+            .iter()
+            .find(|(at, record_id)| !seen.contains(&(partition, **at, **record_id)));
+        if let Some((offset, record_id)) = missed {
+            let found = format!(
+                "group {} has never read {record_id:?} at {partition}@{offset}",
+                group.name
+            );
+            violations.push(Violation { guarantee: GUARANTEE, found });
         }
     }
     violations

@@ -5,12 +5,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use protocol::ids::{Offset, TopicPartition};
 
 use super::{Content, Evidence, Violation, is_compacted};
-use crate::sim::history::{Event, Mark};
-use crate::sim::plan::Promise;
+use crate::sim::history::{Event, RecordId};
+use crate::sim::plan::Guarantee;
 
 /// A record that the broker has acknowledged.
 struct Acknowledged<'a> {
-    mark: Mark,
+    record_id: RecordId,
     partition: &'a TopicPartition,
     offset: Option<Offset>,
 }
@@ -26,13 +26,13 @@ pub(super) fn check(evidence: &Evidence<'_>) -> Vec<Violation> {
             is_there(record, content)
         };
         if !found {
-            let Acknowledged { mark, partition, offset } = record;
+            let Acknowledged { record_id, partition, offset } = record;
             let offset = offset.map_or_else(|| "?".into(), |offset| offset.to_string());
-            let found = format!("{mark} at {partition}@{offset} is missing");
-            violations.push(Violation { promise: "no acknowledged record is lost", found });
+            let found = format!("{record_id} at {partition}@{offset} is missing");
+            violations.push(Violation { guarantee: "no acknowledged record is lost", found });
         }
     }
-    let known: BTreeSet<Mark> = acknowledged.iter().map(|record| record.mark).collect();
+    let known: BTreeSet<RecordId> = acknowledged.iter().map(|record| record.record_id).collect();
     violations.extend(unexpected(evidence));
     violations.extend(copies(evidence));
     violations.extend(disorder(evidence, &known));
@@ -44,15 +44,16 @@ pub(super) fn check(evidence: &Evidence<'_>) -> Vec<Violation> {
 fn acknowledged<'a>(evidence: &'a Evidence<'_>) -> Vec<Acknowledged<'a>> {
     let is_loss = |event: &Event| matches!(event, Event::UnsyncedLost(_));
     let last_loss = evidence.events.iter().rposition(|timed| is_loss(&timed.event));
-    let still_counts = |(at, mark): (usize, Mark)| match evidence.promises.get(&mark.writer) {
-        Some(Promise::UntilPowerCut) => last_loss.is_none_or(|loss| at > loss),
-        Some(Promise::Once | Promise::AtLeastOnce) => true,
-        None => false,
-    };
+    let still_counts =
+        |(at, record_id): (usize, RecordId)| match evidence.guarantees.get(&record_id.writer) {
+            Some(Guarantee::UntilPowerCut) => last_loss.is_none_or(|loss| at > loss),
+            Some(Guarantee::Once | Guarantee::AtLeastOnce) => true,
+            None => false,
+        };
     let events = evidence.events.iter().enumerate();
     let records = events.filter_map(|(at, timed)| match &timed.event {
-        Event::Acknowledged { mark, partition, offset } if still_counts((at, *mark)) => {
-            Some(Acknowledged { mark: *mark, partition, offset: *offset })
+        Event::Acknowledged { record_id, partition, offset } if still_counts((at, *record_id)) => {
+            Some(Acknowledged { record_id: *record_id, partition, offset: *offset })
         }
         _ => None,
     });
@@ -61,24 +62,28 @@ fn acknowledged<'a>(evidence: &'a Evidence<'_>) -> Vec<Acknowledged<'a>> {
 
 fn is_there(record: &Acknowledged<'_>, content: &Content) -> bool {
     match record.offset {
-        Some(offset) => content.records.get(&offset) == Some(&Some(record.mark)),
-        None => content.records.values().any(|mark| *mark == Some(record.mark)),
+        Some(offset) => content.records.get(&offset) == Some(&Some(record.record_id)),
+        None => content.records.values().any(|record_id| *record_id == Some(record.record_id)),
     }
 }
 
 /// Returns whether a compacted topic has the record, or a later one with the same key.
 fn is_covered(record: &Acknowledged<'_>, content: &Content) -> bool {
     let later = content.records.range(record.offset.unwrap_or(Offset::ZERO)..);
-    later.filter_map(|(_, mark)| *mark).any(|mark| mark.key() == record.mark.key())
+    later
+        .filter_map(|(_, record_id)| *record_id)
+        .any(|record_id| record_id.key() == record.record_id.key())
 }
 
 fn unexpected(evidence: &Evidence<'_>) -> Vec<Violation> {
     let mut violations = Vec::new();
     for (partition, content) in &evidence.logs {
-        for (offset, mark) in &content.records {
-            if mark.is_none_or(|mark| !evidence.promises.contains_key(&mark.writer)) {
+        for (offset, record_id) in &content.records {
+            if record_id
+                .is_none_or(|record_id| !evidence.guarantees.contains_key(&record_id.writer))
+            {
                 let found = format!("{partition}@{offset} has a record that no writer has sent");
-                violations.push(Violation { promise: "the log has no unknown records", found });
+                violations.push(Violation { guarantee: "the log has no unknown records", found });
             }
         }
     }
@@ -89,14 +94,14 @@ fn copies(evidence: &Evidence<'_>) -> Vec<Violation> {
     let mut seen = BTreeMap::new();
     let mut violations = Vec::new();
     for (partition, content) in &evidence.logs {
-        for (offset, mark) in &content.records {
-            let Some(mark) = mark else { continue };
+        for (offset, record_id) in &content.records {
+            let Some(record_id) = record_id else { continue };
             let place = (partition, *offset);
-            if let Some((other, at)) = seen.insert(*mark, place)
-                && evidence.promises.get(&mark.writer) == Some(&Promise::Once)
+            if let Some((other, at)) = seen.insert(*record_id, place)
+                && evidence.guarantees.get(&record_id.writer) == Some(&Guarantee::Once)
             {
-                let found = format!("{mark} is at {other}@{at} and at {partition}@{offset}");
-                violations.push(Violation { promise: "idempotence prevents duplicates", found });
+                let found = format!("{record_id} is at {other}@{at} and at {partition}@{offset}");
+                violations.push(Violation { guarantee: "idempotence prevents duplicates", found });
             }
         }
     }
@@ -105,23 +110,27 @@ fn copies(evidence: &Evidence<'_>) -> Vec<Violation> {
 
 /// Finds acknowledged records that are not in send order. If a retry without idempotence duplicated
 /// a record, its first copy counts.
-fn disorder(evidence: &Evidence<'_>, acknowledged: &BTreeSet<Mark>) -> Vec<Violation> {
+fn disorder(evidence: &Evidence<'_>, acknowledged: &BTreeSet<RecordId>) -> Vec<Violation> {
     let mut violations = Vec::new();
     for (partition, content) in &evidence.logs {
         let mut last: BTreeMap<u32, u32> = BTreeMap::new();
         let mut seen = BTreeSet::new();
-        for (offset, mark) in &content.records {
-            let Some(mark) = mark.filter(|mark| acknowledged.contains(mark)) else { continue };
-            if !seen.insert(mark) {
+        for (offset, record_id) in &content.records {
+            let Some(record_id) = record_id.filter(|record_id| acknowledged.contains(record_id))
+            else {
+                continue;
+            };
+            if !seen.insert(record_id) {
                 continue;
             }
-            let last = last.entry(mark.writer).or_insert(mark.number);
-            if mark.number < *last {
-                let found = format!("{mark} at {partition}@{offset} comes after number {last}");
+            let last = last.entry(record_id.writer).or_insert(record_id.number);
+            if record_id.number < *last {
+                let found =
+                    format!("{record_id} at {partition}@{offset} comes after number {last}");
                 violations
-                    .push(Violation { promise: "records are in the order of sending", found });
+                    .push(Violation { guarantee: "records are in the order of sending", found });
             }
-            *last = mark.number.max(*last);
+            *last = record_id.number.max(*last);
         }
     }
     violations

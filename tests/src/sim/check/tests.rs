@@ -20,11 +20,11 @@ const SUBSCRIBERS: [u32; 2] = [20, 21];
 #[derive(Clone, Default)]
 struct Case {
     events: Vec<Timed>,
-    log: Vec<Option<Mark>>,
-    copies: Vec<Place>,
+    log: Vec<Option<RecordId>>,
+    copies: Vec<Position>,
     /// True if the groups move between clusters.
     is_linked: bool,
-    conduct: Conduct,
+    commit_policy: CommitPolicy,
 }
 
 fn partition(topic: &str) -> TopicPartition {
@@ -32,8 +32,8 @@ fn partition(topic: &str) -> TopicPartition {
     TopicPartition { topic, partition: PartitionIndex(0) }
 }
 
-fn mark(writer: u32, number: u32) -> Mark {
-    Mark { writer, number }
+fn record_id(writer: u32, number: u32) -> RecordId {
+    RecordId { writer, number }
 }
 
 impl Case {
@@ -46,28 +46,28 @@ impl Case {
     /// Adds a record to the log, and acknowledges it.
     fn written(mut self, writer: u32, number: u32) -> Self {
         let offset = Offset(self.log.len() as i64);
-        self.log.push(Some(mark(writer, number)));
+        self.log.push(Some(record_id(writer, number)));
         self.acknowledged(writer, number, offset.get())
     }
 
     fn acknowledged(self, writer: u32, number: u32, offset: i64) -> Self {
         let partition = partition("events");
         let offset = Some(Offset(offset));
-        self.then(Event::Acknowledged { mark: mark(writer, number), partition, offset })
+        self.then(Event::Acknowledged { record_id: record_id(writer, number), partition, offset })
     }
 
     fn read(self, reader: u32, offset: usize, writer: u32, number: u32) -> Self {
         let offset = Offset(offset as i64);
-        let mark = Some(mark(writer, number));
-        self.then(Event::Read { reader, partition: partition("events"), offset, mark })
+        let record_id = Some(record_id(writer, number));
+        self.then(Event::Read { reader, partition: partition("events"), offset, record_id })
     }
 
     /// The reader and the groups read everything.
     fn all_read(mut self) -> Self {
-        for (offset, mark) in self.log.clone().into_iter().enumerate() {
-            let mark = mark.unwrap_or(Mark { writer: 99, number: 0 });
+        for (offset, record_id) in self.log.clone().into_iter().enumerate() {
+            let record_id = record_id.unwrap_or(RecordId { writer: 99, number: 0 });
             for reader in [READER, MEMBERS[0], SUBSCRIBERS[0]] {
-                self = self.read(reader, offset, mark.writer, mark.number);
+                self = self.read(reader, offset, record_id.writer, record_id.number);
             }
         }
         self
@@ -94,11 +94,13 @@ impl Case {
         self.then(Event::Told { group: GROUP, requested_at, offsets })
     }
 
-    /// Returns the promises that are broken according to the check.
+    /// Returns the guarantees that are broken according to the check.
     fn broken(&self) -> Vec<&'static str> {
         let records = self.log.iter().enumerate();
-        let records = records.map(|(offset, mark)| (Offset(offset as i64), *mark)).collect();
-        let committed = [(Offset(0), Some(mark(ONCE, 0))), (Offset(2), Some(mark(ONCE, 1)))].into();
+        let records =
+            records.map(|(offset, record_id)| (Offset(offset as i64), *record_id)).collect();
+        let committed =
+            [(Offset(0), Some(record_id(ONCE, 0))), (Offset(2), Some(record_id(ONCE, 1)))].into();
         let copied = (!self.copies.is_empty()).then(|| Copied {
             partition: partition("events"),
             originals: (0..self.log.len()).map(place).collect(),
@@ -108,13 +110,13 @@ impl Case {
             name,
             members: members.to_vec(),
             generations: if self.is_linked { Generations::PerCluster } else { generations },
-            conduct: self.conduct,
+            commit_policy: self.commit_policy,
         };
         let evidence = Evidence {
-            promises: [
-                (ONCE, Promise::Once),
-                (AT_LEAST_ONCE, Promise::AtLeastOnce),
-                (UNTIL_POWER_CUT, Promise::UntilPowerCut),
+            guarantees: [
+                (ONCE, Guarantee::Once),
+                (AT_LEAST_ONCE, Guarantee::AtLeastOnce),
+                (UNTIL_POWER_CUT, Guarantee::UntilPowerCut),
             ]
             .into(),
             events: &self.events,
@@ -129,14 +131,15 @@ impl Case {
             ],
             takeover: Duration::ZERO,
         };
-        let mut broken: Vec<_> = evidence.violations().iter().map(|found| found.promise).collect();
+        let mut broken: Vec<_> =
+            evidence.violations().iter().map(|found| found.guarantee).collect();
         broken.dedup();
         broken
     }
 }
 
-fn place(offset: usize) -> Place {
-    Place { epoch: LeaderEpoch(0), offset: Offset(offset as i64) }
+fn place(offset: usize) -> Position {
+    Position { epoch: LeaderEpoch(0), offset: Offset(offset as i64) }
 }
 
 fn good() -> Case {
@@ -149,12 +152,13 @@ fn a_correct_history_passes() {
 }
 
 #[test]
-fn only_the_loss_of_promised_records_is_reported() {
+fn only_the_loss_of_guaranteed_records_is_reported() {
     let lost = good().acknowledged(ONCE, 2, 3).all_read();
     assert_eq!(lost.broken(), ["no acknowledged record is lost"]);
     let misplaced = good().acknowledged(ONCE, 1, 0).all_read();
     assert_eq!(misplaced.broken(), ["no acknowledged record is lost"]);
-    let given_up = good().then(Event::GivenUp { mark: mark(ONCE, 2), why: "late".into() });
+    let given_up =
+        good().then(Event::GivenUp { record_id: record_id(ONCE, 2), why: "late".into() });
     assert_eq!(given_up.all_read().broken(), [""; 0]);
     let before_the_cut =
         good().acknowledged(UNTIL_POWER_CUT, 0, 3).then(Event::UnsyncedLost("sapwood"));
@@ -168,7 +172,7 @@ fn only_the_loss_of_promised_records_is_reported() {
 fn duplicates_are_reported_for_idempotent_producers_only() {
     let again = |writer, number| {
         let mut case = good();
-        case.log.push(Some(mark(writer, number)));
+        case.log.push(Some(record_id(writer, number)));
         case.all_read().broken()
     };
     assert_eq!(again(ONCE, 1), ["idempotence prevents duplicates"]);
@@ -180,7 +184,7 @@ fn records_out_of_order_are_reported_but_late_duplicates_are_not() {
     let swapped = Case::default().written(ONCE, 1).written(ONCE, 0).all_read();
     assert_eq!(swapped.broken(), ["records are in the order of sending"]);
     let mut repeated = Case::default().written(AT_LEAST_ONCE, 0).written(AT_LEAST_ONCE, 1);
-    repeated.log.push(Some(mark(AT_LEAST_ONCE, 0)));
+    repeated.log.push(Some(record_id(AT_LEAST_ONCE, 0)));
     assert_eq!(repeated.all_read().broken(), [""; 0]);
 }
 
@@ -223,8 +227,8 @@ fn a_read_committed_reader_must_see_only_committed_copies() {
         let partition = partition("copies");
         let offset = Offset(offset);
         let reader = READER_OF_COPIES;
-        let mark = Some(mark(ONCE, number));
-        good().all_read().then(Event::Read { reader, partition, offset, mark }).broken()
+        let record_id = Some(record_id(ONCE, number));
+        good().all_read().then(Event::Read { reader, partition, offset, record_id }).broken()
     };
     assert_eq!(sees(2, 1), [""; 0]);
     for (offset, number) in [(1, 1), (2, 0)] {
@@ -235,18 +239,18 @@ fn a_read_committed_reader_must_see_only_committed_copies() {
 #[test]
 fn a_partition_may_have_only_one_owner_per_generation() {
     let [one, other] = MEMBERS;
-    let promise = "a partition has one owner";
-    assert_eq!(good().all_read().owns(one, 1).owns(other, 1).broken(), [promise]);
+    let guarantee = "a partition has one owner";
+    assert_eq!(good().all_read().owns(one, 1).owns(other, 1).broken(), [guarantee]);
     assert_eq!(good().all_read().owns(one, 1).owns(other, 2).broken(), [""; 0]);
     let late = good().all_read().owns(one, 1).owns(other, 2).commits(one, 1, 1);
-    assert_eq!(late.clone().committed(one, false).broken(), [promise]);
+    assert_eq!(late.clone().committed(one, false).broken(), [guarantee]);
     assert_eq!(late.committed(one, true).broken(), [""; 0], "the commit was refused");
     let refused = Some("the group does not exist (GROUP_ID_NOT_FOUND, 69)".to_owned());
     let over = |case: Case| case.then(Event::Committed { member: one, refused: refused.clone() });
     let anew = over(good().all_read().owns(one, 1)).owns(other, 1);
     assert_eq!(anew.broken(), [""; 0], "the next group with this name starts with generation 1");
     let with_offsets = good().all_read().owns(one, 1).commits(one, 1, 1).committed(one, false);
-    assert!(over(with_offsets).owns(other, 1).broken().contains(&promise), "it has offsets");
+    assert!(over(with_offsets).owns(other, 1).broken().contains(&guarantee), "it has offsets");
 }
 
 #[test]
@@ -264,23 +268,23 @@ fn a_group_that_changes_clusters_may_repeat_generations_but_not_share_a_partitio
 
 #[test]
 fn only_a_careless_group_may_read_a_record_twice() {
-    let once = |conduct| Case { conduct, ..good() }.all_read();
-    let twice = |conduct| once(conduct).read(MEMBERS[1], 2, ONCE, 1).broken();
-    assert_eq!(once(Conduct::Careful).broken(), [""; 0]);
-    assert_eq!(twice(Conduct::Careful), ["a careful group reads no record twice"]);
-    assert_eq!(twice(Conduct::Careless), [""; 0]);
+    let once = |commit_policy| Case { commit_policy, ..good() }.all_read();
+    let twice = |commit_policy| once(commit_policy).read(MEMBERS[1], 2, ONCE, 1).broken();
+    assert_eq!(once(CommitPolicy::Careful).broken(), [""; 0]);
+    assert_eq!(twice(CommitPolicy::Careful), ["a careful group reads no record twice"]);
+    assert_eq!(twice(CommitPolicy::Careless), [""; 0]);
 }
 
 #[test]
 fn a_committed_offset_may_go_back_only_if_the_last_commit_is_in_doubt() {
     let [one, _] = MEMBERS;
-    let promise = "committed offsets never go back";
+    let guarantee = "committed offsets never go back";
     let twice = good().all_read().owns(one, 1).commits(one, 1, 1).committed(one, false);
     let twice = twice.commits(one, 1, 2);
     assert_eq!(twice.clone().committed(one, false).fetched(Some(2)).broken(), [""; 0]);
-    assert_eq!(twice.clone().committed(one, false).fetched(Some(1)).broken(), [promise]);
-    assert_eq!(twice.clone().committed(one, false).fetched(None).broken(), [promise]);
-    assert_eq!(twice.clone().committed(one, false).fetched(Some(3)).broken(), [promise]);
+    assert_eq!(twice.clone().committed(one, false).fetched(Some(1)).broken(), [guarantee]);
+    assert_eq!(twice.clone().committed(one, false).fetched(None).broken(), [guarantee]);
+    assert_eq!(twice.clone().committed(one, false).fetched(Some(3)).broken(), [guarantee]);
     for fetched in [1, 2] {
         let doubtful = twice.clone().committed(one, true).fetched(Some(fetched));
         assert_eq!(doubtful.broken(), [""; 0], "the second commit may have taken effect");

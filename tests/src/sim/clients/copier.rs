@@ -14,7 +14,7 @@ use rand::{RngExt, SeedableRng};
 use tokio::sync::watch;
 use tokio::time::sleep;
 
-use crate::sim::check::Place;
+use crate::sim::check::Position;
 use crate::sim::history::Event;
 use crate::sim::plan::{COPIES, EVENTS};
 use crate::sim::world::World;
@@ -38,11 +38,11 @@ type Alive = bool;
 /// Copies until `done` is true. Sometimes the copier dies, and comes back with the same
 /// `transactional.id`.
 pub(in crate::sim) async fn copy(world: World, id: u32, mut done: watch::Receiver<bool>) {
-    for life in 0.. {
-        let mut copier = Copier::begin(&world, id, life);
-        let turns = copier.rng.random_range(10..60);
+    for incarnation in 0.. {
+        let mut copier = Copier::begin(&world, id, incarnation);
+        let steps = copier.rng.random_range(10..60);
         let mut is_alive = copier.producer.init_transactions().await.is_ok();
-        for _ in 0..turns {
+        for _ in 0..steps {
             if *done.borrow_and_update() {
                 let _ = copier.consumer.close().await;
                 return;
@@ -50,7 +50,7 @@ pub(in crate::sim) async fn copy(world: World, id: u32, mut done: watch::Receive
             if !is_alive {
                 break;
             }
-            is_alive = copier.turn(&world, id).await;
+            is_alive = copier.step(&world, id).await;
             sleep(Duration::from_millis(copier.rng.random_range(0..400))).await;
         }
         // A copier that cannot continue leaves the group. A healthy copier either leaves it or
@@ -63,22 +63,22 @@ pub(in crate::sim) async fn copy(world: World, id: u32, mut done: watch::Receive
 }
 
 impl Copier {
-    fn begin(world: &World, id: u32, life: u32) -> Self {
-        let seed = u64::from(id * 100 + life);
-        let consumer = member(world.cluster(id * 100 + life));
+    fn begin(world: &World, id: u32, incarnation: u32) -> Self {
+        let seed = u64::from(id * 100 + incarnation);
+        let consumer = member(world.cluster(id * 100 + incarnation));
         let options = ProducerOptions {
             transactional_id: Some(format!("copier-{id}")),
             transaction_timeout: Duration::from_secs(10),
             create_topics: false,
             ..ProducerOptions::default()
         };
-        let producer = Producer::new(world.cluster(id * 100 + life), options);
+        let producer = Producer::new(world.cluster(id * 100 + incarnation), options);
         let producer = producer.expect("the options are valid");
         let rng = SmallRng::seed_from_u64(world.seed_of(seed + 5_000));
         Self { consumer, producer, rng, stale: None }
     }
 
-    async fn turn(&mut self, world: &World, id: u32) -> Alive {
+    async fn step(&mut self, world: &World, id: u32) -> Alive {
         let polled = match self.consumer.poll(Duration::from_millis(400)).await {
             Ok(polled) => polled,
             Err(error) => {
@@ -100,7 +100,7 @@ impl Copier {
         }
         let copied = async { self.transact(&polled, &group?).await }.await;
         let Err(why) = copied else { return self.copy_stale().await };
-        world.note(Event::Struck(format!("copier {id} aborts: {why}")));
+        world.log_event(Event::Note(format!("copier {id} aborts: {why}")));
         let is_alive = self.abort().await;
         // Read the records again, unless their partitions were revoked.
         let mut partitions = BTreeSet::new();
@@ -128,7 +128,7 @@ impl Copier {
         self.producer.begin_transaction()?;
         for record in polled {
             let mut copy = Record::tombstone(topic(COPIES)).partition(record.partition.partition);
-            copy.key = Some(Place::of(record).to_string().into());
+            copy.key = Some(Position::of(record).to_string().into());
             copy.value = record.value.clone();
             drop(self.producer.send(copy).await?);
         }

@@ -9,8 +9,8 @@ use rand::rngs::SmallRng;
 use rand::{RngExt, SeedableRng};
 use tokio::sync::watch;
 
-use crate::sim::history::{Event, Mark};
-use crate::sim::plan::{Conduct, EVENTS};
+use crate::sim::history::{Event, RecordId};
+use crate::sim::plan::{CommitPolicy, EVENTS};
 use crate::sim::world::World;
 
 /// The group of all members.
@@ -27,20 +27,26 @@ pub(in crate::sim) struct Member {
     id: u32,
     consumer: Consumer,
     rng: SmallRng,
-    conduct: Conduct,
+    commit_policy: CommitPolicy,
     /// The identity and the number of partitions when the assignment was last recorded in the
     /// history.
     known: Option<(GroupMetadata, usize)>,
     /// True if records were read since the last commit.
-    owes: bool,
+    has_uncommitted: bool,
 }
 
 impl Member {
-    fn join(world: &World, id: u32, life: u32, is_cooperative: bool, conduct: Conduct) -> Self {
+    fn join(
+        world: &World,
+        id: u32,
+        incarnation: u32,
+        is_cooperative: bool,
+        commit_policy: CommitPolicy,
+    ) -> Self {
         let assignor = if is_cooperative { Assignor::CooperativeSticky } else { Assignor::Range };
         let options = ConsumerOptions {
             reset: Some(OffsetAt::Start),
-            auto_commit: (conduct == Conduct::Careful).then_some(ONLY_ON_REVOCATION),
+            auto_commit: (commit_policy == CommitPolicy::Careful).then_some(ONLY_ON_REVOCATION),
             assignors: vec![assignor],
             session_timeout: Duration::from_secs(6),
             heartbeat_interval: Duration::from_secs(2),
@@ -48,11 +54,19 @@ impl Member {
             poll_records_max: 50,
             ..ConsumerOptions::in_group(GROUP)
         };
-        let mut consumer = Consumer::new(world.cluster(id * 100 + life), options);
+        let mut consumer = Consumer::new(world.cluster(id * 100 + incarnation), options);
         let topic = TopicName::new(EVENTS).expect("a valid topic name");
         consumer.subscribe([topic]).expect("it has a group id");
-        let rng = SmallRng::seed_from_u64(world.seed_of(u64::from(id * 100 + life) + 3_000));
-        Self { world: world.clone(), id, consumer, rng, conduct, known: None, owes: false }
+        let rng = SmallRng::seed_from_u64(world.seed_of(u64::from(id * 100 + incarnation) + 3_000));
+        Self {
+            world: world.clone(),
+            id,
+            consumer,
+            rng,
+            commit_policy,
+            known: None,
+            has_uncommitted: false,
+        }
     }
 
     /// Consumes as a group member until `done` is true. Sometimes the member dies or leaves, and
@@ -61,21 +75,21 @@ impl Member {
         world: World,
         id: u32,
         is_cooperative: bool,
-        conduct: Conduct,
+        commit_policy: CommitPolicy,
         mut done: watch::Receiver<bool>,
     ) {
-        for life in 0.. {
-            let mut member = Self::join(&world, id, life, is_cooperative, conduct);
+        for incarnation in 0.. {
+            let mut member = Self::join(&world, id, incarnation, is_cooperative, commit_policy);
             let polls = member.rng.random_range(15..100);
             for _ in 0..polls {
                 if *done.borrow_and_update() {
                     return member.leave().await;
                 }
-                member.turn().await;
+                member.step().await;
                 let work = Duration::from_millis(member.rng.random_range(0..500));
                 tokio::time::sleep(work).await;
             }
-            if conduct == Conduct::Careful || member.rng.random() {
+            if commit_policy == CommitPolicy::Careful || member.rng.random() {
                 member.leave().await;
             }
         }
@@ -83,13 +97,13 @@ impl Member {
 
     async fn leave(mut self) {
         // A rebalance in progress may reject the commit.
-        while self.conduct == Conduct::Careful && self.owes {
-            self.turn().await;
+        while self.commit_policy == CommitPolicy::Careful && self.has_uncommitted {
+            self.step().await;
         }
         let _ = self.consumer.close().await;
     }
 
-    async fn turn(&mut self) {
+    async fn step(&mut self) {
         let max_wait = Duration::from_millis(self.rng.random_range(10..600));
         let polled = self.consumer.poll(max_wait).await;
         self.record_ownership();
@@ -100,15 +114,15 @@ impl Member {
             }
         };
         for record in &records {
-            self.world.note(Event::Read {
+            self.world.log_event(Event::Read {
                 reader: self.id,
                 partition: record.partition.clone(),
                 offset: record.offset,
-                mark: record.value.as_deref().and_then(Mark::of),
+                record_id: record.value.as_deref().and_then(RecordId::of),
             });
         }
-        self.owes |= !records.is_empty();
-        if self.owes && self.conduct.commits(&mut self.rng) {
+        self.has_uncommitted |= !records.is_empty();
+        if self.has_uncommitted && self.commit_policy.commits(&mut self.rng) {
             self.commit().await;
         }
     }
@@ -119,7 +133,7 @@ impl Member {
         let now = self.consumer.group_metadata().ok().map(|identity| (identity, partitions.len()));
         if self.known != now {
             self.known = now;
-            self.world.note(Event::Owns { member: self.id, generation, partitions });
+            self.world.log_event(Event::Owns { member: self.id, generation, partitions });
         }
     }
 
@@ -128,9 +142,9 @@ impl Member {
         let partitions = self.consumer.assignment();
         let at = |of| Some((Clone::clone(of), self.consumer.position(of)?));
         let offsets = partitions.iter().filter_map(at).collect();
-        self.world.note(Event::Commits { member: self.id, generation, offsets });
+        self.world.log_event(Event::Commits { member: self.id, generation, offsets });
         let refused = self.consumer.commit().await.err().map(|error| error.to_string());
-        self.owes = refused.is_some();
-        self.world.note(Event::Committed { member: self.id, refused });
+        self.has_uncommitted = refused.is_some();
+        self.world.log_event(Event::Committed { member: self.id, refused });
     }
 }

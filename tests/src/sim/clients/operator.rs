@@ -1,5 +1,5 @@
 //! An operator in a hurry: reassigns many partitions at once, changes its mind before that is done,
-//! deletes records, and elects leaders, while nodes come and go. None of this may lose a record
+//! deletes records, and elects leaders, while nodes restart. None of this may lose a record
 //! that the operator did not delete.
 
 use std::collections::BTreeMap;
@@ -13,7 +13,7 @@ use rand::{RngExt, SeedableRng};
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::sim::history::Event;
-use crate::sim::plan::{JOURNAL, OperatorPlan};
+use crate::sim::plan::{METRICS, OperatorPlan};
 use crate::sim::world::World;
 
 const ID: u32 = 75;
@@ -23,7 +23,7 @@ const TIMEOUT: Duration = Duration::from_secs(400);
 
 /// The delay between the last fault and the operator's unclean elections. Slow disks have worked
 /// off their backlog by then.
-const UNLED: Duration = Duration::from_secs(20);
+const ELECTION_DELAY: Duration = Duration::from_secs(20);
 
 /// An action of the operator.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -38,7 +38,7 @@ pub(in crate::sim) enum Action {
     ElectPreferred,
     /// Unregisters a broker. If it is alive, it registers again.
     Unregister,
-    /// Deletes records from the `journal` topic.
+    /// Deletes records from the `metrics` topic.
     Trim,
     /// Changes `min.insync.replicas` of a topic.
     ChangeMinimum,
@@ -112,7 +112,7 @@ pub(in crate::sim) async fn operate(
 pub(in crate::sim) async fn elect_uncleanly(world: World) {
     let admin = Admin::new(world.cluster(ID + 1));
     loop {
-        sleep(UNLED).await;
+        sleep(ELECTION_DELAY).await;
         let image = world.metadata.image();
         let mut lost = world.durability.at_risk();
         lost.retain(|of| {
@@ -120,7 +120,7 @@ pub(in crate::sim) async fn elect_uncleanly(world: World) {
             partition.is_some_and(|one| one.isr.is_empty() && one.eligible.is_empty())
         });
         if !lost.is_empty() {
-            world.note(Event::Struck(format!("the operator elects leaders for {lost:?}")));
+            world.log_event(Event::Note(format!("the operator elects leaders for {lost:?}")));
             let _ = admin.elect_leaders(Election::Unclean, Some(&lost)).await;
         }
     }
@@ -134,8 +134,8 @@ impl Operator {
                 self.reassign().await;
                 // Change the reassignment before it is done.
                 if self.rng.random_bool(0.5) {
-                    let haste = Duration::from_millis(self.rng.random_range(0..300));
-                    sleep(haste).await;
+                    let short_pause = Duration::from_millis(self.rng.random_range(0..300));
+                    sleep(short_pause).await;
                     self.reassign().await;
                 }
             }
@@ -145,19 +145,19 @@ impl Operator {
                 self.change(targets.collect()).await;
             }
             Action::ElectPreferred => {
-                self.note("elects the preferred leaders");
+                self.log_event("elects the preferred leaders");
                 let _ = self.admin.elect_leaders(Election::Preferred, None).await;
             }
             Action::Unregister => {
                 let id = *self.brokers.choose(&mut self.rng).expect("not empty");
-                self.note(&format!("unregisters broker {id}"));
+                self.log_event(&format!("unregisters broker {id}"));
                 let _ = self.admin.unregister_broker(id).await;
             }
             Action::Trim => self.trim().await,
             Action::MoveDisks => self.move_disks().await,
             Action::ChangeFetchers => {
                 let fetchers = self.rng.random_range(1..=4_u32).to_string();
-                self.note(&format!("sets num.replica.fetchers={fetchers}"));
+                self.log_event(&format!("sets num.replica.fetchers={fetchers}"));
                 let change = ("num.replica.fetchers".to_owned(), ConfigChange::Set(fetchers));
                 let _ = self.admin.alter_configs(&Resource::Broker(None), &[change], false).await;
             }
@@ -165,7 +165,7 @@ impl Operator {
                 let topic =
                     self.partitions.choose(&mut self.rng).expect("not empty").topic.to_string();
                 let minimum = self.rng.random_range(1..=self.world.shape.replicas()).to_string();
-                self.note(&format!("sets min.insync.replicas={minimum} for {topic}"));
+                self.log_event(&format!("sets min.insync.replicas={minimum} for {topic}"));
                 let change = ("min.insync.replicas".to_owned(), ConfigChange::Set(minimum));
                 let _ = self.admin.alter_configs(&Resource::Topic(topic), &[change], false).await;
             }
@@ -208,7 +208,7 @@ impl Operator {
         let targets: BTreeMap<_, _> = partitions.map(target).collect();
         let rate =
             [20_000, 200_000, i64::MAX].choose(&mut self.rng).expect("not empty").to_string();
-        self.note(&format!(
+        self.log_event(&format!(
             "moves replicas of broker {id} at {rate} bytes per second: {targets:?}"
         ));
         let key = "replica.alter.log.dirs.io.max.bytes.per.second".to_owned();
@@ -235,7 +235,7 @@ impl Operator {
             }
             None => format!("{of} back to where it was"),
         });
-        self.note(&format!("reassigns {}", moves.collect::<Vec<_>>().join(", ")));
+        self.log_event(&format!("reassigns {}", moves.collect::<Vec<_>>().join(", ")));
         let is_single =
             |(_, target): &(_, Target)| target.as_ref().is_some_and(|ids| ids.len() == 1);
         self.world.durability.set_narrowing(targets.iter().any(is_single));
@@ -243,20 +243,20 @@ impl Operator {
         self.world.durability.set_narrowing(false);
     }
 
-    /// Deletes the records before an acknowledged one, in some partitions of the `journal` topic.
+    /// Deletes the records before an acknowledged one, in some partitions of the `metrics` topic.
     async fn trim(&mut self) {
         let mut before = BTreeMap::new();
-        for of in self.some_partitions().into_iter().filter(|of| &*of.topic == JOURNAL) {
+        for of in self.some_partitions().into_iter().filter(|of| &*of.topic == METRICS) {
             if let Some(end) = self.world.durability.end(&of) {
                 let offset = Offset(self.rng.random_range(0..=end.get()));
                 self.world.durability.release(&of, offset, self.world.history.now());
                 before.insert(of, Some(offset));
             }
         }
-        self.note(&format!("deletes records before {before:?}"));
+        self.log_event(&format!("deletes records before {before:?}"));
         for (of, start) in self.admin.delete_records(&before).await.unwrap_or_default() {
             if let Ok(start) = start {
-                self.note(&format!("is told that {of} starts at {start}"));
+                self.log_event(&format!("is told that {of} starts at {start}"));
                 self.trimmed.insert(of, start);
             }
         }
@@ -280,8 +280,8 @@ impl Operator {
     async fn settle(&self) {
         let targets: Vec<_> =
             self.partitions.iter().map(|of| (of.clone(), Some(self.brokers.clone()))).collect();
-        for round in 0_usize.. {
-            if round % 3 == 0 {
+        for iteration in 0_usize.. {
+            if iteration % 3 == 0 {
                 let _ = self.admin.reassign_each(&targets, ReplicationFactor::MayChange).await;
             }
             sleep(Duration::from_secs(1)).await;
@@ -313,7 +313,7 @@ impl Operator {
         format!("{}; brokers, and whether they may lead: {brokers:?}", found.unwrap_or_default())
     }
 
-    fn note(&self, what: &str) {
-        self.world.note(Event::Struck(format!("the operator {what}")));
+    fn log_event(&self, what: &str) {
+        self.world.log_event(Event::Note(format!("the operator {what}")));
     }
 }

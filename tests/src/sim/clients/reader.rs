@@ -7,8 +7,8 @@ use client::consumer::{Consumer, ConsumerOptions};
 use client::offsets::{Isolation, OffsetAt};
 use protocol::ids::TopicPartition;
 
-use crate::sim::check::Place;
-use crate::sim::history::{Event, Mark};
+use crate::sim::check::Position;
+use crate::sim::history::{Event, RecordId};
 use crate::sim::world::World;
 
 /// The state of a reader.
@@ -17,7 +17,7 @@ pub(in crate::sim) struct Reader {
     world: World,
     id: u32,
     consumer: Consumer,
-    seen: BTreeSet<(TopicPartition, Place)>,
+    seen: BTreeSet<(TopicPartition, Position)>,
 }
 
 impl Reader {
@@ -58,7 +58,7 @@ impl Reader {
     /// lost the records before that position.
     pub(in crate::sim) async fn read_to(
         &mut self,
-        last: &[(TopicPartition, Place)],
+        last: &[(TopicPartition, Position)],
         max_wait: Duration,
     ) -> bool {
         let until = tokio::time::Instant::now() + max_wait;
@@ -80,12 +80,12 @@ impl Reader {
             Vec::new()
         });
         for record in records {
-            self.seen.insert((record.partition.clone(), Place::of(&record)));
-            self.world.note(Event::Read {
+            self.seen.insert((record.partition.clone(), Position::of(&record)));
+            self.world.log_event(Event::Read {
                 reader: self.id,
                 partition: record.partition,
                 offset: record.offset,
-                mark: record.value.as_deref().and_then(Mark::of),
+                record_id: record.value.as_deref().and_then(RecordId::of),
             });
         }
     }

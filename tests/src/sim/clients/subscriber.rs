@@ -22,8 +22,8 @@ use rand::{RngExt, SeedableRng};
 use tokio::sync::watch;
 use tokio::time::sleep;
 
-use crate::sim::history::{Event, Mark};
-use crate::sim::plan::{Conduct, EVENTS};
+use crate::sim::history::{Event, RecordId};
+use crate::sim::plan::{CommitPolicy, EVENTS};
 use crate::sim::world::World;
 
 /// The group of all subscribers.
@@ -39,7 +39,7 @@ struct Subscriber {
     cluster: Cluster,
     consumer: Consumer,
     rng: SmallRng,
-    conduct: Conduct,
+    commit_policy: CommitPolicy,
     member: StrBytes,
     /// The member epoch, or 0 while the subscriber is not in the group.
     epoch: i32,
@@ -54,41 +54,41 @@ struct Subscriber {
 pub(in crate::sim) async fn subscribe(
     world: World,
     id: u32,
-    conduct: Conduct,
+    commit_policy: CommitPolicy,
     mut done: watch::Receiver<bool>,
 ) {
-    for life in 0.. {
-        let mut subscriber = Subscriber::begin(&world, id, life, conduct);
+    for incarnation in 0.. {
+        let mut subscriber = Subscriber::begin(&world, id, incarnation, commit_policy);
         for _ in 0..subscriber.rng.random_range(15..100) {
             if *done.borrow_and_update() {
                 return subscriber.leave().await;
             }
-            subscriber.turn().await;
+            subscriber.step().await;
             sleep(Duration::from_millis(subscriber.rng.random_range(100..600))).await;
         }
-        if conduct == Conduct::Careful || subscriber.rng.random() {
+        if commit_policy == CommitPolicy::Careful || subscriber.rng.random() {
             subscriber.leave().await;
         }
     }
 }
 
 impl Subscriber {
-    fn begin(world: &World, id: u32, life: u32, conduct: Conduct) -> Self {
+    fn begin(world: &World, id: u32, incarnation: u32, commit_policy: CommitPolicy) -> Self {
         let options = ConsumerOptions {
             reset: Some(OffsetAt::Start),
             auto_commit: None,
             poll_records_max: 50,
             ..ConsumerOptions::in_group(SUBSCRIBERS)
         };
-        let cluster = world.cluster(id * 100 + life);
+        let cluster = world.cluster(id * 100 + incarnation);
         Self {
             world: world.clone(),
             id,
             consumer: Consumer::new(cluster.clone(), options),
             cluster,
-            rng: SmallRng::seed_from_u64(world.seed_of(u64::from(id * 100 + life) + 7_000)),
-            conduct,
-            member: StrBytes::from_string(format!("subscriber-{id}-{life}")),
+            rng: SmallRng::seed_from_u64(world.seed_of(u64::from(id * 100 + incarnation) + 7_000)),
+            commit_policy,
+            member: StrBytes::from_string(format!("subscriber-{id}-{incarnation}")),
             epoch: 0,
             reads: Vec::new(),
             positions: BTreeMap::new(),
@@ -96,7 +96,7 @@ impl Subscriber {
     }
 
     /// Sends a heartbeat, applies the assignment, reads some records, and may commit.
-    async fn turn(&mut self) {
+    async fn step(&mut self) {
         if let Err(error) = self.beat().await {
             self.cluster.forget_coordinator(CoordinatorType::Group, SUBSCRIBERS);
             if matches!(
@@ -117,9 +117,9 @@ impl Subscriber {
                         record.partition.clone(),
                         (record.offset.next(), record.leader_epoch),
                     );
-                    self.world.note(Event::Read {
+                    self.world.log_event(Event::Read {
                         reader: self.id,
-                        mark: record.value.as_deref().and_then(Mark::of),
+                        record_id: record.value.as_deref().and_then(RecordId::of),
                         partition: record.partition,
                         offset: record.offset,
                     });
@@ -127,7 +127,7 @@ impl Subscriber {
             }
             Err(error) => self.world.broken(format!("subscriber {} failed: {error}", self.id)),
         }
-        if self.conduct.commits(&mut self.rng) {
+        if self.commit_policy.commits(&mut self.rng) {
             self.commit().await;
         }
     }
@@ -166,7 +166,7 @@ impl Subscriber {
         self.positions.retain(|of, _| partitions.contains(of));
         self.reads.clone_from(&partitions);
         let generation = self.epoch;
-        self.world.note(Event::Owns { member: self.id, generation, partitions });
+        self.world.log_event(Event::Owns { member: self.id, generation, partitions });
     }
 
     async fn commit(&mut self) {
@@ -189,14 +189,14 @@ impl Subscriber {
             .with_generation_id_or_member_epoch(self.epoch)
             .with_member_id(self.member.clone())
             .with_topics(vec![topic]);
-        self.world.note(Event::Commits { member: self.id, generation: self.epoch, offsets });
+        self.world.log_event(Event::Commits { member: self.id, generation: self.epoch, offsets });
         let refused =
             send_commit(&self.cluster, &request).await.err().map(|error| error.to_string());
-        self.world.note(Event::Committed { member: self.id, refused });
+        self.world.log_event(Event::Committed { member: self.id, refused });
     }
 
     async fn leave(&mut self) {
-        if self.conduct == Conduct::Careful {
+        if self.commit_policy == CommitPolicy::Careful {
             self.commit().await;
         }
         let request = ConsumerGroupHeartbeatRequest::default()

@@ -12,7 +12,7 @@ use protocol::ErrorCode;
 use protocol::ids::{Offset, PartitionIndex, TopicName, TopicPartition};
 use tokio::time::{Instant, sleep, timeout};
 
-use crate::sim::history::{Event, Mark};
+use crate::sim::history::{Event, RecordId};
 use crate::sim::world::World;
 
 const NAME: &str = "scratch";
@@ -25,17 +25,17 @@ const TIMEOUT: Duration = Duration::from_secs(300);
 /// Runs until the deadline. Each topic must have only its own records, and none of an earlier topic
 /// with the same name.
 pub(in crate::sim) async fn churn_topics(world: World, until: Instant) {
-    for round in 0.. {
+    for iteration in 0.. {
         if Instant::now() >= until {
             return;
         }
         // New connections, so that the client does not know the previous topic.
-        let admin = Admin::new(world.cluster_for(ID * 1_000 + round, TIMEOUT / 2));
-        match timeout(TIMEOUT, run_round(&world, &admin, round)).await {
+        let admin = Admin::new(world.cluster_for(ID * 1_000 + iteration, TIMEOUT / 2));
+        match timeout(TIMEOUT, run_iteration(&world, &admin, iteration)).await {
             Ok(Ok(true)) => {}
             Ok(Ok(false)) => return,
-            Ok(Err(error)) => world.broken(format!("topic {round} failed: {error}")),
-            Err(_) => world.broken(format!("the tenant hangs with topic {round}")),
+            Ok(Err(error)) => world.broken(format!("topic {iteration} failed: {error}")),
+            Err(_) => world.broken(format!("the tenant hangs with topic {iteration}")),
         }
         sleep(Duration::from_millis(2_500)).await;
     }
@@ -43,27 +43,27 @@ pub(in crate::sim) async fn churn_topics(world: World, until: Instant) {
 
 /// Returns whether the name can be reused. An unanswered request may still be in flight, and could
 /// affect the next topic of that name.
-async fn run_round(world: &World, admin: &Admin, round: u32) -> Result<bool, Error> {
+async fn run_iteration(world: &World, admin: &Admin, iteration: u32) -> Result<bool, Error> {
     let created_at_once =
-        persist(&[ErrorCode::TopicAlreadyExists], || create(admin.clone())).await?;
-    world.note(Event::Struck(format!("topic {round} is created")));
+        retry_step(&[ErrorCode::TopicAlreadyExists], || create(admin.clone())).await?;
+    world.log_event(Event::Note(format!("topic {iteration} is created")));
     let topic = TopicName::new(NAME).expect("a valid topic name");
     let producer = Producer::new(admin.cluster().clone(), ProducerOptions::default())?;
     for number in 0..RECORDS {
-        let mark = Mark { writer: ID + round, number };
-        producer.write(Record::new(topic.clone(), mark.to_value(10))).await?;
+        let record_id = RecordId { writer: ID + iteration, number };
+        producer.write(Record::new(topic.clone(), record_id.to_value(10))).await?;
     }
     producer.close().await;
-    check_content(world, admin, &topic, round).await;
-    if round % 2 == 1
+    check_content(world, admin, &topic, iteration).await;
+    if iteration % 2 == 1
         && created_at_once
-        && !delete_and_undelete(world, admin, &topic, round).await?
+        && !delete_and_undelete(world, admin, &topic, iteration).await?
     {
         return Ok(false);
     }
     let deleted_at_once =
-        persist(&[ErrorCode::UnknownTopicOrPartition], || delete(admin.clone())).await?;
-    world.note(Event::Struck(format!("topic {round} is deleted")));
+        retry_step(&[ErrorCode::UnknownTopicOrPartition], || delete(admin.clone())).await?;
+    world.log_event(Event::Note(format!("topic {iteration} is deleted")));
     Ok(created_at_once && deleted_at_once)
 }
 
@@ -73,28 +73,28 @@ async fn delete_and_undelete(
     world: &World,
     admin: &Admin,
     topic: &TopicName,
-    round: u32,
+    iteration: u32,
 ) -> Result<bool, Error> {
     let of = TopicPartition { topic: topic.clone(), partition: PartitionIndex(0) };
-    let offsets = [(of.clone(), CommittedOffset::at(Offset(round.into())))].into();
+    let offsets = [(of.clone(), CommittedOffset::at(Offset(iteration.into())))].into();
     let Some(id) = world.metadata.image().topic(NAME).map(|known| known.id) else {
         return Ok(false);
     };
-    persist(&[], || admin.commit_offsets(NAME, &offsets)).await?;
+    retry_step(&[], || admin.commit_offsets(NAME, &offsets)).await?;
     world.durability.set_undeleting(true);
     let returned = async {
-        if !persist(&[ErrorCode::UnknownTopicOrPartition], || delete(admin.clone())).await? {
+        if !retry_step(&[ErrorCode::UnknownTopicOrPartition], || delete(admin.clone())).await? {
             return Ok(false);
         }
-        sleep(Duration::from_millis(u64::from(round) * 300)).await;
+        sleep(Duration::from_millis(u64::from(iteration) * 300)).await;
         // A full disk may have purged the topic.
-        if !persist(&[ErrorCode::UnknownTopicId], || admin.undelete_topic(id, NAME)).await?
+        if !retry_step(&[ErrorCode::UnknownTopicId], || admin.undelete_topic(id, NAME)).await?
             || world.metadata.image().topic(NAME).is_none()
         {
             return Ok(false);
         }
-        world.note(Event::Struck(format!("topic {round} is undeleted")));
-        check_content(world, admin, topic, round).await;
+        world.log_event(Event::Note(format!("topic {iteration} is undeleted")));
+        check_content(world, admin, topic, iteration).await;
         Ok::<_, Error>(true)
     };
     let returned = returned.await;
@@ -103,7 +103,7 @@ async fn delete_and_undelete(
         return Ok(false);
     }
     let committed = async || admin.committed_offsets(NAME).await.ok()?.remove(&of)?;
-    while committed().await.map(|it| it.offset) != Some(Offset(round.into())) {
+    while committed().await.map(|it| it.offset) != Some(Offset(iteration.into())) {
         sleep(Duration::from_millis(500)).await;
     }
     Ok(true)
@@ -129,7 +129,7 @@ async fn delete(admin: Admin) -> Result<(), Error> {
 
 /// Repeats a step until it succeeds. The codes in `done` mean that an earlier attempt succeeded and
 /// only its response was lost. Returns whether one attempt was enough.
-async fn persist<F>(done: &[ErrorCode], step: impl Fn() -> F) -> Result<bool, Error>
+async fn retry_step<F>(done: &[ErrorCode], step: impl Fn() -> F) -> Result<bool, Error>
 where
     F: Future<Output = Result<(), Error>>,
 {
@@ -137,7 +137,7 @@ where
     loop {
         match step().await {
             Err(error) if error.code().is_some_and(|code| done.contains(&code)) => break,
-            Err(error) if is_passing(&error) => sleep(Duration::from_millis(200)).await,
+            Err(error) if is_retriable(&error) => sleep(Duration::from_millis(200)).await,
             outcome => {
                 outcome?;
                 break;
@@ -150,11 +150,11 @@ where
 
 /// Returns whether the error is temporary. `INVALID_REPLICATION_FACTOR` counts as temporary: Kafka
 /// also returns it while all brokers are fenced, for example after they have all lost power.
-fn is_passing(error: &Error) -> bool {
+fn is_retriable(error: &Error) -> bool {
     error.is_retriable() || error.code() == Some(ErrorCode::InvalidReplicationFactor)
 }
 
-async fn check_content(world: &World, admin: &Admin, topic: &TopicName, round: u32) {
+async fn check_content(world: &World, admin: &Admin, topic: &TopicName, iteration: u32) {
     let options = ConsumerOptions { reset: Some(OffsetAt::Start), ..ConsumerOptions::default() };
     let mut consumer = Consumer::new(admin.cluster().clone(), options);
     consumer.assign([TopicPartition { topic: topic.clone(), partition: PartitionIndex(0) }]);
@@ -162,15 +162,15 @@ async fn check_content(world: &World, admin: &Admin, topic: &TopicName, round: u
     while found.len() < RECORDS as usize {
         match consumer.poll(Duration::from_secs(1)).await {
             Ok(records) => {
-                found.extend(records.iter().map(|record| Mark::of(record.value.as_deref()?)));
+                found.extend(records.iter().map(|record| RecordId::of(record.value.as_deref()?)));
             }
             Err(error) => {
-                return world.broken(format!("a reader of topic {round} failed: {error}"));
+                return world.broken(format!("a reader of topic {iteration} failed: {error}"));
             }
         }
     }
-    let expected = (0..RECORDS).map(|number| Some(Mark { writer: ID + round, number }));
+    let expected = (0..RECORDS).map(|number| Some(RecordId { writer: ID + iteration, number }));
     if !found.iter().copied().eq(expected) {
-        world.broken(format!("topic {round} has the wrong records: {found:?}"));
+        world.broken(format!("topic {iteration} has the wrong records: {found:?}"));
     }
 }

@@ -1,5 +1,5 @@
 //! A worker: a member of a share group that reads the `events` topic. It accepts most records, but
-//! also releases, rejects, renews and forgets some. Sometimes it dies with records in its hands.
+//! also releases, rejects, renews and forgets some. Sometimes it dies with acquired records.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -15,8 +15,8 @@ use rand::{RngExt, SeedableRng};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
 
-use crate::sim::check::Place;
-use crate::sim::check::queues::{Ledger, check_sizes};
+use crate::sim::check::Position;
+use crate::sim::check::queues::{Model, check_sizes};
 use crate::sim::plan::{DEAD_LETTERS, EVENTS, QueuePlan};
 use crate::sim::topics::topic;
 use crate::sim::world::World;
@@ -49,22 +49,20 @@ pub(in crate::sim) async fn configure_queue(admin: &Admin, plan: &QueuePlan) -> 
 }
 
 /// Works until `done` is true.
-pub(in crate::sim) async fn work(
-    world: World,
-    id: u32,
-    ledger: Ledger,
-    done: watch::Receiver<bool>,
-) {
+pub(in crate::sim) async fn work(world: World, id: u32, model: Model, done: watch::Receiver<bool>) {
     let mut rng = SmallRng::seed_from_u64(world.seed_of(u64::from(id) + 9_000));
-    for life in 0.. {
+    for incarnation in 0.. {
         let records_max = rng.random_range(5..200);
         let options =
             ShareOptions { records_max, is_exact: rng.random(), ..ShareOptions::in_group(WORKERS) };
-        let mut consumer =
-            ShareConsumer::new(&world.cluster(id * 1_000 + life), options, vec![topic(EVENTS)]);
-        let held = Arc::new(Mutex::new(BTreeMap::<(TopicPartition, i64), Place>::new()));
+        let mut consumer = ShareConsumer::new(
+            &world.cluster(id * 1_000 + incarnation),
+            options,
+            vec![topic(EVENTS)],
+        );
+        let held = Arc::new(Mutex::new(BTreeMap::<(TopicPartition, i64), Position>::new()));
         let places = Arc::clone(&held);
-        let confirmations = ledger.clone();
+        let confirmations = model.clone();
         consumer.listen(move |Outcome { partition, acknowledge_types, result }| {
             for (offsets, acknowledge_type) in acknowledge_types.iter().filter(|_| result.is_ok()) {
                 for place in offsets
@@ -84,14 +82,14 @@ pub(in crate::sim) async fn work(
             });
             check_sizes(&world, &polled, records_max);
             for Delivery { record, requested_at, .. } in &polled {
-                ledger.deliver(&world, record, *requested_at);
+                model.deliver(&world, record, *requested_at);
                 held.lock()
-                    .insert((record.partition.clone(), record.offset.get()), Place::of(record));
+                    .insert((record.partition.clone(), record.offset.get()), Position::of(record));
             }
             if Instant::now() >= dies_at {
                 break;
             }
-            process(&mut consumer, &polled, &ledger, &mut rng).await;
+            process(&mut consumer, &polled, &model, &mut rng).await;
         }
         if *done.borrow() {
             return drop(consumer.close().await);
@@ -104,7 +102,7 @@ pub(in crate::sim) async fn work(
 async fn process(
     consumer: &mut ShareConsumer,
     polled: &[Delivery],
-    ledger: &Ledger,
+    model: &Model,
     rng: &mut SmallRng,
 ) {
     if polled.is_empty() {
@@ -123,7 +121,7 @@ async fn process(
             20..60 => AcknowledgeType::Release,
             _ => AcknowledgeType::Accept,
         };
-        ledger.decide(&delivery.record, acknowledge_type);
+        model.decide(&delivery.record, acknowledge_type);
         consumer.acknowledge(delivery, acknowledge_type);
     }
     if rng.random_ratio(1, 3) {

@@ -10,9 +10,9 @@ use rand::{RngExt, SeedableRng};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
 
-use crate::sim::history::{Event, Mark};
-use crate::sim::plan::{Promise, WriterPlan};
-use crate::sim::promised;
+use crate::sim::guaranteed;
+use crate::sim::history::{Event, RecordId};
+use crate::sim::plan::{Guarantee, WriterPlan};
 use crate::sim::world::World;
 
 /// The time for which a new writer waits for its cluster, as Java's does (`max.block.ms`).
@@ -36,34 +36,34 @@ pub(in crate::sim) async fn write_while(
     };
     let topic = TopicName::new(plan.topic).expect("a valid topic name");
     let mut settling = JoinSet::new();
-    let is_safe = plan.promise != Promise::UntilPowerCut;
+    let is_safe = plan.guarantee != Guarantee::UntilPowerCut;
     let mut number = 0;
     while continues() {
         for _ in 0..rng.random_range(1..=plan.burst) {
-            let mark = Mark { writer: plan.id, number };
+            let record_id = RecordId { writer: plan.id, number };
             number += 1;
-            let value = mark.to_value(rng.random_range(0..=plan.padding));
-            let record = Record::new(topic.clone(), value).key(mark.key().to_string());
-            world.note(Event::Sent(mark));
+            let value = record_id.to_value(rng.random_range(0..=plan.padding));
+            let record = Record::new(topic.clone(), value).key(record_id.key().to_string());
+            world.log_event(Event::Sent(record_id));
             let sent = world.history.now();
             let until = plan.retention.map(|retention| sent + retention);
-            let promise = promised::Promise { mark, sent, until };
+            let guarantee = guaranteed::Guarantee { record_id, sent, until };
             match send_when_reachable(&producer, record).await {
                 Ok(delivery) => {
                     let world = world.clone();
                     settling.spawn(async move {
-                        world.note(match delivery.await {
+                        world.log_event(match delivery.await {
                             Ok(Delivered { partition, offset, .. }) => {
                                 if let Some(offset) = offset.filter(|_| is_safe) {
-                                    world.durability.promise(&partition, offset, promise);
+                                    world.durability.guarantee(&partition, offset, guarantee);
                                 }
-                                Event::Acknowledged { mark, partition, offset }
+                                Event::Acknowledged { record_id, partition, offset }
                             }
-                            Err(error) => Event::GivenUp { mark, why: error.to_string() },
+                            Err(error) => Event::GivenUp { record_id, why: error.to_string() },
                         });
                     });
                 }
-                Err(error) => world.note(Event::GivenUp { mark, why: error.to_string() }),
+                Err(error) => world.log_event(Event::GivenUp { record_id, why: error.to_string() }),
             }
         }
         sleep(Duration::from_millis(rng.random_range(1..900))).await;
@@ -93,11 +93,11 @@ fn options(plan: &WriterPlan) -> ProducerOptions {
         create_topics: false,
         ..ProducerOptions::default()
     };
-    match plan.promise {
-        Promise::Once => usual,
+    match plan.guarantee {
+        Guarantee::Once => usual,
         // With more than one request in flight, retries could reorder the records.
-        Promise::AtLeastOnce => ProducerOptions { idempotent: false, in_flight_max: 1, ..usual },
-        Promise::UntilPowerCut => {
+        Guarantee::AtLeastOnce => ProducerOptions { idempotent: false, in_flight_max: 1, ..usual },
+        Guarantee::UntilPowerCut => {
             ProducerOptions { acks: Acks::Leader, idempotent: false, in_flight_max: 1, ..usual }
         }
     }

@@ -1,4 +1,4 @@
-//! The laws of a link, in addition to the [promises](crate::sim::check) that every cluster gives to
+//! The laws of a link, in addition to the [guarantees](crate::sim::check) that every cluster gives to
 //! its clients.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -15,14 +15,14 @@ use super::migration::TIMEOUT;
 use crate::sim::check::{Evidence, Violation};
 use crate::sim::history::Event;
 use crate::sim::nemesis::FaultCounts;
-use crate::sim::plan::{EVENTS, JOURNAL, JOURNAL_PARTITIONS};
+use crate::sim::plan::{EVENTS, METRICS, METRICS_PARTITIONS};
 use crate::sim::replicas::longest;
 use crate::sim::saved::{Fact, SavedLogs};
 use crate::sim::topics::{COORDINATORS, events, partitions_of};
 use crate::sim::workload::{Logs, read};
 use crate::sim::world::World;
 
-/// The interval at which the promises follow the origin of new records.
+/// The interval at which the guarantees follow the origin of new records.
 const TICK: Duration = Duration::from_millis(20);
 const TICKS_PER_OFFSET_CHECK: u32 = 50;
 
@@ -39,7 +39,7 @@ pub(super) async fn watch(pair: &Pair) {
         sleep(TICK).await;
         let is_at_source = pair.state().is_none_or(|state| state.is_copy());
         let origin = if is_at_source { &pair.source } else { &pair.here };
-        origin.durability.adopt(&pair.promised);
+        origin.durability.adopt(&pair.guaranteed);
         if tick.is_multiple_of(TICKS_PER_OFFSET_CHECK) {
             for (world, commits) in sides.iter_mut() {
                 commits.check(world);
@@ -96,9 +96,9 @@ fn awaits_retries(world: &World) -> bool {
     let mut at_loss = BTreeSet::new();
     for timed in world.history.events() {
         match timed.event {
-            Event::Sent(mark) => in_flight.extend([mark]),
-            Event::Acknowledged { mark, .. } | Event::GivenUp { mark, .. } => {
-                in_flight.remove(&mark);
+            Event::Sent(record_id) => in_flight.extend([record_id]),
+            Event::Acknowledged { record_id, .. } | Event::GivenUp { record_id, .. } => {
+                in_flight.remove(&record_id);
             }
             Event::UnsyncedLost(name) if name == world.name => at_loss.clone_from(&in_flight),
             _ => {}
@@ -111,10 +111,12 @@ fn awaits_retries(world: &World) -> bool {
 /// timeout, so none may fail.
 pub(super) fn failed_writes(evidence: &Evidence<'_>) -> Vec<Violation> {
     let failed = evidence.events.iter().filter_map(|timed| match &timed.event {
-        Event::GivenUp { mark, why } if evidence.promises.contains_key(&mark.writer) => {
+        Event::GivenUp { record_id, why }
+            if evidence.guarantees.contains_key(&record_id.writer) =>
+        {
             Some(Violation {
-                promise: "no write fails during a migration",
-                found: format!("{mark}: {why}"),
+                guarantee: "no write fails during a migration",
+                found: format!("{record_id}: {why}"),
             })
         }
         _ => None,
@@ -123,20 +125,22 @@ pub(super) fn failed_writes(evidence: &Evidence<'_>) -> Vec<Violation> {
 }
 
 /// Waits until consumers find the source's records at the same offsets here, and returns those of
-/// `events`. Reports a violation on timeout. The copy of the journal may have stopped instead, but
+/// `events`. Reports a violation on timeout. The copy of the metrics topic may have stopped instead, but
 /// only if the source has lost records.
 pub(super) async fn converge(pair: &Pair, counts: &mut FaultCounts) -> Logs {
     let Pair { source, here, .. } = pair;
     let limit = Instant::now() + TIMEOUT;
-    let journal = || partitions_of(JOURNAL, JOURNAL_PARTITIONS);
+    let metrics = || partitions_of(METRICS, METRICS_PARTITIONS);
     loop {
-        let stopped = pair.linked(JOURNAL).and_then(|topic| topic.stopped);
+        let stopped = pair.linked(METRICS).and_then(|topic| topic.stopped);
         let has_lost = source.history.count(&Event::UnsyncedLost(source.name)) > 0
-            || journal().any(|of| source.durability.has_restarted(&of));
+            || metrics().any(|of| source.durability.has_restarted(&of));
         if let Some(why) = stopped.as_ref().filter(|_| !has_lost) {
-            here.broken(format!("the copy of the journal has stopped without a cause: {why}"));
+            here.broken(format!(
+                "the copy of the metrics topic has stopped without a cause: {why}"
+            ));
         }
-        let all: Vec<_> = events(EVENTS).chain(journal().filter(|_| stopped.is_none())).collect();
+        let all: Vec<_> = events(EVENTS).chain(metrics().filter(|_| stopped.is_none())).collect();
         let theirs = logs(source, all.clone()).await;
         let mut ours = logs(here, all).await;
         let differing = ours.iter().find_map(|(of, ours)| {

@@ -24,7 +24,7 @@ use crate::sim::clients::{
 };
 use crate::sim::history::Event;
 use crate::sim::nemesis::FaultCounts;
-use crate::sim::plan::{COPIES, EVENTS, JOURNAL, Plan, Promise, WriterPlan};
+use crate::sim::plan::{COPIES, EVENTS, Guarantee, METRICS, Plan, WriterPlan};
 use crate::sim::topics::{events, make_topics};
 use crate::sim::workload::{Found, READER, drained, last_records, read};
 use crate::sim::world::{PORT, World};
@@ -38,12 +38,12 @@ pub(super) const TIMEOUT: Duration = Duration::from_secs(150);
 const REFUSAL_ATTEMPTS: u32 = 3;
 
 /// The writers that connect to the source, and those that replace them here.
-const OLD_WRITERS: [(u32, Promise); 2] = [(0, Promise::Once), (5, Promise::AtLeastOnce)];
-const NEW_WRITERS: [(u32, Promise); 2] = [(1, Promise::Once), (2, Promise::AtLeastOnce)];
+const OLD_WRITERS: [(u32, Guarantee); 2] = [(0, Guarantee::Once), (5, Guarantee::AtLeastOnce)];
+const NEW_WRITERS: [(u32, Guarantee); 2] = [(1, Guarantee::Once), (2, Guarantee::AtLeastOnce)];
 /// The source may lose the records of this writer.
-const JOURNAL_WRITER: (u32, Promise) = (3, Promise::UntilPowerCut);
+const METRICS_WRITER: (u32, Guarantee) = (3, Guarantee::UntilPowerCut);
 /// The writer that the source gains at the end.
-const INTRUDER: (u32, Promise) = (4, Promise::Once);
+const INTRUDER: (u32, Guarantee) = (4, Guarantee::Once);
 
 /// The ids of the members of each group: two at the source, and two that replace them here.
 const MEMBER_IDS: [u32; 4] = [10, 11, 12, 13];
@@ -53,7 +53,7 @@ const OPERATOR: u32 = 70;
 const COPIER: u32 = 80;
 
 /// Returns the delivery guarantees of the writers of `events`.
-pub(super) fn promises() -> BTreeMap<u32, Promise> {
+pub(super) fn guarantees() -> BTreeMap<u32, Guarantee> {
     NEW_WRITERS.into_iter().chain(OLD_WRITERS).collect()
 }
 
@@ -61,9 +61,10 @@ pub(super) fn promises() -> BTreeMap<u32, Promise> {
 pub(super) fn groups(plan: &Plan) -> Vec<Group> {
     let all = [(GROUP, MEMBER_IDS, plan.members), (SUBSCRIBERS, SUBSCRIBER_IDS, plan.subscribers)];
     let generations = Generations::PerCluster;
-    let conduct = plan.conduct;
+    let commit_policy = plan.commit_policy;
     let used = all.into_iter().filter(|(.., count)| *count > 0);
-    used.map(|(name, ids, _)| Group { name, members: ids.to_vec(), generations, conduct }).collect()
+    used.map(|(name, ids, _)| Group { name, members: ids.to_vec(), generations, commit_policy })
+        .collect()
 }
 
 /// A migration in progress.
@@ -95,14 +96,14 @@ impl Migration {
         };
         let created: Result<(), Error> = async {
             make_topics(&Admin::new(source.cluster(OPERATOR)), plan.retention).await?;
-            // The journal has its own link, because it is only copied.
-            let journal = LinkSpec {
-                name: JOURNAL.into(),
-                topics: vec![JOURNAL.into()],
-                groups: vec![JOURNAL.into()],
+            // The metrics topic has its own link, because it is only copied.
+            let metrics = LinkSpec {
+                name: METRICS.into(),
+                topics: vec![METRICS.into()],
+                groups: vec![METRICS.into()],
                 ..spec.clone()
             };
-            admin.create_link(journal).await?;
+            admin.create_link(metrics).await?;
             admin.create_link(spec).await
         }
         .await;
@@ -124,12 +125,12 @@ impl Migration {
         let here = self.pair.here.clone();
         let until = Instant::now() + self.plan.length;
         // Dropping a set ends its tasks.
-        let mut on_call = JoinSet::new();
+        let mut operator_tasks = JoinSet::new();
         let mut writers = JoinSet::new();
         let mut members = JoinSet::new();
-        on_call.spawn(elect_uncleanly(self.pair.source.clone()));
-        on_call.spawn(elect_uncleanly(here.clone()));
-        writers.spawn(write(self.pair.source.clone(), writer(JOURNAL_WRITER, JOURNAL), until));
+        operator_tasks.spawn(elect_uncleanly(self.pair.source.clone()));
+        operator_tasks.spawn(elect_uncleanly(here.clone()));
+        writers.spawn(write(self.pair.source.clone(), writer(METRICS_WRITER, METRICS), until));
         let done = watch::Sender::new(false);
         let mut reader = Reader::new(&here, READER, events(EVENTS), Isolation::ReadUncommitted);
         let moving = self.move_clients(&mut writers, &mut members, &done);
@@ -209,7 +210,7 @@ impl Migration {
         tasks: &mut JoinSet<()>,
         done: &watch::Sender<bool>,
     ) {
-        let Plan { members, subscribers, copiers, is_cooperative, conduct, .. } = self.plan;
+        let Plan { members, subscribers, copiers, is_cooperative, commit_policy, .. } = self.plan;
         for place in places {
             if members > 0 {
                 let id = MEMBER_IDS[place];
@@ -217,7 +218,7 @@ impl Migration {
                     side.clone(),
                     id,
                     is_cooperative,
-                    conduct,
+                    commit_policy,
                     done.subscribe(),
                 ));
             }
@@ -225,7 +226,7 @@ impl Migration {
                 tasks.spawn(subscribe(
                     side.clone(),
                     SUBSCRIBER_IDS[place],
-                    conduct,
+                    commit_policy,
                     done.subscribe(),
                 ));
             }
@@ -254,14 +255,14 @@ impl Migration {
     /// Requests a change. The error has the failed checks.
     async fn change(&mut self, action: LinkAction) -> Result<(), String> {
         let change = LinkChange { link: LINK.into(), action, ..LinkChange::default() };
-        self.pair.here.note(Event::Struck(format!("the operator requests: {action}")));
+        self.pair.here.log_event(Event::Note(format!("the operator requests: {action}")));
         let checks = Box::pin(self.admin.change_link(change)).await;
         let outcome = checks.map_err(|error| error.to_string()).and_then(|checks| {
             let failed = checks.into_iter().filter(|check| !check.passed);
             let failed: Vec<String> = failed.map(|check| check.text).collect();
             if failed.is_empty() { Ok(()) } else { Err(failed.join(" ")) }
         });
-        self.pair.here.note(Event::Struck(format!("{action}: {outcome:?}")));
+        self.pair.here.log_event(Event::Note(format!("{action}: {outcome:?}")));
         if outcome.is_err() {
             *self.counts.entry("failed change").or_default() += 1;
         }
@@ -299,9 +300,9 @@ fn moving(plan: &Plan) -> Vec<String> {
     topics.into_iter().flatten().map(str::to_owned).collect()
 }
 
-fn writer((id, promise): (u32, Promise), topic: &'static str) -> WriterPlan {
+fn writer((id, guarantee): (u32, Guarantee), topic: &'static str) -> WriterPlan {
     let compression = if id.is_multiple_of(2) { Compression::None } else { Compression::Lz4 };
-    WriterPlan { id, topic, promise, compression, burst: 2, padding: 40, retention: None }
+    WriterPlan { id, topic, guarantee, compression, burst: 2, padding: 40, retention: None }
 }
 
 /// Waits until the clients have ended, and reports a violation if they do not.

@@ -1,7 +1,7 @@
 //! A link under faults: one simulated cluster copies another and switches, while both of them fail.
 //!
 //! The clients of `events` move from the source to the new cluster, which is called "here"
-//! ([`migration`]). The `journal` is only copied, so the source may lose its records. Delays and
+//! ([`migration`]). The `metrics` is only copied, so the source may lose its records. Delays and
 //! silence on the shared network make the source respond late. At the end, the source gains a
 //! writer. Some runs have no faults, and their groups must read no record twice. [`laws`] has the
 //! checks that only apply to links.
@@ -36,13 +36,13 @@ struct Pair {
     here: World,
     /// The acknowledged records of the moving clients. The cluster in which new records originate
     /// must have all of them on its disks.
-    promised: Durability,
+    guaranteed: Durability,
 }
 
 impl Pair {
     /// Returns one cluster as the moving clients see it.
     fn for_clients(&self, side: &World) -> World {
-        World { durability: self.promised.clone(), ..side.clone() }
+        World { durability: self.guaranteed.clone(), ..side.clone() }
     }
 
     /// Returns the link's state of a topic, or `None` if the topic has not been copied yet.
@@ -61,10 +61,10 @@ pub(super) async fn simulate(seed: u64) -> Outcome {
     let plans = Plan::of_link(seed);
     let here = World::new(seed, plans[1].shape.clone());
     let source = here.beside("source", plans[0].shape.clone());
-    let pair = Pair { source, here, promised: Durability::new() };
+    let pair = Pair { source, here, guaranteed: Durability::new() };
     for (world, plan) in [&pair.source, &pair.here].into_iter().zip(&plans) {
         let settings = plan.settings.join(" ");
-        world.note(Event::Struck(format!("{} is {:?} with {settings}", world.name, plan.shape)));
+        world.log_event(Event::Note(format!("{} is {:?} with {settings}", world.name, plan.shape)));
     }
     let mut fault_counts = FaultCounts::new();
     let mut found = Found::default();
@@ -78,7 +78,7 @@ pub(super) async fn simulate(seed: u64) -> Outcome {
 
     let events = pair.here.history.events();
     let evidence = Evidence {
-        promises: migration::promises(),
+        guarantees: migration::guarantees(),
         events: &events,
         logs: found.written(),
         copies: found.copies(),

@@ -2,51 +2,51 @@
 
 use super::{By, Mutation};
 
-pub(super) const FAULTS: &[Mutation] = &[
+pub(super) const MUTATIONS: &[Mutation] = &[
     Mutation {
-        fault: "every cluster counts its producer ids from the same number (a real bug)",
+        description: "every cluster counts its producer ids from the same number (a real bug)",
         by: By::Careless,
         file: "broker/engine/src/metadata/image/producer_ids.rs",
         place: "ProducerId(FIRST.start + «drawn»)",
         wrong: "0",
     },
     Mutation {
-        fault: "a finish does not notice records that the source has gained since the switch",
+        description: "a finish does not notice records that the source has gained since the switch",
         by: By::Careless,
         file: "broker/server/src/link/compare/logs.rs",
         place: "at_switch.filter(|at_switch| «**at_switch < end»)",
         wrong: "false",
     },
     Mutation {
-        fault: "a command does not compare the settings of both clusters (a real bug)",
+        description: "a command does not compare the settings of both clusters (a real bug)",
         by: By::Careless,
         file: "broker/server/src/link/survey.rs",
         place: ".chain(«self.of_settings(link, &image)»)",
         wrong: "[None, None]",
     },
     Mutation {
-        fault: "a switch does not hand over the group offsets",
+        description: "a switch does not hand over the group offsets",
         by: By::Careless,
         file: "broker/server/src/link/change/handover.rs",
         place: "ends(&self.here, «&partitions», Isolation::ReadUncommitted)",
         wrong: "&partitions[..0]",
     },
     Mutation {
-        fault: "a command does not compare the last batches of both clusters (a real bug)",
+        description: "a command does not compare the last batches of both clusters (a real bug)",
         by: By::Careless,
         file: "broker/server/src/link/compare/logs.rs",
         place: "Box::pin(diverged(scope, «&pairs»))",
         wrong: "&pairs[..0]",
     },
     Mutation {
-        fault: "a cluster without an authorizer copies a source that has one (a real bug)",
+        description: "a cluster without an authorizer copies a source that has one (a real bug)",
         by: By::Careless,
         file: "broker/server/src/link/access.rs",
         place: "_ if «config.links.link_allow_wider_access» => None,",
         wrong: "true",
     },
     Mutation {
-        fault: "a link does not copy the revocation of an ACL",
+        description: "a link does not copy the revocation of an ACL",
         by: By::Careless,
         file: "broker/server/src/link/security.rs",
         place: "is_known && «!self.items.contains_key(*item)»",

@@ -13,10 +13,10 @@ mod queues;
 mod registry;
 mod tiers;
 
-/// The environment variable with the number of the active fault.
+/// The environment variable with the number of the active mutation.
 pub const SWITCH: &str = "SAPWOOD_MUTATION";
 
-/// The simulation that finds a fault.
+/// The simulation that finds a mutation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum By {
     /// A single broker with its clients, its disk and its network.
@@ -37,7 +37,7 @@ pub enum By {
     Budgets,
     /// The deletion and return of a topic.
     Undelete,
-    /// Faults that tempt the brokers to lose records.
+    /// Faults that could make the brokers lose records.
     Losses,
     /// Logs in an object store.
     Tiers,
@@ -51,7 +51,7 @@ pub enum By {
     Queues,
     /// Planned changes of leader.
     Handovers,
-    /// Cuts between the nodes.
+    /// Network partitions.
     Cuts,
     /// A store that loses, empties and corrupts objects.
     DamagedObjects,
@@ -61,8 +61,8 @@ pub enum By {
 /// replaces it.
 #[derive(Clone, Copy, Debug)]
 pub struct Mutation {
-    /// The description of the fault.
-    pub fault: &'static str,
+    /// The description of the bug.
+    pub description: &'static str,
     /// The simulation that finds it.
     pub by: By,
     /// The file, relative to the root of the workspace.
@@ -79,7 +79,7 @@ impl Mutation {
         self.place.replace(['«', '»'], "")
     }
 
-    /// Returns the text with the fault built in. The fault is active if [`SWITCH`] is set to
+    /// Returns the text with the mutation built in. It is active if [`SWITCH`] is set to
     /// `number`.
     pub fn switched(&self, number: usize) -> String {
         let is_asked_for = format!(
@@ -94,20 +94,20 @@ impl Mutation {
 /// Returns all mutations. The descriptions say which of them were real bugs once.
 pub fn mutations() -> impl Iterator<Item = &'static Mutation> {
     [
-        broker::FAULTS,
-        cluster::FAULTS,
-        journal::FAULTS,
-        link::FAULTS,
-        pipelines::FAULTS,
-        queues::FAULTS,
-        journal::FAULTS_OF_COPIES,
-        losses::FAULTS,
-        tiers::FAULTS,
-        registry::FAULTS,
-        queues::FAULTS_OF_RULES,
-        cluster::FAULTS_OF_REASSIGNMENTS,
-        leadership::FAULTS,
-        tiers::FAULTS_OF_DAMAGE,
+        broker::MUTATIONS,
+        cluster::MUTATIONS,
+        journal::MUTATIONS,
+        link::MUTATIONS,
+        pipelines::MUTATIONS,
+        queues::MUTATIONS,
+        journal::MUTATIONS_OF_COPIES,
+        losses::MUTATIONS,
+        tiers::MUTATIONS,
+        registry::MUTATIONS,
+        queues::MUTATIONS_OF_RULES,
+        cluster::MUTATIONS_OF_REASSIGNMENTS,
+        leadership::MUTATIONS,
+        tiers::MUTATIONS_OF_DAMAGE,
     ]
     .into_iter()
     .flatten()

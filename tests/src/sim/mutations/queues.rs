@@ -2,37 +2,37 @@
 
 use super::{By, Mutation};
 
-pub(super) const FAULTS: &[Mutation] = &[
+pub(super) const MUTATIONS: &[Mutation] = &[
     Mutation {
-        fault: "an acknowledgement is confirmed before it is stored",
+        description: "an acknowledgement is confirmed before it is stored",
         by: By::Broker,
         file: "broker/server/src/api/share/exchange.rs",
         place: "share.confirmed(«round»)",
         wrong: "0",
     },
     Mutation {
-        fault: "a share group's state keeps offsets that the log has lost",
+        description: "a share group's state keeps offsets that the log has lost",
         by: By::Broker,
         file: "broker/engine/src/share/machine.rs",
         place: "it.epoch > known_epoch && «known_epoch >= 0»",
         wrong: "false",
     },
     Mutation {
-        fault: "pruning deletes the snapshots of share groups",
+        description: "pruning deletes the snapshots of share groups",
         by: By::Broker,
         file: "broker/server/src/coordinators/share_states.rs",
         place: "Reason::Request(«obsolete»)",
         wrong: "end",
     },
     Mutation {
-        fault: "a dead letter that cannot be written is dropped",
+        description: "a dead letter that cannot be written is dropped",
         by: By::Cluster,
         file: "broker/server/src/queues/dead_letters.rs",
         place: "if «!gives_up» {",
         wrong: "false",
     },
     Mutation {
-        fault: "a record overtakes an earlier one with its key",
+        description: "a record overtakes an earlier one with its key",
         by: By::Broker,
         file: "broker/engine/src/share/window/waiting.rs",
         place: "«self.first_of(key) == Some(offset)»",
@@ -40,45 +40,45 @@ pub(super) const FAULTS: &[Mutation] = &[
     },
 ];
 
-/// One fault for each rule of a queue in which only workers fail.
-pub(super) const FAULTS_OF_RULES: &[Mutation] = &[
+/// One mutation for each rule of a queue in which only workers fail.
+pub(super) const MUTATIONS_OF_RULES: &[Mutation] = &[
     Mutation {
-        fault: "a worker gets a whole batch, although it has asked for less (was a real bug)",
+        description: "a worker gets a whole batch, although it has asked for less (was a real bug)",
         by: By::Queues,
         file: "broker/engine/src/share/window/acquire.rs",
         place: "let most = «left.min(self.settings.locks_max - self.held)»;",
         wrong: "self.settings.locks_max - self.held",
     },
     Mutation {
-        fault: "a partition has only one member, although others are idle (was a real bug)",
+        description: "a partition has only one member, although others are idle (was a real bug)",
         by: By::Queues,
         file: "broker/engine/src/group/share/assignor.rs",
         place: "«(members * PARTITIONS_MAX / partitions).max(2).min(members)»",
         wrong: "members.div_ceil(partitions)",
     },
     Mutation {
-        fault: "a load reads the finished records again (was a real bug)",
+        description: "a load reads the finished records again (was a real bug)",
         by: By::Queues,
         file: "broker/engine/src/share/window/mod.rs",
         place: "waiting.known = «next.map_or(self.end, |(range, _)| range.start)»;",
         wrong: "waiting.known.max(shown)",
     },
     Mutation {
-        fault: "a planned move does not wait for the locks (was a real bug)",
+        description: "a planned move does not wait for the locks (was a real bug)",
         by: By::Queues,
         file: "broker/engine/src/share/window/mod.rs",
         place: "«!self.locks(ALL).any(is_at_work)»",
         wrong: "true",
     },
     Mutation {
-        fault: "the letter of a record that fits only compressed has no content (was a real bug)",
+        description: "the dead letter of a record that fits only compressed has no content (was a real bug)",
         by: By::Queues,
         file: "broker/server/src/queues/dead_letter_batch.rs",
         place: "«content.and_then(Result::ok)».map(parts)",
         wrong: "content.and_then(Result::ok).filter(|it| len(&it.value) <= size_limits.batch.1)",
     },
     Mutation {
-        fault: "the records of a session that ends have no backoff (was a real bug)",
+        description: "the records of a session that ends have no backoff (was a real bug)",
         by: By::Queues,
         file: "broker/engine/src/share/window/acknowledge.rs",
         place: "self.release(ALL, «now», |holder, _| holder == member)",

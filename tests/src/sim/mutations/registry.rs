@@ -2,8 +2,8 @@
 
 use super::{By, Mutation};
 
-pub(super) const FAULTS: &[Mutation] = &[Mutation {
-    fault: "the leader appends a schema although the log has grown",
+pub(super) const MUTATIONS: &[Mutation] = &[Mutation {
+    description: "the leader appends a schema although the log has grown",
     by: By::Registry,
     file: "broker/server/src/schemas/append.rs",
     place: "«cursor::find(&partition, after) != Some(partition.offsets().end)»",

@@ -1,5 +1,5 @@
 //! Budgets bound topics and disks while leaders change, planners take over and clocks jump. No
-//! record goes before its promise ends.
+//! record goes before its guaranteed retention ends.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -11,7 +11,7 @@ use protocol::ids::{NodeId, Offset, PartitionIndex, TopicPartition};
 use rand::RngExt;
 use tokio::time::{Instant, sleep, timeout};
 
-use super::stage::{Stage, TIMEOUT};
+use super::harness::{Harness, TIMEOUT};
 use crate::sim::process::Crash;
 use crate::sim::shape::Role::Both;
 use crate::sim::topics::topic;
@@ -22,24 +22,24 @@ pub(super) enum Case {
     SkewedTopic,
     /// A topic that has opted in writes ten times the free space of these brokers.
     Pressure(&'static [i32]),
-    /// Its records are promised for longer than the disk can hold them, and clocks jump.
-    LongPromise,
+    /// Its records are guaranteed for longer than the disk can hold them, and clocks jump.
+    LongGuarantee,
 }
 
 pub(super) const CASES: [Case; 4] =
-    [Case::SkewedTopic, Case::Pressure(&[2, 3]), Case::Pressure(&[1, 2, 3]), Case::LongPromise];
+    [Case::SkewedTopic, Case::Pressure(&[2, 3]), Case::Pressure(&[1, 2, 3]), Case::LongGuarantee];
 
 const RECORD_BYTES: usize = 100 << 10;
 const PAUSE: Duration = Duration::from_millis(250);
 const BUDGET: usize = 16 << 20;
 /// The free space of a small disk.
-const ROOM: usize = 24 << 20;
+const FREE_BYTES: usize = 24 << 20;
 
 /// The time at which each record was sent, by partition and offset.
 type Sent = BTreeMap<TopicPartition, BTreeMap<Offset, Instant>>;
 
-pub(super) async fn run(stage: &mut Stage, case: Case) -> Result<()> {
-    stage
+pub(super) async fn run(harness: &mut Harness, case: Case) -> Result<()> {
+    harness
         .start(
             case,
             (&[Both; 3], 1),
@@ -47,33 +47,33 @@ pub(super) async fn run(stage: &mut Stage, case: Case) -> Result<()> {
         )
         .await?;
     match case {
-        Case::SkewedTopic => skewed_topic(stage).await,
-        Case::Pressure(victims) => pressure(stage, victims, Duration::from_secs(3)).await,
-        Case::LongPromise => pressure(stage, &[1, 2, 3], Duration::from_secs(3_600)).await,
+        Case::SkewedTopic => skewed_topic(harness).await,
+        Case::Pressure(victims) => pressure(harness, victims, Duration::from_secs(3)).await,
+        Case::LongGuarantee => pressure(harness, &[1, 2, 3], Duration::from_secs(3_600)).await,
     }
 }
 
-async fn skewed_topic(stage: &mut Stage) -> Result<()> {
+async fn skewed_topic(harness: &mut Harness) -> Result<()> {
     let new =
         NewTopic::new("logs").partitions(12).config("retention.topic.bytes", BUDGET.to_string());
-    stage
+    harness
         .admin()
         .create_topics(&[NewTopic { replicas: Some(3), ..new }], false)
         .await?
         .into_iter()
         .try_for_each(|(_, it)| it.map(drop))?;
-    let producer = stage.producer(ProducerOptions::default())?;
+    let producer = harness.producer(ProducerOptions::default())?;
     let mut sent = Sent::new();
     let mut planned_since = Instant::now();
     for number in 1..=4 * BUDGET / RECORD_BYTES {
-        let index = if stage.rng.random_bool(0.9) { 0 } else { stage.rng.random_range(1..12) };
+        let index = if harness.rng.random_bool(0.9) { 0 } else { harness.rng.random_range(1..12) };
         write(&producer, index, &mut sent, TIMEOUT).await?;
         if number % 150 == 0 {
-            disturb(stage).await?;
+            disturb(harness).await?;
             planned_since = Instant::now();
         } else if number % 10 == 0 {
-            let kept =
-                kept(stage, &sent).await?.values().map(BTreeMap::len).sum::<usize>() * RECORD_BYTES;
+            let kept = kept(harness, &sent).await?.values().map(BTreeMap::len).sum::<usize>()
+                * RECORD_BYTES;
             // The size of a segment that has lost its first records is an estimate, and batches
             // have headers.
             ensure!(
@@ -91,59 +91,59 @@ async fn skewed_topic(stage: &mut Stage) -> Result<()> {
 }
 
 /// Restarts a broker, perhaps the one that plans, and sets a clock wrong.
-async fn disturb(stage: &mut Stage) -> Result<()> {
+async fn disturb(harness: &mut Harness) -> Result<()> {
     // Two wrong clocks are a majority, even if one of them was corrected a moment ago.
     for id in 1..=3 {
-        _ = stage.node(NodeId(id)).set_clock(0);
+        _ = harness.node(NodeId(id)).set_clock(0);
     }
     sleep(Duration::from_secs(20)).await;
-    let id = NodeId(stage.rng.random_range(1..=3));
-    let error = stage.rng.random_range(-2..=2) * 86_400_000;
-    stage.note(format!("node {id} restarts, and its clock is wrong by {error} ms"));
-    stage.node(id).set_clock(error);
-    if stage.rng.random() {
-        stage.node(id).die(Crash::PowerCut)
+    let id = NodeId(harness.rng.random_range(1..=3));
+    let error = harness.rng.random_range(-2..=2) * 86_400_000;
+    harness.log_event(format!("node {id} restarts, and its clock is wrong by {error} ms"));
+    harness.node(id).set_clock(error);
+    if harness.rng.random() {
+        harness.node(id).die(Crash::PowerCut)
     } else {
-        stage.node(id).stop().await
+        harness.node(id).stop().await
     }
-    sleep(Duration::from_secs(stage.rng.random_range(0..12))).await;
-    stage.start_stopped().await?;
+    sleep(Duration::from_secs(harness.rng.random_range(0..12))).await;
+    harness.start_stopped().await?;
     sleep(Duration::from_secs(3)).await;
-    drop(stage.admin().elect_leaders(Election::Preferred, None).await);
+    drop(harness.admin().elect_leaders(Election::Preferred, None).await);
     Ok(())
 }
 
-async fn pressure(stage: &mut Stage, victims: &[i32], promise: Duration) -> Result<()> {
-    let brokers = stage.world.shape.brokers();
-    let other = stage.create(NewTopic::new("other"), &brokers).await?;
-    stage.write(&other, (10, RECORD_BYTES), TIMEOUT).await?;
-    let new = NewTopic::new("logs").config("retention.min.ms", promise.as_millis().to_string());
-    let logs = stage.create(new, &brokers).await?;
-    for disk in victims.iter().map(|id| stage.world.disk(NodeId(*id))) {
-        disk.set_capacity(Some(disk.bytes() + ROOM as u64));
+async fn pressure(harness: &mut Harness, victims: &[i32], guarantee: Duration) -> Result<()> {
+    let brokers = harness.world.shape.brokers();
+    let other = harness.create(NewTopic::new("other"), &brokers).await?;
+    harness.write(&other, (10, RECORD_BYTES), TIMEOUT).await?;
+    let new = NewTopic::new("logs").config("retention.min.ms", guarantee.as_millis().to_string());
+    let logs = harness.create(new, &brokers).await?;
+    for disk in victims.iter().map(|id| harness.world.disk(NodeId(*id))) {
+        disk.set_capacity(Some(disk.bytes() + FREE_BYTES as u64));
     }
-    let producer = stage.producer(ProducerOptions::default())?;
+    let producer = harness.producer(ProducerOptions::default())?;
     let mut sent = Sent::new();
-    let is_short = promise < TIMEOUT;
-    for number in 0..ROOM / RECORD_BYTES * if is_short { 10 } else { 1 } {
+    let is_short = guarantee < TIMEOUT;
+    for number in 0..FREE_BYTES / RECORD_BYTES * if is_short { 10 } else { 1 } {
         match write(&producer, 0, &mut sent, Duration::from_secs(2)).await {
             Err(error) if is_short => {
                 return Err(error.context(format!("writes stop after {number} records")));
             }
             Err(_) => break,
-            Ok(()) if number % 10 == 0 => check_promise(stage, &sent, promise).await?,
+            Ok(()) if number % 10 == 0 => check_guarantee(harness, &sent, guarantee).await?,
             Ok(()) => ensure!(
-                !is_short || stage.partition(&logs).isr.len() == 3,
+                !is_short || harness.partition(&logs).isr.len() == 3,
                 "a replica falls behind after {number} records"
             ),
         }
     }
     for _ in 0..if is_short { 0 } else { 3 } {
-        disturb(stage).await?;
+        disturb(harness).await?;
         sleep(Duration::from_secs(20)).await;
-        check_promise(stage, &sent, promise).await?;
+        check_guarantee(harness, &sent, guarantee).await?;
     }
-    stage.read(&other).await.map(drop)
+    harness.read(&other).await.map(drop)
 }
 
 async fn write(producer: &Producer, index: i32, sent: &mut Sent, limit: Duration) -> Result<()> {
@@ -157,8 +157,8 @@ async fn write(producer: &Producer, index: i32, sent: &mut Sent, limit: Duration
 }
 
 /// Returns the records that have not been deleted.
-async fn kept(stage: &Stage, sent: &Sent) -> Result<Sent> {
-    let extents = stage.admin().extents(sent.keys()).await?;
+async fn kept(harness: &Harness, sent: &Sent) -> Result<Sent> {
+    let extents = harness.admin().extents(sent.keys()).await?;
     let from_start = |(of, records): (&TopicPartition, &BTreeMap<Offset, Instant>)| {
         let start = extents.get(of).and_then(|extent| extent.start).unwrap_or_default();
         (of.clone(), records.clone().split_off(&start))
@@ -166,11 +166,11 @@ async fn kept(stage: &Stage, sent: &Sent) -> Result<Sent> {
     Ok(sent.iter().map(from_start).collect())
 }
 
-async fn check_promise(stage: &Stage, sent: &Sent, promise: Duration) -> Result<()> {
-    for (of, kept) in kept(stage, sent).await? {
+async fn check_guarantee(harness: &Harness, sent: &Sent, guarantee: Duration) -> Result<()> {
+    for (of, kept) in kept(harness, sent).await? {
         let deleted = sent[&of].iter().rev().find(|(offset, _)| !kept.contains_key(offset));
         ensure!(
-            deleted.is_none_or(|(_, at)| at.elapsed() >= promise),
+            deleted.is_none_or(|(_, at)| at.elapsed() >= guarantee),
             "{of} has lost a young record: {:?}",
             deleted.map(|(offset, at)| (offset, at.elapsed()))
         );

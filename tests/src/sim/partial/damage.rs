@@ -20,7 +20,7 @@ use storage::disk::{Disk, DiskFile, MemDisk, OpenMode, read_file};
 use storage::journal;
 use tokio::time::sleep;
 
-use super::stage::{Stage, TIMEOUT};
+use super::harness::{Harness, TIMEOUT};
 use crate::sim::process::Crash;
 use crate::sim::shape::Role::{Broker, Controller};
 
@@ -36,7 +36,7 @@ enum File {
 }
 
 #[derive(Clone, Copy, Debug)]
-enum Harm {
+enum DamageKind {
     /// Flips a bit in a range of a batch's bytes.
     FlipField(usize, usize),
     Flip,
@@ -91,17 +91,25 @@ const STRIDE: usize = 101;
 /// The contents of files, by path.
 type Files = BTreeMap<PathBuf, Vec<u8>>;
 
-fn damages() -> Vec<(File, Harm)> {
-    let whole = [Harm::Truncate, Harm::Empty, Harm::Zero, Harm::Remove, Harm::RestoreOlder];
+fn damages() -> Vec<(File, DamageKind)> {
+    let whole = [
+        DamageKind::Truncate,
+        DamageKind::Empty,
+        DamageKind::Zero,
+        DamageKind::Remove,
+        DamageKind::RestoreOlder,
+    ];
     let mut all = Vec::new();
     for file in [File::OldestSegment, File::MiddleSegment, File::NewestSegment] {
-        let flips = FIELDS.windows(2).map(|field| Harm::FlipField(field[0], field[1]));
-        all.extend(flips.chain(whole).map(|harm| (file, harm)));
+        let flips = FIELDS.windows(2).map(|field| DamageKind::FlipField(field[0], field[1]));
+        all.extend(flips.chain(whole).map(|damage_kind| (file, damage_kind)));
     }
     for file in OTHER_FILES.map(File::Other).into_iter().chain([File::Journal]) {
-        all.extend(whole.into_iter().chain([Harm::Flip]).map(|harm| (file, harm)));
+        all.extend(
+            whole.into_iter().chain([DamageKind::Flip]).map(|damage_kind| (file, damage_kind)),
+        );
     }
-    all.push((File::Other(JOURNAL_ID), Harm::Remove));
+    all.push((File::Other(JOURNAL_ID), DamageKind::Remove));
     all
 }
 
@@ -109,64 +117,64 @@ pub(super) fn cases() -> usize {
     damages().len() * MOMENTS.len() * 2
 }
 
-pub(super) async fn run(stage: &mut Stage, case: usize) -> Result<()> {
+pub(super) async fn run(harness: &mut Harness, case: usize) -> Result<()> {
     let case = case * STRIDE % cases();
     let leads = case.is_multiple_of(2);
     let moment = MOMENTS[case / 2 % MOMENTS.len()];
-    let (file, harm) = damages()[case / 2 / MOMENTS.len()];
+    let (file, damage_kind) = damages()[case / 2 / MOMENTS.len()];
     // With a separate controller, the victim can be the only broker that has returned.
     let roles = [Broker, Broker, Broker, Controller];
     let content = match file {
         File::Other(".snapshot" | ".txnindex" | ".txnsum") => Content::Transactions,
         File::Other("segment-manifest") => Content::Compacted,
         _ => [Content::Plain, Content::Compacted, Content::Transactions]
-            [stage.rng.random_range(0..3)],
+            [harness.rng.random_range(0..3)],
     };
-    stage.start((file, harm, moment, leads, content), (&roles, 1), &SETTINGS).await?;
+    harness.start((file, damage_kind, moment, leads, content), (&roles, 1), &SETTINGS).await?;
     let policy = if content == Content::Compacted { "compact,delete" } else { "delete" };
     let topic = NewTopic::new("logs").config("cleanup.policy", policy);
-    let of = stage.create(topic, &stage.world.shape.brokers()).await?;
+    let of = harness.create(topic, &harness.world.shape.brokers()).await?;
     let mut aborter = Aborter { is_used: content == Content::Transactions, open: None };
-    let older = fill(stage, &of, leads, &mut aborter).await?;
+    let older = fill(harness, &of, leads, &mut aborter).await?;
 
     // A clean shutdown removes the journal, so it is damaged first. Only a power cut makes it
     // matter.
     let is_journal = matches!(file, File::Journal | File::Other(JOURNAL_ID));
     let is_early = is_journal && moment == Moment::CleanRestart;
     if is_early {
-        damage(stage, &of, (file, harm), &older)?;
+        damage(harness, &of, (file, damage_kind), &older)?;
     }
     match moment {
         Moment::Running => {}
         Moment::CleanRestart if leads => {
             for id in [3, 2, 1] {
-                stage.node(NodeId(id)).stop().await;
+                harness.node(NodeId(id)).stop().await;
             }
         }
-        Moment::CleanRestart => stage.node(VICTIM).stop().await,
-        _ if is_journal => stage.crash_all(Crash::PowerCut),
-        Moment::CrashOfAll | Moment::CrashInRecovery => stage.crash_all(Crash::Killed),
+        Moment::CleanRestart => harness.node(VICTIM).stop().await,
+        _ if is_journal => harness.crash_all(Crash::PowerCut),
+        Moment::CrashOfAll | Moment::CrashInRecovery => harness.crash_all(Crash::Killed),
     }
-    let shrinks = !is_early && damage(stage, &of, (file, harm), &older)?;
+    let shrinks = !is_early && damage(harness, &of, (file, damage_kind), &older)?;
     if moment != Moment::Running {
-        restart_victim_first(stage, moment).await?;
+        restart_victim_first(harness, moment).await?;
     } else if shrinks && !matches!(file, File::Journal | File::Other(_)) {
         // A mapped file that shrinks ends the process with SIGBUS.
-        stage.node(VICTIM).die(Crash::Killed);
-        stage.start_stopped().await?;
+        harness.node(VICTIM).die(Crash::Killed);
+        harness.start_stopped().await?;
     }
     aborter.abort().await?;
     if moment == Moment::Running {
-        stage.read(&of).await?;
+        harness.read(&of).await?;
     }
-    stage.write(&of, (2, 300), TIMEOUT).await?;
-    stage.elect_preferred(&of).await?;
+    harness.write(&of, (2, 300), TIMEOUT).await?;
+    harness.elect_preferred(&of).await?;
     ensure!(
-        stage.read(&of).await? == stage.acknowledged[&of],
+        harness.read(&of).await? == harness.acknowledged[&of],
         "aborted or deleted records are visible"
     );
-    stage.write(&of, (2, 300), TIMEOUT).await?;
-    stage.converge(&of).await
+    harness.write(&of, (2, 300), TIMEOUT).await?;
+    harness.converge(&of).await
 }
 
 /// A producer whose transactions all abort.
@@ -177,12 +185,12 @@ struct Aborter {
 
 impl Aborter {
     /// Aborts the open transaction, and writes a record in a new one.
-    async fn write(&mut self, stage: &Stage, of: &TopicPartition) -> Result<()> {
+    async fn write(&mut self, harness: &Harness, of: &TopicPartition) -> Result<()> {
         self.abort().await?;
         if self.is_used {
             let transactional_id = Some("aborter".into());
             let options = ProducerOptions { transactional_id, ..ProducerOptions::default() };
-            let producer = self.open.insert(stage.producer(options)?);
+            let producer = self.open.insert(harness.producer(options)?);
             producer.init_transactions().await?;
             producer.begin_transaction()?;
             producer.write(Record::new(of.topic.clone(), "aborted")).await?;
@@ -197,22 +205,24 @@ impl Aborter {
 }
 
 /// Damages the oldest segment of a replica while broker 1 runs.
-pub(super) fn damage_oldest_segment(stage: &mut Stage, of: &TopicPartition) -> Result<()> {
-    let harms = [Harm::Flip, Harm::FlipField(0, 12), Harm::Zero, Harm::Remove];
-    let harm = harms[stage.rng.random_range(0..harms.len())];
-    damage(stage, of, (File::OldestSegment, harm), &Files::new()).map(drop)
+pub(super) fn damage_oldest_segment(harness: &mut Harness, of: &TopicPartition) -> Result<()> {
+    let damage_kinds =
+        [DamageKind::Flip, DamageKind::FlipField(0, 12), DamageKind::Zero, DamageKind::Remove];
+    let damage_kind = damage_kinds[harness.rng.random_range(0..damage_kinds.len())];
+    damage(harness, of, (File::OldestSegment, damage_kind), &Files::new()).map(drop)
 }
 
 /// Damages one of the victim's files. Returns whether it has become shorter.
 fn damage(
-    stage: &mut Stage,
+    harness: &mut Harness,
     of: &TopicPartition,
-    (file, harm): (File, Harm),
+    (file, damage_kind): (File, DamageKind),
     older: &Files,
 ) -> Result<bool> {
-    let files = files(stage, of)?;
-    let path = choose(&files, file, &mut stage.rng).context("there is no such file")?;
-    let content = harmed(files[path].clone(), older.get(path), harm, &mut stage.rng);
+    let files = files(harness, of)?;
+    let path = choose(&files, file, &mut harness.rng).context("there is no such file")?;
+    let content =
+        damaged_content(files[path].clone(), older.get(path), damage_kind, &mut harness.rng);
     // A broker refuses a log dir whose checkpoint seems to come from a later release. The operator
     // then removes that file.
     let is_checkpoint = path.to_string_lossy().ends_with("offset-checkpoint");
@@ -220,51 +230,51 @@ fn damage(
         matches!(content, [b'1'..=b'9', ..]) && !content.starts_with(appendable::HEAD.as_bytes())
     };
     let content = content.filter(|it| !(is_checkpoint && seems_later(it)));
-    stage.note(format!("{} is damaged", path.display()));
+    harness.log_event(format!("{} is damaged", path.display()));
     let shrinks = content.as_ref().is_some_and(|content| content.len() < files[path].len());
-    replace(stage.world.disk(VICTIM), path, content)?;
+    replace(harness.world.disk(VICTIM), path, content)?;
     Ok(shrinks)
 }
 
 /// Writes several segments in several epochs. Returns the first version of each of the victim's
 /// files.
 async fn fill(
-    stage: &mut Stage,
+    harness: &mut Harness,
     of: &TopicPartition,
     leads: bool,
     aborter: &mut Aborter,
 ) -> Result<Files> {
     let mut older = Files::new();
-    for round in 0..3 {
-        stage.write(of, (3, 300), TIMEOUT).await?;
-        aborter.write(stage, of).await?;
-        older = files(stage, of)?.into_iter().chain(older).collect();
-        aborter.write(stage, of).await?;
-        stage.write(of, (3, 300), TIMEOUT).await?;
-        if round == 0 {
-            stage.acknowledged.entry(of.clone()).or_default().pop_first();
-            stage.admin().delete_records(&[(of.clone(), Some(Offset(1)))].into()).await?;
-        } else if round == 1 {
-            stage.node(VICTIM).stop().await;
-            stage.start_stopped().await?;
-            stage.until(of, "a full ISR", |now| now.isr.len() == 3).await?;
+    for iteration in 0..3 {
+        harness.write(of, (3, 300), TIMEOUT).await?;
+        aborter.write(harness, of).await?;
+        older = files(harness, of)?.into_iter().chain(older).collect();
+        aborter.write(harness, of).await?;
+        harness.write(of, (3, 300), TIMEOUT).await?;
+        if iteration == 0 {
+            harness.acknowledged.entry(of.clone()).or_default().pop_first();
+            harness.admin().delete_records(&[(of.clone(), Some(Offset(1)))].into()).await?;
+        } else if iteration == 1 {
+            harness.node(VICTIM).stop().await;
+            harness.start_stopped().await?;
+            harness.until(of, "a full ISR", |now| now.isr.len() == 3).await?;
         }
         if leads {
-            stage.elect_preferred(of).await?;
+            harness.elect_preferred(of).await?;
         }
         // The last records come after the last checkpoint.
-        sleep(Duration::from_secs(u64::from(round < 2))).await;
+        sleep(Duration::from_secs(u64::from(iteration < 2))).await;
     }
     Ok(older)
 }
 
-async fn restart_victim_first(stage: &mut Stage, moment: Moment) -> Result<()> {
-    let controller = stage.node(NodeId(4));
+async fn restart_victim_first(harness: &mut Harness, moment: Moment) -> Result<()> {
+    let controller = harness.node(NodeId(4));
     if !controller.runs() {
         controller.start().await;
     }
-    let changes = stage.rng.random_range(10..80);
-    let victim = stage.node(VICTIM);
+    let changes = harness.rng.random_range(10..80);
+    let victim = harness.node(VICTIM);
     if moment == Moment::CrashInRecovery {
         victim.disk.cut_power_after(changes);
         victim.start().await;
@@ -272,13 +282,13 @@ async fn restart_victim_first(stage: &mut Stage, moment: Moment) -> Result<()> {
     }
     victim.start().await;
     sleep(Duration::from_secs(3)).await;
-    stage.start_stopped().await
+    harness.start_stopped().await
 }
 
 /// Reads the files of the victim's replica and of its log dir.
-fn files(stage: &Stage, of: &TopicPartition) -> Result<Files> {
-    let disk = stage.world.disk(VICTIM);
-    let folder = stage.folder(VICTIM, of)?;
+fn files(harness: &Harness, of: &TopicPartition) -> Result<Files> {
+    let disk = harness.world.disk(VICTIM);
+    let folder = harness.folder(VICTIM, of)?;
     let mut files = Files::new();
     let journal = Some(folder.with_file_name(journal::DIR_NAME)).filter(|it| disk.list(it).is_ok());
     for dir in folder.ancestors().take(2).chain(journal.as_deref()) {
@@ -308,27 +318,27 @@ fn choose<'a>(files: &'a Files, file: File, rng: &mut SmallRng) -> Option<&'a Pa
 }
 
 /// Returns the damaged content of a file, or `None` if the file disappears.
-fn harmed(
+fn damaged_content(
     mut content: Vec<u8>,
     older: Option<&Vec<u8>>,
-    harm: Harm,
+    damage_kind: DamageKind,
     rng: &mut SmallRng,
 ) -> Option<Vec<u8>> {
     let used = content.iter().rposition(|byte| *byte != 0).map_or(0, |last| last + 1);
     let bit = 1 << rng.random_range(0..8);
-    match harm {
-        Harm::FlipField(from, to) => {
+    match damage_kind {
+        DamageKind::FlipField(from, to) => {
             let all = batches(content.clone().into()).map_while(Result::ok);
             let sizes: Vec<_> = all.map(|batch| batch.size_in_bytes()).collect();
             let position: usize = sizes[..rng.random_range(0..sizes.len())].iter().sum();
             content[position + rng.random_range(from..to)] ^= bit;
         }
-        Harm::Flip => content[rng.random_range(0..used)] ^= bit,
-        Harm::Truncate => content.truncate(rng.random_range(0..used)),
-        Harm::Empty => content.clear(),
-        Harm::Zero => content.fill(0),
-        Harm::Remove => return None,
-        Harm::RestoreOlder => return older.cloned(),
+        DamageKind::Flip => content[rng.random_range(0..used)] ^= bit,
+        DamageKind::Truncate => content.truncate(rng.random_range(0..used)),
+        DamageKind::Empty => content.clear(),
+        DamageKind::Zero => content.fill(0),
+        DamageKind::Remove => return None,
+        DamageKind::RestoreOlder => return older.cloned(),
     }
     Some(content)
 }

@@ -10,7 +10,7 @@ use protocol::ids::{NodeId, TopicPartition};
 use rand::RngExt;
 use tokio::time::{Instant, sleep, sleep_until};
 
-use super::stage::{PROMPTLY, Stage};
+use super::harness::{Harness, PROMPTLY};
 use crate::sim::shape::Role::Both;
 
 #[derive(Clone, Copy, Debug)]
@@ -32,47 +32,51 @@ const RECORD_BYTES: usize = 200 << 10;
 /// More records than any small disk has room for.
 const RECORDS: usize = 30;
 
-pub(super) async fn run(stage: &mut Stage, case: usize) -> Result<()> {
+pub(super) async fn run(harness: &mut Harness, case: usize) -> Result<()> {
     let remedy = REMEDIES[case % REMEDIES.len()];
     let victims = VICTIMS[case / REMEDIES.len() % VICTIMS.len()];
-    stage.acks = if case == CASES - 1 { Acks::Leader } else { Acks::All };
+    harness.acks = if case == CASES - 1 { Acks::Leader } else { Acks::All };
     let reserve = format!("storage.min.free.bytes={RESERVE}");
-    stage.start((remedy, victims, stage.acks), (&[Both; 3], 1), &[&reserve]).await?;
-    let of = stage.create(NewTopic::new("logs"), &stage.world.shape.brokers()).await?;
+    harness.start((remedy, victims, harness.acks), (&[Both; 3], 1), &[&reserve]).await?;
+    let of = harness.create(NewTopic::new("logs"), &harness.world.shape.brokers()).await?;
     for id in victims {
-        let disk = stage.world.disk(NodeId(*id));
-        let extra = if stage.acks == Acks::Leader && *id == 1 { 5 << 20 } else { 0 };
+        let disk = harness.world.disk(NodeId(*id));
+        let extra = if harness.acks == Acks::Leader && *id == 1 { 5 << 20 } else { 0 };
         disk.set_capacity(Some(
-            disk.bytes() + extra + RESERVE + stage.rng.random_range(3 << 20..5 << 20),
+            disk.bytes() + extra + RESERVE + harness.rng.random_range(3 << 20..5 << 20),
         ));
     }
     for _ in 0..RECORDS * victims.len() {
-        if let Err(error) = stage.write(&of, (1, RECORD_BYTES), 2 * PROMPTLY).await {
+        if let Err(error) = harness.write(&of, (1, RECORD_BYTES), 2 * PROMPTLY).await {
             ensure!(victims.len() > 1, "one full disk stops the writes: {error:#}");
             break;
         }
         sleep(Duration::from_millis(300)).await;
     }
     sleep(PROMPTLY).await;
-    ensure!(stage.partition(&of).isr.len() < 3, "no disk is full");
-    stage.commit(&of, 2 * PROMPTLY).await?;
-    if stage.acks == Acks::All {
-        stage.read(&of).await?;
+    ensure!(harness.partition(&of).isr.len() < 3, "no disk is full");
+    harness.commit(&of, 2 * PROMPTLY).await?;
+    if harness.acks == Acks::All {
+        harness.read(&of).await?;
     }
 
     let limit = Instant::now() + Duration::from_secs(10);
-    apply(stage, &of, remedy).await.context("the remedy fails")?;
+    apply(harness, &of, remedy).await.context("the remedy fails")?;
     sleep_until(limit).await;
-    ensure!(stage.partition(&of).isr.len() == 3, "a disk stays full: {:?}", stage.partition(&of));
-    stage.write(&of, (2, 100), PROMPTLY).await?;
-    stage.read(&of).await?;
-    stage.converge(&of).await
+    ensure!(
+        harness.partition(&of).isr.len() == 3,
+        "a disk stays full: {:?}",
+        harness.partition(&of)
+    );
+    harness.write(&of, (2, 100), PROMPTLY).await?;
+    harness.read(&of).await?;
+    harness.converge(&of).await
 }
 
-async fn apply(stage: &mut Stage, of: &TopicPartition, remedy: Remedy) -> Result<()> {
-    stage.note("the operator frees space");
-    let admin = stage.admin();
-    let values = stage.acknowledged.entry(of.clone()).or_default();
+async fn apply(harness: &mut Harness, of: &TopicPartition, remedy: Remedy) -> Result<()> {
+    harness.log_event("the operator frees space");
+    let admin = harness.admin();
+    let values = harness.acknowledged.entry(of.clone()).or_default();
     let kept = values.keys().next_back().copied().filter(|_| matches!(remedy, Remedy::TrimMost));
     if let Remedy::LowerRetention = remedy {
         values.clear();

@@ -11,9 +11,9 @@ use rand::RngExt;
 use rand::seq::IndexedRandom;
 use tokio::time::sleep;
 
+use super::harness::{Harness, SESSION};
 use super::shipper::Shipper;
-use super::stage::{SESSION, Stage};
-use crate::sim::network::{Trouble, Way};
+use crate::sim::network::{Flow, PacketFault};
 use crate::sim::shape::Role::{self, Both, Broker, Controller};
 use crate::sim::world::PORT;
 
@@ -40,38 +40,38 @@ const CLUSTERS: [&[Role]; 3] =
 /// `storage.min.free.bytes`.
 const RESERVE_BYTES: u64 = 64 << 20;
 
-pub(super) async fn run(stage: &mut Stage, case: usize) -> Result<()> {
+pub(super) async fn run(harness: &mut Harness, case: usize) -> Result<()> {
     let first = CHANGES[case];
-    let second = *CHANGES.choose(&mut stage.rng).expect("not empty");
-    let roles = *CLUSTERS.choose(&mut stage.rng).expect("not empty");
+    let second = *CHANGES.choose(&mut harness.rng).expect("not empty");
+    let roles = *CLUSTERS.choose(&mut harness.rng).expect("not empty");
     let reserve = format!("storage.min.free.bytes={RESERVE_BYTES}");
     let mut settings = vec![reserve.as_str()];
     if first == Change::Balancing || second == Change::Balancing {
         settings.push("leader.imbalance.check.interval.seconds=2");
     }
-    stage.start((first, second), (roles, 1), &settings).await?;
+    harness.start((first, second), (roles, 1), &settings).await?;
 
-    let replicas = stage.world.shape.brokers()[..3].to_vec();
+    let replicas = harness.world.shape.brokers()[..3].to_vec();
     let mut partitions = Vec::new();
     let mut shippers = Vec::new();
     // With `acks=all`, a line is doubled if the leader goes before it has answered.
     for (name, acks) in [("quick", Acks::Leader), ("safe", Acks::All)] {
-        let partition = stage.create(NewTopic::new(name), &replicas).await?;
-        let interval = Duration::from_millis(stage.rng.random_range(5..40));
-        shippers.push(Shipper::start(stage, &partition, acks, interval)?);
+        let partition = harness.create(NewTopic::new(name), &replicas).await?;
+        let interval = Duration::from_millis(harness.rng.random_range(5..40));
+        shippers.push(Shipper::start(harness, &partition, acks, interval)?);
         partitions.push(partition);
     }
     for change in [first, second] {
-        delay_replication(stage);
-        sleep(Duration::from_millis(stage.rng.random_range(500..1_500))).await;
-        stage.note(format!("the operator begins: {change:?}"));
-        Box::pin(carry_out(stage, change, &partitions)).await?;
+        delay_replication(harness);
+        sleep(Duration::from_millis(harness.rng.random_range(500..1_500))).await;
+        harness.log_event(format!("the operator begins: {change:?}"));
+        Box::pin(carry_out(harness, change, &partitions)).await?;
         for partition in &partitions {
-            stage.until(partition, "a full ISR", |now| now.isr.len() == 3).await?;
+            harness.until(partition, "a full ISR", |now| now.isr.len() == 3).await?;
         }
     }
     for shipper in shippers {
-        let shipment = shipper.finish(stage).await?;
+        let shipment = shipper.finish(harness).await?;
         shipment.check_exact()?;
         // A handover that reaches its time limit takes longer.
         shipment.check_pauses(SESSION / 2)?;
@@ -82,13 +82,13 @@ pub(super) async fn run(stage: &mut Stage, case: usize) -> Result<()> {
 /// Lets the followers lag for a while, as on an overloaded machine. The controllers stay quick.
 ///
 /// The lag has to end, because a follower that is always behind the others never rejoins the ISR.
-fn delay_replication(stage: &mut Stage) {
-    let world = &stage.world;
+fn delay_replication(harness: &mut Harness) {
+    let world = &harness.world;
     for from in world.shape.brokers() {
         for to in world.shape.brokers() {
-            let way = Way::to_port(&world.host(from), &world.host(to), PORT);
-            let delay = Duration::from_millis(stage.rng.random_range(0..60));
-            world.network.trouble(&[way], Trouble::Delay(delay));
+            let flow = Flow::to_port(&world.host(from), &world.host(to), PORT);
+            let delay = Duration::from_millis(harness.rng.random_range(0..60));
+            world.network.add_fault(&[flow], PacketFault::Delay(delay));
         }
     }
     let network = world.network.clone();
@@ -98,35 +98,39 @@ fn delay_replication(stage: &mut Stage) {
     });
 }
 
-async fn carry_out(stage: &mut Stage, change: Change, partitions: &[TopicPartition]) -> Result<()> {
-    let before = stage.partition(&partitions[0]);
+async fn carry_out(
+    harness: &mut Harness,
+    change: Change,
+    partitions: &[TopicPartition],
+) -> Result<()> {
+    let before = harness.partition(&partitions[0]);
     let leader = before.leader.context("no leader")?;
     let mut followers = before.replicas.to_vec();
     followers.retain(|id| *id != leader);
     let leader_last = [followers.as_slice(), &[leader]].concat();
     match change {
         Change::Restart => {
-            stage.node(leader).stop().await;
-            stage.start_stopped().await?;
+            harness.node(leader).stop().await;
+            harness.start_stopped().await?;
         }
         Change::Election => {
-            reassign(stage, partitions, &leader_last).await?;
+            reassign(harness, partitions, &leader_last).await?;
             for partition in partitions {
-                stage.elect_preferred(partition).await?;
+                harness.elect_preferred(partition).await?;
             }
         }
         Change::Balancing => {
-            reassign(stage, partitions, &leader_last).await?;
-            await_successor(stage, &partitions[0], leader).await?;
+            reassign(harness, partitions, &leader_last).await?;
+            await_successor(harness, &partitions[0], leader).await?;
         }
         Change::Reassignment => {
-            reassign(stage, partitions, &followers).await?;
-            reassign(stage, partitions, &leader_last).await?;
+            reassign(harness, partitions, &followers).await?;
+            reassign(harness, partitions, &leader_last).await?;
         }
         Change::FullDisk => {
-            let disk = stage.world.disk(leader);
+            let disk = harness.world.disk(leader);
             disk.set_capacity(Some(disk.bytes() + RESERVE_BYTES / 2));
-            await_successor(stage, &partitions[0], leader).await?;
+            await_successor(harness, &partitions[0], leader).await?;
             disk.set_capacity(None);
             // The broker rejoins the ISR only once it has noticed the free space.
             sleep(Duration::from_secs(3)).await;
@@ -135,21 +139,29 @@ async fn carry_out(stage: &mut Stage, change: Change, partitions: &[TopicPartiti
     Ok(())
 }
 
-async fn await_successor(stage: &Stage, partition: &TopicPartition, leader: NodeId) -> Result<()> {
-    stage.until(partition, "another leader", |now| now.leader != Some(leader)).await
+async fn await_successor(
+    harness: &Harness,
+    partition: &TopicPartition,
+    leader: NodeId,
+) -> Result<()> {
+    harness.until(partition, "another leader", |now| now.leader != Some(leader)).await
 }
 
 /// Gives partitions these replicas, and waits for that.
-async fn reassign(stage: &Stage, partitions: &[TopicPartition], replicas: &[NodeId]) -> Result<()> {
+async fn reassign(
+    harness: &Harness,
+    partitions: &[TopicPartition],
+    replicas: &[NodeId],
+) -> Result<()> {
     let mut targets = Vec::new();
     for partition in partitions {
         targets.push((partition.clone(), Some(replicas.to_vec())));
     }
-    for (_, begun) in stage.admin().reassign_each(&targets, ReplicationFactor::MayChange).await? {
+    for (_, begun) in harness.admin().reassign_each(&targets, ReplicationFactor::MayChange).await? {
         begun?;
     }
     for partition in partitions {
-        stage
+        harness
             .until(partition, "its new replicas", |now| {
                 now.reassignment.is_none() && *now.replicas == *replicas
             })

@@ -2,7 +2,7 @@
 //! takes 100 ms for a request and fails one in a hundred.
 //!
 //! The cluster is restored from a backup that was extended with those remote segments. The figures
-//! are in the statistics of the remote segment.
+//! are in the statistics of the run.
 
 use std::fs;
 use std::time::Duration;
@@ -25,7 +25,7 @@ use storage::remote::{
 use tokio::time::{Instant, sleep, timeout};
 
 use super::backups::recovery::{claim, new_machines};
-use super::stage::{Stage, TIMEOUT};
+use super::harness::{Harness, TIMEOUT};
 use crate::sim::process::Crash;
 use crate::sim::shape::Role::Both;
 use crate::sim::store::{Paging, StoreFault};
@@ -53,20 +53,20 @@ unsafe extern "C" {
     safe fn mi_collect(force: bool);
 }
 
-pub(super) async fn run(stage: &mut Stage) -> Result<()> {
-    stage.start("1.2 million objects", (&[Both], 1), SETTINGS).await?;
+pub(super) async fn run(harness: &mut Harness) -> Result<()> {
+    harness.start("1.2 million objects", (&[Both], 1), SETTINGS).await?;
     let mut logs = NewTopic::new("logs").config("remote.storage.enable", "true");
     logs.assignment = vec![vec![NODE]; PARTITIONS];
-    stage.admin().create_topics(&[logs], false).await?;
-    stage.create(NewTopic::new("live"), &[NODE]).await?;
+    harness.admin().create_topics(&[logs], false).await?;
+    harness.create(NewTopic::new("live"), &[NODE]).await?;
     sleep(Duration::from_secs(70)).await;
-    stage.crash_all(Crash::PowerCut);
-    let backup = extend_backup(stage)?;
-    stage.world.bucket.set_paging(Paging { objects: 1_000, seeks: true });
-    stage.world.bucket.fail(StoreFault::Distant, Duration::from_secs(86_400));
+    harness.crash_all(Crash::PowerCut);
+    let backup = extend_backup(harness)?;
+    harness.world.bucket.set_paging(Paging { objects: 1_000, seeks: true });
+    harness.world.bucket.fail(StoreFault::Distant, Duration::from_secs(86_400));
 
     let mut second =
-        new_machines(&stage.world, 1, &Vec::from_iter(SETTINGS.iter().map(ToString::to_string)));
+        new_machines(&harness.world, 1, &Vec::from_iter(SETTINGS.iter().map(ToString::to_string)));
     let to = Destination { cluster_id: "restored".into(), brokers: vec![(NODE, None)] };
     let began = Instant::now();
     second
@@ -74,23 +74,23 @@ pub(super) async fn run(stage: &mut Stage) -> Result<()> {
         .restore(&Request { backup, to, accepts_loss: false, downloads: false })
         .await?;
     second.node(NODE).die(Crash::PowerCut);
-    stage.fault_counts.insert("seconds of the restore", began.elapsed().as_secs() as u32);
+    harness.fault_counts.insert("seconds of the restore", began.elapsed().as_secs() as u32);
 
     let memory_without_broker = resident_megabytes()?;
     second.start_stopped().await?;
     // The broker has only just begun to list its remote segments.
     let memory_before = resident_megabytes()?;
-    stage
+    harness
         .fault_counts
         .insert("megabytes at the start", memory_before.saturating_sub(memory_without_broker));
-    stage.fault_counts.insert(
+    harness.fault_counts.insert(
         "milliseconds until an old offset is read",
         read_old_offset(&second).await?.as_millis() as u32,
     );
     Box::pin(claim(&second)).await?;
     let memory_peak = Box::pin(await_collections(&mut second)).await?;
-    stage.fault_counts.insert("megabytes more", memory_peak.saturating_sub(memory_before));
-    stage.fault_counts.insert(
+    harness.fault_counts.insert("megabytes more", memory_peak.saturating_sub(memory_before));
+    harness.fault_counts.insert(
         "longest seconds between backups",
         longest_pause_of_backups(&second).as_secs() as u32,
     );
@@ -100,12 +100,12 @@ pub(super) async fn run(stage: &mut Stage) -> Result<()> {
 
 /// Gives the newest backup a long history in each partition of `logs`, and writes its remote
 /// segments. Returns its name.
-fn extend_backup(stage: &Stage) -> Result<BackupName> {
-    let bucket = &stage.world.bucket;
+fn extend_backup(harness: &Harness) -> Result<BackupName> {
+    let bucket = &harness.world.bucket;
     let (key, content) = bucket.objects(BACKUPS_PREFIX).pop().context("there is no backup")?;
     let mut backup = Backup::decode(&content)?;
-    let id = stage.world.metadata.image().topic(&topic("logs")).context("there is no topic")?.id;
-    let date = stage.world.date();
+    let id = harness.world.metadata.image().topic(&topic("logs")).context("there is no topic")?.id;
+    let date = harness.world.date();
     let end = Offset(REMOTE_SEGMENTS_PER_PARTITION);
     for log in backup.logs.iter_mut().filter(|log| log.partition.0 == id) {
         log.remote = RemoteLog {
@@ -152,11 +152,11 @@ fn remote_segment_of(
 }
 
 /// Returns the time that a broker which has just started takes for a record late in the history.
-async fn read_old_offset(stage: &Stage) -> Result<Duration> {
+async fn read_old_offset(harness: &Harness) -> Result<Duration> {
     let began = Instant::now();
     let of = TopicPartition { topic: topic("logs"), partition: PartitionIndex(3) };
     let offset = Offset(REMOTE_SEGMENTS_PER_PARTITION * 9 / 10);
-    let mut consumer = Consumer::new(stage.world.cluster(0), ConsumerOptions::default());
+    let mut consumer = Consumer::new(harness.world.cluster(0), ConsumerOptions::default());
     consumer.assign([of.clone()]);
     consumer.seek(&of, offset);
     let first = async {
@@ -172,7 +172,7 @@ async fn read_old_offset(stage: &Stage) -> Result<Duration> {
 
 /// Writes records until several garbage collections in a row have each deleted new garbage. Returns
 /// the peak of the memory.
-async fn await_collections(stage: &mut Stage) -> Result<u32> {
+async fn await_collections(harness: &mut Harness) -> Result<u32> {
     let live = TopicPartition { topic: topic("live"), partition: PartitionIndex(0) };
     let mut peak = 0;
     for garbage_collection in 0..COLLECTIONS {
@@ -182,33 +182,33 @@ async fn await_collections(stage: &mut Stage) -> Result<u32> {
             Offset(garbage_collection.into()),
             TimestampMs(0),
         );
-        stage.world.bucket.apply(|objects| objects.insert(key.clone(), content));
+        harness.world.bucket.apply(|objects| objects.insert(key.clone(), content));
         let limit = Instant::now() + 2 * GC_INTERVAL;
-        while stage.world.bucket.has(&key) {
+        while harness.world.bucket.has(&key) {
             ensure!(
                 Instant::now() < limit,
                 "garbage collection {garbage_collection} does not finish"
             );
-            stage.write(&live, (1, 100), TIMEOUT).await?;
+            harness.write(&live, (1, 100), TIMEOUT).await?;
             peak = peak.max(resident_megabytes()?);
             sleep(Duration::from_secs(5)).await;
         }
     }
     ensure!(
-        stage.world.metadata.image().remote().damage().is_empty(),
+        harness.world.metadata.image().remote().damage().is_empty(),
         "a garbage collection has missed a page"
     );
     Ok(peak)
 }
 
-fn longest_pause_of_backups(stage: &Stage) -> Duration {
-    let uploads = stage.world.bucket.uploads_from(0);
-    let own = uploads.iter().filter(|upload| upload.user == stage.world.bucket.user());
+fn longest_pause_of_backups(harness: &Harness) -> Duration {
+    let uploads = harness.world.bucket.uploads_from(0);
+    let own = uploads.iter().filter(|upload| upload.user == harness.world.bucket.user());
     let names = own.filter_map(|upload| BackupName::parse(&upload.key));
     let mut times = Vec::from_iter(
         names.filter(|name| name.kind == BackupKind::Consistent).map(|name| name.time),
     );
-    times.push(stage.world.date());
+    times.push(harness.world.date());
     Duration::from_millis(
         times
             .windows(2)

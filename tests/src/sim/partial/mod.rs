@@ -7,19 +7,19 @@
 
 mod backups;
 mod budgets;
-mod cuts;
 mod damage;
 mod full;
+mod gray_failure;
 mod handovers;
+mod harness;
 mod histories;
 mod large_store;
 mod losses;
+mod network_partitions;
 mod objects;
 mod queues;
 mod registry;
 mod shipper;
-mod sickness;
-mod stage;
 mod tiered_features;
 mod tiers;
 mod undelete;
@@ -28,7 +28,7 @@ use std::time::Duration;
 
 use tokio::time::timeout;
 
-use self::stage::Stage;
+use self::harness::Harness;
 use super::check::Violation;
 use super::history::{Event, trace};
 use super::run::Outcome;
@@ -37,7 +37,7 @@ use super::run::Outcome;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum PartialFailure {
     /// One node is half alive.
-    SickNode,
+    GrayFailure,
     /// One file of one replica is damaged.
     Damage,
     /// Disks stay full.
@@ -48,7 +48,7 @@ pub enum PartialFailure {
     Budgets,
     /// A topic is deleted and undeleted, and something goes wrong meanwhile.
     Undelete,
-    /// Clocks, file times, foreign files, tenants and undeletes tempt the brokers to lose records.
+    /// Clocks, file times, foreign files, tenants and undeletes could make the brokers lose records.
     Losses,
     /// Old records are in an object store, which fails along with the nodes.
     Tiers,
@@ -75,7 +75,7 @@ impl PartialFailure {
     /// Returns the number of consecutive seeds that cover all cases.
     pub fn cases(self) -> u64 {
         let cases = match self {
-            Self::SickNode => sickness::CASES,
+            Self::GrayFailure => gray_failure::CASES,
             Self::Damage => damage::cases(),
             Self::FullDisks => full::CASES,
             Self::History => histories::CASES,
@@ -88,7 +88,7 @@ impl PartialFailure {
             Self::Registry => registry::CASES,
             Self::Queues => queues::CASES,
             Self::Handovers => handovers::CASES,
-            Self::Cuts => cuts::CASES,
+            Self::Cuts => network_partitions::CASES,
             Self::DamagedObjects => objects::CASES,
             Self::LargeStore => 1,
         };
@@ -104,21 +104,25 @@ impl PartialFailure {
         })
     }
 
-    fn promise(self) -> &'static str {
+    fn guarantee(self) -> &'static str {
         match self {
-            Self::SickNode => "healthy replicas serve while a fault lasts",
+            Self::GrayFailure => "healthy replicas serve while a fault lasts",
             Self::Damage | Self::History => "one replica never costs the others a record",
             Self::Backups => "a consistent backup restores a state that the cluster could have had",
             Self::Registry => "the registry keeps its schemas, and gives no id to two of them",
-            Self::Queues => "a queue hands out work as its guide promises",
+            Self::Queues => "a queue hands out work as its guide says",
             Self::Handovers => "a planned change of leader loses and doubles nothing",
-            Self::Cuts => "a cut keeps no client from a working leader, and costs few records",
+            Self::Cuts => {
+                "a network partition keeps no client from a working leader, and costs few records"
+            }
             Self::DamagedObjects => {
                 "a backup that is shown as good restores, and no record is lost while it has an intact copy"
             }
             Self::LargeStore => "the size of the store delays neither backups nor readers",
             Self::FullDisks => "full disks drain and recover",
-            Self::Budgets | Self::Undelete => "no record is deleted before its promise ends",
+            Self::Budgets | Self::Undelete => {
+                "no record is deleted before its guaranteed retention ends"
+            }
             Self::Losses | Self::Tiers | Self::TieredFeatures => {
                 "every record that disappears has a reason that its owner chose"
             }
@@ -127,49 +131,51 @@ impl PartialFailure {
 }
 
 pub(super) async fn simulate(seed: u64, failure: PartialFailure) -> Outcome {
-    let mut stage = Stage::new(seed);
+    let mut harness = Harness::new(seed);
     let case = usize::try_from(seed % failure.cases()).expect("there are few cases");
     let run = async {
         match failure {
-            PartialFailure::SickNode => sickness::run(&mut stage, case).await,
-            PartialFailure::Damage => damage::run(&mut stage, case).await,
-            PartialFailure::FullDisks => full::run(&mut stage, case).await,
-            PartialFailure::History => histories::run(&mut stage, case).await,
+            PartialFailure::GrayFailure => gray_failure::run(&mut harness, case).await,
+            PartialFailure::Damage => damage::run(&mut harness, case).await,
+            PartialFailure::FullDisks => full::run(&mut harness, case).await,
+            PartialFailure::History => histories::run(&mut harness, case).await,
             PartialFailure::Budgets => {
-                Box::pin(budgets::run(&mut stage, budgets::CASES[case])).await
+                Box::pin(budgets::run(&mut harness, budgets::CASES[case])).await
             }
-            PartialFailure::Losses => Box::pin(losses::run(&mut stage, losses::CASES[case])).await,
-            PartialFailure::Tiers => Box::pin(tiers::run(&mut stage, case)).await,
-            PartialFailure::Registry => Box::pin(registry::run(&mut stage, case)).await,
-            PartialFailure::Queues => Box::pin(queues::run(&mut stage, case)).await,
-            PartialFailure::Handovers => Box::pin(handovers::run(&mut stage, case)).await,
-            PartialFailure::Cuts => Box::pin(cuts::run(&mut stage, case)).await,
-            PartialFailure::DamagedObjects => Box::pin(objects::run(&mut stage, case)).await,
-            PartialFailure::LargeStore => Box::pin(large_store::run(&mut stage)).await,
+            PartialFailure::Losses => {
+                Box::pin(losses::run(&mut harness, losses::CASES[case])).await
+            }
+            PartialFailure::Tiers => Box::pin(tiers::run(&mut harness, case)).await,
+            PartialFailure::Registry => Box::pin(registry::run(&mut harness, case)).await,
+            PartialFailure::Queues => Box::pin(queues::run(&mut harness, case)).await,
+            PartialFailure::Handovers => Box::pin(handovers::run(&mut harness, case)).await,
+            PartialFailure::Cuts => Box::pin(network_partitions::run(&mut harness, case)).await,
+            PartialFailure::DamagedObjects => Box::pin(objects::run(&mut harness, case)).await,
+            PartialFailure::LargeStore => Box::pin(large_store::run(&mut harness)).await,
             PartialFailure::TieredFeatures => {
-                Box::pin(tiered_features::run(&mut stage, tiered_features::CASES[case])).await
+                Box::pin(tiered_features::run(&mut harness, tiered_features::CASES[case])).await
             }
             PartialFailure::Backups => {
-                Box::pin(backups::run(&mut stage, backups::CASES[case])).await
+                Box::pin(backups::run(&mut harness, backups::CASES[case])).await
             }
             PartialFailure::Undelete => {
-                Box::pin(undelete::run(&mut stage, undelete::CASES[case])).await
+                Box::pin(undelete::run(&mut harness, undelete::CASES[case])).await
             }
         }
     };
     match timeout(failure.timeout(), run).await {
         Ok(Ok(())) => {}
-        Ok(Err(error)) => stage.world.broken(format!("{error:#}")),
-        Err(_) => stage.world.broken("the run does not end"),
+        Ok(Err(error)) => harness.world.broken(format!("{error:#}")),
+        Err(_) => harness.world.broken("the run does not end"),
     }
-    let events = stage.world.history.events();
+    let events = harness.world.history.events();
     let broken = events.iter().filter_map(|timed| {
         let Event::Broken(what) = &timed.event else { return None };
-        let found = format!("{}, at {:.1?}: {what}", stage.case, timed.at);
-        Some(Violation { promise: failure.promise(), found })
+        let found = format!("{}, at {:.1?}: {what}", harness.case, timed.at);
+        Some(Violation { guarantee: failure.guarantee(), found })
     });
     let violations = broken.collect();
-    let fault_counts = std::mem::take(&mut stage.fault_counts);
-    stage.end().await;
+    let fault_counts = std::mem::take(&mut harness.fault_counts);
+    harness.end().await;
     Outcome { seed, trace: trace(&events), events, fault_counts, violations }
 }

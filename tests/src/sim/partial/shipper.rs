@@ -11,7 +11,7 @@ use tokio::sync::oneshot;
 use tokio::task::{JoinHandle, JoinSet};
 use tokio::time::{Instant, sleep};
 
-use super::stage::Stage;
+use super::harness::Harness;
 use crate::sim::workload;
 
 /// The size of a line. It needs more than one packet.
@@ -39,30 +39,31 @@ struct Line {
 impl Shipper {
     /// Starts to write a line after each `interval`.
     pub(super) fn start(
-        stage: &Stage,
+        harness: &Harness,
         partition: &TopicPartition,
         acks: Acks,
         interval: Duration,
     ) -> Result<Self> {
         let options = ProducerOptions { acks, idempotent: false, ..ProducerOptions::default() };
-        let producer = stage.producer(options)?;
+        let producer = harness.producer(options)?;
         let (stop, stopped) = oneshot::channel();
         let task = tokio::spawn(ship(producer, partition.clone(), interval, stopped));
         Ok(Self { partition: partition.clone(), stop, task })
     }
 
     /// Stops, and waits until all lines are acknowledged. Then looks for them in the log.
-    pub(super) async fn finish(self, stage: &Stage) -> Result<Shipment> {
+    pub(super) async fn finish(self, harness: &Harness) -> Result<Shipment> {
         let Self { partition, stop, task } = self;
         drop(stop);
         let times = task.await?.with_context(|| format!("a line for {partition} has failed"))?;
         // Lines with `acks=1` are not visible until the followers have them.
-        stage.until(&partition, "a full ISR", |now| now.isr.len() == now.replicas.len()).await?;
+        harness.until(&partition, "a full ISR", |now| now.isr.len() == now.replicas.len()).await?;
         sleep(Duration::from_secs(2)).await;
         let wanted = vec![partition.clone()];
-        let logs = workload::read(&stage.world, &stage.admin(), wanted, Isolation::ReadUncommitted)
-            .await
-            .context("the log cannot be read")?;
+        let logs =
+            workload::read(&harness.world, &harness.admin(), wanted, Isolation::ReadUncommitted)
+                .await
+                .context("the log cannot be read")?;
         let mut copies = BTreeMap::new();
         for record in &logs[&partition] {
             let value = record.value.as_deref().context("a line has a value")?;

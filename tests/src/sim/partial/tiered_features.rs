@@ -13,8 +13,8 @@ use protocol::ids::{LeaderEpoch, NodeId, Offset, TopicId, TopicPartition};
 use storage::remote::RemoteLog;
 use tokio::time::{Instant, sleep};
 
+use super::harness::{Harness, PROMPTLY, TIMEOUT};
 use super::losses::press;
-use super::stage::{PROMPTLY, Stage, TIMEOUT};
 use crate::sim::process::Crash;
 use crate::sim::shape::Role::Both;
 use crate::sim::store::StoreFault;
@@ -91,13 +91,13 @@ const GROUP: &str = "workers";
 const HOUR: Duration = Duration::from_secs(3_600);
 
 /// A cluster with a tiered topic, whose local retention is as long as its retention at first.
-struct Scene<'a> {
-    stage: &'a mut Stage,
+struct Scenario<'a> {
+    harness: &'a mut Harness,
     of: TopicPartition,
     id: TopicId,
 }
 
-pub(super) async fn run(stage: &mut Stage, case: Case) -> Result<()> {
+pub(super) async fn run(harness: &mut Harness, case: Case) -> Result<()> {
     let is_cluster = matches!(
         case,
         Case::Pressure(_)
@@ -110,37 +110,37 @@ pub(super) async fn run(stage: &mut Stage, case: Case) -> Result<()> {
     if matches!(case, Case::PressureOnActiveSegment | Case::LostRemoteSegment) {
         settings.push("remote.gc.interval.ms=30000");
     }
-    stage.start(case, (roles, 1), &settings).await?;
-    let mut scene = Box::pin(Scene::open(stage)).await?;
+    harness.start(case, (roles, 1), &settings).await?;
+    let mut scenario = Box::pin(Scenario::open(harness)).await?;
     match case {
-        Case::Pressure(victims) => Box::pin(scene.pressure(victims)).await,
-        Case::PressureWithoutStore => Box::pin(scene.pressure_without_store()).await,
-        Case::PressureOnActiveSegment => Box::pin(scene.pressure_on_active_segment()).await,
-        Case::LostRemoteSegment => Box::pin(scene.lost_remote_segment()).await,
-        Case::Budget => Box::pin(scene.budget()).await,
-        Case::StaleOffload => Box::pin(scene.stale_offload()).await,
-        Case::Unmounted => Box::pin(scene.unmounted()).await,
-        Case::Unreadable => Box::pin(scene.unreadable()).await,
-        Case::SlowQueue => Box::pin(scene.slow_queue()).await,
-        Case::SlowPeeks => Box::pin(scene.slow_peeks()).await,
-        Case::DeadLetter => Box::pin(scene.dead_letter()).await,
-        Case::Kill(step) => Box::pin(scene.kill(step)).await,
+        Case::Pressure(victims) => Box::pin(scenario.pressure(victims)).await,
+        Case::PressureWithoutStore => Box::pin(scenario.pressure_without_store()).await,
+        Case::PressureOnActiveSegment => Box::pin(scenario.pressure_on_active_segment()).await,
+        Case::LostRemoteSegment => Box::pin(scenario.lost_remote_segment()).await,
+        Case::Budget => Box::pin(scenario.budget()).await,
+        Case::StaleOffload => Box::pin(scenario.stale_offload()).await,
+        Case::Unmounted => Box::pin(scenario.unmounted()).await,
+        Case::Unreadable => Box::pin(scenario.unreadable()).await,
+        Case::SlowQueue => Box::pin(scenario.slow_queue()).await,
+        Case::SlowPeeks => Box::pin(scenario.slow_peeks()).await,
+        Case::DeadLetter => Box::pin(scenario.dead_letter()).await,
+        Case::Kill(step) => Box::pin(scenario.kill(step)).await,
     }?;
-    scene.stage.world.bucket.heal();
-    scene.stage.read(&scene.of).await.map(drop)
+    scenario.harness.world.bucket.heal();
+    scenario.harness.read(&scenario.of).await.map(drop)
 }
 
-impl<'a> Scene<'a> {
-    async fn open(stage: &'a mut Stage) -> Result<Self> {
+impl<'a> Scenario<'a> {
+    async fn open(harness: &'a mut Harness) -> Result<Self> {
         let new = NewTopic::new("logs")
             .config("remote.storage.enable", "true")
             .config("segment.bytes", "1048576");
-        let of = stage.create(new, &stage.world.shape.brokers()).await?;
-        let id = stage.world.metadata.image().topic("logs").context("no such topic")?.id;
-        let scene = Self { stage, of, id };
-        scene.until("the first backup", || scene.has_objects("backups/")).await?;
+        let of = harness.create(new, &harness.world.shape.brokers()).await?;
+        let id = harness.world.metadata.image().topic("logs").context("no such topic")?.id;
+        let scenario = Self { harness, of, id };
+        scenario.until("the first backup", || scenario.has_objects("backups/")).await?;
         sleep(PROMPTLY).await;
-        Ok(scene)
+        Ok(scenario)
     }
 
     /// Offloads come before the trash, and before the records of a topic that has opted in.
@@ -155,14 +155,14 @@ impl<'a> Scene<'a> {
         sleep(4 * PROMPTLY).await;
         ensure!(!self.is_purged(deleted), "the trash yields although an offload is enough");
         let notices =
-            self.stage.fleet.processes.iter().map(|process| process.broker().notices().all());
+            self.harness.fleet.processes.iter().map(|process| process.broker().notices().all());
         let is_reported = notices.flatten().any(|notice| notice.text.contains("early"));
         ensure!(!is_reported, "an offload counts as a loss");
         Ok(())
     }
 
     async fn pressure_without_store(&mut self) -> Result<()> {
-        self.stage.world.bucket.fail(StoreFault::Refuses, HOUR);
+        self.harness.world.bucket.fail(StoreFault::Refuses, HOUR);
         let deleted = self.fill_trash().await?;
         self.write(RECORDS, RECORD_BYTES).await?;
         self.press_until(&[1, 2, 3], || self.is_purged(deleted)).await?;
@@ -184,13 +184,13 @@ impl<'a> Scene<'a> {
 
     async fn lost_remote_segment(&mut self) -> Result<()> {
         self.upload().await?;
-        let remote_segments = self.stage.world.bucket.objects("remote-segments/");
+        let remote_segments = self.harness.world.bucket.objects("remote-segments/");
         let (key, content) = remote_segments.into_iter().next().context("no remote segment")?;
-        self.stage.world.bucket.apply(|objects| objects.remove(&key));
+        self.harness.world.bucket.apply(|objects| objects.remove(&key));
         sleep(TIMEOUT).await;
         self.offload_all().await?;
         let is_repaired =
-            self.stage.world.bucket.objects("remote-segments/").contains(&(key, content));
+            self.harness.world.bucket.objects("remote-segments/").contains(&(key, content));
         ensure!(is_repaired, "the last copy of a remote segment's records leaves the disk");
         Ok(())
     }
@@ -203,23 +203,23 @@ impl<'a> Scene<'a> {
         sleep(TIMEOUT).await;
         let start = self.remote().start;
         ensure!(start == Offset(12), "a budget of 12.5 records keeps those from {start} on");
-        let values = self.stage.acknowledged.entry(self.of.clone()).or_default();
+        let values = self.harness.acknowledged.entry(self.of.clone()).or_default();
         *values = values.split_off(&start);
         Ok(())
     }
 
     async fn stale_offload(&mut self) -> Result<()> {
         self.upload().await?;
-        let old = self.stage.partition(&self.of);
-        self.stage.node(NodeId(1)).stop().await;
-        self.stage.avoided = Some(NodeId(1));
-        let is_replaced = || self.stage.partition(&self.of).leader > old.leader;
+        let old = self.harness.partition(&self.of);
+        self.harness.node(NodeId(1)).stop().await;
+        self.harness.avoided = Some(NodeId(1));
+        let is_replaced = || self.harness.partition(&self.of).leader > old.leader;
         self.until("another broker leads", is_replaced).await?;
         // The new leader lists its remote segments meanwhile.
         sleep(PROMPTLY).await;
         self.request_offload_twice(old.leader_epoch).await?;
         ensure!(!self.has_offloaded(), "a request of an earlier epoch offloads records");
-        self.request_offload_twice(self.stage.partition(&self.of).leader_epoch).await?;
+        self.request_offload_twice(self.harness.partition(&self.of).leader_epoch).await?;
         ensure!(self.has_offloaded(), "a current request offloads nothing");
         Ok(())
     }
@@ -233,29 +233,29 @@ impl<'a> Scene<'a> {
 
     async fn unmounted(&mut self) -> Result<()> {
         self.upload().await?;
-        self.stage.world.bucket.fail(StoreFault::Unmounted, HOUR);
+        self.harness.world.bucket.fail(StoreFault::Unmounted, HOUR);
         // A broker looks for its backups once a minute.
         sleep(TIMEOUT + PROMPTLY).await;
         self.set("local.retention.ms", "1").await?;
         sleep(PROMPTLY).await;
         ensure!(!self.has_offloaded(), "records leave the disk although the bucket looks empty");
-        self.stage.world.bucket.heal();
+        self.harness.world.bucket.heal();
         self.offload_all().await
     }
 
     async fn unreadable(&mut self) -> Result<()> {
         self.upload().await?;
-        self.stage.world.bucket.fail(StoreFault::RefusesReads, HOUR);
+        self.harness.world.bucket.fail(StoreFault::RefusesReads, HOUR);
         // A broker reads a backup every ten minutes.
         sleep(HOUR / 5).await;
         self.set("local.retention.ms", "1").await?;
         sleep(PROMPTLY).await;
         ensure!(!self.has_offloaded(), "records leave the disk although reads are refused");
-        self.stage.crash_all(Crash::Killed);
-        self.stage.start_stopped().await?;
+        self.harness.crash_all(Crash::Killed);
+        self.harness.start_stopped().await?;
         sleep(TIMEOUT).await;
         ensure!(!self.has_offloaded(), "a new process trusts a store that it cannot read");
-        self.stage.world.bucket.heal();
+        self.harness.world.bucket.heal();
         self.offload_all().await
     }
 
@@ -263,7 +263,7 @@ impl<'a> Scene<'a> {
         self.write(RECORDS, RECORD_BYTES).await?;
         self.offload_all().await?;
         let mut worker = self.worker(&[("share.record.lock.duration.ms", "2000")]).await?;
-        self.stage.world.bucket.fail(StoreFault::Slow, HOUR);
+        self.harness.world.bucket.fail(StoreFault::Slow, HOUR);
         let mut next = Offset::ZERO;
         while next.get() < RECORDS as i64 {
             for delivery in receive(&mut worker).await? {
@@ -280,8 +280,8 @@ impl<'a> Scene<'a> {
     async fn slow_peeks(&mut self) -> Result<()> {
         self.write(RECORDS, RECORD_BYTES).await?;
         self.offload_all().await?;
-        self.stage.world.bucket.fail(StoreFault::Slow, HOUR);
-        let cluster = self.stage.world.cluster(0);
+        self.harness.world.bucket.fail(StoreFault::Slow, HOUR);
+        let cluster = self.harness.world.cluster(0);
         let of = &self.of;
         let header = cluster.retrying(|| Peek::batch_header(&cluster, of, SEALED)).await?;
         ensure!(header.is_some_and(|it| it.base_offset == SEALED), "a batch seems to be missing");
@@ -292,7 +292,7 @@ impl<'a> Scene<'a> {
 
     async fn dead_letter(&mut self) -> Result<()> {
         let new = NewTopic::new("dlq.logs").config("errors.deadletterqueue.group.enable", "true");
-        let letters = self.stage.create(new, &[NodeId(1)]).await?;
+        let letters = self.harness.create(new, &[NodeId(1)]).await?;
         self.write(1, 100).await?;
         let settings = [
             ("errors.deadletterqueue.topic.name", "dlq.logs"),
@@ -302,13 +302,13 @@ impl<'a> Scene<'a> {
         let mut worker = self.worker(&settings).await?;
         let delivery = receive(&mut worker).await?.remove(0);
         self.offload_all().await?;
-        self.stage.world.bucket.fail(StoreFault::Refuses, TIMEOUT);
+        self.harness.world.bucket.fail(StoreFault::Refuses, TIMEOUT);
         worker.acknowledge(&delivery, AcknowledgeType::Reject);
         worker.poll(TIMEOUT + PROMPTLY).await?;
-        // The letter must have the value of its record.
-        let letter = [(Offset::ZERO, delivery.record.value)].into();
-        self.stage.acknowledged.insert(letters.clone(), letter);
-        self.stage.read(&letters).await.map(drop)
+        // The dead letter must have the value of its record.
+        let dead_letter = [(Offset::ZERO, delivery.record.value)].into();
+        self.harness.acknowledged.insert(letters.clone(), dead_letter);
+        self.harness.read(&letters).await.map(drop)
     }
 
     async fn kill(&mut self, step: Step) -> Result<()> {
@@ -323,14 +323,14 @@ impl<'a> Scene<'a> {
             Step::Offloaded => self.has_offloaded(),
         };
         self.until("the step is done", is_done).await?;
-        self.stage.crash_all(Crash::Killed);
-        self.stage.start_stopped().await?;
+        self.harness.crash_all(Crash::Killed);
+        self.harness.start_stopped().await?;
         self.write(5, 100).await?;
         self.offload_all().await
     }
 
     async fn write(&mut self, count: usize, bytes: usize) -> Result<()> {
-        Box::pin(self.stage.write(&self.of, (count, bytes), TIMEOUT)).await
+        Box::pin(self.harness.write(&self.of, (count, bytes), TIMEOUT)).await
     }
 
     /// Writes records, and waits until the store has two segments of them.
@@ -342,30 +342,30 @@ impl<'a> Scene<'a> {
     async fn offload_all(&self) -> Result<()> {
         self.set("local.retention.ms", "1").await?;
         let is_done = || self.replicas().iter().all(|replica| replica.local_start == replica.end);
-        self.until("the incremental segment is gone", is_done).await
+        self.until("the local records are gone", is_done).await
     }
 
     /// Asks the leader to offload two segments, as a replica under pressure does.
     async fn request_offload(&self, epoch: LeaderEpoch) -> Result<()> {
-        let leader = self.stage.partition(&self.of).leader.context("no leader")?;
+        let leader = self.harness.partition(&self.of).leader.context("no leader")?;
         let topic_id = self.id.0;
         let leader_epoch = epoch.get();
         let start = NewStart { topic_id, partition: 0, leader_epoch, start: SEALED.get() };
         let request = FreeSpace { replica: -1, partitions: vec![start] };
-        Box::pin(self.stage.admin().ask(leader, &request, "offload")).await?;
+        Box::pin(self.harness.admin().ask(leader, &request, "offload")).await?;
         Ok(())
     }
 
     /// Deletes a topic with records, and returns its id.
     async fn fill_trash(&mut self) -> Result<TopicId> {
-        let brokers = self.stage.world.shape.brokers();
+        let brokers = self.harness.world.shape.brokers();
         let of = self
-            .stage
+            .harness
             .create(NewTopic::new("old").config("remote.backup.enable", "false"), &brokers)
             .await?;
-        Box::pin(self.stage.write(&of, (5, RECORD_BYTES), TIMEOUT)).await?;
-        let id = self.stage.world.metadata.image().topic("old").context("no such topic")?.id;
-        self.stage.admin().delete_topics(&[of.topic]).await?;
+        Box::pin(self.harness.write(&of, (5, RECORD_BYTES), TIMEOUT)).await?;
+        let id = self.harness.world.metadata.image().topic("old").context("no such topic")?.id;
+        self.harness.admin().delete_topics(&[of.topic]).await?;
         Ok(id)
     }
 
@@ -374,7 +374,7 @@ impl<'a> Scene<'a> {
         let limit = Instant::now() + TIMEOUT;
         while !is_met() {
             ensure!(Instant::now() < limit, "the pressure frees nothing: {:?}", self.replicas());
-            victims.iter().try_for_each(|id| press(self.stage, NodeId(*id)))?;
+            victims.iter().try_for_each(|id| press(self.harness, NodeId(*id)))?;
             sleep(Duration::from_millis(250)).await;
         }
         Ok(())
@@ -384,7 +384,7 @@ impl<'a> Scene<'a> {
     async fn worker(&self, settings: &[(&str, &str)]) -> Result<ShareConsumer> {
         let settings = [settings, &[("share.auto.offset.reset", "earliest")]].concat();
         self.configure(Resource::Group(GROUP.into()), &settings).await?;
-        let cluster = self.stage.world.cluster(1);
+        let cluster = self.harness.world.cluster(1);
         let topics = vec![self.of.topic.clone()];
         Ok(ShareConsumer::new(&cluster, ShareOptions::in_group(GROUP), topics))
     }
@@ -396,7 +396,7 @@ impl<'a> Scene<'a> {
     async fn configure(&self, resource: Resource, settings: &[(&str, &str)]) -> Result<()> {
         let set = |&(key, value): &(&str, &str)| (key.to_owned(), ConfigChange::Set(value.into()));
         let changes = Vec::from_iter(settings.iter().map(set));
-        Ok(self.stage.admin().alter_configs(&resource, &changes, false).await?)
+        Ok(self.harness.admin().alter_configs(&resource, &changes, false).await?)
     }
 
     /// Checks a condition each millisecond, so that the next step has not followed when it is met.
@@ -405,7 +405,7 @@ impl<'a> Scene<'a> {
         while !is_met() {
             ensure!(
                 Instant::now() < limit,
-                "the remote segment waits in vain until {what}: {:?}",
+                "the run waits in vain until {what}: {:?}",
                 self.replicas()
             );
             sleep(Duration::from_millis(1)).await;
@@ -415,7 +415,7 @@ impl<'a> Scene<'a> {
 
     /// Returns the offsets of the running replicas.
     fn replicas(&self) -> Vec<Offsets> {
-        let running = self.stage.fleet.processes.iter().filter(|process| process.runs());
+        let running = self.harness.fleet.processes.iter().filter(|process| process.runs());
         let found = running.filter_map(|process| {
             let topics = process.broker().registry().topics();
             let partition = topics.by_id(self.id)?.partition(self.of.partition)?.lock().ok()?;
@@ -429,20 +429,20 @@ impl<'a> Scene<'a> {
     }
 
     fn remote(&self) -> RemoteLog {
-        let image = self.stage.world.metadata.image();
+        let image = self.harness.world.metadata.image();
         image.remote().log((self.id, self.of.partition)).cloned().unwrap_or_default()
     }
 
     fn is_purged(&self, id: TopicId) -> bool {
-        self.stage.world.metadata.image().trash().is_purged(id)
+        self.harness.world.metadata.image().trash().is_purged(id)
     }
 
     fn has_objects(&self, prefix: &str) -> bool {
-        !self.stage.world.bucket.objects(prefix).is_empty()
+        !self.harness.world.bucket.objects(prefix).is_empty()
     }
 
     fn puts(&self) -> Option<u32> {
-        self.stage.world.bucket.requests().get("PUT requests").copied()
+        self.harness.world.bucket.requests().get("PUT requests").copied()
     }
 }
 

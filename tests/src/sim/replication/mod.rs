@@ -35,7 +35,7 @@ use super::run::Outcome;
 const LENGTH: usize = 2_000;
 
 /// The number of rounds of [`HEALING`] within which the replicas must converge.
-const HEALING_ROUNDS: usize = 500;
+const HEALING_ITERATIONS: usize = 500;
 
 /// The replicas, the controller, and the messages between them.
 struct World {
@@ -56,7 +56,8 @@ struct World {
 pub(super) fn run(seed: u64) -> Outcome {
     let mut world = World::new(seed);
     let found = world.run_randomly().and_then(|()| world.heal()).err();
-    let violations = found.map(|found| Violation { promise: "replicas keep every record", found });
+    let violations =
+        found.map(|found| Violation { guarantee: "replicas keep every record", found });
     let World { events, fault_counts, .. } = world;
     Outcome {
         seed,
@@ -93,10 +94,10 @@ impl World {
     /// if fetches are rare and crashes are frequent.
     fn run_randomly(&mut self) -> Result<(), String> {
         let weights = STEPS.iter().map(|step| step.weight(&mut self.rng));
-        let habits = WeightedIndex::new(weights).expect("some steps always have a weight");
+        let distribution = WeightedIndex::new(weights).expect("some steps always have a weight");
         for _ in 0..LENGTH {
             self.control.pass(Duration::from_millis(self.rng.random_range(0..200)));
-            let step = &STEPS[habits.sample(&mut self.rng)];
+            let step = &STEPS[distribution.sample(&mut self.rng)];
             let id = self.any_node();
             self.take(step, id)?;
         }
@@ -107,7 +108,7 @@ impl World {
     /// records.
     fn heal(&mut self) -> Result<(), String> {
         let ids: Vec<NodeId> = self.nodes.keys().copied().collect();
-        for _ in 0..HEALING_ROUNDS {
+        for _ in 0..HEALING_ITERATIONS {
             self.control.pass(Duration::from_millis(200));
             for id in &ids {
                 HEALING.iter().try_for_each(|step| self.take(step, *id))?;
@@ -133,7 +134,7 @@ impl World {
     fn take(&mut self, step: &Step, id: NodeId) -> Result<(), String> {
         let Some(what) = (step.take)(self, id) else { return Ok(()) };
         *self.fault_counts.entry(step.name).or_default() += 1;
-        let event = Event::Struck(format!("{}: {what}", step.name));
+        let event = Event::Note(format!("{}: {what}", step.name));
         self.events.push(Timed { at: self.control.now().0, event });
         self.record_acknowledged();
         self.check()

@@ -4,14 +4,14 @@ use std::net::SocketAddr;
 
 use protocol::ErrorCode;
 use protocol::extension::{CommittedOffsets, DescribeUnreadRecords, QueryConsole};
-use sapwood_tests::fixtures::cluster_console::{HEALTHY, Watched, first};
+use sapwood_tests::fixtures::cluster_console::{ConsoleCluster, HEALTHY, first};
 use sapwood_tests::process::{Sapwood, free_port};
 use sapwood_tests::raw_client::RawClient;
 
 #[tokio::test]
 #[ignore = "slow: restarts three brokers, one at a time"]
 async fn events_outlast_a_rolling_restart() {
-    let mut watched = Watched::start(|_, _| ());
+    let mut watched = ConsoleCluster::start(|_, _| ());
     watched.create("orders", 1, &[1, 2, 3]).await;
     for id in 1..=3 {
         watched.cluster.brokers[id - 1].kill();
@@ -29,7 +29,7 @@ async fn events_outlast_a_rolling_restart() {
 #[tokio::test]
 async fn a_user_sees_who_changed_a_topic_but_no_topic_or_group_that_is_hidden() {
     let users = SocketAddr::from(([127, 0, 0, 1], free_port()));
-    let mut watched = Watched::start(|id, properties| {
+    let mut watched = ConsoleCluster::start(|id, properties| {
         properties
             .set("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer")
             .set("super.users", "User:ANONYMOUS");

@@ -9,7 +9,7 @@ use std::io::{BufRead, BufReader, Write};
 use std::net::{SocketAddr, TcpStream};
 
 use client::producer::Record;
-use sapwood_tests::fixtures::{log_viewer, visitor};
+use sapwood_tests::fixtures::{console_client, log_viewer};
 use sapwood_tests::process::{Sapwood, free_port, http, wait};
 
 /// Health checks used to wait in the backlog until the silent connections timed out. The test shows
@@ -35,15 +35,16 @@ fn silent_connections_do_not_delay_health_checks() {
 /// one in use.
 #[tokio::test]
 async fn silent_connections_do_not_end_a_live_view() {
-    let (_broker, client, topic, visitor) = log_viewer::start(1).await;
-    let open =
-        || Some(visitor.open("/topics/t/tail?shown=0:0")).filter(|(_, it)| it.contains("200"));
-    let (view, _) = wait::until("a live view", visitor::LIMIT, open).expect("a live view");
-    let connect = |_| TcpStream::connect(visitor.address).expect("a connection");
+    let (_broker, client, topic, console_client) = log_viewer::start(1).await;
+    let open = || {
+        Some(console_client.open("/topics/t/tail?shown=0:0")).filter(|(_, it)| it.contains("200"))
+    };
+    let (view, _) = wait::until("a live view", console_client::LIMIT, open).expect("a live view");
+    let connect = |_| TcpStream::connect(console_client.address).expect("a connection");
     let _silent: Vec<TcpStream> = (0..200).map(connect).collect();
-    assert_eq!(visitor.get("/healthz").status, 200);
+    assert_eq!(console_client.get("/healthz").status, 200);
 
-    view.set_read_timeout(Some(visitor::LIMIT)).expect("a timeout");
+    view.set_read_timeout(Some(console_client::LIMIT)).expect("a timeout");
     client.write([Record::new(topic, "still here")]).await.expect("a record");
     // The id of an event has the offset after the last record.
     let mut lines = BufReader::new(view).lines().map_while(Result::ok);

@@ -5,7 +5,7 @@ use std::io::{BufRead, BufReader, Write};
 use std::process::{Child, ChildStdout, Stdio};
 
 use regex::Regex;
-use sapwood_tests::fixtures::cluster_console::{HEALTHY, Watched, first, plain};
+use sapwood_tests::fixtures::cluster_console::{ConsoleCluster, HEALTHY, first, plain};
 use sapwood_tests::fixtures::replicas::nodes;
 use sapwood_tests::peers::browser_script;
 use sapwood_tests::process::{signal, target_dir};
@@ -31,7 +31,13 @@ impl Browser {
 
     /// Checks that a page has no faults, and that its visible text matches a pattern. `name` is the
     /// name of its screenshot.
-    fn sees(&mut self, name: &str, watched: &Watched, (id, path): (usize, &str), pattern: &str) {
+    fn sees(
+        &mut self,
+        name: &str,
+        watched: &ConsoleCluster,
+        (id, path): (usize, &str),
+        pattern: &str,
+    ) {
         watched.shows(id, path, pattern);
         for view in self.views {
             let input = self.node.stdin.as_mut().expect("its input");
@@ -65,7 +71,7 @@ async fn the_pages_of_an_outage_work_in_the_dark_and_on_a_phone() {
 }
 
 async fn outages(mut browser: Browser) {
-    let mut watched = Watched::start(|_, _| ());
+    let mut watched = ConsoleCluster::start(|_, _| ());
     watched.create("orders", 2, &[3, 1, 2]).await;
     watched.create("old-audit", 3, &[3]).await;
     watched.run("topic consume old-audit -g py -n 4");
@@ -111,7 +117,7 @@ async fn outages(mut browser: Browser) {
 async fn a_reassignment_a_full_disk_and_a_broker_that_is_cut_off_are_told_apart() {
     let mut browser = Browser::open(&["light desk", "dark phone"]);
     // Broker 2 has no HTTP port, but still reports to the others.
-    let watched = Watched::start(|id, properties| {
+    let watched = ConsoleCluster::start(|id, properties| {
         if id == 2 {
             properties.set("http.listener", "");
         }

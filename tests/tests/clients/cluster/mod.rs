@@ -1,13 +1,13 @@
 //! Clusters of three broker processes that die and are restarted, while librdkafka writes and
 //! reads.
 
+mod attacks;
 mod chart;
 mod console;
 mod copies;
 mod handovers;
 mod release;
 mod secured;
-mod siege;
 mod unclean;
 
 use rand::{RngExt, SeedableRng};

@@ -9,7 +9,7 @@ use sapwood_tests::peers::browser_script;
 use sapwood_tests::process::{signal, target_dir};
 use sapwood_tests::test_client::{TestClient, partition};
 
-use super::visitor::{Visitor, assert_fails, between, cluster};
+use super::console_client::{ConsoleClient, assert_fails, between, cluster};
 
 /// Creates `orders` with 10 records on broker 2 and 10 on broker 3. The group `py` has read 4 of
 /// each.
@@ -31,159 +31,172 @@ async fn orders(client: &TestClient) -> TopicName {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn any_broker_shows_and_changes_the_whole_cluster() {
-    let (mut cluster, visitors) = cluster();
+    let (mut cluster, console_clients) = cluster();
     let client = TestClient::to(cluster.brokers[0].address());
     let topic = orders(&client).await;
-    for visitor in &visitors {
-        visitor.sees("/groups/py", "State Empty Lag 12 Trend");
-        visitor.sees("/groups/py", "Members 0");
-        visitor.sees("/groups", "py Empty 0 orders");
-        visitor.sees("/topics/orders", "Records 20 Size");
+    for console_client in &console_clients {
+        console_client.sees("/groups/py", "State Empty Lag 12 Trend");
+        console_client.sees("/groups/py", "Members 0");
+        console_client.sees("/groups", "py Empty 0 orders");
+        console_client.sees("/topics/orders", "Records 20 Size");
     }
-    let visitor = &visitors[0];
-    visitor.sees("/topics/orders", "py Empty 0 orders");
-    visitor.sees("/topics/orders/settings", "with the offsets of py.");
-    change_a_topic(visitor);
-    change_broker_settings(visitor);
-    reset_and_delete_a_group(visitor, &client, &topic).await;
+    let console_client = &console_clients[0];
+    console_client.sees("/topics/orders", "py Empty 0 orders");
+    console_client.sees("/topics/orders/settings", "with the offsets of py.");
+    change_a_topic(console_client);
+    change_broker_settings(console_client);
+    reset_and_delete_a_group(console_client, &client, &topic).await;
 
     let coin = Record::new(topic.clone(), "a coin").partition(partition(&topic, 0).partition);
     let _undecided = client.leave_open("undecided", coin).await.expect("a transaction");
-    visitor.sees("/transactions", "orders-0 10 undecided");
+    console_client.sees("/transactions", "orders-0 10 undecided");
 
     cluster.brokers[2].kill();
-    let page = visitor.sees("/topics/orders/records", "10 shown of 10 scanned");
+    let page = console_client.sees("/topics/orders/records", "10 shown of 10 scanned");
     assert!(page.contains("This page is incomplete. Broker 3 "), "{page}");
-    let page = visitor.complete("/topics/orders/records?partition=0");
+    let page = console_client.complete("/topics/orders/records?partition=0");
     assert!(page.contains("10 shown of 10 scanned"), "broker 3 has none of these: {page}");
     cluster.brokers[1].kill();
-    visitor.sees("/topics/orders", "This page is incomplete. Broker 2 ");
-    visitor.sees("/groups", "This page is incomplete. Broker 2 ");
+    console_client.sees("/topics/orders", "This page is incomplete. Broker 2 ");
+    console_client.sees("/groups", "This page is incomplete. Broker 2 ");
 }
 
-fn change_a_topic(visitor: &Visitor) {
+fn change_a_topic(console_client: &ConsoleClient) {
     let typed = ("settings", "retention.ms=60000\r\n");
-    assert_fails(visitor.submit("/new-topic", &[typed, ("retention.ms", "-1")]), "is set twice");
+    assert_fails(
+        console_client.submit("/new-topic", &[typed, ("retention.ms", "-1")]),
+        "is set twice",
+    );
     let new = [("name", "fresh"), ("partitions", "1"), ("cleanup.policy", "compact,delete"), typed];
-    assert_eq!(visitor.submit("/new-topic", &new), Ok("Created topic fresh.".into()));
-    assert_fails(visitor.submit("/new-topic", &new), "TOPIC_ALREADY_EXISTS");
+    assert_eq!(console_client.submit("/new-topic", &new), Ok("Created topic fresh.".into()));
+    assert_fails(console_client.submit("/new-topic", &new), "TOPIC_ALREADY_EXISTS");
     let settings = "/topics/fresh/settings";
-    visitor.sees(
+    console_client.sees(
         settings,
         "Explicitly set cleanup.policy compact,delete topic Change retention.ms 60000 1 min topic",
     );
-    let set = |value| visitor.submit(settings, &[("key", "retention.ms"), ("value", value)]);
+    let set = |value| console_client.submit(settings, &[("key", "retention.ms"), ("value", value)]);
     assert_fails(set("soon"), "INVALID_CONFIG");
     let long_key = "k".repeat(50_000);
     let fields = [("key", long_key.as_str()), ("value", "1")];
-    assert_fails(visitor.submit(settings, &fields), "it has 50000 bytes, but the limit is 32767");
+    assert_fails(
+        console_client.submit(settings, &fields),
+        "it has 50000 bytes, but the limit is 32767",
+    );
     set("90000").expect("a change");
-    visitor.sees(settings, "retention.ms 90000 1 min 30 s topic");
-    visitor.submit(settings, &[("key", "retention.ms"), ("reset", "1")]).expect("a reset");
-    visitor.sees(settings, "retention.ms 604800000 7 d");
+    console_client.sees(settings, "retention.ms 90000 1 min 30 s topic");
+    console_client.submit(settings, &[("key", "retention.ms"), ("reset", "1")]).expect("a reset");
+    console_client.sees(settings, "retention.ms 604800000 7 d");
 
-    visitor.submit("/topics/fresh/partitions", &[("count", "2")]).expect("another partition");
-    visitor.sees("/topics/fresh", "Partitions 2 Fully in sync 2");
-    visitor.sees("/topics/fresh", "Cleanup policy compact, delete Retention 7 d");
-    let lead = |id| visitor.submit("/topics/fresh/leader", &[("partition", "0"), ("leader", id)]);
+    console_client
+        .submit("/topics/fresh/partitions", &[("count", "2")])
+        .expect("another partition");
+    console_client.sees("/topics/fresh", "Partitions 2 Fully in sync 2");
+    console_client.sees("/topics/fresh", "Cleanup policy compact, delete Retention 7 d");
+    let lead =
+        |id| console_client.submit("/topics/fresh/leader", &[("partition", "0"), ("leader", id)]);
     for id in ["2", "3"] {
         lead(id).expect("another leader");
-        visitor.sees("/topics/fresh", &format!("Relative size 0 {id} {id} "));
+        console_client.sees("/topics/fresh", &format!("Relative size 0 {id} {id} "));
     }
     assert_fails(lead("7"), "Broker 7 has no in-sync replica of fresh-0");
 
-    let delete = |typed| visitor.submit("/topics/fresh/delete", &[("confirm", typed)]);
+    let delete = |typed| console_client.submit("/topics/fresh/delete", &[("confirm", typed)]);
     assert_fails(delete("yes"), "Nothing was deleted");
     assert_eq!(delete("fresh"), Ok("Deleted topic fresh.".into()));
-    assert_eq!(visitor.get("/topics/fresh").status, 404);
+    assert_eq!(console_client.get("/topics/fresh").status, 404);
 }
 
-fn change_broker_settings(visitor: &Visitor) {
+fn change_broker_settings(console_client: &ConsoleClient) {
     let set = |broker, value| {
         let fields = [("broker", broker), ("key", "log.retention.bytes"), ("value", value)];
-        visitor.submit("/settings", &fields).expect("a change");
+        console_client.submit("/settings", &fields).expect("a change");
     };
-    visitor.sees("/settings", "log.retention.bytes -1 unlimited default");
+    console_client.sees("/settings", "log.retention.bytes -1 unlimited default");
     set("", "5000000000");
     set("3", "7000000000");
-    visitor.sees("/settings?broker=2", "log.retention.bytes 5000000000 4.7 GiB all brokers");
-    visitor.sees("/settings?broker=3", "log.retention.bytes 7000000000 6.5 GiB broker");
+    console_client.sees("/settings?broker=2", "log.retention.bytes 5000000000 4.7 GiB all brokers");
+    console_client.sees("/settings?broker=3", "log.retention.bytes 7000000000 6.5 GiB broker");
 }
 
-async fn reset_and_delete_a_group(visitor: &Visitor, client: &TestClient, topic: &TopicName) {
+async fn reset_and_delete_a_group(
+    console_client: &ConsoleClient,
+    client: &TestClient,
+    topic: &TopicName,
+) {
     let preview = |query: &str| {
-        let page = visitor.complete(&format!("/groups/py/reset?{query}"));
+        let page = console_client.complete(&format!("/groups/py/reset?{query}"));
         between(&page, "name=\"offsets\" value=\"", "\"").remove(0)
     };
     assert_eq!(preview("to=end&partition=1"), "orders:1:10");
     assert_eq!(preview("to=shift&number=-1"), "orders:0:3,orders:1:3");
     assert_eq!(preview("to=offset&number=99"), "orders:0:10,orders:1:10");
     assert_eq!(preview("to=time&time=2001-01-01T00:00"), "orders:0:0,orders:1:0");
-    visitor.sees("/groups/py", "Lag 12 ");
+    console_client.sees("/groups/py", "Lag 12 ");
     let offsets = preview("to=start");
-    let reset = || visitor.submit("/groups/py/reset", &[("offsets", &offsets)]);
+    let reset = || console_client.submit("/groups/py/reset", &[("offsets", &offsets)]);
     reset().expect("a reset");
-    visitor.sees("/groups/py", "Lag 20 ");
+    console_client.sees("/groups/py", "Lag 20 ");
 
     let member = Member::join(client, topic, Member::options("py"));
-    visitor.sees("/groups/py", "orders-0 orders-1");
+    console_client.sees("/groups/py", "orders-0 orders-1");
     assert_fails(reset(), "The group has active members");
-    let delete = || visitor.submit("/groups/py/delete", &[("confirm", "py")]);
+    let delete = || console_client.submit("/groups/py/delete", &[("confirm", "py")]);
     assert_fails(delete(), "NON_EMPTY_GROUP");
     member.close().await.expect("the member leaves");
     assert_eq!(delete(), Ok("Deleted group py.".into()));
-    assert_eq!(visitor.get("/groups/py").status, 404);
+    assert_eq!(console_client.get("/groups/py").status, 404);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: waits for a point of a chart"]
 async fn a_topic_has_charts_on_a_broker_without_its_partitions() {
-    let (mut cluster, [visitor, ..]) = cluster();
+    let (mut cluster, [console_client, ..]) = cluster();
     let client = TestClient::to(cluster.brokers[0].address());
     let topic = orders(&client).await;
     // A chart begins with the traffic after a topic's first sample.
     for _ in 0..60 {
         let more = Record::new(topic.clone(), "more").partition(partition(&topic, 0).partition);
         client.write([more]).await.expect("a record");
-        if visitor.get("/topics/orders").body.contains("Traffic over the last") {
+        if console_client.get("/topics/orders").body.contains("Traffic over the last") {
             break;
         }
         tokio::time::sleep(std::time::Duration::from_millis(500)).await;
     }
-    assert!(!visitor.sees("/topics/orders", "Traffic in").contains("leave out"));
+    assert!(!console_client.sees("/topics/orders", "Traffic in").contains("leave out"));
     cluster.brokers[2].kill();
-    visitor.sees("/topics/orders", "The charts leave out broker 3, which gave no report.");
+    console_client.sees("/topics/orders", "The charts leave out broker 3, which gave no report.");
 }
 
 /// A stopped process accepts connections but never answers, like a machine that has lost power.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: waits for the time limits of pages and forms"]
 async fn silent_brokers_give_partial_pages_and_failed_forms_instead_of_hanging() {
-    let (cluster, [visitor, ..]) = cluster();
+    let (cluster, [console_client, ..]) = cluster();
     orders(&TestClient::to(cluster.brokers[0].address())).await;
-    visitor.complete("/topics/orders");
+    console_client.complete("/topics/orders");
     for broker in cluster.brokers[1..].iter() {
         signal::freeze(broker.pid());
     }
     for path in ["/topics/orders", "/topics/orders/records", "/groups", "/transactions"] {
-        visitor.sees(path, "This page is incomplete. Broker 2 does not answer");
+        console_client.sees(path, "This page is incomplete. Broker 2 does not answer");
     }
-    assert_fails(visitor.submit("/new-topic", &[("name", "late")]), "may still take effect");
+    assert_fails(console_client.submit("/new-topic", &[("name", "late")]), "may still take effect");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: checks twelve pages twice in a browser"]
 async fn the_forms_work_in_a_browser() {
-    let (cluster, [visitor, ..]) = cluster();
+    let (cluster, [console_client, ..]) = cluster();
     let client = TestClient::to(cluster.brokers[0].address());
     orders(&client).await;
     let quota = [("producer_byte_rate".to_owned(), Some(1_048_576.0))];
     let user = vec![("user".to_owned(), Some("ada".to_owned()))];
     client.admin().alter_quotas(&user, &quota).await.expect("a quota");
-    visitor.sees("/groups/py", "Lag over time");
+    console_client.sees("/groups/py", "Lag over time");
     let pictures = target_dir().join("console");
     std::fs::create_dir_all(&pictures).expect("a directory for pictures");
     let mut node = browser_script("console_forms.js").expect("a browser");
-    node.arg(format!("http://{}", visitor.address)).arg(pictures);
+    node.arg(format!("http://{}", console_client.address)).arg(pictures);
     assert!(node.status().expect("node runs").success(), "see the output of the browser");
 }

@@ -4,8 +4,8 @@
 use sapwood_tests::fixtures::logins::add_logins;
 use sapwood_tests::process::{Properties, Sapwood};
 
+use super::console_client::{ConsoleClient, escape};
 use super::rights::listen_everywhere;
-use super::visitor::{Visitor, escape};
 
 const PAGES: [&str; 10] = [
     "/",
@@ -20,30 +20,30 @@ const PAGES: [&str; 10] = [
     "/access",
 ];
 
-fn start(host: &str, change: impl FnOnce(&mut Properties)) -> (Sapwood, Visitor) {
-    let visitor = Visitor::of_free_port();
+fn start(host: &str, change: impl FnOnce(&mut Properties)) -> (Sapwood, ConsoleClient) {
+    let console_client = ConsoleClient::of_free_port();
     let broker = Sapwood::start_with(|properties| {
-        properties.set("http.listener", &format!("{host}:{}", visitor.address.port()));
+        properties.set("http.listener", &format!("{host}:{}", console_client.address.port()));
         change(properties);
     });
-    (broker.expect("a broker"), visitor)
+    (broker.expect("a broker"), console_client)
 }
 
-fn assert_only_metrics(visitor: &Visitor, status: u16) {
-    assert_eq!(PAGES.map(|path| visitor.get(path).status), [status; PAGES.len()]);
-    assert_eq!(["/metrics", "/healthz"].map(|path| visitor.get(path).status), [200; 2]);
+fn assert_only_metrics(console_client: &ConsoleClient, status: u16) {
+    assert_eq!(PAGES.map(|path| console_client.get(path).status), [status; PAGES.len()]);
+    assert_eq!(["/metrics", "/healthz"].map(|path| console_client.get(path).status), [200; 2]);
 }
 
 #[test]
 fn a_port_on_all_addresses_serves_pages_only_for_known_host_names() {
-    let (_broker, visitor) = start("0.0.0.0", listen_everywhere);
-    assert_only_metrics(&visitor.with_header("host: evil.example"), 421);
-    let (_broker, visitor) = start("0.0.0.0", |properties| {
+    let (_broker, console_client) = start("0.0.0.0", listen_everywhere);
+    assert_only_metrics(&console_client.with_header("host: evil.example"), 421);
+    let (_broker, console_client) = start("0.0.0.0", |properties| {
         listen_everywhere(properties.set("http.allowed.hosts", "console.example"));
     });
     for host in ["localhost:9644", "192.0.2.1", "[2001:db8::1]:80", "Console.Example:443"] {
         assert_eq!(
-            visitor.with_header(&format!("host: {host}")).get("/topics").status,
+            console_client.with_header(&format!("host: {host}")).get("/topics").status,
             200,
             "{host}"
         );
@@ -52,13 +52,13 @@ fn a_port_on_all_addresses_serves_pages_only_for_known_host_names() {
 
 #[test]
 fn a_port_that_is_open_wider_than_the_listeners_serves_no_pages() {
-    let (_broker, visitor) = start("0.0.0.0", |_| ());
-    assert_only_metrics(&visitor, 403);
+    let (_broker, console_client) = start("0.0.0.0", |_| ());
+    assert_only_metrics(&console_client, 403);
 }
 
 #[test]
 fn a_local_port_serves_no_pages_if_every_listener_needs_a_login() {
-    let visitor = Visitor::of_free_port();
+    let console_client = ConsoleClient::of_free_port();
     let dir = tempfile::tempdir().expect("a directory");
     let mut properties = Properties::alone(dir.path());
     add_logins(&mut properties);
@@ -71,36 +71,36 @@ fn a_local_port_serves_no_pages_if_every_listener_needs_a_login() {
         .set("listener.security.protocol.map", &protocols)
         .set("sasl.mechanism.inter.broker.protocol", "PLAIN")
         .set("listener.name.plaintext.plain.sasl.jaas.config", login)
-        .set("http.listener", &visitor.address.to_string());
+        .set("http.listener", &console_client.address.to_string());
     let _broker = Sapwood::launch(
         &properties,
         sapwood_tests::process::sapwood_command().expect("the binary"),
     )
     .expect("a broker");
     let is_ready = || {
-        sapwood_tests::process::http::get(visitor.address, "/readyz")
+        sapwood_tests::process::http::get(console_client.address, "/readyz")
             .ok()
             .filter(|it| it.status == 200)
     };
-    sapwood_tests::process::wait::until("the broker", super::visitor::LIMIT, is_ready)
+    sapwood_tests::process::wait::until("the broker", super::console_client::LIMIT, is_ready)
         .expect("in time");
-    assert_only_metrics(&visitor, 403);
+    assert_only_metrics(&console_client, 403);
 }
 
 #[test]
 fn the_port_can_serve_metrics_alone() {
-    let (_broker, visitor) = start("127.0.0.1", |properties| {
+    let (_broker, console_client) = start("127.0.0.1", |properties| {
         properties.set("http.console.mode", "metrics-only");
     });
-    assert_only_metrics(&visitor, 403);
+    assert_only_metrics(&console_client, 403);
 }
 
 #[test]
 fn suggested_commands_quote_the_name() {
-    let (_broker, visitor) = start("127.0.0.1", |_| ());
-    visitor.submit("/new-topic", &[("name", "-t")]).expect("a topic");
+    let (_broker, console_client) = start("127.0.0.1", |_| ());
+    console_client.submit("/new-topic", &[("name", "-t")]).expect("a topic");
     let group = format!("/groups/{}", escape("a-$(touch x)"));
-    visitor.submit(&format!("{group}/reset"), &[("offsets", "-t:0:0")]).expect("a group");
-    visitor.sees(&group, "sapwood group lag 'a-$(touch x)' --watch");
-    visitor.sees("/topics/-t", "sapwood topic consume -o end -- -t");
+    console_client.submit(&format!("{group}/reset"), &[("offsets", "-t:0:0")]).expect("a group");
+    console_client.sees(&group, "sapwood group lag 'a-$(touch x)' --watch");
+    console_client.sees("/topics/-t", "sapwood topic consume -o end -- -t");
 }

@@ -8,13 +8,13 @@ use sapwood_tests::metrics::Samples;
 use sapwood_tests::process::{Sapwood, wait};
 use sapwood_tests::test_client::TestClient;
 
-use super::visitor::{LIMIT, Visitor};
+use super::console_client::{ConsoleClient, LIMIT};
 
 /// Waits until the console's holdings, which include the request for them, are above or below a
 /// megabyte.
-fn await_memory_usage(visitor: &Visitor, are_large: bool) {
+fn await_memory_usage(console_client: &ConsoleClient, are_large: bool) {
     let is_met = || {
-        let samples = Samples::parse(&visitor.get("/metrics").body).expect("the metrics");
+        let samples = Samples::parse(&console_client.get("/metrics").body).expect("the metrics");
         let held = samples.get("sapwood_memory_pool_bytes{category=\"console\"}")?;
         ((held > 1e6) == are_large).then_some(())
     };
@@ -23,22 +23,23 @@ fn await_memory_usage(visitor: &Visitor, are_large: bool) {
 
 #[tokio::test]
 async fn a_download_that_is_never_read_is_charged_until_its_connection_closes() {
-    let (_broker, client, topic, visitor) = start(1).await;
+    let (_broker, client, topic, console_client) = start(1).await;
     let records = (0..200).map(|_| Record::new(topic.clone(), "x".repeat(100_000)));
     client.write(records).await.expect("records");
-    let open = || Some(visitor.open("/topics/t/download")).filter(|(_, it)| it.contains("200"));
+    let open =
+        || Some(console_client.open("/topics/t/download")).filter(|(_, it)| it.contains("200"));
     let unread = wait::until("a download to begin", LIMIT, open).expect("a download");
-    await_memory_usage(&visitor, true);
+    await_memory_usage(&console_client, true);
     drop(unread);
-    await_memory_usage(&visitor, false);
+    await_memory_usage(&console_client, false);
 }
 
 #[tokio::test]
 async fn the_result_of_a_form_is_charged_until_it_is_shown_and_no_other_displaces_it() {
-    let (_broker, _client, _, visitor) = start(1).await;
-    let token = visitor.token();
+    let (_broker, _client, _, console_client) = start(1).await;
+    let token = console_client.token();
     let fail = |padding: &str| {
-        let answer = visitor.post("/topics/t/delete", &token, &[("padding", padding)]);
+        let answer = console_client.post("/topics/t/delete", &token, &[("padding", padding)]);
         answer.header("location").expect("a redirect").to_owned()
     };
     let padding = "x".repeat(300_000);
@@ -46,18 +47,18 @@ async fn the_result_of_a_form_is_charged_until_it_is_shown_and_no_other_displace
     for _ in 0..32 {
         fail("");
     }
-    await_memory_usage(&visitor, true);
+    await_memory_usage(&console_client, true);
     for result in large {
-        assert!(visitor.get(&result).body.contains("was deleted: type"), "{result}");
+        assert!(console_client.get(&result).body.contains("was deleted: type"), "{result}");
     }
-    await_memory_usage(&visitor, false);
+    await_memory_usage(&console_client, false);
 }
 
 /// Starts a broker with this budget, and writes a record of 6 MB in a tiny batch.
-async fn start_with_large_record(budget: usize) -> (Sapwood, Visitor) {
-    let visitor = Visitor::of_free_port();
+async fn start_with_large_record(budget: usize) -> (Sapwood, ConsoleClient) {
+    let console_client = ConsoleClient::of_free_port();
     let broker = Sapwood::start_with(|properties| {
-        properties.set("http.listener", &visitor.address.to_string());
+        properties.set("http.listener", &console_client.address.to_string());
         properties.set("client.memory.max.bytes", &budget.to_string());
     });
     let broker = broker.expect("a broker");
@@ -70,28 +71,28 @@ async fn start_with_large_record(budget: usize) -> (Sapwood, Visitor) {
     };
     let producer = client.producer(options).expect("a producer");
     producer.write(Record::new(topic, "x".repeat(6_000_000))).await.expect("a record");
-    (broker, visitor)
+    (broker, console_client)
 }
 
 /// Streams were admitted while they were small, and then grew without a limit. A record that could
 /// not be read was "not found".
 #[tokio::test]
 async fn a_record_beyond_the_tenants_share_is_refused_and_never_called_missing() {
-    let (_broker, visitor) = start_with_large_record(16 << 20).await;
+    let (_broker, console_client) = start_with_large_record(16 << 20).await;
     let is_refused = || {
-        let status = visitor.get("/topics/t/records/0/0").status;
+        let status = console_client.get("/topics/t/records/0/0").status;
         assert!(matches!(status, 429 | 503), "{status}");
         (status == 429).then_some(())
     };
     wait::until("a refusal", LIMIT, is_refused).expect("the record does not fit");
-    visitor.sees("/topics/t/records", "client.memory.max.bytes");
-    visitor.sees("/topics/t/search", "client.memory.max.bytes");
+    console_client.sees("/topics/t/records", "client.memory.max.bytes");
+    console_client.sees("/topics/t/search", "client.memory.max.bytes");
 }
 
 #[tokio::test]
 async fn a_record_that_needs_the_large_workspace_can_be_downloaded() {
-    let (_broker, visitor) = start_with_large_record(128 << 20).await;
-    let file = visitor.complete("/topics/t/download");
+    let (_broker, console_client) = start_with_large_record(128 << 20).await;
+    let file = console_client.complete("/topics/t/download");
     let line: serde_json::Value = serde_json::from_str(&file).expect("one line of JSON");
     assert_eq!(line["value"].as_str().map(str::len), Some(6_000_000));
 }

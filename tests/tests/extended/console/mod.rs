@@ -8,4 +8,4 @@ mod rights;
 mod schemas;
 mod secured;
 
-use sapwood_tests::fixtures::visitor;
+use sapwood_tests::fixtures::console_client;

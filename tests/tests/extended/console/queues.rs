@@ -14,7 +14,7 @@ use sapwood_tests::process::{Sapwood, run_sapwood, wait};
 use sapwood_tests::test_client::TestClient;
 use server::telemetry::rows;
 
-use super::visitor::{Visitor, assert_fails, cluster};
+use super::console_client::{ConsoleClient, assert_fails, cluster};
 
 const LIMIT: Duration = Duration::from_secs(60);
 
@@ -49,7 +49,7 @@ async fn take_jobs(client: &TestClient) -> (ShareConsumer, Vec<Delivery>) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn every_tool_explains_why_a_queue_is_stuck() {
-    let (cluster, visitors) = cluster();
+    let (cluster, console_clients) = cluster();
     let at = cluster.bootstrap();
     let client = TestClient::to(cluster.brokers[0].address());
     let prints = |words: &str, wanted: &str| prints(&at, words, wanted);
@@ -75,14 +75,14 @@ async fn every_tool_explains_why_a_queue_is_stuck() {
     ];
     for reason in reasons {
         assert!(prints("group describe workers", reason).contains("jobs 0 0 4 1 1 1 1 1"));
-        for visitor in visitors.iter() {
-            drop(visitor.sees("/groups/workers", reason));
+        for console_client in console_clients.iter() {
+            drop(console_client.sees("/groups/workers", reason));
         }
     }
-    visitors[0].sees("/groups", "workers share");
+    console_clients[0].sees("/groups", "workers share");
     prints("group list --types share", "workers Stable share");
     prints("group lag", "workers Stable 1 1 4");
-    assert_one_record_in_each_state(&metrics(&visitors));
+    assert_one_record_in_each_state(&metrics(&console_clients));
     prints("group config set workers share.delivery.time.header=due", "set ");
     let findings = doctor(&at).join("\n");
     for finding in [
@@ -97,11 +97,11 @@ async fn every_tool_explains_why_a_queue_is_stuck() {
     prints("topic create dlq.jobs -p 1 -c errors.deadletterqueue.group.enable=true", "dlq.jobs");
     prints("group lag workers", "workers Stable 1 1 3");
     member.close().await.expect("the member leaves");
-    assert_managed_without_members(&at, &visitors);
+    assert_managed_without_members(&at, &console_clients);
 }
 
-fn metrics(visitors: &[Visitor]) -> String {
-    visitors.iter().map(|visitor| visitor.get("/metrics").body).collect()
+fn metrics(console_clients: &[ConsoleClient]) -> String {
+    console_clients.iter().map(|console_client| console_client.get("/metrics").body).collect()
 }
 
 fn assert_one_record_in_each_state(page: &str) {
@@ -116,23 +116,26 @@ fn assert_one_record_in_each_state(page: &str) {
 }
 
 /// Checks that the group still shows its lag of three records, and can be moved and deleted.
-fn assert_managed_without_members(at: &str, visitors: &[Visitor]) {
+fn assert_managed_without_members(at: &str, console_clients: &[ConsoleClient]) {
     let prints = |words: &str, wanted: &str| prints(at, words, wanted);
     prints("group describe workers", "The group has no members");
     let has_lag = || {
-        metrics(visitors)
+        metrics(console_clients)
             .contains("sapwood_group_topic_lag{group=\"workers\",topic=\"jobs\"} 3\n")
             .then_some(())
     };
     wait::until("the lag of a group without members", LIMIT, has_lag).expect("the metric");
     assert!(
-        metrics(visitors).contains("sapwood_group_lag_seconds{group=\"workers\",topic=\"jobs\"}")
+        metrics(console_clients)
+            .contains("sapwood_group_lag_seconds{group=\"workers\",topic=\"jobs\"}")
     );
-    assert!(metrics(visitors).contains("sapwood_groups_by_type{type=\"share\"} 1\n"));
+    assert!(metrics(console_clients).contains("sapwood_groups_by_type{type=\"share\"} 1\n"));
     prints("topic delete jobs --dry-run", "workers");
-    visitors[1].submit("/groups/workers/reset", &[("offsets", "jobs:0:3")]).expect("a reset");
+    console_clients[1]
+        .submit("/groups/workers/reset", &[("offsets", "jobs:0:3")])
+        .expect("a reset");
     prints("group describe workers", "jobs 0 3 1 0");
-    visitors[2].sees("/topics/__share_group_state/records", "startOffset");
+    console_clients[2].sees("/topics/__share_group_state/records", "startOffset");
     prints(
         "group delete-offsets workers --topics jobs -y",
         "deleted the offsets of topic \"jobs\"",
@@ -142,10 +145,10 @@ fn assert_managed_without_members(at: &str, visitors: &[Visitor]) {
 
 #[test]
 fn a_streams_group_is_shown_with_its_topics_and_tasks() {
-    let visitor = Visitor::of_free_port();
+    let console_client = ConsoleClient::of_free_port();
     let broker = Sapwood::start_with(|properties| {
         properties
-            .set("http.listener", &visitor.address.to_string())
+            .set("http.listener", &console_client.address.to_string())
             .set("group.streams.initial.rebalance.delay.ms", "0");
     });
     let broker = broker.expect("a broker");
@@ -155,10 +158,12 @@ fn a_streams_group_is_shown_with_its_topics_and_tasks() {
     prints("group describe app", "type streams state Stable");
     prints("group describe app --members", "0_0,0_1,1_0,1_1");
     prints("group lag", "app Stable 1 4 0");
-    visitor.sees("/groups", "app streams");
-    assert!(visitor.sees("/groups/app", "0_0 0_1 1_0 1_1").contains("app-counts-changelog"));
-    assert!(visitor.get("/metrics").body.contains("sapwood_group_members{group=\"app\"} 1\n"));
-    visitor.sees("/topics/__consumer_offsets/records", "subtopologies");
+    console_client.sees("/groups", "app streams");
+    assert!(console_client.sees("/groups/app", "0_0 0_1 1_0 1_1").contains("app-counts-changelog"));
+    assert!(
+        console_client.get("/metrics").body.contains("sapwood_group_members{group=\"app\"} 1\n")
+    );
+    console_client.sees("/topics/__consumer_offsets/records", "subtopologies");
     member.leave().expect("the member leaves");
     prints("group seek app --topics words --to start --execute", "words 1 - 0");
     prints("group delete app --dry-run", "with the offsets of 2 partitions");
@@ -182,7 +187,7 @@ fn a_cluster_file_creates_a_dead_letter_topic_before_a_group_names_it() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_button_replays_the_dead_letters_that_the_page_counts() {
-    let (cluster, [visitor, ..]) = cluster();
+    let (cluster, [console_client, ..]) = cluster();
     let at = cluster.bootstrap();
     let client = TestClient::to(cluster.brokers[0].address());
     run_sapwood(&at, "queue create jobs --group workers --key-order").expect("a queue");
@@ -191,16 +196,16 @@ async fn a_button_replays_the_dead_letters_that_the_page_counts() {
         member.acknowledge(job, AcknowledgeType::Reject);
     }
     member.commit().await.expect("the verdicts are stored");
-    let page = visitor.sees("/groups/workers", "Not replayed yet: 2 in dlq.jobs");
+    let page = console_client.sees("/groups/workers", "Not replayed yet: 2 in dlq.jobs");
     assert!(page.contains("Replay dead letters"), "{page}");
 
     let path = "/groups/workers/replay";
-    assert_eq!(visitor.post(path, "forged", &[("group", "workers")]).status, 403);
-    assert_fails(visitor.submit(path, &[("group", "other")]), "to confirm");
-    let replay = || visitor.submit(path, &[("group", "workers")]);
+    assert_eq!(console_client.post(path, "forged", &[("group", "workers")]).status, 403);
+    assert_fails(console_client.submit(path, &[("group", "other")]), "to confirm");
+    let replay = || console_client.submit(path, &[("group", "workers")]);
     assert_eq!(replay(), Ok("Replayed 2 dead letters.".into()));
     assert_eq!(replay(), Ok("Replayed 0 dead letters.".into()));
-    visitor.sees("/groups/workers", "Not replayed yet: 0 in dlq.jobs");
+    console_client.sees("/groups/workers", "Not replayed yet: 0 in dlq.jobs");
     prints(&at, "queue replay workers", "replayed 0");
     prints(&at, "topic consume jobs -o 4 -e -f %k", "bc");
 
@@ -211,6 +216,6 @@ async fn a_button_replays_the_dead_letters_that_the_page_counts() {
         .header("__dlq.errors.group", "workers");
     client.write([letter]).await.expect("a letter");
     assert_fails(replay(), "Still to replay: 1");
-    assert_fails(visitor.submit(path, &[("group", "workers"), ("skip", "1")]), "for good");
+    assert_fails(console_client.submit(path, &[("group", "workers"), ("skip", "1")]), "for good");
     assert_eq!(replay(), Ok("Replayed 0 dead letters.".into()));
 }

@@ -12,7 +12,7 @@ use sapwood_tests::process::{CmdOutput, Properties, Sapwood, free_port, wait};
 use sapwood_tests::raw_client::RawClient;
 use serde_json::Value;
 
-use super::visitor::{LIMIT, Visitor, assert_fails};
+use super::console_client::{ConsoleClient, LIMIT, assert_fails};
 
 const PLAIN: &str = "org.apache.kafka.common.security.plain.PlainLoginModule required username=\"broker\" \
                      password=\"theirs\" user_broker=\"theirs\" user_ada=\"hers\";";
@@ -44,7 +44,7 @@ pub(super) fn listen_everywhere(properties: &mut Properties) {
 pub(super) struct Secured {
     pub(super) broker: Sapwood,
     sasl: SocketAddr,
-    pub(super) console: Visitor,
+    pub(super) console: ConsoleClient,
     dir: tempfile::TempDir,
 }
 
@@ -54,7 +54,7 @@ impl Secured {
     }
 
     pub(super) fn start_with(configure: impl Fn(&mut Properties)) -> Self {
-        let console = Visitor::of_free_port();
+        let console = ConsoleClient::of_free_port();
         let dir = tempfile::tempdir().expect("a directory");
         let mut sasl = None;
         let broker = Sapwood::start_with(|properties| {
@@ -195,11 +195,12 @@ fn a_user_who_may_only_read_a_topic_searches_it_and_learns_nothing_else() {
     assert!(!ada.sees("/schemas", "not enabled").contains("Brokers"));
 }
 
-fn forged_forms_are_refused(root: &Visitor, other_token: &str) {
+fn forged_forms_are_refused(root: &ConsoleClient, other_token: &str) {
     let path = "/topics/logs/delete";
     let token = root.token();
-    let status =
-        |visitor: &Visitor, token| visitor.post(path, token, &[("confirm", "logs")]).status;
+    let status = |console_client: &ConsoleClient, token| {
+        console_client.post(path, token, &[("confirm", "logs")]).status
+    };
     assert_eq!([status(root, ""), status(root, other_token)], [403, 403]);
     for header in [
         "sec-fetch-site: cross-site",
@@ -266,30 +267,30 @@ async fn a_client_gives_up_a_connection_whose_switch_is_not_confirmed() {
 #[test]
 fn without_a_login_an_open_port_makes_no_changes_and_bypasses_no_listener() {
     let start = |host: &str, mode: &str, has_sasl: bool| {
-        let visitor = Visitor::of_free_port();
+        let console_client = ConsoleClient::of_free_port();
         let broker = Sapwood::start_with(|properties| {
-            properties.set("http.listener", &format!("{host}:{}", visitor.address.port()));
+            properties.set("http.listener", &format!("{host}:{}", console_client.address.port()));
             properties.set("http.console.mode", mode);
             has_sasl.then(|| add_logins(properties));
             (host == "0.0.0.0").then(|| listen_everywhere(properties));
         });
-        (broker.expect("a broker"), visitor)
+        (broker.expect("a broker"), console_client)
     };
     for (host, mode, has_sasl) in
         [("0.0.0.0", "auto", false), ("127.0.0.1", "auto", true), ("127.0.0.1", "read-only", false)]
     {
-        let (_broker, visitor) = start(host, mode, has_sasl);
-        visitor.sees("/new-topic", "This console is read-only");
-        let answer = visitor.post("/new-topic", "", &[("name", "t")]);
+        let (_broker, console_client) = start(host, mode, has_sasl);
+        console_client.sees("/new-topic", "This console is read-only");
+        let answer = console_client.post("/new-topic", "", &[("name", "t")]);
         assert!(answer.status == 403 && answer.body.contains("read-only"), "{answer:?}");
     }
-    let (broker, visitor) = start("0.0.0.0", "read-write", false);
-    visitor.submit("/new-topic", &[("name", "t")]).expect("a topic");
+    let (broker, console_client) = start("0.0.0.0", "read-write", false);
+    console_client.submit("/new-topic", &[("name", "t")]).expect("a topic");
     for user in ["User:ada", "User:ANONYMOUS"] {
         assert!(!impersonates(&mut RawClient::connect(broker.address()), user));
     }
 
-    let (broker, visitor) = start("0.0.0.0", "read-write", true);
+    let (broker, console_client) = start("0.0.0.0", "read-write", true);
     assert!(!impersonates(&mut RawClient::connect(broker.address()), "User:ANONYMOUS"));
     for path in [
         "/",
@@ -301,10 +302,10 @@ fn without_a_login_an_open_port_makes_no_changes_and_bypasses_no_listener() {
         "/new-topic",
         "/access",
     ] {
-        visitor.sees(path, "would bypass the TLS, the SASL");
+        console_client.sees(path, "would bypass the TLS, the SASL");
     }
-    assert!(visitor.post("/new-topic", "", &[]).body.contains("would bypass"));
-    assert_eq!(visitor.get("/metrics").status, 200);
+    assert!(console_client.post("/new-topic", "", &[]).body.contains("would bypass"));
+    assert_eq!(console_client.get("/metrics").status, 200);
 }
 
 #[test]
@@ -315,7 +316,7 @@ fn only_the_user_whose_streams_fill_its_account_is_refused() {
     secured.run("topic create logs -p 1");
     secured.run("acl create --allow ada --operation read --topic logs");
     let [root, ada] = ["broker:theirs", "ada:hers"].map(|it| secured.console.logged_in(it));
-    let follow = |user: &Visitor| {
+    let follow = |user: &ConsoleClient| {
         let open = || Some(user.open("/topics/logs/tail")).filter(|(_, it)| it.contains("200"));
         wait::until("a stream to begin", LIMIT, open).expect("a stream").0
     };

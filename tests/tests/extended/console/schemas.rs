@@ -11,23 +11,23 @@ use sapwood_tests::test_client::TestClient;
 use schemas::{Registry, frame};
 use serde_json::{Value, json};
 
+use super::console_client::{ConsoleClient, LIMIT, between, text};
 use super::rights::Secured;
-use super::visitor::{LIMIT, Visitor, between, text};
 
 const PROTOBUF: &str =
     "syntax = \"proto3\"; message Event { string level = 1; string message = 2; }";
 
 /// Starts a broker with the registry, and the topic `t`.
-async fn start() -> (Sapwood, TestClient, TopicName, Visitor) {
-    let visitor = Visitor::of_free_port();
+async fn start() -> (Sapwood, TestClient, TopicName, ConsoleClient) {
+    let console_client = ConsoleClient::of_free_port();
     let broker = Sapwood::start_with(|properties| {
-        properties.set("http.listener", &visitor.address.to_string());
+        properties.set("http.listener", &console_client.address.to_string());
         properties.set("schema.registry.enable", "true");
     });
     let broker = broker.expect("a broker");
     let client = TestClient::to(broker.address());
     let topic = client.create(NewTopic::new("t").partitions(1)).await.expect("a topic");
-    (broker, client, topic, visitor)
+    (broker, client, topic, console_client)
 }
 
 /// Registers a schema, and returns its id.
@@ -58,7 +58,7 @@ fn protobuf_value(id: i32, level: &str, message: &str) -> Vec<u8> {
 
 #[tokio::test]
 async fn every_format_is_decoded_for_the_viewer_and_its_filters_but_not_for_downloads() {
-    let (_broker, client, topic, visitor) = start().await;
+    let (_broker, client, topic, console_client) = start().await;
     let avro = register(&client, "t-value", avro(&["level", "message"])).await;
     let json = register(&client, "j", json!({"schemaType": "JSON", "schema": "{}"})).await;
     let proto = register(&client, "p", json!({"schemaType": "PROTOBUF", "schema": PROTOBUF})).await;
@@ -72,32 +72,32 @@ async fn every_format_is_decoded_for_the_viewer_and_its_filters_but_not_for_down
     let record = |value| Record::new(topic.clone(), value).key(avro_value(avro, &["a", "key"]));
     client.write(values.map(record)).await.expect("records");
 
-    visitor
+    console_client
         .sees("/topics/t/records/0/0", &format!("Avro, schema id {avro} {{ \"level\" : \"error\""));
-    visitor.sees("/topics/t/records/0/0", r#"Key {"level":"a","message":"key"}"#);
-    visitor.sees("/topics/t/records/0/1", &format!("JSON Schema, schema id {json}"));
-    visitor.sees("/topics/t/records/0/3", &format!("Protobuf, schema id {proto}"));
-    visitor.sees("/topics/t/records/0/0?format=hex", "Value hex 0000 00 00 00 00");
+    console_client.sees("/topics/t/records/0/0", r#"Key {"level":"a","message":"key"}"#);
+    console_client.sees("/topics/t/records/0/1", &format!("JSON Schema, schema id {json}"));
+    console_client.sees("/topics/t/records/0/3", &format!("Protobuf, schema id {proto}"));
+    console_client.sees("/topics/t/records/0/0?format=hex", "Value hex 0000 00 00 00 00");
 
-    visitor.sees("/topics/t/records", "Key level message");
-    let page = visitor.complete("/topics/t/records?where=level%3Derror");
+    console_client.sees("/topics/t/records", "Key level message");
+    let page = console_client.complete("/topics/t/records?where=level%3Derror");
     assert_eq!(numbers(&page), [3, 2, 1, 0]);
     assert_eq!(page.matches("<tr data-level=\"error\"").count(), 4);
-    assert_eq!(streamed(&visitor, "where=level%3Derror&order=oldest").1, [0, 1, 2, 3]);
+    assert_eq!(streamed(&console_client, "where=level%3Derror&order=oldest").1, [0, 1, 2, 3]);
 
-    let file = visitor.complete("/topics/t/download?where=level%3Dinfo");
+    let file = console_client.complete("/topics/t/download?where=level%3Dinfo");
     assert!(file.lines().count() == 1 && !file.contains("level"), "{file}");
 
     client.write([frame(avro, &[0xff]), frame(9999, b"unknown")].map(record)).await.expect("more");
-    visitor.sees("/topics/t/records/0/5", "not decoded: ");
-    visitor.sees("/topics/t/records/0/6", "Value binary 0x000000270f");
-    visitor.sees("/topics/t/records?where=level%3Derror", "searched without decoding");
-    assert_eq!(streamed(&visitor, "key=message").0["matches"], 7);
+    console_client.sees("/topics/t/records/0/5", "not decoded: ");
+    console_client.sees("/topics/t/records/0/6", "Value binary 0x000000270f");
+    console_client.sees("/topics/t/records?where=level%3Derror", "searched without decoding");
+    assert_eq!(streamed(&console_client, "key=message").0["matches"], 7);
 }
 
 #[tokio::test]
 async fn a_search_compares_each_of_many_framed_records_once() {
-    let (_broker, client, topic, visitor) = start().await;
+    let (_broker, client, topic, console_client) = start().await;
     let id = register(&client, "t-value", avro(&["level", "message"])).await;
     let record = |n: i32| {
         let level = if n % 5000 == 0 { "error" } else { "info" };
@@ -105,7 +105,8 @@ async fn a_search_compares_each_of_many_framed_records_once() {
     };
     client.write((0..30_000).map(record)).await.expect("records");
     for order in ["newest", "oldest"] {
-        let (last, mut found) = streamed(&visitor, &format!("where=level%3Derror&order={order}"));
+        let (last, mut found) =
+            streamed(&console_client, &format!("where=level%3Derror&order={order}"));
         found.sort_unstable();
         assert_eq!(found, [0, 5000, 10_000, 15_000, 20_000, 25_000]);
         assert_eq!(last["scanned"], 30_000);
@@ -114,9 +115,9 @@ async fn a_search_compares_each_of_many_framed_records_once() {
 
 #[tokio::test]
 async fn a_live_view_decodes_a_schema_that_is_newer_than_the_view() {
-    let (_broker, client, topic, visitor) = start().await;
+    let (_broker, client, topic, console_client) = start().await;
     let path = "/topics/t/tail?shown=0:0&where=level%3Derror";
-    let open = || Some(visitor.open(path)).filter(|(_, it)| it.contains("200"));
+    let open = || Some(console_client.open(path)).filter(|(_, it)| it.contains("200"));
     let (view, _) = wait::until("a live view", LIMIT, open).expect("a live view");
     view.set_read_timeout(Some(LIMIT)).expect("a timeout");
     let id = register(&client, "t-value", avro(&["level"])).await;
@@ -127,7 +128,7 @@ async fn a_live_view_decodes_a_schema_that_is_newer_than_the_view() {
 
 #[tokio::test]
 async fn a_subjects_page_shows_its_versions_references_and_any_difference() {
-    let (_broker, client, _, visitor) = start().await;
+    let (_broker, client, _, console_client) = start().await;
     let mut ids = Vec::new();
     for names in [&["first"][..], &["first", "second"], &["third", "second"]] {
         ids.push(register(&client, "t-value", avro(names)).await);
@@ -136,35 +137,36 @@ async fn a_subjects_page_shows_its_versions_references_and_any_difference() {
     let list = json!({"schema": r#"{"type":"array","items":"Event"}"#, "references": references});
     register(&client, "<a/b>", list).await;
 
-    let page = visitor.sees("/schemas/t-value", "Format Avro Compatibility BACKWARD Versions 3");
+    let page =
+        console_client.sees("/schemas/t-value", "Format Avro Compatibility BACKWARD Versions 3");
     assert!(page.contains("Changes from version 2 to 3"), "{page}");
     assert!(page.contains(&format!("Version 1 {} From 1 to 3", ids[0])), "{page}");
     let changes = |query: &str, tag: &str| {
-        let page = visitor.complete(&format!("/schemas/t-value?{query}"));
+        let page = console_client.complete(&format!("/schemas/t-value?{query}"));
         text(&between(&page, &format!("<{tag}>"), &format!("</{tag}>")).concat())
     };
     assert_eq!(changes("", "del"), r#"- Removed: "name": "first","#);
     assert_eq!(changes("", "ins"), r#"+ Added: "name": "third","#);
     assert!(changes("version=3&against=1", "ins").contains("second"));
     for missing in ["/schemas/none", "/schemas/t-value?version=9", "/schemas/t-value?against=9"] {
-        assert_eq!(visitor.get(missing).status, 404, "{missing}");
+        assert_eq!(console_client.get(missing).status, 404, "{missing}");
     }
 
-    let list = visitor.complete("/schemas?q=a/b");
+    let list = console_client.complete("/schemas?q=a/b");
     assert!(
         list.contains("href=\"/schemas/%3Ca%2Fb%3E\">&lt;a/b&gt;") && !list.contains("t-value")
     );
-    let referrer = visitor.complete("/schemas/%3Ca%2Fb%3E");
+    let referrer = console_client.complete("/schemas/%3Ca%2Fb%3E");
     assert!(referrer.contains("href=\"/schemas/t-value?version=2\""), "{referrer}");
-    visitor.sees("/schemas", "t-value Values of t");
-    visitor.sees("/topics/t", "Schemas Values t-value");
+    console_client.sees("/schemas", "t-value Values of t");
+    console_client.sees("/topics/t", "Schemas Values t-value");
 }
 
 #[tokio::test]
 async fn without_a_registry_the_page_says_how_to_enable_it() {
-    let (_broker, _client, _, visitor) = log_viewer::start(1).await;
-    visitor.sees("/schemas", "schema.registry.enable=true");
-    assert!(!visitor.complete("/topics/t").contains("<h2>Schemas"));
+    let (_broker, _client, _, console_client) = log_viewer::start(1).await;
+    console_client.sees("/schemas", "schema.registry.enable=true");
+    assert!(!console_client.complete("/topics/t").contains("<h2>Schemas"));
 }
 
 #[tokio::test]

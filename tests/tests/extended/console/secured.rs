@@ -6,7 +6,7 @@ use std::thread;
 use sapwood_tests::authority::text;
 use sapwood_tests::process::{CmdOutput, Properties, Sapwood, free_port, wait};
 
-use super::visitor::{LIMIT, Visitor, assert_fails};
+use super::console_client::{ConsoleClient, LIMIT, assert_fails};
 
 const HOSTS: [&str; 3] = ["127.0.0.2", "127.0.0.3", "127.0.0.4"];
 
@@ -20,7 +20,7 @@ fn sapwood(words: &str) {
 #[ignore = "slow: it starts three brokers with TLS"]
 fn a_user_reaches_all_brokers_of_a_secured_cluster_within_the_acls() {
     let dir = tempfile::tempdir().expect("a directory");
-    let consoles = HOSTS.map(|_| Visitor::of_free_port());
+    let consoles = HOSTS.map(|_| ConsoleClient::of_free_port());
     let folder = dir.path().join("safe");
     let port = free_port();
     let hosts = HOSTS.join(" --host ");

@@ -1,8 +1,8 @@
 //! A node that nobody can connect to, while its own connections work.
 
+use sapwood_tests::chaos_test::{SESSION, short_timeouts};
 use sapwood_tests::process::lab::Lab;
 use sapwood_tests::process::wait;
-use sapwood_tests::trial::{SESSION, short_timeouts};
 
 use super::{Probe, controller_first, soon};
 

@@ -1,8 +1,8 @@
 //! A disk that returns errors while no client writes to it.
 
+use sapwood_tests::chaos_test::SESSION;
 use sapwood_tests::process::lab::{Host, Lab};
 use sapwood_tests::process::wait;
-use sapwood_tests::trial::SESSION;
 
 use super::{Probe, machine, requests, soon, with_one_data_disk};
 

@@ -4,10 +4,10 @@ use std::io::Write;
 use std::net::TcpStream;
 
 use protocol::messages::DescribeClusterRequest;
+use sapwood_tests::chaos_test::SESSION;
 use sapwood_tests::process::lab::{Host, Lab};
 use sapwood_tests::process::{Properties, wait};
 use sapwood_tests::raw_client::frame;
-use sapwood_tests::trial::SESSION;
 
 use super::{Probe, controller_first, machine, requests, soon, with_one_data_disk};
 
@@ -81,7 +81,7 @@ fn a_frozen_disk_stops_neither_the_controller_nor_the_other_disk() {
     probe.await_writes("healthy", 1);
     probe.await_writes("created", 2);
 
-    machine(&mut lab, sick).disk.go_on().expect("the disk resumes");
+    machine(&mut lab, sick).disk.resume().expect("the disk resumes");
     machine(&mut lab, third).restart().expect("the broker starts");
     probe.await_health();
     probe.await_writes(TOPIC, PARTITIONS);
@@ -106,6 +106,6 @@ fn a_node_whose_only_data_disk_is_frozen_responds_and_stays_unfenced() {
         assert_eq!(unfenced.len(), 3, "a broker is fenced: {unfenced:?}");
     }
 
-    machine(&mut lab, sick).disk.go_on().expect("the disk resumes");
+    machine(&mut lab, sick).disk.resume().expect("the disk resumes");
     probe.await_health();
 }

@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use sapwood_tests::chaos_test::{FAILOVER_MAX, HEALED_MAX};
 use sapwood_tests::process::lab::{Host, Lab};
 use sapwood_tests::process::wait;
-use sapwood_tests::trial::{FAILOVER_MAX, HEALED_MAX};
 
 use super::{Probe, requests, soon};
 

@@ -8,9 +8,9 @@ mod pressure;
 mod probe;
 mod requests;
 
+use sapwood_tests::chaos_test::{FAILOVER_MAX, short_timeouts};
 use sapwood_tests::process::lab::{Host, Lab, Machine};
 use sapwood_tests::process::{Properties, wait};
-use sapwood_tests::trial::{FAILOVER_MAX, short_timeouts};
 
 use self::probe::Probe;
 

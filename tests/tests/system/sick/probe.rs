@@ -7,10 +7,10 @@ use std::time::Duration;
 use protocol::codec::RequestBody;
 use protocol::messages::metadata_response::MetadataResponsePartition;
 use protocol::messages::{FindCoordinatorRequest, MetadataRequest, ProduceRequest, TopicName};
-use sapwood_tests::process::lab::{Host, Lab, Place};
+use sapwood_tests::chaos_test::HEALED_MAX;
+use sapwood_tests::process::lab::{Host, Lab, Namespaces};
 use sapwood_tests::process::{run, sapwood_command, wait};
 use sapwood_tests::raw_client::{RawClient, frame};
-use sapwood_tests::trial::HEALED_MAX;
 
 use super::requests::{self, text};
 use super::soon;
@@ -19,7 +19,7 @@ const RESPONSE_MAX: Duration = Duration::from_secs(2);
 
 /// A client on the clients' host.
 pub(super) struct Probe {
-    place: Place,
+    namespaces: Namespaces,
     bootstrap: Host,
     port: u16,
 }
@@ -28,7 +28,7 @@ impl Probe {
     /// Creates a client that gets its metadata from this broker.
     pub(super) fn via(lab: &Lab, bootstrap: Host) -> Self {
         Self {
-            place: lab.clients.clone(),
+            namespaces: lab.clients.clone(),
             bootstrap,
             port: lab.machines[0].broker.address().port(),
         }
@@ -45,7 +45,7 @@ impl Probe {
             .args(words.split(' '))
             .arg("--brokers")
             .arg(self.address(self.bootstrap).to_string());
-        let ended = self.place.run(|| run(words, &mut command, HEALED_MAX));
+        let ended = self.namespaces.run(|| run(words, &mut command, HEALED_MAX));
         let (status, output) = ended.expect("the command ends");
         (status.success(), output)
     }
@@ -67,7 +67,8 @@ impl Probe {
 
     pub(super) fn connect(&self, host: Host) -> Option<TcpStream> {
         let address = self.address(host);
-        let stream = self.place.run(|| TcpStream::connect_timeout(&address, RESPONSE_MAX)).ok()?;
+        let stream =
+            self.namespaces.run(|| TcpStream::connect_timeout(&address, RESPONSE_MAX)).ok()?;
         stream.set_read_timeout(Some(RESPONSE_MAX)).ok()?;
         stream.set_write_timeout(Some(RESPONSE_MAX)).ok()?;
         Some(stream)

@@ -9,7 +9,7 @@ use rand::RngExt;
 use rand::seq::IndexedRandom;
 use tokio::time::{Instant, sleep};
 
-use super::ledger::{Entry, Instance, group_of};
+use super::model::{Entry, Instance, group_of};
 use super::site::{grant, partition};
 use super::{COMPACTED, LOCAL, Run, Side, TOPICS};
 
@@ -70,7 +70,7 @@ impl Run {
         let topic = *TOPICS.choose(&mut self.rng).expect("not empty");
         let is_local = self.rng.random_bool(0.1);
         let (side, topic) = if is_local { (Side::Here, LOCAL) } else { (side, topic) };
-        self.note(format!("{action:?} {topic} at {side:?}"));
+        self.log_event(format!("{action:?} {topic} at {side:?}"));
         match action {
             Action::NextCommand => Box::pin(self.next_command()).await,
             Action::AnyCommand => Box::pin(self.any_command()).await,
@@ -107,11 +107,11 @@ impl Run {
         side: Side,
         topic: &'static str,
     ) -> (u64, Option<Entry>) {
-        self.ledger.sent += 1;
-        let number = self.ledger.sent;
+        self.model.sent += 1;
+        let number = self.model.sent;
         let record = Record::new(partition(topic).topic, "value").key(number.to_string());
         let written = Box::pin(producer.write(record)).await.map(|it| it.offset);
-        self.note(format!("record {number} in {topic}: {written:?}"));
+        self.log_event(format!("record {number} in {topic}: {written:?}"));
         (number, written.ok().map(|offset| Entry { topic, home: side, offset }))
     }
 
@@ -122,7 +122,7 @@ impl Run {
         let quiet = site.quiet.take_if(|_| !is_new);
         let producer = quiet.unwrap_or_else(|| site.producer(None, creates && is_new));
         if let (number, Some(entry)) = self.send(&producer, side, topic).await {
-            self.ledger.records.insert(number, entry);
+            self.model.records.insert(number, entry);
             if !is_new {
                 self.site(side).quiet = Some(producer);
             }
@@ -136,16 +136,16 @@ impl Run {
         let Some(end) = admin.extents([&of]).await.ok().and_then(|all| all.get(&of)?.end) else {
             return;
         };
-        let is_promised = topic == LOCAL || side == self.coordinator();
+        let is_guaranteed = topic == LOCAL || side == self.coordinator();
         let home = if topic == LOCAL { side } else { self.coordinator() };
         let offsets = Committed::from([(of, CommittedOffset::at(end))]);
         let outcome = admin.commit_offsets(group_of(topic), &offsets).await;
-        self.note(format!("commit of {end}: {outcome:?}"));
+        self.log_event(format!("commit of {end}: {outcome:?}"));
         match outcome {
-            Ok(()) if is_promised => drop(self.ledger.offsets.insert(topic, (home, end))),
+            Ok(()) if is_guaranteed => drop(self.model.offsets.insert(topic, (home, end))),
             // A consumer that has stayed at the source has read further. Either offset is right
             // then.
-            Ok(()) if home == Side::Here => drop(self.ledger.offsets.remove(topic)),
+            Ok(()) if home == Side::Here => drop(self.model.offsets.remove(topic)),
             Ok(()) | Err(_) => {}
         }
     }
@@ -154,21 +154,21 @@ impl Run {
         let side = self.coordinator();
         let producer = self.site(side).producer(Some("payments"), false);
         if Box::pin(producer.init_transactions()).await.is_ok() {
-            for earlier in self.ledger.instances.iter_mut() {
+            for earlier in self.model.instances.iter_mut() {
                 earlier.is_fenced = true;
             }
-            self.ledger.instances.push(Instance { side, producer, is_fenced: false });
+            self.model.instances.push(Instance { side, producer, is_fenced: false });
         }
     }
 
     /// Runs a transaction of one of the two latest instances. One that fails ends its instance.
     async fn transact(&mut self, topic: &'static str) {
-        let count = self.ledger.instances.len();
+        let count = self.model.instances.len();
         let Some(place) = count.checked_sub(self.rng.random_range(1..=2)) else { return };
-        if topic == LOCAL || self.ledger.instances[place].side != self.coordinator() {
+        if topic == LOCAL || self.model.instances[place].side != self.coordinator() {
             return;
         }
-        let instance = self.ledger.instances.remove(place);
+        let instance = self.model.instances.remove(place);
         let Ok(()) = instance.producer.begin_transaction() else { return };
         let (number, Some(entry)) = self.send(&instance.producer, instance.side, topic).await
         else {
@@ -179,8 +179,8 @@ impl Run {
             self.here.world.broken(format!("a fenced producer has committed record {number}"));
         }
         self.count("transaction");
-        self.ledger.records.insert(number, entry);
-        self.ledger.instances.insert(place, instance);
+        self.model.records.insert(number, entry);
+        self.model.instances.insert(place, instance);
     }
 
     pub(super) async fn create_topic(&mut self, side: Side, topic: &'static str) {
@@ -190,14 +190,17 @@ impl Run {
             new = new.config("segment.ms", "1000").config("delete.retention.ms", "3000");
         }
         let outcome = self.site(side).admin().create_topics(&[new], false).await;
-        self.note(format!("{:?}", outcome.map(|each| each.into_iter().all(|it| it.1.is_ok()))));
+        self.log_event(format!(
+            "{:?}",
+            outcome.map(|each| each.into_iter().all(|it| it.1.is_ok()))
+        ));
     }
 
     async fn delete_topic(&mut self, side: Side, topic: &'static str) {
         let outcome = self.site(side).admin().delete_topics(&[partition(topic).topic]).await;
         if outcome.is_ok_and(|each| each.iter().all(|it| it.1.is_ok())) {
             self.count("deleted topic");
-            self.ledger.forget(side, topic);
+            self.model.forget(side, topic);
             if self.rng.random() {
                 self.create_topic(side, topic).await;
             }
@@ -221,7 +224,7 @@ impl Run {
         if matches!(action, Action::Grant) {
             let created = admin.create_acls(&[acl]).await;
             if side == Side::Here && created.is_ok_and(|each| each.iter().all(Result::is_ok)) {
-                self.ledger.granted_here.insert(topic);
+                self.model.granted_here.insert(topic);
             }
         } else {
             let filter = AclFilter {
@@ -230,7 +233,7 @@ impl Run {
                 ..AclFilter::default()
             };
             drop(admin.delete_acls(&[filter]).await);
-            self.ledger.revoked_at = Some(Instant::now());
+            self.model.revoked_at = Some(Instant::now());
         }
     }
 
@@ -239,13 +242,13 @@ impl Run {
     async fn probe(&mut self) {
         if self.coordinator() == Side::Source {
             sleep(
-                self.ledger
+                self.model
                     .revoked_at
                     .map_or(Duration::ZERO, |at| ACL_LAG_MAX.saturating_sub(at.elapsed())),
             )
             .await;
             let mut topics = TOPICS.to_vec();
-            topics.retain(|topic| !self.ledger.granted_here.contains(topic));
+            topics.retain(|topic| !self.model.granted_here.contains(topic));
             Box::pin(self.verify_access(topics.into_iter())).await;
         }
     }
@@ -270,7 +273,7 @@ impl Run {
         self.here.kill();
         if Box::pin(producer.abort_transaction()).await.is_ok() && sent.is_some() {
             self.count("compaction");
-            self.ledger.aborted.insert(number, COMPACTED);
+            self.model.aborted.insert(number, COMPACTED);
             for _ in 0..5 {
                 sleep(Duration::from_secs(4)).await;
                 Box::pin(self.write(origin, COMPACTED, false)).await;
@@ -289,16 +292,16 @@ impl Run {
             return;
         }
         if !Box::pin(self.source.back_up_or_restore()).await {
-            return self.ledger.backed_up = self.ledger.sent;
+            return self.model.backed_up = self.model.sent;
         }
         self.count("lost tail");
-        let backed_up = self.ledger.backed_up;
-        self.ledger
+        let backed_up = self.model.backed_up;
+        self.model
             .records
             .retain(|number, entry| entry.home != Side::Source || *number <= backed_up);
-        self.ledger.offsets.retain(|_, (home, _): &mut (Side, Offset)| *home != Side::Source);
-        self.ledger.instances.clear();
-        self.ledger.revoked_at = Some(Instant::now());
+        self.model.offsets.retain(|_, (home, _): &mut (Side, Offset)| *home != Side::Source);
+        self.model.instances.clear();
+        self.model.revoked_at = Some(Instant::now());
         self.here.quiet = None;
     }
 }

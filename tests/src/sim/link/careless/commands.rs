@@ -1,4 +1,4 @@
-//! The operator's link commands, and what their success promises.
+//! The operator's link commands, and what their success guarantees.
 
 use client::admin::{LinkAction, LinkChange, LinkSpec};
 use protocol::link::LinkState;
@@ -39,7 +39,7 @@ impl Run {
         let exists = self.state().is_some();
         let outcome =
             if exists { admin.update_link(spec).await } else { admin.create_link(spec).await };
-        self.note(format!("define the link: {outcome:?}"));
+        self.log_event(format!("define the link: {outcome:?}"));
     }
 
     pub(super) async fn change(&mut self, action: LinkAction, force: bool) {
@@ -50,7 +50,7 @@ impl Run {
         let shown = outcome.as_ref().map(|checks| {
             Vec::from_iter(checks.iter().map(|check| &check.text).filter(|it| !it.is_empty()))
         });
-        self.note(format!(
+        self.log_event(format!(
             "{action}, force={force}, from {before:?} to {:?}: {shown:?}",
             self.state()
         ));
@@ -67,12 +67,12 @@ impl Run {
             LinkAction::Switch => "switch",
         });
         match action {
-            LinkAction::Switch => self.ledger.move_here(),
+            LinkAction::Switch => self.model.move_here(),
             LinkAction::Finish => {
-                self.ledger.accept_losses(&checks);
-                self.ledger.has_hanging |=
+                self.model.accept_losses(&checks);
+                self.model.has_hanging |=
                     checks.iter().any(|check| check.text.contains("open transactions will hang"));
-                self.ledger.move_here();
+                self.model.move_here();
                 return Box::pin(self.after_finish()).await;
             }
         }

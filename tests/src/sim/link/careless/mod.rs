@@ -1,12 +1,12 @@
 //! A careless operator: link commands in any order, mixed with changes to both clusters.
 //!
-//! A run is a random sequence of [actions](actions). The [`Ledger`] remembers what clients were
-//! promised, and is checked after every command that succeeds. When a link ends or is abandoned,
+//! A run is a random sequence of [actions](actions). The [`Model`] remembers what clients were
+//! guaranteed, and is checked after every command that succeeds. When a link ends or is abandoned,
 //! the run continues with the next cluster: a chain, or a second attempt.
 
 mod actions;
 mod commands;
-mod ledger;
+mod model;
 mod site;
 
 use std::time::Duration;
@@ -18,7 +18,7 @@ use rand::{RngExt, SeedableRng};
 use tokio::time::sleep;
 
 use self::actions::ACTIONS;
-use self::ledger::Ledger;
+use self::model::Model;
 use self::site::Site;
 use crate::sim::check::reported;
 use crate::sim::history::{Event, trace};
@@ -52,7 +52,7 @@ struct Run {
     here: Site,
     /// The names of the clusters that have not been started.
     unused: Vec<&'static str>,
-    ledger: Ledger,
+    model: Model,
     counts: FaultCounts,
     /// True once the last cluster has been used up.
     is_over: bool,
@@ -91,9 +91,9 @@ impl Run {
             Box::pin(Site::start(&source.world, "second", is_secured && rng.random_bool(0.9)))
                 .await;
         let unused = vec!["fourth", "third"];
-        let ledger = Ledger::default();
+        let model = Model::default();
         let counts = FaultCounts::new();
-        let mut run = Self { rng, source, here, unused, ledger, counts, is_over: false };
+        let mut run = Self { rng, source, here, unused, model, counts, is_over: false };
         for topic in [TOPICS[0], COMPACTED] {
             run.create_topic(Side::Source, topic).await;
             Box::pin(run.write(Side::Source, topic, true)).await;
@@ -112,7 +112,7 @@ impl Run {
             std::mem::swap(&mut retired, &mut self.source);
         }
         retired.retire().await;
-        self.ledger.retire(side);
+        self.model.retire(side);
     }
 
     fn site(&mut self, side: Side) -> &mut Site {
@@ -138,8 +138,8 @@ impl Run {
         if self.state().is_none_or(LinkState::is_copy) { Side::Source } else { Side::Here }
     }
 
-    fn note(&self, text: String) {
-        self.here.world.note(Event::Struck(text));
+    fn log_event(&self, text: String) {
+        self.here.world.log_event(Event::Note(text));
     }
 
     fn count(&mut self, kind: &'static str) {

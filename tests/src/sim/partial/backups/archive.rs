@@ -17,8 +17,8 @@ use storage::remote::{
     RemoteSegment, RemoteSegmentName,
 };
 
-use super::ledger::{Contents, Entry, Log};
-use crate::sim::history::Mark;
+use super::model::{Contents, Entry, Log};
+use crate::sim::history::RecordId;
 
 type Key = (TopicId, PartitionIndex);
 
@@ -80,7 +80,7 @@ impl Archive {
     }
 
     /// Returns the keys of all objects that a backup names.
-    pub(super) fn needs_of(&self, backup: &Backup) -> Result<Vec<String>> {
+    pub(super) fn objects_of(&self, backup: &Backup) -> Result<Vec<String>> {
         let mut keys =
             Vec::from_iter(backup.incremental_segments.iter().map(IncrementalSegmentName::key));
         for log in &backup.logs {
@@ -203,8 +203,8 @@ fn read_items(bytes: Bytes) -> Result<Items> {
                 let marker = EndTransactionMarker::of(&record).context("an unknown marker")?;
                 Item::Marker(header.producer_id, marker.outcome)
             } else {
-                let mark = record.value.as_deref().and_then(Mark::of);
-                Item::Record(producer, Entry { key: record.key, mark })
+                let record_id = record.value.as_deref().and_then(RecordId::of);
+                Item::Record(producer, Entry { key: record.key, record_id })
             };
             items.push((record.offset, item));
         }

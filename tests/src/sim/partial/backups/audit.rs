@@ -9,7 +9,7 @@ use storage::remote::RemoteSegmentName;
 use tokio::time::Instant;
 
 use super::archive::Archive;
-use super::ledger::Ledger;
+use super::model::Model;
 use crate::sim::nemesis::FaultCounts;
 use crate::sim::store::Upload;
 use crate::sim::world::World;
@@ -31,15 +31,15 @@ pub(super) struct Audit {
 struct Kept {
     name: BackupName,
     began: Instant,
-    needs: Vec<String>,
-    /// True if it has arrived before the next round. A later backup, such as a deposed backup
+    objects: Vec<String>,
+    /// True if it has arrived before the next backup generation. A later backup, such as a deposed backup
     /// coordinator's, may miss a garbage collection.
     is_protected: bool,
 }
 
 impl Audit {
     /// Checks all that has happened since the last call.
-    pub(super) fn check(&mut self, world: &World, ledger: &Ledger) -> Result<()> {
+    pub(super) fn check(&mut self, world: &World, model: &Model) -> Result<()> {
         let uploads = world.bucket.uploads_from(self.seen);
         let mut has_backup = false;
         self.seen += uploads.len();
@@ -48,7 +48,7 @@ impl Audit {
             let read = match BackupName::parse(&upload.key).filter(|_| is_own) {
                 Some(name) => {
                     has_backup = true;
-                    self.read_backup(world, name, &upload, ledger)
+                    self.read_backup(world, name, &upload, model)
                 }
                 None => self.archive.add(&upload.key, &upload.content),
             };
@@ -79,7 +79,7 @@ impl Audit {
             check_presence(world, &remote_segments).context("the metadata")?;
         }
         for kept in self.kept.iter().filter(|it| it.is_protected) {
-            check_presence(world, &kept.needs).with_context(|| kept.name.key())?;
+            check_presence(world, &kept.objects).with_context(|| kept.name.key())?;
         }
         Ok(())
     }
@@ -89,20 +89,20 @@ impl Audit {
         world: &World,
         name: BackupName,
         upload: &Upload,
-        ledger: &Ledger,
+        model: &Model,
     ) -> Result<()> {
         *self.counts.entry(name.kind.name()).or_default() += 1;
         let backup = Backup::decode(&upload.content)?;
-        let needs = self.archive.needs_of(&backup)?;
+        let objects = self.archive.objects_of(&backup)?;
         let contents = self.archive.contents_of(&backup)?;
         if name.kind == BackupKind::Consistent {
             // A backup coordinator lists the backups just before its first attempt, and may do so
-            // again once the round has begun.
+            // again once the backup generation has begun.
             let age = Duration::from_millis(world.date().get().abs_diff(name.time.get()));
             let began = upload.listed_at.into_iter().flatten().find(|at| at.elapsed() > age);
             let began = began.context("its backup coordinator has not listed the backups")?;
-            ledger.check(&contents, began)?;
-            self.kept.push(Kept { name, began, needs, is_protected: false });
+            model.check(&contents, began)?;
+            self.kept.push(Kept { name, began, objects, is_protected: false });
         }
         Ok(())
     }

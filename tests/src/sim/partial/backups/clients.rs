@@ -1,4 +1,4 @@
-//! The clients of a cluster. They note in its ledger what they are told, start over after any
+//! The clients of a cluster. They record in its model what they are told, start over after any
 //! error, and run until they are aborted.
 
 use std::time::Duration;
@@ -14,11 +14,11 @@ use rand::rngs::SmallRng;
 use rand::{RngExt, SeedableRng};
 use tokio::time::{Instant, sleep, timeout};
 
-use super::ledger::{
+use super::model::{
     Ack, CONVERTERS, COPIERS, COPIES, Commit, EVENTS, Entry, INVOICES, ORDERS, PARTITIONS, SCRATCH,
-    SharedLedger, TABLE, partition,
+    SharedModel, TABLE, partition,
 };
-use crate::sim::history::Mark;
+use crate::sim::history::RecordId;
 use crate::sim::topics::{partitions_of, topic};
 use crate::sim::world::World;
 
@@ -37,14 +37,14 @@ const KEYS: u32 = 60;
 pub(super) struct Client {
     world: World,
     id: u32,
-    ledger: SharedLedger,
+    model: SharedModel,
     rng: SmallRng,
 }
 
 impl Client {
-    pub(super) fn new(world: World, id: u32, ledger: SharedLedger) -> Self {
+    pub(super) fn new(world: World, id: u32, model: SharedModel) -> Self {
         let rng = SmallRng::seed_from_u64(world.seed_of(u64::from(id) + 2_000));
-        Self { world, id, ledger, rng }
+        Self { world, id, model, rng }
     }
 
     /// Writes with an idempotent producer, and pauses for up to `pause_ms` after each record.
@@ -59,10 +59,10 @@ impl Client {
     }
 
     async fn write_one(&self, producer: &Producer, name: &'static str) -> Option<()> {
-        let mark = self.ledger.lock().next_mark();
-        let ack = send(producer, partition(name, 0), mark).await?;
+        let record_id = self.model.lock().next_record_id();
+        let ack = send(producer, partition(name, 0), record_id).await?;
         if name != SCRATCH {
-            self.ledger.lock().acks.push((Instant::now(), ack));
+            self.model.lock().acks.push((Instant::now(), ack));
         }
         self.count_write(name);
         Some(())
@@ -80,17 +80,17 @@ impl Client {
     }
 
     async fn update_one(&mut self, producer: &Producer) -> Option<()> {
-        let mark = self.rng.random_ratio(3, 4).then(|| self.ledger.lock().next_mark());
+        let record_id = self.rng.random_ratio(3, 4).then(|| self.model.lock().next_record_id());
         let mut record = Record::tombstone(topic(TABLE));
         record.key = Some(self.rng.random_range(0..KEYS).to_string().into());
-        record.value = mark.map(|mark| mark.to_value(VALUE_BYTES).into());
+        record.value = record_id.map(|record_id| record_id.to_value(VALUE_BYTES).into());
         let key = record.key.clone();
-        self.ledger.lock().changes.push((None, Entry { key: key.clone(), mark }));
+        self.model.lock().changes.push((None, Entry { key: key.clone(), record_id }));
         if attempt(producer.write(record)).await.is_none() {
-            self.ledger.lock().doubtful.insert(key);
+            self.model.lock().doubtful.insert(key);
             return None;
         }
-        self.ledger.lock().changes.last_mut()?.0 = Some(Instant::now());
+        self.model.lock().changes.last_mut()?.0 = Some(Instant::now());
         self.count_write(TABLE);
         Some(())
     }
@@ -110,12 +110,12 @@ impl Client {
 
     async fn run_transaction(&mut self, producer: &Producer) -> Option<()> {
         producer.begin_transaction().ok()?;
-        let writer = self.ledger.lock().next_mark().writer;
+        let writer = self.model.lock().next_record_id().writer;
         let mut index = self.rng.random_range(0..PARTITIONS);
         let mut acks = Vec::new();
         for number in 0..self.rng.random_range(2..=3) {
             index = (index + 1) % PARTITIONS;
-            acks.push(send(producer, partition(ORDERS, index), Mark { writer, number }).await?);
+            acks.push(send(producer, partition(ORDERS, index), RecordId { writer, number }).await?);
             if self.rng.random_ratio(1, 40) {
                 self.pause(3_000).await;
             }
@@ -123,9 +123,9 @@ impl Client {
         if self.rng.random_ratio(1, 4) {
             return attempt(producer.abort_transaction()).await;
         }
-        self.ledger.lock().sizes.insert(writer, acks.len());
+        self.model.lock().sizes.insert(writer, acks.len());
         self.commit(producer, ORDERS).await?;
-        self.ledger.lock().acks.extend(acks.into_iter().map(|ack| (Instant::now(), ack)));
+        self.model.lock().acks.extend(acks.into_iter().map(|ack| (Instant::now(), ack)));
         Some(())
     }
 
@@ -204,7 +204,7 @@ impl Client {
     }
 
     async fn commit(&self, producer: &Producer, name: &'static str) -> Option<()> {
-        while self.ledger.lock().commits_rest {
+        while self.model.lock().are_commits_paused {
             sleep(PAUSE).await;
         }
         attempt(producer.commit_transaction()).await?;
@@ -215,11 +215,11 @@ impl Client {
     fn record_commit(&self, group: &'static str, ends: &Committed) {
         let commits =
             ends.iter().map(|(of, it)| Commit { group, of: of.clone(), offset: it.offset });
-        self.ledger.lock().commits.extend(commits.map(|commit| (Instant::now(), commit)));
+        self.model.lock().commits.extend(commits.map(|commit| (Instant::now(), commit)));
     }
 
     fn count_write(&self, name: &'static str) {
-        *self.ledger.lock().writes.entry(name).or_default() += 1;
+        *self.model.lock().writes.entry(name).or_default() += 1;
     }
 
     fn producer(&self, transactional_id: Option<String>) -> Producer {
@@ -253,10 +253,15 @@ pub(super) fn consumer(cluster: Cluster) -> Consumer {
     Consumer::new(cluster, options)
 }
 
-pub(super) async fn send(producer: &Producer, of: TopicPartition, mark: Mark) -> Option<Ack> {
-    let record = Record::new(of.topic.clone(), mark.to_value(RECORD_BYTES)).partition(of.partition);
+pub(super) async fn send(
+    producer: &Producer,
+    of: TopicPartition,
+    record_id: RecordId,
+) -> Option<Ack> {
+    let record =
+        Record::new(of.topic.clone(), record_id.to_value(RECORD_BYTES)).partition(of.partition);
     let offset = attempt(producer.write(record)).await?.offset?;
-    Some(Ack { of, offset, mark })
+    Some(Ack { of, offset, record_id })
 }
 
 /// Polls until there are records.

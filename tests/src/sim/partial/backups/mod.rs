@@ -1,8 +1,8 @@
 //! Backups and restores: each consistent backup is a state that the cluster could have had
 //! (docs/decisions/tiered-storage.md).
 //!
-//! [Clients](clients) fill a [ledger], while [faults] strike three brokers and their store. The
-//! [audit] reads every backup from an [archive] of the store's objects. Each remote segment ends
+//! [Clients](clients) fill a [model], while [faults] affect three brokers and their store. The
+//! [audit] reads every backup from an [archive] of the store's objects. Each run ends
 //! with one of the [disasters], and with the [recovery] on new machines.
 
 mod archive;
@@ -10,9 +10,9 @@ mod audit;
 mod clients;
 mod disasters;
 mod faults;
-mod ledger;
+mod leader_changes;
+mod model;
 pub(super) mod recovery;
-mod successions;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -27,10 +27,10 @@ use tokio::time::{Instant, sleep};
 
 use self::audit::Audit;
 use self::clients::Client;
-use self::ledger::{
-    BRIEF, EVENTS, INVOICES, Ledger, ORDERS, PARTITIONS, SCRATCH, SharedLedger, TABLE, TOPICS,
+use self::model::{
+    BRIEF, EVENTS, INVOICES, Model, ORDERS, PARTITIONS, SCRATCH, SharedModel, TABLE, TOPICS,
 };
-use super::stage::Stage;
+use super::harness::Harness;
 use crate::sim::nemesis::FaultCounts;
 use crate::sim::process::Crash;
 use crate::sim::shape::Role::Both;
@@ -66,7 +66,7 @@ const EVENTUALLY: Duration = Duration::from_secs(120);
 
 /// The interval between backups.
 const INTERVAL: Duration = Duration::from_millis(800);
-/// The same before a calm loss. As with the default, all attempts of a round fit into it.
+/// The same before a calm loss. As with the default, all attempts of a backup generation fit into it.
 const CALM_INTERVAL: Duration = Duration::from_secs(4);
 
 const SETTINGS: &[&str] = &[
@@ -81,10 +81,10 @@ const SETTINGS: &[&str] = &[
     "replica.lag.time.max.ms=4000",
 ];
 
-/// A remote segment.
-struct Scene<'a> {
+/// A run.
+struct Scenario<'a> {
     /// The original cluster.
-    stage: &'a mut Stage,
+    harness: &'a mut Harness,
     /// The clusters that are audited. The original comes first, until it is lost.
     sites: Vec<Site>,
 }
@@ -92,55 +92,55 @@ struct Scene<'a> {
 /// A cluster with its clients.
 struct Site {
     world: World,
-    ledger: SharedLedger,
+    model: SharedModel,
     audit: Audit,
     clients: JoinSet<()>,
     /// The number of clients so far.
-    hired: u32,
+    client_count: u32,
 }
 
-pub(super) async fn run(stage: &mut Stage, case: Case) -> Result<()> {
+pub(super) async fn run(harness: &mut Harness, case: Case) -> Result<()> {
     let interval = if case == Case::CalmLoss { CALM_INTERVAL } else { INTERVAL };
     let mut settings = Vec::from_iter(SETTINGS.iter().map(ToString::to_string));
     settings.push(format!("remote.backup.interval.ms={}", interval.as_millis()));
     let mut own = Vec::from_iter(settings.iter().map(String::as_str));
-    if stage.rng.random() {
+    if harness.rng.random() {
         // One coordinator then commits without the backup coordinator, even while that is slow.
         own.push("offsets.topic.replication.factor=2");
     }
-    stage.start(case, (&[Both; 3], 1), &own).await?;
-    Box::pin(create_topics(stage)).await?;
+    harness.start(case, (&[Both; 3], 1), &own).await?;
+    Box::pin(create_topics(harness)).await?;
 
-    let site = Site::new(stage.world.clone(), Ledger::default());
-    let mut scene = Scene { stage, sites: Vec::new() };
-    scene.add(site);
-    Box::pin(scene.await_backups()).await?;
+    let site = Site::new(harness.world.clone(), Model::default());
+    let mut scenario = Scenario { harness, sites: Vec::new() };
+    scenario.add(site);
+    Box::pin(scenario.await_backups()).await?;
     if case != Case::CalmLoss {
-        Box::pin(successions::strike(&mut scene)).await?;
+        Box::pin(leader_changes::inject(&mut scenario)).await?;
     }
-    for _ in 0..scene.stage.rng.random_range(2..=4) {
-        if case != Case::CalmLoss && scene.stage.rng.random_ratio(1, 3) {
-            faults::fail_store(&mut scene);
+    for _ in 0..scenario.harness.rng.random_range(2..=4) {
+        if case != Case::CalmLoss && scenario.harness.rng.random_ratio(1, 3) {
+            faults::fail_store(&mut scenario);
         }
-        Box::pin(faults::strike(&mut scene)).await?;
-        scene.watch_up_to(2_000).await?;
+        Box::pin(faults::inject(&mut scenario)).await?;
+        scenario.watch_up_to(2_000).await?;
     }
 
     if case == Case::Rehearsal {
         settings.push("remote.store.read.only=true".into());
     }
-    let nodes = if case == Case::CopiedDisks || scene.stage.rng.random() { 3 } else { 1 };
-    let mut second = recovery::new_machines(&scene.stage.world, nodes, &settings);
-    let survived = Box::pin(disasters::strike(&mut scene, &mut second, case)).await;
-    for site in scene.sites {
-        site.add_counts(&mut stage.fault_counts);
+    let nodes = if case == Case::CopiedDisks || scenario.harness.rng.random() { 3 } else { 1 };
+    let mut second = recovery::new_machines(&scenario.harness.world, nodes, &settings);
+    let survived = Box::pin(disasters::inject(&mut scenario, &mut second, case)).await;
+    for site in scenario.sites {
+        site.add_counts(&mut harness.fault_counts);
     }
-    stage.crash_all(Crash::Killed);
+    harness.crash_all(Crash::Killed);
     second.end().await;
     survived
 }
 
-async fn create_topics(stage: &mut Stage) -> Result<()> {
+async fn create_topics(harness: &mut Harness) -> Result<()> {
     let tiered = [("remote.storage.enable", "true"), ("local.retention.ms", "1000")];
     let compacted = [
         ("cleanup.policy", "compact"),
@@ -151,7 +151,7 @@ async fn create_topics(stage: &mut Stage) -> Result<()> {
     for name in TOPICS {
         let settings = match name {
             EVENTS => tiered.to_vec(),
-            ORDERS if stage.rng.random() => tiered.to_vec(),
+            ORDERS if harness.rng.random() => tiered.to_vec(),
             BRIEF => vec![tiered[0], ("local.retention.ms", "200"), ("retention.ms", "2500")],
             TABLE => compacted.to_vec(),
             SCRATCH => vec![("remote.backup.enable", "false")],
@@ -162,49 +162,49 @@ async fn create_topics(stage: &mut Stage) -> Result<()> {
             new = new.config("segment.ms", "500");
         }
         new = settings.into_iter().fold(new, |new, (key, value)| new.config(key, value));
-        let mut replicas = stage.world.shape.brokers();
-        replicas.rotate_left(stage.rng.random_range(0..3));
+        let mut replicas = harness.world.shape.brokers();
+        replicas.rotate_left(harness.rng.random_range(0..3));
         for _ in 0..if matches!(name, ORDERS | INVOICES) { PARTITIONS } else { 1 } {
             new.assignment.push(replicas.clone());
             replicas.rotate_left(1);
         }
         topics.push(new);
     }
-    for (_, created) in stage.admin().create_topics(&topics, false).await? {
+    for (_, created) in harness.admin().create_topics(&topics, false).await? {
         created?;
     }
     Ok(())
 }
 
 impl Site {
-    fn new(world: World, ledger: Ledger) -> Self {
-        let ledger = Arc::new(Mutex::new(ledger));
-        Self { world, ledger, audit: Audit::default(), clients: JoinSet::new(), hired: 0 }
+    fn new(world: World, model: Model) -> Self {
+        let model = Arc::new(Mutex::new(model));
+        Self { world, model, audit: Audit::default(), clients: JoinSet::new(), client_count: 0 }
     }
 
-    fn hire<F>(&mut self, work: impl FnOnce(Client) -> F) -> AbortHandle
+    fn spawn_client<F>(&mut self, work: impl FnOnce(Client) -> F) -> AbortHandle
     where
         F: Future<Output = ()> + Send + 'static,
     {
-        self.hired += 1;
-        let client = Client::new(self.world.clone(), self.hired, Arc::clone(&self.ledger));
+        self.client_count += 1;
+        let client = Client::new(self.world.clone(), self.client_count, Arc::clone(&self.model));
         self.clients.spawn(work(client))
     }
 
-    fn hire_all(&mut self) {
+    fn spawn_all_clients(&mut self) {
         for (name, pause_ms) in [(EVENTS, 200), (BRIEF, 600), (SCRATCH, 2_000)] {
-            self.hire(|client| client.write(name, pause_ms));
+            self.spawn_client(|client| client.write(name, pause_ms));
         }
-        self.hire(Client::update);
-        self.hire(Client::transact);
-        self.hire(Client::transact);
-        self.hire(Client::convert);
-        self.hire(Client::copy);
+        self.spawn_client(Client::update);
+        self.spawn_client(Client::transact);
+        self.spawn_client(Client::transact);
+        self.spawn_client(Client::convert);
+        self.spawn_client(Client::copy);
     }
 
     /// Returns the number of successful writes to each topic.
     fn writes(&self) -> BTreeMap<&'static str, u32> {
-        self.ledger.lock().writes.clone()
+        self.model.lock().writes.clone()
     }
 
     fn has_written_since(&self, before: &BTreeMap<&'static str, u32>) -> bool {
@@ -220,36 +220,36 @@ impl Site {
     }
 }
 
-impl Scene<'_> {
+impl Scenario<'_> {
     /// Starts the clients of a cluster, and audits it from now on.
     fn add(&mut self, mut site: Site) {
-        site.hire_all();
+        site.spawn_all_clients();
         self.sites.push(site);
     }
 
     /// Counts a fault for the statistics.
     fn count(&mut self, kind: &'static str) {
-        self.stage.note(kind);
-        *self.stage.fault_counts.entry(kind).or_default() += 1;
+        self.harness.log_event(kind);
+        *self.harness.fault_counts.entry(kind).or_default() += 1;
     }
 
-    fn rest_commits(&self, rests: bool) {
-        self.sites[0].ledger.lock().commits_rest = rests;
+    fn pause_commits(&self, rests: bool) {
+        self.sites[0].model.lock().are_commits_paused = rests;
     }
 
     /// Ends all processes of the original. The audit must see their last image first.
     fn crash_all(&mut self, crash: Crash) -> Result<()> {
         self.audit()?;
-        self.stage.crash_all(crash);
+        self.harness.crash_all(crash);
         Ok(())
     }
 
     fn audit(&mut self) -> Result<()> {
-        for Site { world, ledger, audit, .. } in &mut self.sites {
-            let checked = audit.check(world, &ledger.lock());
+        for Site { world, model, audit, .. } in &mut self.sites {
+            let checked = audit.check(world, &model.lock());
             checked.with_context(|| format!("cluster {}", world.bucket.user()))?;
         }
-        ensure!(!self.stage.world.history.has_broken(), "the remote segment ends early");
+        ensure!(!self.harness.world.history.has_broken(), "the run ends early");
         Ok(())
     }
 
@@ -268,7 +268,7 @@ impl Scene<'_> {
 
     /// Audits the clusters for a random time of up to `most_ms`.
     async fn watch_up_to(&mut self, most_ms: u64) -> Result<()> {
-        let time = Duration::from_millis(self.stage.rng.random_range(0..most_ms));
+        let time = Duration::from_millis(self.harness.rng.random_range(0..most_ms));
         self.watch(time, |_| false).await.map(drop)
     }
 
@@ -279,20 +279,19 @@ impl Scene<'_> {
         }
         let states =
             Vec::from_iter(self.sites.iter().map(|site| (site.writes(), &site.audit.counts)));
-        bail!(
-            "the remote segment waits in vain until {what}; the writes and the backups are {states:?}"
-        )
+        bail!("the run waits in vain until {what}; the writes and the backups are {states:?}")
     }
 
     /// Waits until each cluster has taken records in all topics, and then a consistent backup.
     async fn await_backups(&mut self) -> Result<()> {
         let before = Vec::from_iter(self.sites.iter().map(Site::writes));
-        let have_written = |scene: &Self| {
-            scene.sites.iter().zip(&before).all(|(site, before)| site.has_written_since(before))
+        let have_written = |scenario: &Self| {
+            scenario.sites.iter().zip(&before).all(|(site, before)| site.has_written_since(before))
         };
         self.until("all topics take records", have_written).await?;
         let now = Some(Instant::now());
-        let have_backups = |scene: &Self| scene.sites.iter().all(|site| site.audit.newest > now);
+        let have_backups =
+            |scenario: &Self| scenario.sites.iter().all(|site| site.audit.newest > now);
         self.until("a backup is consistent", have_backups).await
     }
 }

@@ -21,12 +21,12 @@ use storage::disk::MemDisk;
 use tokio::time::{Instant, sleep};
 
 use super::clients::{attempt, consumer, producer, send};
-use super::ledger::{
-    BRIEF, CONVERTERS, COPIERS, Contents, Entry, Log, ORDERS, SharedLedger, TABLE, partition,
+use super::model::{
+    BRIEF, CONVERTERS, COPIERS, Contents, Entry, Log, ORDERS, SharedModel, TABLE, partition,
 };
-use crate::sim::history::Mark;
-use crate::sim::network::Ways;
-use crate::sim::partial::stage::{Stage, TIMEOUT};
+use crate::sim::history::RecordId;
+use crate::sim::network::HostNetwork;
+use crate::sim::partial::harness::{Harness, TIMEOUT};
 use crate::sim::process::{Crash, Process};
 use crate::sim::shape::{Role, Shape};
 use crate::sim::world::World;
@@ -39,27 +39,27 @@ pub(in crate::sim::partial) fn new_machines(
     original: &World,
     nodes: usize,
     settings: &[String],
-) -> Stage {
+) -> Harness {
     let shape = Shape { roles: vec![Role::Both; nodes], ..Shape::clone(&original.shape) };
-    Stage::on(original.elsewhere(shape), settings)
+    Harness::on(original.elsewhere(shape), settings)
 }
 
 /// Restores the newest consistent backup that is complete, as an operator would, and returns it. A
 /// running original may expire it meanwhile; the operator then begins again, up to `attempts`
 /// times.
-pub(super) async fn restore_all(stage: &mut Stage, attempts: usize) -> Result<Source> {
-    let brokers = Vec::from_iter(stage.world.shape.brokers().into_iter().map(|id| (id, None)));
+pub(super) async fn restore_all(harness: &mut Harness, attempts: usize) -> Result<Source> {
+    let brokers = Vec::from_iter(harness.world.shape.brokers().into_iter().map(|id| (id, None)));
     let mut errors = Vec::new();
     for number in 0..attempts {
-        let source = Box::pin(choose_backup(&stage.world)).await?;
-        stage.note(format!("{} is restored", source.name.key()));
+        let source = Box::pin(choose_backup(&harness.world)).await?;
+        harness.log_event(format!("{} is restored", source.name.key()));
         let to = Destination { cluster_id: format!("restored-{number}"), brokers: brokers.clone() };
         let request =
             Request { backup: source.name.clone(), to, accepts_loss: false, downloads: false };
         let mut restores = Vec::new();
-        for process in &mut stage.fleet.processes {
-            let count = if number == 0 { stage.rng.random_range(0..3) } else { 0 };
-            let cuts = Vec::from_iter((0..count).map(|_| stage.rng.random_range(0..CHANGES_MAX)));
+        for process in &mut harness.fleet.processes {
+            let count = if number == 0 { harness.rng.random_range(0..3) } else { 0 };
+            let cuts = Vec::from_iter((0..count).map(|_| harness.rng.random_range(0..CHANGES_MAX)));
             restores.push(restore_node(process, &request, cuts));
         }
         let results = join_all(restores).await;
@@ -67,7 +67,7 @@ pub(super) async fn restore_all(stage: &mut Stage, attempts: usize) -> Result<So
             Ok(()) => return Ok(source),
             Err(error) => errors.push(format!("{error:#}")),
         }
-        stage.world.disks.iter().for_each(MemDisk::replace);
+        harness.world.disks.iter().for_each(MemDisk::replace);
     }
     bail!("the restore fails: {errors:?}")
 }
@@ -107,11 +107,11 @@ async fn restore_node(process: &mut Process, request: &Request, cuts: Vec<u64>) 
 }
 
 /// Checks that the clients of a restored cluster find the contents of its backup, and nothing else.
-pub(super) async fn compare(stage: &Stage, expected: &Contents) -> Result<()> {
+pub(super) async fn compare(harness: &Harness, expected: &Contents) -> Result<()> {
     let mut found = Contents::default();
     // Retention soon takes the brief records.
     let logs = Vec::from_iter(expected.logs.iter().filter(|(of, _)| of.topic.as_str() != BRIEF));
-    let mut consumer = consumer(stage.world.cluster(0));
+    let mut consumer = consumer(harness.world.cluster(0));
     consumer.assign(logs.iter().map(|&(of, _)| of.clone()));
     for &(of, _) in &logs {
         consumer.seek_to(of, OffsetAt::Start);
@@ -121,7 +121,10 @@ pub(super) async fn compare(stage: &Stage, expected: &Contents) -> Result<()> {
     while let Some((of, _)) = logs.iter().find(|(of, log)| consumer.position(of) < Some(log.end)) {
         ensure!(Instant::now() < limit, "{of} ends at {:?}", consumer.position(of));
         for record in consumer.poll(Duration::from_millis(200)).await.context("a reader fails")? {
-            let entry = Entry { key: record.key, mark: record.value.as_deref().and_then(Mark::of) };
+            let entry = Entry {
+                key: record.key,
+                record_id: record.value.as_deref().and_then(RecordId::of),
+            };
             found.logs.entry(record.partition).or_default().records.insert(record.offset, entry);
         }
     }
@@ -133,7 +136,7 @@ pub(super) async fn compare(stage: &Stage, expected: &Contents) -> Result<()> {
         ensure!(is_equal, "{of} has {:?} in place of {log:?}", found.records);
     }
     for group in COPIERS.into_iter().chain([CONVERTERS]) {
-        for (of, committed) in stage.admin().committed_offsets(group).await? {
+        for (of, committed) in harness.admin().committed_offsets(group).await? {
             found.offsets.extend(committed.map(|it| ((group.to_owned(), of), it.offset)));
         }
     }
@@ -144,11 +147,12 @@ pub(super) async fn compare(stage: &Stage, expected: &Contents) -> Result<()> {
 }
 
 /// Claims the backups of a cluster that is gone, so that the garbage collections begin again.
-pub(in crate::sim::partial) async fn claim(stage: &Stage) -> Result<()> {
-    let admin = stage.admin();
+pub(in crate::sim::partial) async fn claim(harness: &Harness) -> Result<()> {
+    let admin = harness.admin();
     let limit = Instant::now() + TIMEOUT;
     loop {
-        let keys = stage.world.bucket.objects("backups/").into_iter().map(|(key, _)| key).collect();
+        let keys =
+            harness.world.bucket.objects("backups/").into_iter().map(|(key, _)| key).collect();
         let request = ClaimBackups { keys, accepts_loss: true };
         // A late backup of the original may appear meanwhile.
         let Err(error) = Box::pin(admin.ask_any(&request, "claim")).await else { return Ok(()) };
@@ -161,12 +165,12 @@ pub(in crate::sim::partial) async fn claim(stage: &Stage) -> Result<()> {
 pub(super) struct Survivor {
     producer: Producer,
     route: Arc<Route>,
-    first: Mark,
+    first: RecordId,
 }
 
 /// The network in which the survivor finds the brokers' host names.
 #[derive(Debug)]
-struct Route(Mutex<Ways>);
+struct Route(Mutex<HostNetwork>);
 
 impl Connector for Route {
     fn connect(&self, to: &Address) -> BoxFuture<'static, io::Result<Stream>> {
@@ -176,24 +180,24 @@ impl Connector for Route {
 
 impl Survivor {
     /// Writes the first half. Returns `None` if a fault prevents that.
-    pub(super) async fn begin(world: &World, ledger: &SharedLedger) -> Option<Self> {
-        let route = Arc::new(Route(Mutex::new(world.network.ways_of("client"))));
+    pub(super) async fn begin(world: &World, model: &SharedModel) -> Option<Self> {
+        let route = Arc::new(Route(Mutex::new(world.network.network_of("client"))));
         let mut options = world.options(world.shape.brokers(), 0, TIMEOUT);
         options.platform.connector = Arc::<Route>::clone(&route);
         let producer = producer(Cluster::lazily(options), Some("survivor".into()));
         attempt(producer.init_transactions()).await?;
         producer.begin_transaction().ok()?;
-        let first = ledger.lock().next_mark();
+        let first = model.lock().next_record_id();
         send(&producer, partition(ORDERS, 0), first).await?;
         Some(Self { producer, route, first })
     }
 
     /// Tries to write the second half to the restored cluster, and to commit. The audit shows
     /// whether that has done harm.
-    pub(super) async fn finish(self, world: &World, ledger: &SharedLedger) -> Option<()> {
-        *self.route.0.lock() = world.network.ways_of("client");
-        send(&self.producer, partition(ORDERS, 1), Mark { number: 1, ..self.first }).await?;
-        ledger.lock().sizes.insert(self.first.writer, 2);
+    pub(super) async fn finish(self, world: &World, model: &SharedModel) -> Option<()> {
+        *self.route.0.lock() = world.network.network_of("client");
+        send(&self.producer, partition(ORDERS, 1), RecordId { number: 1, ..self.first }).await?;
+        model.lock().sizes.insert(self.first.writer, 2);
         attempt(self.producer.commit_transaction()).await
     }
 }

@@ -1,11 +1,11 @@
 //! Losses: every record that disappears has a reason that its topic's owner chose
 //! (docs/decisions/deletion.md).
 //!
-//! Each case tempts the brokers with one kind of fault, while the [ledger] watches topics with all
+//! Each case exposes the brokers to one kind of fault, while the [model] watches topics with all
 //! kinds of limits.
 
 mod clocks;
-mod ledger;
+mod model;
 mod space;
 mod transactions;
 
@@ -16,8 +16,8 @@ use rand::RngExt;
 use rand::seq::IndexedRandom;
 use storage::disk::Disk;
 
-use self::ledger::{Ledger, RECORDS_MAX, count, delete};
-use super::stage::Stage;
+use self::model::{Model, RECORDS_MAX, count, delete};
+use super::harness::Harness;
 use crate::sim::process::Crash;
 use crate::sim::shape::Role::Both;
 
@@ -57,106 +57,106 @@ pub(super) const CASES: [Case; 11] = {
     ]
 };
 
-pub(super) async fn run(stage: &mut Stage, case: Case) -> Result<()> {
-    let roles: &[_] = if stage.rng.random_ratio(1, 3) { &[Both] } else { &[Both; 3] };
+pub(super) async fn run(harness: &mut Harness, case: Case) -> Result<()> {
+    let roles: &[_] = if harness.rng.random_ratio(1, 3) { &[Both] } else { &[Both; 3] };
     let reserve = format!("storage.min.free.bytes={}", space::RESERVE);
     let settings = [&reserve, "log.retention.check.interval.ms=2000", "log.retention.min.ms=1000"];
-    stage.start(case, (roles, 1), &settings).await?;
-    let ledger = &mut Ledger::open(stage).await?;
+    harness.start(case, (roles, 1), &settings).await?;
+    let model = &mut Model::open(harness).await?;
     for _ in 0..3 {
-        ledger.write().await;
+        model.write().await;
     }
     match case {
-        Case::Clocks => Box::pin(clocks::run(stage, ledger)).await,
-        Case::ForeignFile => Box::pin(space::foreign_file(stage, ledger)).await,
-        Case::Transactions => Box::pin(transactions::run(stage)).await,
-        Case::Inodes => Box::pin(space::inodes(stage, ledger)).await,
-        Case::Tenant => Box::pin(space::tenant(stage, ledger)).await,
-        Case::Limits => Box::pin(limits(stage, ledger)).await,
-        Case::Purge => Box::pin(purge(stage)).await,
+        Case::Clocks => Box::pin(clocks::run(harness, model)).await,
+        Case::ForeignFile => Box::pin(space::foreign_file(harness, model)).await,
+        Case::Transactions => Box::pin(transactions::run(harness)).await,
+        Case::Inodes => Box::pin(space::inodes(harness, model)).await,
+        Case::Tenant => Box::pin(space::tenant(harness, model)).await,
+        Case::Limits => Box::pin(limits(harness, model)).await,
+        Case::Purge => Box::pin(purge(harness)).await,
     }?;
-    ledger.check(stage)
+    model.check(harness)
 }
 
-fn log_dir(stage: &Stage) -> std::path::PathBuf {
-    stage.world.shape.dirs().next().expect("a node has a log dir")
+fn log_dir(harness: &Harness) -> std::path::PathBuf {
+    harness.world.shape.dirs().next().expect("a node has a log dir")
 }
 
 /// Resizes another program's file, so that the disk of a node is just above
 /// `log.dir.usage.max.percent`.
-pub(super) fn press(stage: &Stage, id: NodeId) -> Result<()> {
-    space::fill(stage, id, space::Depth::Slight)
+pub(super) fn press(harness: &Harness, id: NodeId) -> Result<()> {
+    space::fill(harness, id, space::Depth::Slight)
 }
 
-pub(super) fn any_node(stage: &mut Stage) -> NodeId {
-    *stage.world.shape.brokers().choose(&mut stage.rng).expect("there is a broker")
+pub(super) fn any_node(harness: &mut Harness) -> NodeId {
+    *harness.world.shape.brokers().choose(&mut harness.rng).expect("there is a broker")
 }
 
 /// Ends a node's process in any way.
-pub(super) async fn halt(stage: &mut Stage, id: NodeId) {
-    stage.note(format!("node {id} halts"));
-    match stage.rng.random_range(0..3) {
-        0 => stage.node(id).die(Crash::PowerCut),
-        1 => stage.node(id).die(Crash::Killed),
-        _ => stage.node(id).stop().await,
+pub(super) async fn halt(harness: &mut Harness, id: NodeId) {
+    harness.log_event(format!("node {id} halts"));
+    match harness.rng.random_range(0..3) {
+        0 => harness.node(id).die(Crash::PowerCut),
+        1 => harness.node(id).die(Crash::Killed),
+        _ => harness.node(id).stop().await,
     }
 }
 
 /// An undeleted topic keeps its old records until its owner sets `retention.ms`, but its size stays
 /// limited.
-async fn limits(stage: &mut Stage, ledger: &mut Ledger) -> Result<()> {
+async fn limits(harness: &mut Harness, model: &mut Model) -> Result<()> {
     let names = ["brief", "capped", "budget"];
     let mut ids = Vec::new();
     for name in names {
-        ids.push(delete(stage, name).await?);
+        ids.push(delete(harness, name).await?);
     }
-    ledger.watch(stage, 22).await?;
+    model.watch(harness, 22).await?;
     for (id, name) in ids.into_iter().zip(names) {
-        stage.admin().undelete_topic(id, name).await?;
+        harness.admin().undelete_topic(id, name).await?;
     }
     for _ in 0..16 {
-        ledger.write().await;
-        ledger.watch(stage, 1).await?;
+        model.write().await;
+        model.watch(harness, 1).await?;
     }
-    ledger.watch(stage, 28).await?;
-    let brief = ledger::offsets(stage, "brief").map(|it| it.start.get());
+    model.watch(harness, 28).await?;
+    let brief = model::offsets(harness, "brief").map(|it| it.start.get());
     ensure!(brief == Some(0), "an undeleted topic loses its records at once: {brief:?}");
     for name in ["capped", "budget"] {
-        let kept = count(stage, name)?;
+        let kept = count(harness, name)?;
         ensure!(kept <= 2 * RECORDS_MAX + 1, "the undeleted topic {name} grows to {kept} records");
     }
     let change = [("retention.ms".to_owned(), ConfigChange::Set("20001".into()))];
-    stage.admin().alter_configs(&Resource::Topic("brief".into()), &change, false).await?;
-    ledger.watch(stage, 4).await?;
-    ensure!(count(stage, "brief")? == 0, "a new retention.ms is ignored");
+    harness.admin().alter_configs(&Resource::Topic("brief".into()), &change, false).await?;
+    model.watch(harness, 4).await?;
+    ensure!(count(harness, "brief")? == 0, "a new retention.ms is ignored");
     Ok(())
 }
 
 /// A purge erases every copy, also that of a broker that was down during the purge, or during the
 /// deletion too.
-async fn purge(stage: &mut Stage) -> Result<()> {
-    let victim = any_node(stage);
-    let is_alone = stage.world.shape.brokers().len() == 1;
-    let misses_deletion = !is_alone && stage.rng.random();
-    stage.avoided = (!is_alone).then_some(victim);
+async fn purge(harness: &mut Harness) -> Result<()> {
+    let victim = any_node(harness);
+    let is_alone = harness.world.shape.brokers().len() == 1;
+    let misses_deletion = !is_alone && harness.rng.random();
+    harness.avoided = (!is_alone).then_some(victim);
     if misses_deletion {
-        halt(stage, victim).await;
-        tokio::time::sleep(super::stage::SESSION).await;
+        halt(harness, victim).await;
+        tokio::time::sleep(super::harness::SESSION).await;
     }
-    let id = delete(stage, "week").await?;
+    let id = delete(harness, "week").await?;
     if !is_alone && !misses_deletion {
-        halt(stage, victim).await;
-        tokio::time::sleep(super::stage::SESSION).await;
+        halt(harness, victim).await;
+        tokio::time::sleep(super::harness::SESSION).await;
     }
-    stage.admin().purge_topic(id).await?;
+    harness.admin().purge_topic(id).await?;
     if is_alone {
-        halt(stage, victim).await;
+        halt(harness, victim).await;
     }
-    stage.start_stopped().await?;
-    tokio::time::sleep(super::stage::PROMPTLY).await;
-    for disk in &stage.world.disks {
+    harness.start_stopped().await?;
+    tokio::time::sleep(super::harness::PROMPTLY).await;
+    for disk in &harness.world.disks {
         let left =
-            disk.list(&log_dir(stage))?.into_iter().find(|entry| entry.name.starts_with("week-"));
+            disk.list(&log_dir(harness))?.into_iter().find(|entry| entry.name.starts_with("week-"));
         ensure!(left.is_none(), "a purge leaves {left:?}");
     }
     Ok(())

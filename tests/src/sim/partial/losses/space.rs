@@ -11,9 +11,9 @@ use rand::seq::{IndexedRandom, SliceRandom};
 use storage::disk::{Disk, DiskFile, OpenMode};
 use tokio::time::sleep;
 
-use super::ledger::{Ledger, RECORD_BYTES, delete, offsets};
 use super::log_dir;
-use crate::sim::partial::stage::{Stage, TIMEOUT};
+use super::model::{Model, RECORD_BYTES, delete, offsets};
+use crate::sim::partial::harness::{Harness, TIMEOUT};
 
 /// `storage.min.free.bytes`.
 pub(super) const RESERVE: u64 = 4 << 20;
@@ -31,117 +31,118 @@ pub(super) enum Depth {
     Full,
 }
 
-pub(super) async fn foreign_file(stage: &mut Stage, ledger: &mut Ledger) -> Result<()> {
-    ledger.put_in_trash(stage, "deleted").await?;
-    let mut victims = stage.world.shape.brokers();
+pub(super) async fn foreign_file(harness: &mut Harness, model: &mut Model) -> Result<()> {
+    model.put_in_trash(harness, "deleted").await?;
+    let mut victims = harness.world.shape.brokers();
     let brokers = victims.len();
-    victims.shuffle(&mut stage.rng);
-    victims.truncate(stage.rng.random_range(1..=brokers));
+    victims.shuffle(&mut harness.rng);
+    victims.truncate(harness.rng.random_range(1..=brokers));
     let depths = [Depth::Slight, Depth::Slight, Depth::Deep, Depth::Full];
-    let depth = *depths.choose(&mut stage.rng).expect("not empty");
-    stage.note(format!("a file fills the disks of {victims:?}: {depth:?}"));
-    if let Some(other) = stage.world.shape.brokers().into_iter().find(|id| !victims.contains(id)) {
+    let depth = *depths.choose(&mut harness.rng).expect("not empty");
+    harness.log_event(format!("a file fills the disks of {victims:?}: {depth:?}"));
+    if let Some(other) = harness.world.shape.brokers().into_iter().find(|id| !victims.contains(id))
+    {
         // Another disk has been under pressure until a moment ago.
         for _ in 0..6 {
-            fill(stage, other, Depth::Deep)?;
-            ledger.watch(stage, 1).await?;
+            fill(harness, other, Depth::Deep)?;
+            model.watch(harness, 1).await?;
         }
-        stage.world.disk(other).set_capacity(None);
+        harness.world.disk(other).set_capacity(None);
         sleep(Duration::from_millis(100)).await;
     }
     // One of three replicas can step out, and one copy of a deleted topic is enough.
-    ledger.is_pressed = depth == Depth::Slight && 2 * victims.len() > brokers;
+    model.is_pressed = depth == Depth::Slight && 2 * victims.len() > brokers;
     let may_purge = depth == Depth::Slight && victims.len() == brokers;
-    let deleted = if may_purge { std::mem::take(&mut ledger.in_trash) } else { Vec::new() };
-    for round in 0..100 {
-        victims.iter().try_for_each(|id| fill(stage, *id, depth))?;
-        if round % 8 == 0 {
-            ledger.write().await;
+    let deleted = if may_purge { std::mem::take(&mut model.in_trash) } else { Vec::new() };
+    for iteration in 0..100 {
+        victims.iter().try_for_each(|id| fill(harness, *id, depth))?;
+        if iteration % 8 == 0 {
+            model.write().await;
         }
         sleep(Duration::from_millis(250)).await;
-        ledger.check(stage)?;
+        model.check(harness)?;
     }
-    let has_lost = offsets(stage, "elastic").is_some_and(|it| it.start.get() > 0);
-    ensure!(has_lost == ledger.is_pressed, "a topic that has opted in does not yield");
-    ensure!(!has_lost || is_reported(stage, "of elastic-0 early"), "a loss is not reported");
-    let image = stage.world.metadata.image();
+    let has_lost = offsets(harness, "elastic").is_some_and(|it| it.start.get() > 0);
+    ensure!(has_lost == model.is_pressed, "a topic that has opted in does not yield");
+    ensure!(!has_lost || is_reported(harness, "of elastic-0 early"), "a loss is not reported");
+    let image = harness.world.metadata.image();
     ensure!(deleted.iter().all(|id| image.trash().is_purged(*id)), "the trash does not yield");
-    ensure!(!may_purge || is_reported(stage, "topic deleted early"), "a purge is not reported");
-    let Some(id) = ledger.in_trash.pop() else { return Ok(()) };
-    for disk in stage.world.disks.iter() {
+    ensure!(!may_purge || is_reported(harness, "topic deleted early"), "a purge is not reported");
+    let Some(id) = model.in_trash.pop() else { return Ok(()) };
+    for disk in harness.world.disks.iter() {
         disk.set_capacity(None);
     }
-    stage.admin().undelete_topic(id, "deleted").await?;
-    let of = stage.acknowledged.keys().next().cloned().expect("it had records");
-    stage.read(&of).await.map(drop)
+    harness.admin().undelete_topic(id, "deleted").await?;
+    let of = harness.acknowledged.keys().next().cloned().expect("it had records");
+    harness.read(&of).await.map(drop)
 }
 
 /// Resizes the foreign file of a node.
-pub(super) fn fill(stage: &Stage, id: NodeId, depth: Depth) -> Result<()> {
+pub(super) fn fill(harness: &Harness, id: NodeId, depth: Depth) -> Result<()> {
     let free = match depth {
         Depth::Slight => CAPACITY * 15 / 100 - RECORD_BYTES as u64 / 2,
         Depth::Deep => CAPACITY * 12 / 100,
         Depth::Full => RESERVE * 3 / 4,
     };
-    let disk = stage.world.disk(id);
-    let file = disk.open(&log_dir(stage).join("foreign"), OpenMode::Create)?;
+    let disk = harness.world.disk(id);
+    let file = disk.open(&log_dir(harness).join("foreign"), OpenMode::Create)?;
     disk.set_capacity(Some(CAPACITY));
     Ok(file.set_len(CAPACITY - free - (disk.bytes() - file.size()?))?)
 }
 
-fn is_reported(stage: &Stage, text: &str) -> bool {
-    let notices = stage.fleet.processes.iter().map(|process| process.broker().notices().all());
+fn is_reported(harness: &Harness, text: &str) -> bool {
+    let notices = harness.fleet.processes.iter().map(|process| process.broker().notices().all());
     notices.flatten().any(|notice| notice.text.contains(text))
 }
 
 /// A test suite creates and deletes more files than the disks have inodes.
-pub(super) async fn inodes(stage: &mut Stage, ledger: &mut Ledger) -> Result<()> {
-    ledger.put_in_trash(stage, "deleted").await?;
-    for disk in &stage.world.disks {
-        disk.set_free_inodes(Some(stage.rng.random_range(400..500)));
+pub(super) async fn inodes(harness: &mut Harness, model: &mut Model) -> Result<()> {
+    model.put_in_trash(harness, "deleted").await?;
+    for disk in &harness.world.disks {
+        disk.set_free_inodes(Some(harness.rng.random_range(400..500)));
     }
     for number in 0..20 {
-        create(stage, &format!("test-{number}"), 8).await?;
-        ledger.watch(stage, 1).await?;
-        delete(stage, &format!("test-{number}")).await?;
+        create(harness, &format!("test-{number}"), 8).await?;
+        model.watch(harness, 1).await?;
+        delete(harness, &format!("test-{number}")).await?;
     }
-    ledger.watch(stage, 3).await?;
-    let of = stage.create(NewTopic::new("new"), &stage.world.shape.brokers()).await?;
-    stage.write(&of, (1, 100), Duration::from_secs(10)).await?;
-    ensure!(ledger.write().await, "live topics stop");
+    model.watch(harness, 3).await?;
+    let of = harness.create(NewTopic::new("new"), &harness.world.shape.brokers()).await?;
+    harness.write(&of, (1, 100), Duration::from_secs(10)).await?;
+    ensure!(model.write().await, "live topics stop");
     Ok(())
 }
 
-async fn create(stage: &Stage, name: &str, partitions: i32) -> Result<()> {
+async fn create(harness: &Harness, name: &str, partitions: i32) -> Result<()> {
     let created =
-        stage.admin().create_topics(&[NewTopic::new(name).partitions(partitions)], false).await?;
+        harness.admin().create_topics(&[NewTopic::new(name).partitions(partitions)], false).await?;
     Ok(created.into_iter().try_for_each(|(_, it)| it.map(drop))?)
 }
 
 /// A tenant creates and deletes topics within its quotas. Its deleted topics count against those
 /// quotas, and never push another tenant's topics out of the trash.
-pub(super) async fn tenant(stage: &mut Stage, ledger: &mut Ledger) -> Result<()> {
-    ledger.put_in_trash(stage, "team-a.deleted").await?;
+pub(super) async fn tenant(harness: &mut Harness, model: &mut Model) -> Result<()> {
+    model.put_in_trash(harness, "team-a.deleted").await?;
     let (key, limit) =
-        [("partitions", 3), ("storage_bytes", 7 * RECORD_BYTES)][stage.rng.random_range(0..2)];
+        [("partitions", 3), ("storage_bytes", 7 * RECORD_BYTES)][harness.rng.random_range(0..2)];
     let entity = vec![("topic".to_owned(), Some("team-b.*".to_owned()))];
-    stage.admin().alter_quotas(&entity, &[(key.to_owned(), Some(limit as f64))]).await?;
+    harness.admin().alter_quotas(&entity, &[(key.to_owned(), Some(limit as f64))]).await?;
     let mut ids = Vec::new();
     for number in 0..6 {
         let name = format!("team-b.{number}");
-        let of = stage.create(NewTopic::new(&name), &stage.world.shape.brokers()).await?;
-        stage.write(&of, (2, RECORD_BYTES), TIMEOUT).await?;
-        ids.push(delete(stage, &name).await?);
-        ledger.watch(stage, 1).await?;
+        let of = harness.create(NewTopic::new(&name), &harness.world.shape.brokers()).await?;
+        harness.write(&of, (2, RECORD_BYTES), TIMEOUT).await?;
+        ids.push(delete(harness, &name).await?);
+        model.watch(harness, 1).await?;
     }
-    ledger.watch(stage, 6).await?;
-    let image = stage.world.metadata.image();
+    model.watch(harness, 6).await?;
+    let image = harness.world.metadata.image();
     let kept = Vec::from_iter(ids.iter().map(|id| image.trash().get(*id).is_some()));
     let (older, newer) = kept.split_at(3);
     ensure!(
         !older.contains(&true) && newer[1..] == [true; 2],
         "with its quota of {key}, it keeps {kept:?}"
     );
-    ensure!(is_reported(stage, "team-b.0 early"), "a purge is not reported");
+    ensure!(is_reported(harness, "team-b.0 early"), "a purge is not reported");
     Ok(())
 }

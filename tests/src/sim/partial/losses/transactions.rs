@@ -13,9 +13,9 @@ use protocol::ids::{PartitionIndex, TopicPartition};
 use rand::RngExt;
 use tokio::time::{Instant, sleep, timeout};
 
-use super::ledger::delete;
+use super::model::delete;
 use super::{any_node, halt};
-use crate::sim::partial::stage::{Stage, TIMEOUT};
+use crate::sim::partial::harness::{Harness, TIMEOUT};
 use crate::sim::topics::topic;
 
 const WITNESS: &str = "witness";
@@ -32,14 +32,14 @@ struct Application {
 }
 
 impl Application {
-    async fn start(stage: &Stage, id: String) -> Result<Self> {
+    async fn start(harness: &Harness, id: String) -> Result<Self> {
         let options = ProducerOptions {
             transactional_id: Some(id.clone()),
             delivery_timeout: Duration::from_secs(20),
             create_topics: false,
             ..ProducerOptions::default()
         };
-        let producer = stage.producer(options)?;
+        let producer = harness.producer(options)?;
         producer.init_transactions().await.context("init")?;
         Ok(Self { id, producer, count: 0, is_open: false, written: BTreeSet::new() })
     }
@@ -75,42 +75,42 @@ impl Application {
     }
 }
 
-pub(super) async fn run(stage: &mut Stage) -> Result<()> {
-    let brokers = stage.world.shape.brokers();
-    if stage.rng.random() {
-        stage.note("all transactions of a producer share an epoch");
+pub(super) async fn run(harness: &mut Harness) -> Result<()> {
+    let brokers = harness.world.shape.brokers();
+    if harness.rng.random() {
+        harness.log_event("all transactions of a producer share an epoch");
         let level = FeatureChange { name: "transaction.version".into(), level: 1 };
-        stage.admin().update_features(&[level], UpgradeType::SafeDowngrade, false).await?;
+        harness.admin().update_features(&[level], UpgradeType::SafeDowngrade, false).await?;
         sleep(Duration::from_secs(1)).await;
     }
     let mut name = "out".to_owned();
     for name in [&*name, WITNESS] {
-        stage.create(NewTopic::new(name), &brokers).await?;
+        harness.create(NewTopic::new(name), &brokers).await?;
     }
     let mut applications = Vec::new();
     for number in 0..3 {
-        applications.push(Application::start(stage, format!("app{number}")).await?);
+        applications.push(Application::start(harness, format!("app{number}")).await?);
     }
-    for round in 0..stage.rng.random_range(1..=2) {
+    for iteration in 0..harness.rng.random_range(1..=2) {
         for application in applications.iter_mut().filter(|application| !application.is_open) {
             application.write(&name).await;
         }
-        name = Box::pin(pass_through_trash(stage, &mut applications, name, round)).await?;
+        name = Box::pin(pass_through_trash(harness, &mut applications, name, iteration)).await?;
         for application in &mut applications {
-            if stage.rng.random_ratio(3, 4) {
-                application.end(stage.rng.random()).await;
+            if harness.rng.random_ratio(3, 4) {
+                application.end(harness.rng.random()).await;
                 application.write(&name).await;
-                application.end(stage.rng.random_ratio(3, 4)).await;
+                application.end(harness.rng.random_ratio(3, 4)).await;
             }
         }
     }
     for application in &mut applications {
-        application.end(stage.rng.random()).await;
+        application.end(harness.rng.random()).await;
     }
     let written =
         BTreeSet::from_iter(applications.into_iter().flat_map(|application| application.written));
-    let found = read(stage, &name).await?;
-    let witnessed = read(stage, WITNESS).await?;
+    let found = read(harness, &name).await?;
+    let witnessed = read(harness, WITNESS).await?;
     let committed = &witnessed & &written;
     ensure!(found == committed, "{name} shows {found:?}, but {committed:?} have committed");
     Ok(())
@@ -119,55 +119,55 @@ pub(super) async fn run(stage: &mut Stage) -> Result<()> {
 /// Deletes the topic, lets some transactions end and others begin, and undeletes it. Returns its
 /// new name.
 async fn pass_through_trash(
-    stage: &mut Stage,
+    harness: &mut Harness,
     applications: &mut [Application],
     name: String,
-    round: u32,
+    iteration: u32,
 ) -> Result<String> {
-    let id = delete(stage, &name).await?;
-    let is_recreated = stage.rng.random_ratio(1, 3);
+    let id = delete(harness, &name).await?;
+    let is_recreated = harness.rng.random_ratio(1, 3);
     if is_recreated {
-        stage.create(NewTopic::new(&name), &stage.world.shape.brokers()).await?;
+        harness.create(NewTopic::new(&name), &harness.world.shape.brokers()).await?;
     }
     for application in applications {
-        for _ in 0..stage.rng.random_range(0..3) {
+        for _ in 0..harness.rng.random_range(0..3) {
             // Only the first transaction has records in the deleted topic.
             if !application.is_open {
                 application.begin(is_recreated.then_some(&*name)).await;
             }
-            application.end(stage.rng.random()).await;
+            application.end(harness.rng.random()).await;
         }
     }
-    disturb(stage).await?;
-    let is_renamed = is_recreated || stage.rng.random_ratio(1, 4);
-    let name = if is_renamed { format!("old{round}") } else { name };
-    stage.note(format!("the topic returns as {name}"));
-    stage.admin().undelete_topic(id, &name).await?;
-    disturb(stage).await?;
+    disturb(harness).await?;
+    let is_renamed = is_recreated || harness.rng.random_ratio(1, 4);
+    let name = if is_renamed { format!("old{iteration}") } else { name };
+    harness.log_event(format!("the topic returns as {name}"));
+    harness.admin().undelete_topic(id, &name).await?;
+    disturb(harness).await?;
     Ok(name)
 }
 
 /// Restarts a node now and then.
-async fn disturb(stage: &mut Stage) -> Result<()> {
-    sleep(Duration::from_millis(stage.rng.random_range(0..300))).await;
-    if stage.rng.random_ratio(1, 4) {
-        let victim = any_node(stage);
-        halt(stage, victim).await;
-        stage.start_stopped().await?;
+async fn disturb(harness: &mut Harness) -> Result<()> {
+    sleep(Duration::from_millis(harness.rng.random_range(0..300))).await;
+    if harness.rng.random_ratio(1, 4) {
+        let victim = any_node(harness);
+        halt(harness, victim).await;
+        harness.start_stopped().await?;
         sleep(Duration::from_secs(2)).await;
     }
     Ok(())
 }
 
 /// Returns the committed values of a topic. No transaction may stay open in it.
-async fn read(stage: &mut Stage, name: &str) -> Result<BTreeSet<String>> {
+async fn read(harness: &mut Harness, name: &str) -> Result<BTreeSet<String>> {
     let of = TopicPartition { topic: topic(name), partition: PartitionIndex(0) };
-    stage.write(&of, (1, 1), TIMEOUT).await?;
-    let last = stage.acknowledged[&of].keys().next_back().copied();
+    harness.write(&of, (1, 1), TIMEOUT).await?;
+    let last = harness.acknowledged[&of].keys().next_back().copied();
     let reset = Some(OffsetAt::Start);
     let isolation = Isolation::ReadCommitted;
     let options = ConsumerOptions { reset, isolation, ..ConsumerOptions::default() };
-    let mut consumer = Consumer::new(stage.world.cluster_without(None), options);
+    let mut consumer = Consumer::new(harness.world.cluster_without(None), options);
     consumer.assign([of]);
     let limit = Instant::now() + 2 * TIMEOUT;
     let mut values = BTreeSet::new();

@@ -34,7 +34,7 @@ pub(super) struct Job {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Kind {
-    /// Each delivery draws its verdict.
+    /// Each delivery draws its acknowledgement.
     Ordinary,
     /// It is always accepted.
     Easy,
@@ -109,11 +109,11 @@ pub(super) fn producer(queue: &Queue, compression: Compression) -> Result<Produc
 pub(super) async fn write(queue: &Queue, producer: &Producer, jobs: Vec<Job>) -> Result<()> {
     let mut writes = Vec::new();
     for job in jobs {
-        let number = queue.ledger().next_number();
+        let number = queue.model().next_number();
         let record = record_of(queue, number, &job);
-        queue.ledger().add(job, record.headers.clone());
+        queue.model().add(job, record.headers.clone());
         let sent = producer.send(record).await?;
-        writes.push(async move { sent.await.map(|_| queue.ledger().confirm_write(number)) });
+        writes.push(async move { sent.await.map(|_| queue.model().confirm_write(number)) });
     }
     try_join_all(writes).await?;
     Ok(())

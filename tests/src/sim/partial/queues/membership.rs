@@ -11,7 +11,7 @@ use protocol::messages::{ShareGroupHeartbeatRequest, ShareGroupHeartbeatResponse
 use tokio::time::sleep;
 
 use super::plan::{GROUP, Plan};
-use super::session::{Place, RETRY};
+use super::session::{PartitionId, RETRY};
 
 /// The member epochs that join a group, and that leave it.
 const JOIN: i32 = 0;
@@ -25,7 +25,7 @@ pub(super) struct Membership {
 
 impl Membership {
     /// Stays in the group, and reports each assignment.
-    pub(super) async fn keep(&self, assign: impl Fn(Vec<Place>)) {
+    pub(super) async fn keep(&self, assign: impl Fn(Vec<PartitionId>)) {
         let mut epoch = JOIN;
         loop {
             let Some(response) = self.heartbeat(epoch).await.ok().filter(|it| it.error_code == 0)
@@ -37,7 +37,7 @@ impl Membership {
             };
             epoch = response.member_epoch;
             if let Some(assignment) = response.assignment {
-                assign(Place::all_of(&assignment.topic_partitions));
+                assign(PartitionId::all_of(&assignment.topic_partitions));
             }
             let interval_ms = response.heartbeat_interval_ms.unsigned_abs();
             sleep(Duration::from_millis(interval_ms.into())).await;

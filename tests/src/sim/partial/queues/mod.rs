@@ -1,7 +1,7 @@
-//! A queue hands out work as its guide promises, in runs where only workers fail
+//! A queue hands out work as its guide says, in runs where only workers fail
 //! (docs/guides/queues.md).
 //!
-//! [Workers](worker) do [jobs], and an [operator] makes planned changes. The [ledger] checks these
+//! [Workers](worker) do [jobs], and an [operator] makes planned changes. The [model] checks these
 //! rules, except for the third ([reload]):
 //!
 //! 1. A worker never gets more records than it has asked for.
@@ -12,8 +12,8 @@
 //! 6. The backoff applies to every failure.
 
 mod jobs;
-mod ledger;
 mod membership;
+mod model;
 mod operator;
 mod plan;
 mod reload;
@@ -34,9 +34,9 @@ use rand::rngs::SmallRng;
 use tokio::sync::Notify;
 use tokio::time::{Instant, sleep};
 
-use self::ledger::Ledger;
-use self::plan::{GROUP, LETTERS, Plan};
-use super::stage::Stage;
+use self::model::Model;
+use self::plan::{DEAD_LETTERS, GROUP, Plan};
+use super::harness::Harness;
 use crate::sim::shape::Role::Both;
 use crate::sim::topics::partitions_of;
 use crate::sim::world::World;
@@ -54,21 +54,21 @@ struct Queue {
     world: World,
     plan: Plan,
     admin: Admin,
-    ledger: RefCell<Ledger>,
+    model: RefCell<Model>,
     /// True once the workers no longer end by themselves.
     is_calm: Cell<bool>,
     /// Makes all workers restart.
     restart: Notify,
 }
 
-pub(super) async fn run(stage: &mut Stage, case: usize) -> Result<()> {
-    let plan = Plan::draw(&mut stage.rng, case);
-    stage.start(plan, (&vec![Both; plan.brokers], 1), SETTINGS).await?;
+pub(super) async fn run(harness: &mut Harness, case: usize) -> Result<()> {
+    let plan = Plan::draw(&mut harness.rng, case);
+    harness.start(plan, (&vec![Both; plan.brokers], 1), SETTINGS).await?;
     let queue = Queue {
-        world: stage.world.clone(),
+        world: harness.world.clone(),
         plan,
-        admin: stage.admin(),
-        ledger: RefCell::new(Ledger::new(stage.world.clone(), plan)),
+        admin: harness.admin(),
+        model: RefCell::new(Model::new(harness.world.clone(), plan)),
         is_calm: Cell::new(false),
         restart: Notify::new(),
     };
@@ -78,34 +78,34 @@ pub(super) async fn run(stage: &mut Stage, case: usize) -> Result<()> {
     tokio::select! {
         biased;
         failed = Box::pin(queue.watch()) => failed?,
-        failed = Box::pin(queue.read_letters()) => failed?,
-        ended = Box::pin(direct(stage, &queue)) => ended?,
+        failed = Box::pin(queue.read_dead_letters()) => failed?,
+        ended = Box::pin(direct(harness, &queue)) => ended?,
         _ = workers.next() => unreachable!("the workers work until they are dropped"),
     }
-    stage.fault_counts.extend(queue.ledger().counts());
+    harness.fault_counts.extend(queue.model().counts());
     Ok(())
 }
 
-async fn direct(stage: &mut Stage, queue: &Queue) -> Result<()> {
+async fn direct(harness: &mut Harness, queue: &Queue) -> Result<()> {
     tokio::try_join!(
         biased;
         Box::pin(jobs::write_all(queue)),
-        Box::pin(operator::move_leaders(stage, queue)),
-        Box::pin(operator::unset_letters(queue)),
+        Box::pin(operator::move_leaders(harness, queue)),
+        Box::pin(operator::unset_dead_letter_topic(queue)),
     )?;
     queue.is_calm.set(true);
     queue.drain().await?;
     if queue.plan.has_delays {
-        Box::pin(reload::check(stage, queue)).await?;
+        Box::pin(reload::check(harness, queue)).await?;
     }
     sleep(Duration::from_secs(1)).await;
-    queue.ledger().check_outcomes();
+    queue.model().check_outcomes();
     Ok(())
 }
 
 impl Queue {
-    fn ledger(&self) -> RefMut<'_, Ledger> {
-        self.ledger.borrow_mut()
+    fn model(&self) -> RefMut<'_, Model> {
+        self.model.borrow_mut()
     }
 
     fn rng(&self, client: u32) -> SmallRng {
@@ -116,18 +116,18 @@ impl Queue {
     async fn watch(&self) -> Result<()> {
         loop {
             sleep(Duration::from_millis(200)).await;
-            self.ledger().check_waiting();
+            self.model().check_waiting();
             ensure!(!self.world.history.has_broken(), "the run ends early");
         }
     }
 
-    async fn read_letters(&self) -> Result<()> {
+    async fn read_dead_letters(&self) -> Result<()> {
         let options = ConsumerOptions { reset: Some(OffsetAt::Start), ..Default::default() };
         let mut consumer = Consumer::new(self.world.cluster(1), options);
-        consumer.assign(partitions_of(LETTERS, 1));
+        consumer.assign(partitions_of(DEAD_LETTERS, 1));
         loop {
-            for letter in consumer.poll(Duration::from_secs(5)).await? {
-                self.ledger().read_letter(&letter);
+            for dead_letter in consumer.poll(Duration::from_secs(5)).await? {
+                self.model().read_dead_letter(&dead_letter);
             }
         }
     }

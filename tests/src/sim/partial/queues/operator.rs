@@ -12,8 +12,8 @@ use rand::seq::IndexedRandom;
 use tokio::time::{Instant, sleep};
 
 use super::Queue;
-use super::plan::{GROUP, LETTERS, LETTERS_ENABLE, LETTERS_NAME};
-use crate::sim::partial::stage::Stage;
+use super::plan::{DEAD_LETTER_ENABLE_KEY, DEAD_LETTER_TOPIC_KEY, DEAD_LETTERS, GROUP};
+use crate::sim::partial::harness::Harness;
 
 const MOVES: usize = 3;
 const OPERATOR: u32 = 3;
@@ -45,18 +45,19 @@ impl Move {
 }
 
 /// Moves some leaders, preferably while their jobs run.
-pub(super) async fn move_leaders(stage: &mut Stage, queue: &Queue) -> Result<()> {
+pub(super) async fn move_leaders(harness: &mut Harness, queue: &Queue) -> Result<()> {
     for _ in (0..MOVES).filter(|_| queue.plan.brokers > 1) {
-        sleep(Duration::from_millis(stage.rng.random_range(2_000..8_000))).await;
-        let how = *Move::ALL.choose(&mut stage.rng).expect("not empty");
-        let mut some: Vec<_> = queue.plan.partitions().sample(&mut stage.rng, 3).cloned().collect();
-        let is_busy = |of: &TopicPartition| queue.ledger().is_any_running(|job| job.of == *of);
+        sleep(Duration::from_millis(harness.rng.random_range(2_000..8_000))).await;
+        let how = *Move::ALL.choose(&mut harness.rng).expect("not empty");
+        let mut some: Vec<_> =
+            queue.plan.partitions().sample(&mut harness.rng, 3).cloned().collect();
+        let is_busy = |of: &TopicPartition| queue.model().is_any_running(|job| job.of == *of);
         if let Some(busy) = queue.plan.partitions().into_iter().find(is_busy) {
-            queue.ledger().count(how.name());
+            queue.model().count(how.name());
             some.retain(|of| *of != busy);
             some.insert(0, busy);
         }
-        Box::pin(carry_out(stage, queue, how, &some)).await?;
+        Box::pin(carry_out(harness, queue, how, &some)).await?;
     }
     Ok(())
 }
@@ -64,35 +65,35 @@ pub(super) async fn move_leaders(stage: &mut Stage, queue: &Queue) -> Result<()>
 /// Makes a move, and waits until all replicas are back in sync. A restart concerns the leader of
 /// the first partition.
 pub(super) async fn carry_out(
-    stage: &mut Stage,
+    harness: &mut Harness,
     queue: &Queue,
     how: Move,
     some: &[TopicPartition],
 ) -> Result<()> {
-    stage.note(format!("the operator begins: {how:?} of {some:?}"));
-    queue.ledger().moved_at = None;
+    harness.log_event(format!("the operator begins: {how:?} of {some:?}"));
+    queue.model().moved_at = None;
     match how {
         Move::Election => {
-            reassign(stage, some, |[leader, one, other]| vec![one, other, leader]).await?;
-            try_join_all(some.iter().map(|of| stage.elect_preferred(of))).await?;
+            reassign(harness, some, |[leader, one, other]| vec![one, other, leader]).await?;
+            try_join_all(some.iter().map(|of| harness.elect_preferred(of))).await?;
         }
-        Move::Reassignment => reassign(stage, some, |[_, one, other]| vec![one, other]).await?,
+        Move::Reassignment => reassign(harness, some, |[_, one, other]| vec![one, other]).await?,
         Move::FollowerRemoval => {
-            reassign(stage, some, |[leader, one, _]| vec![leader, one]).await?
+            reassign(harness, some, |[leader, one, _]| vec![leader, one]).await?
         }
         Move::Restart => {
-            let leader = roles(stage, &some[0])[0];
-            stage.node(leader).stop().await;
-            stage.start_stopped().await?;
+            let leader = roles(harness, &some[0])[0];
+            harness.node(leader).stop().await;
+            harness.start_stopped().await?;
         }
     }
-    stage.note("the operator is done");
-    queue.ledger().moved_at = Some(Instant::now());
-    reassign(stage, some, Vec::from).await?;
-    for topic in stage.world.metadata.image().topics().iter() {
+    harness.log_event("the operator is done");
+    queue.model().moved_at = Some(Instant::now());
+    reassign(harness, some, Vec::from).await?;
+    for topic in harness.world.metadata.image().topics().iter() {
         for (partition, _) in topic.numbered() {
             let of = TopicPartition { topic: topic.name.clone(), partition };
-            stage.until(&of, "a full ISR", |now| now.isr.len() == queue.plan.brokers).await?;
+            harness.until(&of, "a full ISR", |now| now.isr.len() == queue.plan.brokers).await?;
         }
     }
     Ok(())
@@ -100,39 +101,39 @@ pub(super) async fn carry_out(
 
 /// Gives partitions the replicas that `choose` returns for their [roles], and waits for that.
 async fn reassign(
-    stage: &Stage,
+    harness: &Harness,
     some: &[TopicPartition],
     choose: impl Fn([NodeId; 3]) -> Vec<NodeId>,
 ) -> Result<()> {
-    let target = |of: &TopicPartition| (of.clone(), Some(choose(roles(stage, of))));
+    let target = |of: &TopicPartition| (of.clone(), Some(choose(roles(harness, of))));
     let targets: Vec<_> = some.iter().map(target).collect();
-    for (_, begun) in stage.admin().reassign_each(&targets, ReplicationFactor::MayChange).await? {
+    for (_, begun) in harness.admin().reassign_each(&targets, ReplicationFactor::MayChange).await? {
         begun?;
     }
     for (of, replicas) in &targets {
         let is_done = |now: &Partition| {
             now.reassignment.is_none() && Some(&*now.replicas) == replicas.as_deref()
         };
-        stage.until(of, "its new replicas", is_done).await?;
+        harness.until(of, "its new replicas", is_done).await?;
     }
     Ok(())
 }
 
 /// Returns the leader of a partition, and then the other brokers.
-fn roles(stage: &Stage, of: &TopicPartition) -> [NodeId; 3] {
-    let mut brokers = stage.world.shape.brokers();
-    let leader = stage.partition(of).leader;
+fn roles(harness: &Harness, of: &TopicPartition) -> [NodeId; 3] {
+    let mut brokers = harness.world.shape.brokers();
+    let leader = harness.partition(of).leader;
     brokers.sort_by_key(|id| Some(*id) != leader);
     brokers.try_into().expect("a cluster has three brokers")
 }
 
 /// In some runs, lets dead letters wait for their topic, and unsets its name meanwhile.
-pub(super) async fn unset_letters(queue: &Queue) -> Result<()> {
+pub(super) async fn unset_dead_letter_topic(queue: &Queue) -> Result<()> {
     let mut rng = queue.rng(OPERATOR);
-    if !queue.plan.has_letters || rng.random() {
+    if !queue.plan.has_dead_letters || rng.random() {
         return Ok(());
     }
-    let topic = Resource::Topic(LETTERS.into());
+    let topic = Resource::Topic(DEAD_LETTERS.into());
     let group = Resource::Group(GROUP.into());
     let set = |value: &str| ConfigChange::Set(value.to_owned());
     let mut change = async |resource, key: &str, change| {
@@ -141,10 +142,10 @@ pub(super) async fn unset_letters(queue: &Queue) -> Result<()> {
         let changes = [(key.to_owned(), change)];
         queue.admin.alter_configs(resource, &changes, false).await.map(|()| began)
     };
-    change(&topic, LETTERS_ENABLE, set("false")).await?;
-    let unset_at = change(&group, LETTERS_NAME, ConfigChange::Delete).await?;
-    change(&topic, LETTERS_ENABLE, set("true")).await?;
-    change(&group, LETTERS_NAME, set(LETTERS)).await?;
-    queue.ledger().unnamed = Some(unset_at..Instant::now());
+    change(&topic, DEAD_LETTER_ENABLE_KEY, set("false")).await?;
+    let unset_at = change(&group, DEAD_LETTER_TOPIC_KEY, ConfigChange::Delete).await?;
+    change(&topic, DEAD_LETTER_ENABLE_KEY, set("true")).await?;
+    change(&group, DEAD_LETTER_TOPIC_KEY, set(DEAD_LETTERS)).await?;
+    queue.model().unnamed = Some(unset_at..Instant::now());
     Ok(())
 }

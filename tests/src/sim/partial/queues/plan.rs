@@ -12,13 +12,13 @@ use crate::sim::topics::{partitions_of, topic};
 
 pub(super) const GROUP: &str = "workers";
 const TOPICS: [&str; 2] = ["jobs", "chores"];
-pub(super) const LETTERS: &str = "dlq.jobs";
+pub(super) const DEAD_LETTERS: &str = "dlq.jobs";
 /// The header with the time at which a job is due.
 pub(super) const DUE: &str = "due";
 
-/// The keys that name the dead letter topic, and that let it take letters.
-pub(super) const LETTERS_NAME: &str = "errors.deadletterqueue.topic.name";
-pub(super) const LETTERS_ENABLE: &str = "errors.deadletterqueue.group.enable";
+/// The keys that name the dead letter topic, and that let it take dead letters.
+pub(super) const DEAD_LETTER_TOPIC_KEY: &str = "errors.deadletterqueue.topic.name";
+pub(super) const DEAD_LETTER_ENABLE_KEY: &str = "errors.deadletterqueue.group.enable";
 
 pub(super) const LOCK: Duration = Duration::from_secs(10);
 pub(super) const DELIVERIES_MAX: i16 = 4;
@@ -37,7 +37,7 @@ pub(super) struct Plan {
     pub(super) has_key_order: bool,
     /// True if jobs have times. One of them is due tomorrow.
     pub(super) has_delays: bool,
-    pub(super) has_letters: bool,
+    pub(super) has_dead_letters: bool,
     /// True if workers end, and let locks expire.
     pub(super) has_failures: bool,
 }
@@ -53,7 +53,7 @@ impl Plan {
             backoff: Duration::from_millis([0, 300, 2_000][rng.random_range(0..3)]),
             has_key_order: rng.random(),
             has_delays: case.is_multiple_of(2),
-            has_letters: rng.random_ratio(3, 4),
+            has_dead_letters: rng.random_ratio(3, 4),
             has_failures: rng.random_ratio(3, 4),
         }
     }
@@ -75,7 +75,8 @@ impl Plan {
     pub(super) async fn create(&self, admin: &Admin) -> Result<()> {
         let jobs =
             self.topics().map(|name| NewTopic::new(name.to_string()).partitions(self.partitions));
-        let letters = NewTopic::new(LETTERS).partitions(1).config(LETTERS_ENABLE, "true");
+        let letters =
+            NewTopic::new(DEAD_LETTERS).partitions(1).config(DEAD_LETTER_ENABLE_KEY, "true");
         let limited = |new: NewTopic| new.config("max.message.bytes", BATCH_BYTES_MAX.to_string());
         let topics: Vec<_> = jobs.chain([letters]).map(limited).collect();
         for (_, created) in admin.create_topics(&topics, false).await? {
@@ -93,8 +94,8 @@ impl Plan {
         if self.has_delays {
             settings.push(("share.delivery.time.header", DUE.to_owned()));
         }
-        if self.has_letters {
-            settings.push((LETTERS_NAME, LETTERS.to_owned()));
+        if self.has_dead_letters {
+            settings.push((DEAD_LETTER_TOPIC_KEY, DEAD_LETTERS.to_owned()));
         }
         let set = |(key, value): (&str, _)| (key.to_owned(), ConfigChange::Set(value));
         let changes: Vec<_> = settings.into_iter().map(set).collect();

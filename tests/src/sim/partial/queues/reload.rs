@@ -12,7 +12,7 @@ use tokio::time::sleep;
 use super::Queue;
 use super::jobs::{self, Job};
 use super::operator::{self, Move};
-use crate::sim::partial::stage::Stage;
+use crate::sim::partial::harness::Harness;
 
 /// The time for which the workers stay away. The leader forgets the share-partitions meanwhile.
 pub(super) const ABSENCE: Duration = Duration::from_secs(5);
@@ -23,7 +23,7 @@ const FINISHED: (usize, usize) = (60, 50 << 10);
 const READ_BYTES_MAX: u64 = 512 << 10;
 
 /// Makes a leader load the first partition again, and checks the third rule.
-pub(super) async fn check(stage: &mut Stage, queue: &Queue) -> Result<()> {
+pub(super) async fn check(harness: &mut Harness, queue: &Queue) -> Result<()> {
     let of = &queue.plan.partitions()[0];
     let producer = jobs::producer(queue, Compression::None)?;
     let finished = Job::easy(of, vec![0; FINISHED.1].into());
@@ -32,12 +32,12 @@ pub(super) async fn check(stage: &mut Stage, queue: &Queue) -> Result<()> {
 
     let bytes_read = || queue.world.disks.iter().map(MemDisk::bytes_read).sum::<u64>();
     let before = bytes_read();
-    if queue.plan.brokers > 1 && stage.rng.random() {
-        queue.ledger().count("load by a new leader");
+    if queue.plan.brokers > 1 && harness.rng.random() {
+        queue.model().count("load by a new leader");
         let only = std::slice::from_ref(of);
-        Box::pin(operator::carry_out(stage, queue, Move::Election, only)).await?;
+        Box::pin(operator::carry_out(harness, queue, Move::Election, only)).await?;
     } else {
-        queue.ledger().count("load for new workers");
+        queue.model().count("load for new workers");
         queue.restart.notify_waiters();
         sleep(ABSENCE).await;
     }

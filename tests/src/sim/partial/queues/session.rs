@@ -29,34 +29,34 @@ const CLOSE: i32 = -1;
 
 /// A partition, as the requests of share groups name it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Place {
+pub(super) struct PartitionId {
     pub(super) topic: Uuid,
     pub(super) index: i32,
 }
 
 /// A record that is locked for the worker.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Lease {
+pub(super) struct AcquiredRecord {
     pub(super) job: usize,
     pub(super) count: i16,
     pub(super) broker: NodeId,
-    pub(super) place: Place,
+    pub(super) place: PartitionId,
     offset: i64,
 }
 
-/// The wishes of a worker in each fetch.
+/// The options of a worker in each fetch.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Appetite {
+pub(super) struct FetchOptions {
     pub(super) records: i32,
     pub(super) is_exact: bool,
 }
 
 /// The content of a response.
 #[derive(Default)]
-pub(super) struct Answer {
-    pub(super) leases: Vec<Lease>,
-    /// The partitions whose verdicts are stored.
-    pub(super) stored: Vec<Place>,
+pub(super) struct Response {
+    pub(super) acquired_records: Vec<AcquiredRecord>,
+    /// The partitions whose acknowledgements are stored.
+    pub(super) stored: Vec<PartitionId>,
 }
 
 pub(super) struct Session {
@@ -69,10 +69,10 @@ pub(super) struct Session {
     /// The epoch of the next request.
     epoch: i32,
     /// The partitions that the broker fetches.
-    places: Vec<Place>,
+    places: Vec<PartitionId>,
 }
 
-impl Place {
+impl PartitionId {
     pub(super) fn all_of(topics: &[TopicPartitions]) -> Vec<Self> {
         let places = topics.iter().flat_map(|it| {
             it.partitions.iter().map(|index| Self { topic: it.topic_id, index: *index })
@@ -88,14 +88,14 @@ impl Session {
         Self { broker, is_fetching: false, address, member, connection: None, epoch: OPEN, places }
     }
 
-    /// Sends verdicts, and fetches from the wanted partitions if there are any. A failure ends the
+    /// Sends acknowledgements, and fetches from the wanted partitions if there are any. A failure ends the
     /// session.
     pub(super) async fn exchange(
         &mut self,
         options: &ClusterOptions,
-        acknowledge_types: &[(Lease, AcknowledgeType)],
-        (wanted, appetite): (Vec<Place>, Appetite),
-    ) -> Result<Answer> {
+        acknowledge_types: &[(AcquiredRecord, AcknowledgeType)],
+        (wanted, fetch_options): (Vec<PartitionId>, FetchOptions),
+    ) -> Result<Response> {
         let connection = match self.connection.clone() {
             Some(connection) => connection,
             None => {
@@ -106,7 +106,7 @@ impl Session {
         self.connection = Some(connection.clone());
         self.is_fetching = !wanted.is_empty();
         let answer = if self.is_fetching {
-            self.fetch(&connection, acknowledge_types, wanted, appetite).await
+            self.fetch(&connection, acknowledge_types, wanted, fetch_options).await
         } else {
             self.acknowledge(&connection, acknowledge_types).await
         };
@@ -128,15 +128,17 @@ impl Session {
     async fn fetch(
         &mut self,
         connection: &Connection,
-        acknowledge_types: &[(Lease, AcknowledgeType)],
-        wanted: Vec<Place>,
-        appetite: Appetite,
-    ) -> Result<Answer> {
+        acknowledge_types: &[(AcquiredRecord, AcknowledgeType)],
+        wanted: Vec<PartitionId>,
+        fetch_options: FetchOptions,
+    ) -> Result<Response> {
         let known = std::mem::replace(&mut self.places, wanted);
         let added = self.places.iter().filter(|place| !known.contains(place));
-        let named = known.iter().chain(acknowledge_types.iter().map(|(lease, _)| &lease.place));
+        let named = known
+            .iter()
+            .chain(acknowledge_types.iter().map(|(acquired_record, _)| &acquired_record.place));
         let forget =
-            |it: &Place| TopicPartitions { topic_id: it.topic, partitions: vec![it.index] };
+            |it: &PartitionId| TopicPartitions { topic_id: it.topic, partitions: vec![it.index] };
         let forgotten = named.filter(|place| !self.places.contains(place)).map(forget);
         let request = ShareFetchRequest {
             group_id: Some(text(GROUP)),
@@ -145,23 +147,25 @@ impl Session {
             max_wait_ms: FETCH_WAIT_MS,
             min_bytes: 1,
             max_bytes: 50 << 20,
-            max_records: appetite.records,
-            batch_size: appetite.records,
-            share_acquire_mode: appetite.is_exact.into(),
+            max_records: fetch_options.records,
+            batch_size: fetch_options.records,
+            share_acquire_mode: fetch_options.is_exact.into(),
             is_renew_ack: false,
             topics: by_topic(added.copied(), acknowledge_types),
             forgotten_topics_data: forgotten.collect(),
         };
         let response = connection.call(&request).await?;
         ensure!(response.error_code == 0, "the fetch fails with {}", response.error_code);
-        let mut answer = Answer::default();
+        let mut answer = Response::default();
         for topic in response.responses {
             for fetched in topic.partitions {
-                let place = Place { topic: topic.topic_id, index: fetched.partition_index };
+                let place = PartitionId { topic: topic.topic_id, index: fetched.partition_index };
                 if fetched.acknowledge_error_code == 0 {
                     answer.stored.push(place);
                 }
-                answer.leases.extend(self.leases(place, &fetched).expect("the jobs are intact"));
+                answer
+                    .acquired_records
+                    .extend(self.acquired_records(place, &fetched).expect("the jobs are intact"));
             }
         }
         Ok(answer)
@@ -170,8 +174,8 @@ impl Session {
     async fn acknowledge(
         &self,
         connection: &Connection,
-        acknowledge_types: &[(Lease, AcknowledgeType)],
-    ) -> Result<Answer> {
+        acknowledge_types: &[(AcquiredRecord, AcknowledgeType)],
+    ) -> Result<Response> {
         let request = ShareAcknowledgeRequest {
             group_id: Some(text(GROUP)),
             member_id: Some(self.member.clone()),
@@ -180,15 +184,19 @@ impl Session {
             topics: by_topic([].into_iter(), acknowledge_types),
         };
         let response = connection.call(&request).await?;
-        ensure!(response.error_code == 0, "the verdicts fail with {}", response.error_code);
+        ensure!(response.error_code == 0, "the acknowledgements fail with {}", response.error_code);
         let stored = response.responses.iter().flat_map(|topic| {
             let stored = topic.partitions.iter().filter(|partition| partition.error_code == 0);
-            stored.map(|it| Place { topic: topic.topic_id, index: it.partition_index })
+            stored.map(|it| PartitionId { topic: topic.topic_id, index: it.partition_index })
         });
-        Ok(Answer { leases: Vec::new(), stored: stored.collect() })
+        Ok(Response { acquired_records: Vec::new(), stored: stored.collect() })
     }
 
-    fn leases(&self, place: Place, fetched: &Fetched) -> Result<Vec<Lease>> {
+    fn acquired_records(
+        &self,
+        place: PartitionId,
+        fetched: &Fetched,
+    ) -> Result<Vec<AcquiredRecord>> {
         let mut jobs = BTreeMap::new();
         for batch in batches(fetched.records.clone().unwrap_or_default()) {
             for record in batch?.records()? {
@@ -199,29 +207,29 @@ impl Session {
         let acquired = fetched.acquired_records.iter().flat_map(|record| {
             (record.first_offset..=record.last_offset).map(|offset| (offset, record.delivery_count))
         });
-        let lease = |(offset, count)| {
+        let acquired_record = |(offset, count)| {
             let job = *jobs.get(&offset).context("an acquired record is missing")?;
-            Ok(Lease { job, count, broker: self.broker, place, offset })
+            Ok(AcquiredRecord { job, count, broker: self.broker, place, offset })
         };
-        acquired.map(lease).collect()
+        acquired.map(acquired_record).collect()
     }
 }
 
-/// Names the added partitions, and those with verdicts.
+/// Names the added partitions, and those with acknowledgements.
 fn by_topic(
-    added: impl Iterator<Item = Place>,
-    acknowledge_types: &[(Lease, AcknowledgeType)],
+    added: impl Iterator<Item = PartitionId>,
+    acknowledge_types: &[(AcquiredRecord, AcknowledgeType)],
 ) -> Vec<AcknowledgeTopic> {
     let mut named: BTreeMap<_, _> = added.map(|place| (place, Vec::new())).collect();
-    for (lease, acknowledge_type) in acknowledge_types {
-        named.entry(lease.place).or_default().push(AcknowledgementBatch {
-            first_offset: lease.offset,
-            last_offset: lease.offset,
+    for (acquired_record, acknowledge_type) in acknowledge_types {
+        named.entry(acquired_record.place).or_default().push(AcknowledgementBatch {
+            first_offset: acquired_record.offset,
+            last_offset: acquired_record.offset,
             acknowledge_types: vec![*acknowledge_type as i8],
         });
     }
     let mut topics = BTreeMap::<_, Vec<_>>::new();
-    for (Place { topic, index: partition_index }, mut acknowledgement_batches) in named {
+    for (PartitionId { topic, index: partition_index }, mut acknowledgement_batches) in named {
         acknowledgement_batches.sort_by_key(|batch| batch.first_offset);
         let partition = AcknowledgePartition { partition_index, acknowledgement_batches };
         topics.entry(topic).or_default().push(partition);

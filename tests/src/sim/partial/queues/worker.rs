@@ -1,6 +1,6 @@
 //! A worker: a member that does one job at a time, and fetches when it has none.
 //!
-//! It sends its own requests, so that the ledger learns of each response at once. Like Java's
+//! It sends its own requests, so that the model learns of each response at once. Like Java's
 //! client, it may fetch from all leaders at the same time. Like librdkafka, it may also ask one
 //! after the other.
 
@@ -21,31 +21,31 @@ use super::Queue;
 use super::jobs::Kind;
 use super::membership::Membership;
 use super::reload::ABSENCE;
-use super::session::{Answer, Appetite, Lease, Place, RETRY, Session};
+use super::session::{AcquiredRecord, FetchOptions, PartitionId, RETRY, Response, Session};
 use crate::sim::history::Event;
 
 /// The time after its delivery by which a job has ended. It is shorter than the lock.
 const HOLD_MAX: Duration = Duration::from_secs(6);
 
-/// One life of a worker.
+/// One incarnation of a worker.
 struct Worker<'a> {
     queue: &'a Queue,
     number: u32,
     membership: Membership,
-    appetite: Appetite,
+    fetch_options: FetchOptions,
     asks_in_turn: bool,
-    desk: RefCell<Desk>,
-    /// Announces each change of the desk.
+    state: RefCell<WorkerState>,
+    /// Announces each change of the state.
     changed: Notify,
 }
 
 #[derive(Default)]
-struct Desk {
-    assigned: Vec<Place>,
+struct WorkerState {
+    assigned: Vec<PartitionId>,
     /// The jobs, with the times by which they must end. The first one is running.
-    jobs: VecDeque<(Lease, Instant)>,
-    /// The verdicts that are not sent yet.
-    acknowledge_types: Vec<(Lease, AcknowledgeType)>,
+    jobs: VecDeque<(AcquiredRecord, Instant)>,
+    /// The acknowledgements that are not sent yet.
+    acknowledge_types: Vec<(AcquiredRecord, AcknowledgeType)>,
     /// The broker that was last asked for records, and whether its response is pending.
     asked: Option<NodeId>,
     is_asking: bool,
@@ -54,9 +54,9 @@ struct Desk {
 /// Works, and starts again after each end.
 pub(super) async fn work(queue: &Queue, slot: u32) {
     let mut rng = queue.rng(100 + slot);
-    for life in 1.. {
+    for incarnation in 1.. {
         let lifetime = Duration::from_millis(rng.random_range(1_000..40_000));
-        let worker = Worker::new(queue, 100 * life + slot, &mut rng);
+        let worker = Worker::new(queue, 100 * incarnation + slot, &mut rng);
         let open = |broker| Session::new(&queue.world, broker, worker.membership.id.clone());
         let mut sessions: Vec<_> = queue.world.shape.brokers().into_iter().map(open).collect();
         let pause = tokio::select! {
@@ -86,29 +86,32 @@ impl<'a> Worker<'a> {
             queue,
             number,
             membership: Membership { cluster, plan: queue.plan, id },
-            appetite: Appetite { records, is_exact: rng.random() },
+            fetch_options: FetchOptions { records, is_exact: rng.random() },
             asks_in_turn: rng.random(),
-            desk: RefCell::default(),
+            state: RefCell::default(),
             changed: Notify::new(),
         }
     }
 
     async fn run(&self, sessions: &mut [Session], rng: &mut SmallRng) {
-        self.note(&format!("starts with {:?}, in turn: {}", self.appetite, self.asks_in_turn));
+        self.log_event(&format!(
+            "starts with {:?}, in turn: {}",
+            self.fetch_options, self.asks_in_turn
+        ));
         tokio::join!(
             biased;
-            self.membership.keep(|places| self.change(|desk| desk.assigned = places)),
+            self.membership.keep(|places| self.change(|state| state.assigned = places)),
             self.do_jobs(rng),
-            join_all(sessions.iter_mut().map(|session| self.talk(session))),
+            join_all(sessions.iter_mut().map(|session| self.send_requests(session))),
         );
     }
 
-    /// Closes its connections, with or without a farewell.
+    /// Closes its connections, with or without leaving the group.
     async fn end(self, sessions: Vec<Session>, is_killed: bool) {
-        self.note(if is_killed { "is killed" } else { "leaves" });
+        self.log_event(if is_killed { "is killed" } else { "leaves" });
         let kind = if is_killed { "backoff after a kill" } else { "backoff after a close" };
         let is_fetching = sessions.iter().any(|session| session.is_fetching);
-        self.queue.ledger().end(self.number, is_fetching, kind);
+        self.queue.model().end(self.number, is_fetching, kind);
         if !is_killed {
             join_all(sessions.into_iter().map(Session::close)).await;
             self.membership.leave().await;
@@ -117,11 +120,11 @@ impl<'a> Worker<'a> {
 
     async fn do_jobs(&self, rng: &mut SmallRng) {
         loop {
-            let Some((lease, limit)) = self.desk.borrow().jobs.front().copied() else {
+            let Some((acquired_record, limit)) = self.state.borrow().jobs.front().copied() else {
                 self.changed.notified().await;
                 continue;
             };
-            let job = self.queue.ledger().job(lease.job).clone();
+            let job = self.queue.model().job(acquired_record.job).clone();
             sleep_until(limit.min(Instant::now() + job.length)).await;
             let acknowledge_type = match (job.kind, rng.random_range(0..100)) {
                 (Kind::Ordinary, 0) if self.queue.plan.has_failures => None,
@@ -130,24 +133,26 @@ impl<'a> Worker<'a> {
                 (Kind::Easy | Kind::Ordinary, _) => Some(AcknowledgeType::Accept),
             };
             if acknowledge_type.is_none() {
-                self.queue.ledger().forget(lease.job);
+                self.queue.model().forget(acquired_record.job);
             }
-            self.change(|desk| {
-                desk.jobs.pop_front();
-                desk.acknowledge_types
-                    .extend(acknowledge_type.map(|acknowledge_type| (lease, acknowledge_type)));
+            self.change(|state| {
+                state.jobs.pop_front();
+                state.acknowledge_types.extend(
+                    acknowledge_type.map(|acknowledge_type| (acquired_record, acknowledge_type)),
+                );
             });
         }
     }
 
     /// Sends the requests for one broker.
-    async fn talk(&self, session: &mut Session) {
+    async fn send_requests(&self, session: &mut Session) {
         let broker = session.broker;
         loop {
             let wanted = self.wanted_from(broker);
-            let is_here = |(lease, _): &mut (Lease, _)| lease.broker == broker;
+            let is_here =
+                |(acquired_record, _): &mut (AcquiredRecord, _)| acquired_record.broker == broker;
             let acknowledge_types: Vec<_> =
-                self.desk.borrow_mut().acknowledge_types.extract_if(.., is_here).collect();
+                self.state.borrow_mut().acknowledge_types.extract_if(.., is_here).collect();
             if wanted.is_empty() && acknowledge_types.is_empty() {
                 // Nothing announces a new leader.
                 drop(timeout(3 * RETRY, self.changed.notified()).await);
@@ -161,83 +166,86 @@ impl<'a> Worker<'a> {
     async fn exchange(
         &self,
         session: &mut Session,
-        acknowledge_types: &[(Lease, AcknowledgeType)],
-        wanted: Vec<Place>,
+        acknowledge_types: &[(AcquiredRecord, AcknowledgeType)],
+        wanted: Vec<PartitionId>,
     ) -> bool {
         let asked_at = Instant::now();
         let asks = !wanted.is_empty();
-        for (lease, acknowledge_type) in acknowledge_types.iter() {
-            self.queue.ledger().decide(lease.job, *acknowledge_type);
+        for (acquired_record, acknowledge_type) in acknowledge_types.iter() {
+            self.queue.model().decide(acquired_record.job, *acknowledge_type);
         }
         if asks {
-            self.change(|desk| (desk.asked, desk.is_asking) = (Some(session.broker), true));
+            self.change(|state| (state.asked, state.is_asking) = (Some(session.broker), true));
         }
         let options = self.membership.cluster.options();
-        let answer = session.exchange(options, acknowledge_types, (wanted, self.appetite)).await;
+        let answer =
+            session.exchange(options, acknowledge_types, (wanted, self.fetch_options)).await;
         match &answer {
             Ok(answer) => self.receive(answer, acknowledge_types, asked_at),
-            Err(error) => self.note(&format!("has no session with {}: {error}", session.broker)),
+            Err(error) => {
+                self.log_event(&format!("has no session with {}: {error}", session.broker))
+            }
         }
-        self.change(|desk| desk.is_asking &= !asks);
+        self.change(|state| state.is_asking &= !asks);
         answer.is_ok()
     }
 
     /// Takes in a response, and checks the first rule.
     fn receive(
         &self,
-        answer: &Answer,
-        acknowledge_types: &[(Lease, AcknowledgeType)],
+        answer: &Response,
+        acknowledge_types: &[(AcquiredRecord, AcknowledgeType)],
         asked_at: Instant,
     ) {
-        let mut ledger = self.queue.ledger();
-        for (lease, acknowledge_type) in acknowledge_types {
-            if !answer.stored.contains(&lease.place) {
-                self.note(&format!("cannot {acknowledge_type:?} job {}", lease.job));
+        let mut model = self.queue.model();
+        for (acquired_record, acknowledge_type) in acknowledge_types {
+            if !answer.stored.contains(&acquired_record.place) {
+                self.log_event(&format!("cannot {acknowledge_type:?} job {}", acquired_record.job));
             } else if *acknowledge_type != AcknowledgeType::Release {
-                ledger.confirm(lease.job);
+                model.confirm(acquired_record.job);
             }
         }
-        let got = answer.leases.len();
-        let asked = self.appetite.records.unsigned_abs() as usize;
+        let got = answer.acquired_records.len();
+        let asked = self.fetch_options.records.unsigned_abs() as usize;
         if got > asked {
             let what = format!("worker {} asks for {asked} records, and gets {got}", self.number);
             self.queue.world.broken(what);
-        } else if got == asked && !self.appetite.is_exact {
-            ledger.count("full response");
+        } else if got == asked && !self.fetch_options.is_exact {
+            model.count("full response");
         }
-        for lease in &answer.leases {
-            ledger.deliver(self.number, lease.job, lease.count, asked_at);
-            self.desk.borrow_mut().jobs.push_back((*lease, Instant::now() + HOLD_MAX));
+        for acquired_record in &answer.acquired_records {
+            model.deliver(self.number, acquired_record.job, acquired_record.count, asked_at);
+            self.state.borrow_mut().jobs.push_back((*acquired_record, Instant::now() + HOLD_MAX));
         }
     }
 
     /// Returns the partitions to fetch from a broker now.
-    fn wanted_from(&self, broker: NodeId) -> Vec<Place> {
-        let desk = self.desk.borrow();
-        if !desk.jobs.is_empty() || (self.asks_in_turn && desk.is_asking) {
+    fn wanted_from(&self, broker: NodeId) -> Vec<PartitionId> {
+        let state = self.state.borrow();
+        if !state.jobs.is_empty() || (self.asks_in_turn && state.is_asking) {
             return Vec::new();
         }
         let image = self.queue.world.metadata.image();
-        let leader_of = |place: &Place| {
+        let leader_of = |place: &PartitionId| {
             let topic = image.topics().by_id(TopicId(place.topic))?;
             topic.partition(PartitionIndex(place.index))?.leader
         };
-        let leaders: BTreeSet<_> = desk.assigned.iter().filter_map(leader_of).collect();
-        let next = leaders.iter().find(|id| Some(**id) > desk.asked).or(leaders.first());
+        let leaders: BTreeSet<_> = state.assigned.iter().filter_map(leader_of).collect();
+        let next = leaders.iter().find(|id| Some(**id) > state.asked).or(leaders.first());
         if self.asks_in_turn && next != Some(&broker) {
             return Vec::new();
         }
-        desk.assigned.iter().filter(|place| leader_of(place) == Some(broker)).copied().collect()
+        state.assigned.iter().filter(|place| leader_of(place) == Some(broker)).copied().collect()
     }
 
-    fn change(&self, change: impl FnOnce(&mut Desk)) {
-        let mut desk = self.desk.borrow_mut();
-        change(&mut desk);
-        self.queue.ledger().set_idle(self.number, desk.jobs.is_empty());
+    fn change(&self, change: impl FnOnce(&mut WorkerState)) {
+        let mut state = self.state.borrow_mut();
+        change(&mut state);
+        self.queue.model().set_idle(self.number, state.jobs.is_empty());
         self.changed.notify_waiters();
     }
 
-    fn note(&self, what: &str) {
-        self.queue.world.note(Event::Struck(format!("worker {} {what}", self.number)));
+    fn log_event(&self, what: &str) {
+        self.queue.world.log_event(Event::Note(format!("worker {} {what}", self.number)));
     }
 }

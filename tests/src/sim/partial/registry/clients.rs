@@ -1,4 +1,4 @@
-//! A client of the registry. It compares each id that it sees with the ledger.
+//! A client of the registry. It compares each id that it sees with the model.
 
 use std::cell::RefCell;
 use std::time::Duration;
@@ -13,9 +13,9 @@ use rand::{RngExt, SeedableRng};
 use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
 
-use super::ledger::Ledger;
+use super::model::Model;
 use crate::sim::history::Event;
-use crate::sim::partial::stage::TIMEOUT;
+use crate::sim::partial::harness::TIMEOUT;
 use crate::sim::world::World;
 
 /// The subjects that are never deleted. Only the last one requires compatibility.
@@ -31,34 +31,35 @@ const NOT_FOUND: i16 = 404;
 pub(super) struct Client<'a> {
     world: &'a World,
     number: u32,
-    ledger: &'a RefCell<Ledger>,
+    model: &'a RefCell<Model>,
     admin: Admin,
     rng: SmallRng,
 }
 
 impl<'a> Client<'a> {
-    pub(super) fn new(world: &'a World, number: u32, ledger: &'a RefCell<Ledger>) -> Self {
+    pub(super) fn new(world: &'a World, number: u32, model: &'a RefCell<Model>) -> Self {
         let rng = SmallRng::seed_from_u64(world.seed_of(u64::from(number) + 2_000));
-        Self { world, number, ledger, admin: Admin::new(world.cluster(number + 1)), rng }
+        Self { world, number, model, admin: Admin::new(world.cluster(number + 1)), rng }
     }
 
     /// Lets all but the last of the kept subjects accept any schema.
     pub(super) async fn configure(&self, broker: NodeId) -> Result<()> {
         for subject in &KEPT[..KEPT.len() - 1] {
             let body = json!({"compatibility": "NONE"}).to_string();
-            self.insist(broker, &call("PUT", format!("/config/{subject}"), body), OK).await?;
+            self.retry_until_done(broker, &call("PUT", format!("/config/{subject}"), body), OK)
+                .await?;
         }
         Ok(())
     }
 
     /// Sends random requests to random brokers, until the future is dropped.
     pub(super) async fn work(mut self) {
-        for round in 0..u32::MAX {
+        for iteration in 0..u32::MAX {
             sleep(Duration::from_millis(self.rng.random_range(1..800))).await;
             let subject = KEPT[self.rng.random_range(0..KEPT.len())];
             match self.rng.random_range(0..10) {
                 0..3 => self.keep(subject).await,
-                3 => self.register_and_purge(format!("own-{}-{round}", self.number)).await,
+                3 => self.register_and_purge(format!("own-{}-{iteration}", self.number)).await,
                 4 => _ = self.register(CONTESTED).await,
                 5 => _ = self.delete(CONTESTED, false).await,
                 6 => _ = self.delete(CONTESTED, true).await,
@@ -72,31 +73,32 @@ impl<'a> Client<'a> {
     pub(super) async fn check_liveness(&self, broker: NodeId) -> Result<()> {
         let field = format!("last{broker}");
         let request = post(format!("/subjects/{field}/versions"), &field);
-        let reply = self.insist(broker, &request, OK).await?;
+        let reply = self.retry_until_done(broker, &request, OK).await?;
         self.witness(reply["id"].as_i64().expect("a registration has an id"), &field);
         Ok(())
     }
 
     /// Checks that a broker has all kept schemas, and no purged subject.
     pub(super) async fn check_durability(&self, broker: NodeId) -> Result<()> {
-        let Ledger { fields, kept, purged } = self.ledger.borrow().clone();
+        let Model { fields, kept, purged } = self.model.borrow().clone();
         for (subject, id) in kept {
             let request = post(format!("/subjects/{subject}"), &fields[&id]);
-            let found = self.insist(broker, &request, OK).await?;
+            let found = self.retry_until_done(broker, &request, OK).await?;
             ensure!(found["id"] == id, "broker {broker} has {found} instead of id {id}");
-            let found = self.insist(broker, &get(format!("/schemas/ids/{id}")), OK).await?;
+            let found =
+                self.retry_until_done(broker, &get(format!("/schemas/ids/{id}")), OK).await?;
             self.witness(id, &field_of(&found));
         }
         for subject in purged {
             let request = get(format!("/subjects/{subject}/versions?deleted=true"));
-            self.insist(broker, &request, NOT_FOUND).await?;
+            self.retry_until_done(broker, &request, NOT_FOUND).await?;
         }
         Ok(())
     }
 
     async fn keep(&mut self, subject: &str) {
         if let Some(id) = self.register(subject).await {
-            self.ledger.borrow_mut().kept.insert((subject.to_owned(), id));
+            self.model.borrow_mut().kept.insert((subject.to_owned(), id));
         }
     }
 
@@ -107,7 +109,7 @@ impl<'a> Client<'a> {
             && self.delete(&subject, false).await
             && self.delete(&subject, true).await
         {
-            self.ledger.borrow_mut().purged.insert(subject);
+            self.model.borrow_mut().purged.insert(subject);
         }
     }
 
@@ -115,7 +117,7 @@ impl<'a> Client<'a> {
         let field = format!("f{}", self.rng.random_range(0..SCHEMAS));
         let reply = self.ask_any(&post(format!("/subjects/{subject}/versions"), &field)).await?;
         let id = reply["id"].as_i64().expect("a registration has an id");
-        self.world.note(Event::Struck(format!("{field} gets id {id} under {subject}")));
+        self.world.log_event(Event::Note(format!("{field} gets id {id} under {subject}")));
         self.witness(id, &field);
         Some(id)
     }
@@ -128,7 +130,7 @@ impl<'a> Client<'a> {
 
     /// Looks up a known id, or the next one, whose registration may not be acknowledged.
     async fn look_up(&mut self) {
-        let known = self.ledger.borrow().fields.keys().copied().choose(&mut self.rng);
+        let known = self.model.borrow().fields.keys().copied().choose(&mut self.rng);
         let id = known.unwrap_or(0) + i64::from(self.rng.random_bool(0.5));
         if let Some(found) = self.ask_any(&get(format!("/schemas/ids/{id}"))).await {
             self.witness(id, &field_of(&found));
@@ -137,8 +139,8 @@ impl<'a> Client<'a> {
 
     /// Checks that an id has never had another schema.
     fn witness(&self, id: i64, field: &str) {
-        let mut ledger = self.ledger.borrow_mut();
-        let first = ledger.fields.entry(id).or_insert_with(|| field.to_owned());
+        let mut model = self.model.borrow_mut();
+        let first = model.fields.entry(id).or_insert_with(|| field.to_owned());
         if first.as_str() != field {
             self.world.broken(format!("id {id} has two schemas: {first} and {field}"));
         }
@@ -151,8 +153,13 @@ impl<'a> Client<'a> {
         (status == OK).then_some(body)
     }
 
-    /// Repeats a request until the broker gives a verdict, which must have this status.
-    async fn insist(&self, broker: NodeId, request: &CallRegistry, wanted: i16) -> Result<Value> {
+    /// Repeats a request until the broker gives a final response, which must have this status.
+    async fn retry_until_done(
+        &self,
+        broker: NodeId,
+        request: &CallRegistry,
+        wanted: i16,
+    ) -> Result<Value> {
         let limit = Instant::now() + TIMEOUT;
         loop {
             match self.ask(broker, request).await {

@@ -1,12 +1,12 @@
 //! The schema registry keeps its schemas, and never gives one id to two of them
 //! (docs/decisions/schema-registry.md).
 //!
-//! [Clients](clients) fill a [ledger], while [faults] strike the brokers. At the end, each broker
-//! must agree with the ledger.
+//! [Clients](clients) fill a [model], while [faults] affect the brokers. At the end, each broker
+//! must agree with the model.
 
 mod clients;
 mod faults;
-mod ledger;
+mod model;
 
 use std::cell::RefCell;
 
@@ -16,7 +16,7 @@ use futures::future::join_all;
 use protocol::ids::TopicName;
 
 use self::clients::Client;
-use super::stage::Stage;
+use super::harness::Harness;
 use crate::sim::shape::Role::{Broker, Controller};
 
 /// One seed in this many has an unclean election.
@@ -31,21 +31,21 @@ const SETTINGS: &[&str] = &[
     "replica.lag.time.max.ms=4000",
 ];
 
-pub(super) async fn run(stage: &mut Stage, case: usize) -> Result<()> {
+pub(super) async fn run(harness: &mut Harness, case: usize) -> Result<()> {
     let is_unclean = case == CASES - 1;
     let name = if is_unclean { "an unclean election" } else { "clean elections" };
-    stage.start(name, (&[Broker, Broker, Broker, Controller], 1), SETTINGS).await?;
-    let world = stage.world.clone();
-    let ledger = RefCell::default();
+    harness.start(name, (&[Broker, Broker, Broker, Controller], 1), SETTINGS).await?;
+    let world = harness.world.clone();
+    let model = RefCell::default();
     let brokers = world.shape.brokers();
-    let of = stage.create(eagerly_compacted(), &brokers).await?;
-    let auditor = Client::new(&world, 0, &ledger);
+    let of = harness.create(eagerly_compacted(), &brokers).await?;
+    let auditor = Client::new(&world, 0, &model);
     Box::pin(auditor.configure(brokers[0])).await?;
 
-    let clients = (1..=CLIENTS).map(|number| Box::pin(Client::new(&world, number, &ledger).work()));
+    let clients = (1..=CLIENTS).map(|number| Box::pin(Client::new(&world, number, &model).work()));
     tokio::select! {
         biased;
-        ended = Box::pin(faults::strike_all(stage, &of, is_unclean)) => ended?,
+        ended = Box::pin(faults::inject_all(harness, &of, is_unclean)) => ended?,
         _ = join_all(clients) => unreachable!("the clients work until they are dropped"),
     }
 
@@ -55,7 +55,7 @@ pub(super) async fn run(stage: &mut Stage, case: usize) -> Result<()> {
             Box::pin(auditor.check_durability(broker)).await?;
         }
     }
-    stage.fault_counts.extend(ledger.borrow().counts());
+    harness.fault_counts.extend(model.borrow().counts());
     Ok(())
 }
 

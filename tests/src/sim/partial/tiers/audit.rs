@@ -1,4 +1,4 @@
-//! The audit of a topic: compares its ledger with the metadata, the bucket and the running
+//! The audit of a topic: compares its model with the metadata, the bucket and the running
 //! replicas.
 
 use std::collections::BTreeSet;
@@ -13,21 +13,21 @@ use storage::remote::{
     RemoteSegment, RemoteSegmentName,
 };
 
-use super::ledger::Ledger;
-use crate::sim::history::Mark;
-use crate::sim::partial::stage::Stage;
+use super::model::Model;
+use crate::sim::history::RecordId;
+use crate::sim::partial::harness::Harness;
 use crate::sim::replicas;
 use crate::sim::world::World;
 
 /// The state that one audit of a topic leaves for the next.
 #[derive(Debug)]
 pub(super) struct Audit {
-    pub(super) ledger: Ledger,
+    pub(super) model: Model,
     /// The leader epoch and the end of the remote log in the last image.
     last: (LeaderEpoch, Offset),
-    /// The keys of the remote segments whose records the ledger has.
+    /// The keys of the remote segments whose records the model has.
     read: BTreeSet<String>,
-    /// The last epoch whose leader's log was compared with the ledger.
+    /// The last epoch whose leader's log was compared with the model.
     compared: Option<LeaderEpoch>,
 }
 
@@ -48,38 +48,38 @@ struct Stored {
 }
 
 impl Audit {
-    pub(super) fn new(ledger: Ledger) -> Self {
-        Self { ledger, last: Default::default(), read: BTreeSet::new(), compared: None }
+    pub(super) fn new(model: Model) -> Self {
+        Self { model, last: Default::default(), read: BTreeSet::new(), compared: None }
     }
 
     /// Checks all invariants that hold at every moment.
-    pub(super) fn check(&mut self, stage: &Stage) -> Result<()> {
-        let image = stage.world.metadata.image();
-        let key = self.ledger.key();
+    pub(super) fn check(&mut self, harness: &Harness) -> Result<()> {
+        let image = harness.world.metadata.image();
+        let key = self.model.key();
         let remote = image.remote().log(key).cloned().unwrap_or_default();
         let partition = image.topics().by_id(key.0).and_then(|topic| topic.partition(key.1));
         let epoch = partition.map(|partition| partition.leader_epoch);
         let mut stored = Vec::new();
-        for (key, content) in stage.world.bucket.objects(&RemoteSegmentName::prefix(key)) {
+        for (key, content) in harness.world.bucket.objects(&RemoteSegmentName::prefix(key)) {
             let name = RemoteSegmentName::parse(&key)
                 .with_context(|| format!("{key} is not a remote segment"))?;
             stored.push(Stored { key, remote_segment: name.remote_segment, content });
         }
         self.check_fencing(&remote, epoch)?;
         self.check_remote_segments(&remote, &stored)?;
-        let running = running_replicas(stage, &self.ledger);
+        let running = running_replicas(harness, &self.model);
         if let Some(leader) = running.iter().find(|it| it.leads.is_some() && it.leads == epoch) {
             self.check_leader(leader, &remote, &stored)?;
             if std::mem::replace(&mut self.compared, epoch) != epoch {
-                self.compare_log(stage, leader).context("the log of a new leader differs")?;
+                self.compare_log(harness, leader).context("the log of a new leader differs")?;
             }
         }
-        // The log start of a follower is only the start of its incremental segment.
+        // The log start of a follower is only the start of its local log.
         let starts = running.iter().filter(|it| it.leads.is_some()).map(|it| it.offsets.start);
-        let mut book = self.ledger.book();
-        book.start = starts.fold(book.start.max(remote.start), Offset::max);
-        book.end = running.iter().map(|it| it.offsets.end).fold(book.end, Offset::max);
-        book.settle(self.ledger.kind)
+        let mut facts = self.model.facts();
+        facts.start = starts.fold(facts.start.max(remote.start), Offset::max);
+        facts.end = running.iter().map(|it| it.offsets.end).fold(facts.end, Offset::max);
+        facts.settle(self.model.kind)
     }
 
     /// Checks that no epoch range has grown after its leader was deposed.
@@ -118,10 +118,10 @@ impl Audit {
         let length = usize::try_from(remote_segment.bytes)?;
         ensure!(length <= content.len(), "it has only {} bytes", content.len());
         let mut next = remote_segment.first;
-        for (offset, mark) in marks(content.slice(..length))? {
+        for (offset, record_id) in record_ids(content.slice(..length))? {
             if offset >= remote_segment.first {
                 ensure!(offset == next, "it has offset {offset} in place of {next}");
-                self.ledger.book().record_uploaded(offset, mark)?;
+                self.model.facts().record_uploaded(offset, record_id)?;
                 next = offset.next();
             }
         }
@@ -131,7 +131,7 @@ impl Audit {
 
     fn check_leader(&self, leader: &Replica, remote: &RemoteLog, stored: &[Stored]) -> Result<()> {
         let Offsets { start, local_start, last_stable, end, .. } = leader.offsets;
-        ensure!(start >= self.ledger.book().trimmed, "trimmed records return with {leader:?}");
+        ensure!(start >= self.model.facts().trimmed, "trimmed records return with {leader:?}");
         ensure!(end >= remote.end(), "{leader:?} ends within {remote:?}");
         let is_whole = start == local_start || local_start <= remote.end();
         ensure!(is_whole, "{leader:?} has removed records beyond {remote:?}");
@@ -142,11 +142,13 @@ impl Audit {
         Ok(())
     }
 
-    fn compare_log(&self, stage: &Stage, leader: &Replica) -> Result<()> {
+    fn compare_log(&self, harness: &Harness, leader: &Replica) -> Result<()> {
         let local = leader.offsets.local_start..leader.offsets.end;
-        for batch in replicas::read(&stage.world, leader.id, &self.ledger.of).into_values() {
-            for (offset, mark) in marks(batch)?.into_iter().filter(|(at, _)| local.contains(at)) {
-                self.ledger.book().compare(offset, mark)?;
+        for batch in replicas::read(&harness.world, leader.id, &self.model.of).into_values() {
+            for (offset, record_id) in
+                record_ids(batch)?.into_iter().filter(|(at, _)| local.contains(at))
+            {
+                self.model.facts().compare(offset, record_id)?;
             }
         }
         Ok(())
@@ -154,11 +156,11 @@ impl Audit {
 }
 
 /// Returns the replicas of a topic on the nodes that run.
-pub(super) fn running_replicas(stage: &Stage, ledger: &Ledger) -> Vec<Replica> {
-    let running = stage.fleet.processes.iter().filter(|process| process.runs());
+pub(super) fn running_replicas(harness: &Harness, model: &Model) -> Vec<Replica> {
+    let running = harness.fleet.processes.iter().filter(|process| process.runs());
     let found = running.filter_map(|process| {
         let topics = process.broker().registry().topics();
-        let partition = topics.by_id(ledger.id)?.partition(ledger.of.partition)?.lock().ok()?;
+        let partition = topics.by_id(model.id)?.partition(model.of.partition)?.lock().ok()?;
         let leads = partition.leader().ok().map(|leader| leader.epoch());
         Some(Replica { id: process.id, leads, offsets: partition.offsets() })
     });
@@ -176,16 +178,16 @@ pub(super) fn is_in_an_incremental_segment(world: &World, topic: TopicId) -> boo
     })
 }
 
-/// Returns the offset and the mark of each record in some batches.
-fn marks(bytes: Bytes) -> Result<Vec<(Offset, Option<Mark>)>> {
-    let mut marks = Vec::new();
+/// Returns the offset and the record id of each record in some batches.
+fn record_ids(bytes: Bytes) -> Result<Vec<(Offset, Option<RecordId>)>> {
+    let mut record_ids = Vec::new();
     for batch in batches(bytes) {
         let batch = batch?;
         batch.verify_crc()?;
         for record in batch.records()? {
             let record = record?;
-            marks.push((record.offset, record.value.as_deref().and_then(Mark::of)));
+            record_ids.push((record.offset, record.value.as_deref().and_then(RecordId::of)));
         }
     }
-    Ok(marks)
+    Ok(record_ids)
 }

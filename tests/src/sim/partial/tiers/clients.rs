@@ -1,4 +1,4 @@
-//! The clients of uploaded topics. They note in the ledgers what they are told, and start over
+//! The clients of uploaded topics. They record in the models what they are told, and start over
 //! after any error.
 
 use std::sync::Arc;
@@ -17,8 +17,8 @@ use rand::rngs::SmallRng;
 use rand::{RngExt, SeedableRng};
 use tokio::time::{Instant, sleep, timeout};
 
-use super::ledger::{Book, Kind, Ledger, RECORD_BYTES, Uncommitted};
-use crate::sim::history::Mark;
+use super::model::{Facts, Kind, Model, RECORD_BYTES, Uncommitted};
+use crate::sim::history::RecordId;
 use crate::sim::world::World;
 
 /// The share group.
@@ -33,28 +33,23 @@ const PAUSE: Duration = Duration::from_millis(500);
 pub(super) struct Client {
     world: World,
     id: u32,
-    ledger: Ledger,
+    model: Model,
     rng: SmallRng,
-    is_dismissed: Arc<AtomicBool>,
+    is_stopping: Arc<AtomicBool>,
 }
 
 impl Client {
-    pub(super) fn new(
-        world: World,
-        id: u32,
-        ledger: Ledger,
-        is_dismissed: Arc<AtomicBool>,
-    ) -> Self {
+    pub(super) fn new(world: World, id: u32, model: Model, is_stopping: Arc<AtomicBool>) -> Self {
         let rng = SmallRng::seed_from_u64(world.seed_of(u64::from(id) + 2_000));
-        Self { world, id, ledger, rng, is_dismissed }
+        Self { world, id, model, rng, is_stopping }
     }
 
     /// Returns whether the client is still wanted, and its topic is not purged.
     fn continues(&self) -> bool {
         let image = self.world.metadata.image();
-        let id = self.ledger.id;
+        let id = self.model.id;
         let exists = image.topics().by_id(id).is_some() || image.trash().get(id).is_some();
-        exists && !self.is_dismissed.load(Ordering::Relaxed)
+        exists && !self.is_stopping.load(Ordering::Relaxed)
     }
 
     /// Writes with an idempotent producer.
@@ -71,7 +66,7 @@ impl Client {
     /// Writes in transactions, and aborts some of them.
     pub(super) async fn transact(mut self) {
         while self.continues() {
-            let producer = self.producer(Some(self.ledger.of.topic.to_string()));
+            let producer = self.producer(Some(self.model.of.topic.to_string()));
             if succeeds(producer.init_transactions()).await {
                 while self.continues() && Box::pin(self.run_transaction(&producer)).await {
                     sleep(Duration::from_millis(self.rng.random_range(1..1_000))).await;
@@ -86,9 +81,9 @@ impl Client {
         if producer.begin_transaction().is_err() {
             return false;
         }
-        let mut marks = Vec::new();
+        let mut record_ids = Vec::new();
         for _ in 0..self.rng.random_range(1..=2) {
-            if !self.send_some(producer, Some(&mut marks)).await {
+            if !self.send_some(producer, Some(&mut record_ids)).await {
                 return false;
             }
             // A transaction must outlast segments and remote segments.
@@ -97,13 +92,13 @@ impl Client {
         if self.rng.random_ratio(1, 3) {
             return succeeds(producer.abort_transaction()).await;
         }
-        self.ledger
-            .book()
+        self.model
+            .facts()
             .uncommitted
-            .extend(marks.iter().map(|mark| (*mark, Uncommitted::Unverified)));
+            .extend(record_ids.iter().map(|record_id| (*record_id, Uncommitted::Unconfirmed)));
         let is_committed = succeeds(producer.commit_transaction()).await;
         if is_committed {
-            self.ledger.book().uncommitted.retain(|mark, _| !marks.contains(mark));
+            self.model.facts().uncommitted.retain(|record_id, _| !record_ids.contains(record_id));
         }
         is_committed
     }
@@ -120,31 +115,34 @@ impl Client {
         Producer::new(self.world.cluster(self.id), options).expect("the options are valid")
     }
 
-    /// Sends a batch, and adds its marks to those of its transaction. Returns whether it was
+    /// Sends a batch, and adds its record ids to those of its transaction. Returns whether it was
     /// acknowledged.
     async fn send_some(
         &mut self,
         producer: &Producer,
-        transaction: Option<&mut Vec<Mark>>,
+        transaction: Option<&mut Vec<RecordId>>,
     ) -> bool {
         // The check of `retention.bytes` allows for only one record in flight.
-        let count = if self.ledger.kind == Kind::Capped { 1 } else { self.rng.random_range(1..=3) };
-        let marks = Vec::from_iter((0..count).map(|_| self.ledger.book().next_mark(self.id)));
+        let count = if self.model.kind == Kind::Capped { 1 } else { self.rng.random_range(1..=3) };
+        let record_ids =
+            Vec::from_iter((0..count).map(|_| self.model.facts().next_record_id(self.id)));
         if let Some(transaction) = transaction {
-            transaction.extend(&marks);
-            let withheld = marks.iter().map(|mark| (*mark, Uncommitted::Withheld));
-            self.ledger.book().uncommitted.extend(withheld);
+            transaction.extend(&record_ids);
+            let withheld =
+                record_ids.iter().map(|record_id| (*record_id, Uncommitted::NotRequested));
+            self.model.facts().uncommitted.extend(withheld);
         }
-        let sends = Vec::from_iter(marks.iter().map(|mark| self.send(producer, *mark)));
+        let sends =
+            Vec::from_iter(record_ids.iter().map(|record_id| self.send(producer, *record_id)));
         join_all(sends).await.into_iter().all(|is_acknowledged| is_acknowledged)
     }
 
-    async fn send(&self, producer: &Producer, mark: Mark) -> bool {
-        let record = Record::new(self.ledger.of.topic.clone(), mark.to_value(RECORD_BYTES));
+    async fn send(&self, producer: &Producer, record_id: RecordId) -> bool {
+        let record = Record::new(self.model.of.topic.clone(), record_id.to_value(RECORD_BYTES));
         let sent = Instant::now();
         let written = timeout(TIMEOUT, producer.write(record)).await;
         let Some(offset) = written.ok().and_then(|it| it.ok()?.offset) else { return false };
-        let noted = self.ledger.book().acknowledge(offset, mark, sent);
+        let noted = self.model.facts().acknowledge(offset, record_id, sent);
         self.report(noted);
         true
     }
@@ -161,7 +159,8 @@ impl Client {
 
     /// Reads from the beginning until it has seen every record that it is owed.
     pub(super) async fn read_all(mut self, is_committed_only: bool) {
-        let is_owed = move |book: &Book, next| book.owed(next, is_committed_only).next().is_some();
+        let is_owed =
+            move |facts: &Facts, next| facts.owed(next, is_committed_only).next().is_some();
         while self.continues() && !self.read(is_committed_only, is_owed).await {
             sleep(PAUSE).await;
         }
@@ -172,7 +171,7 @@ impl Client {
     async fn read(
         &mut self,
         is_committed_only: bool,
-        wants: impl Fn(&Book, Offset) -> bool,
+        wants: impl Fn(&Facts, Offset) -> bool,
     ) -> bool {
         let options = ConsumerOptions {
             isolation: if is_committed_only {
@@ -185,18 +184,18 @@ impl Client {
             partition_bytes_max: self.rng.random_range(1..50_usize) * RECORD_BYTES,
             ..ConsumerOptions::default()
         };
-        let of = self.ledger.of.clone();
-        let upheavals = self.ledger.book().upheavals;
+        let of = self.model.of.clone();
+        let possible_losses = self.model.facts().possible_losses;
         let mut consumer = Consumer::new(self.world.cluster(self.id), options);
         consumer.assign([of.clone()]);
         consumer.seek_to(&of, OffsetAt::Start);
         let mut next = Offset::ZERO;
         loop {
-            if !wants(&self.ledger.book(), next) {
+            if !wants(&self.model.facts(), next) {
                 return true;
             }
             let polled = consumer.poll(PAUSE).await;
-            if !self.continues() || self.ledger.book().upheavals != upheavals {
+            if !self.continues() || self.model.facts().possible_losses != possible_losses {
                 return false;
             }
             match polled {
@@ -210,7 +209,7 @@ impl Client {
                     let is_out_of_range = error.code() == Some(ErrorCode::OffsetOutOfRange);
                     let position = consumer.position(&of).filter(|_| is_out_of_range);
                     let denied = position.map(|offset| (offset, "gets OFFSET_OUT_OF_RANGE"));
-                    self.ledger.book().denied.extend(denied);
+                    self.model.facts().denied.extend(denied);
                     return false;
                 }
             }
@@ -222,14 +221,17 @@ impl Client {
     /// Checks a record that a reader has got when it expected the offset `next`.
     fn check_read(&self, record: &Consumed, next: Offset, is_committed_only: bool) -> Result<()> {
         let offset = record.offset;
-        let mark = record.value.as_deref().and_then(Mark::of);
-        let mut book = self.ledger.book();
-        book.compare(offset, mark)?;
-        let state = mark.and_then(|mark| book.uncommitted.get(&mark).copied());
-        let is_hidden = is_committed_only && state == Some(Uncommitted::Withheld);
-        ensure!(!is_hidden, "read_committed returns {mark:?} at {offset}, which has not committed");
-        let skipped = book.owed(next, is_committed_only).take_while(|(at, _)| *at < offset).last();
-        book.denied.extend(skipped.map(|(at, _)| (at, "skips a record")));
+        let record_id = record.value.as_deref().and_then(RecordId::of);
+        let mut facts = self.model.facts();
+        facts.compare(offset, record_id)?;
+        let state = record_id.and_then(|record_id| facts.uncommitted.get(&record_id).copied());
+        let is_hidden = is_committed_only && state == Some(Uncommitted::NotRequested);
+        ensure!(
+            !is_hidden,
+            "read_committed returns {record_id:?} at {offset}, which has not committed"
+        );
+        let skipped = facts.owed(next, is_committed_only).take_while(|(at, _)| *at < offset).last();
+        facts.denied.extend(skipped.map(|(at, _)| (at, "skips a record")));
         Ok(())
     }
 
@@ -238,12 +240,12 @@ impl Client {
     pub(super) async fn share(mut self) {
         sleep(Duration::from_millis(self.rng.random_range(0..8_000))).await;
         let cluster = self.world.cluster(self.id);
-        let topics = vec![self.ledger.of.topic.clone()];
+        let topics = vec![self.model.of.topic.clone()];
         let mut consumer = ShareConsumer::new(&cluster, ShareOptions::in_group(SHARERS), topics);
         while self.continues() {
             for delivery in consumer.poll(PAUSE).await.unwrap_or_default() {
-                let mark = delivery.record.value.as_deref().and_then(Mark::of);
-                self.ledger.book().shared.extend(mark);
+                let record_id = delivery.record.value.as_deref().and_then(RecordId::of);
+                self.model.facts().shared.extend(record_id);
                 consumer.acknowledge(&delivery, AcknowledgeType::Accept);
             }
             sleep(PAUSE).await;
@@ -253,7 +255,7 @@ impl Client {
 
     fn report(&self, checked: Result<()>) {
         if let Err(error) = checked {
-            self.world.broken(format!("client {} of {}: {error:#}", self.id, self.ledger.of));
+            self.world.broken(format!("client {} of {}: {error:#}", self.id, self.model.of));
         }
     }
 }

@@ -1,4 +1,4 @@
-//! The faults of the nodes. Most of them strike while the store has a fault too.
+//! The faults of the nodes. Most of them occur while the store has a fault too.
 
 use std::time::Duration;
 
@@ -10,11 +10,11 @@ use rand::RngExt;
 use storage::remote::RemoteLog;
 use tokio::time::{Instant, sleep, timeout};
 
-use super::ledger::{Kind, Ledger, RECORD_BYTES};
-use super::{EVENTUALLY, Scene};
-use crate::sim::network::{Trouble, Way};
+use super::model::{Kind, Model, RECORD_BYTES};
+use super::{EVENTUALLY, Scenario};
+use crate::sim::network::{Flow, PacketFault};
+use crate::sim::partial::harness::PROMPTLY;
 use crate::sim::partial::losses::{any_node, halt};
-use crate::sim::partial::stage::PROMPTLY;
 use crate::sim::process::Crash;
 use crate::sim::replicas::out_of_sync;
 use crate::sim::store::{STORE_FAULTS, StoreFault};
@@ -28,185 +28,192 @@ const CLOCK_ERROR_MS: i64 = 150_000;
 const STRAY_RECORDS: usize = 40;
 
 /// Carries out one fault. All nodes run again afterwards, but a fault of the store may last.
-pub(super) async fn strike(scene: &mut Scene<'_>) -> Result<()> {
-    if scene.stage.rng.random_ratio(2, 3) {
-        let (name, fault) = STORE_FAULTS[scene.stage.rng.random_range(0..STORE_FAULTS.len())];
-        let lasts = Duration::from_millis(scene.stage.rng.random_range(500..10_000));
-        scene.count(name);
-        scene.stage.world.bucket.fail(fault, lasts);
-        scene.watch_up_to(2_000).await?;
+pub(super) async fn inject(scenario: &mut Scenario<'_>) -> Result<()> {
+    if scenario.harness.rng.random_ratio(2, 3) {
+        let (name, fault) = STORE_FAULTS[scenario.harness.rng.random_range(0..STORE_FAULTS.len())];
+        let lasts = Duration::from_millis(scenario.harness.rng.random_range(500..10_000));
+        scenario.count(name);
+        scenario.harness.world.bucket.fail(fault, lasts);
+        scenario.watch_up_to(2_000).await?;
     }
-    let is_cluster = scene.stage.fleet.processes.len() > 1;
-    match scene.stage.rng.random_range(0..if is_cluster { 11 } else { 7 }) {
-        0..3 => Box::pin(restart(scene)).await,
-        3 => Box::pin(cut_all_power(scene)).await,
-        4 => Box::pin(set_wrong_clock(scene)).await,
-        5 => Box::pin(write_without_store(scene)).await,
-        6 => Box::pin(lose_replicas(scene, false)).await,
-        7 => Box::pin(lose_replicas(scene, true)).await,
-        8 if !scene.stage.fleet.has_lost_a_controller => Box::pin(replace_disk(scene)).await,
-        _ => Box::pin(isolate_leader(scene)).await,
+    let is_cluster = scenario.harness.fleet.processes.len() > 1;
+    match scenario.harness.rng.random_range(0..if is_cluster { 11 } else { 7 }) {
+        0..3 => Box::pin(restart(scenario)).await,
+        3 => Box::pin(cut_all_power(scenario)).await,
+        4 => Box::pin(set_wrong_clock(scenario)).await,
+        5 => Box::pin(write_without_store(scenario)).await,
+        6 => Box::pin(lose_replicas(scenario, false)).await,
+        7 => Box::pin(lose_replicas(scenario, true)).await,
+        8 if !scenario.harness.fleet.has_lost_a_controller => {
+            Box::pin(replace_disk(scenario)).await
+        }
+        _ => Box::pin(isolate_leader(scenario)).await,
     }
 }
 
 /// Takes the store away for an hour. The clients rest meanwhile, which keeps the run short.
-pub(super) async fn long_outage(scene: &mut Scene<'_>) -> Result<()> {
-    scene.count("an hour without the store");
-    scene.stage.world.bucket.fail(StoreFault::Away, 2 * HOUR);
-    scene.dismiss().await?;
+pub(super) async fn long_outage(scenario: &mut Scenario<'_>) -> Result<()> {
+    scenario.count("an hour without the store");
+    scenario.harness.world.bucket.fail(StoreFault::Away, 2 * HOUR);
+    scenario.stop_clients().await?;
     sleep(HOUR).await;
-    scene.hire_all();
-    scene.await_writes("produces succeed after an hour without the store").await
+    scenario.spawn_all_clients();
+    scenario.await_writes("produces succeed after an hour without the store").await
 }
 
-async fn write_without_store(scene: &mut Scene<'_>) -> Result<()> {
-    scene.count("writes without the store");
-    scene.stage.world.bucket.fail(StoreFault::Away, HOUR);
-    scene.watch_up_to(3_000).await?;
-    scene.await_writes("produces succeed without the store").await?;
-    scene.stage.world.bucket.heal();
+async fn write_without_store(scenario: &mut Scenario<'_>) -> Result<()> {
+    scenario.count("writes without the store");
+    scenario.harness.world.bucket.fail(StoreFault::Away, HOUR);
+    scenario.watch_up_to(3_000).await?;
+    scenario.await_writes("produces succeed without the store").await?;
+    scenario.harness.world.bucket.heal();
     Ok(())
 }
 
 /// Audits the topics before a fault that may take records which readers have seen, but which were
 /// not acknowledged.
-fn announce_upheaval(scene: &mut Scene<'_>, kind: &'static str) -> Result<()> {
-    scene.count(kind);
-    for audit in scene.audits.iter() {
-        audit.ledger.book().upheavals += 1;
+fn announce_possible_loss(scenario: &mut Scenario<'_>, kind: &'static str) -> Result<()> {
+    scenario.count(kind);
+    for audit in scenario.audits.iter() {
+        audit.model.facts().possible_losses += 1;
     }
-    scene.audit()
+    scenario.audit()
 }
 
 /// Kills a node, cuts its power or shuts it down.
-async fn restart(scene: &mut Scene<'_>) -> Result<()> {
-    announce_upheaval(scene, "restart")?;
-    let victim = any_node(scene.stage);
-    halt(scene.stage, victim).await;
-    scene.watch_up_to(6_000).await?;
-    scene.stage.start_stopped().await
+async fn restart(scenario: &mut Scenario<'_>) -> Result<()> {
+    announce_possible_loss(scenario, "restart")?;
+    let victim = any_node(scenario.harness);
+    halt(scenario.harness, victim).await;
+    scenario.watch_up_to(6_000).await?;
+    scenario.harness.start_stopped().await
 }
 
-async fn cut_all_power(scene: &mut Scene<'_>) -> Result<()> {
-    announce_upheaval(scene, "blackout")?;
-    scene.stage.crash_all(Crash::PowerCut);
-    scene.watch_up_to(2_000).await?;
-    scene.stage.start_stopped().await
+async fn cut_all_power(scenario: &mut Scenario<'_>) -> Result<()> {
+    announce_possible_loss(scenario, "blackout")?;
+    scenario.harness.crash_all(Crash::PowerCut);
+    scenario.watch_up_to(2_000).await?;
+    scenario.harness.start_stopped().await
 }
 
-async fn set_wrong_clock(scene: &mut Scene<'_>) -> Result<()> {
-    scene.count("wrong clock");
-    let victim = any_node(scene.stage);
-    let error = if scene.stage.rng.random() { CLOCK_ERROR_MS } else { -CLOCK_ERROR_MS };
-    scene.stage.node(victim).set_clock(error);
-    scene.watch_up_to(6_000).await?;
-    scene.stage.node(victim).set_clock(0);
+async fn set_wrong_clock(scenario: &mut Scenario<'_>) -> Result<()> {
+    scenario.count("wrong clock");
+    let victim = any_node(scenario.harness);
+    let error = if scenario.harness.rng.random() { CLOCK_ERROR_MS } else { -CLOCK_ERROR_MS };
+    scenario.harness.node(victim).set_clock(error);
+    scenario.watch_up_to(6_000).await?;
+    scenario.harness.node(victim).set_clock(0);
     Ok(())
 }
 
 /// Cuts a leader off from all but the store. It goes on uploading, and its proposals arrive after
 /// it is deposed.
-async fn isolate_leader(scene: &mut Scene<'_>) -> Result<()> {
-    let ledger = scene.choose(|_| true);
-    let Some(leader) = ledger.and_then(|it| scene.stage.partition(&it.of).leader) else {
+async fn isolate_leader(scenario: &mut Scenario<'_>) -> Result<()> {
+    let model = scenario.choose(|_| true);
+    let Some(leader) = model.and_then(|it| scenario.harness.partition(&it.of).leader) else {
         return Ok(());
     };
-    scene.count("isolated leader");
-    let ways = Way::of(&scene.stage.world.host(leader));
-    scene.stage.world.network.trouble(&ways, Trouble::Silence);
-    scene.watch(PROMPTLY, |_| false).await?;
-    scene.watch_up_to(6_000).await?;
-    scene.stage.world.network.heal(&ways, Trouble::Silence);
+    scenario.count("isolated leader");
+    let flows = Flow::of(&scenario.harness.world.host(leader));
+    scenario.harness.world.network.add_fault(&flows, PacketFault::Silence);
+    scenario.watch(PROMPTLY, |_| false).await?;
+    scenario.watch_up_to(6_000).await?;
+    scenario.harness.world.network.heal(&flows, PacketFault::Silence);
     Ok(())
 }
 
-async fn await_replicas(scene: &mut Scene<'_>) -> Result<()> {
-    scene.await_writes("all topics take records").await?;
+async fn await_replicas(scenario: &mut Scenario<'_>) -> Result<()> {
+    scenario.await_writes("all topics take records").await?;
     let what = "all replicas are in sync";
-    scene.until(what, |scene| out_of_sync(&scene.stage.world.metadata.image()).is_none()).await
+    scenario
+        .until(what, |scenario| out_of_sync(&scenario.harness.world.metadata.image()).is_none())
+        .await
 }
 
 /// Gives one node an empty disk. That may cost no record.
-async fn replace_disk(scene: &mut Scene<'_>) -> Result<()> {
-    await_replicas(scene).await?;
-    announce_upheaval(scene, "lost disk")?;
-    scene.stage.fleet.has_lost_a_controller = true;
-    let victim = any_node(scene.stage);
-    scene.stage.node(victim).die(Crash::PowerCut);
-    scene.stage.world.disk(victim).replace();
-    scene.watch_up_to(2_000).await?;
-    scene.stage.start_stopped().await?;
-    await_replicas(scene).await
+async fn replace_disk(scenario: &mut Scenario<'_>) -> Result<()> {
+    await_replicas(scenario).await?;
+    announce_possible_loss(scenario, "lost disk")?;
+    scenario.harness.fleet.has_lost_a_controller = true;
+    let victim = any_node(scenario.harness);
+    scenario.harness.node(victim).die(Crash::PowerCut);
+    scenario.harness.world.disk(victim).replace();
+    scenario.watch_up_to(2_000).await?;
+    scenario.harness.start_stopped().await?;
+    await_replicas(scenario).await
 }
 
 /// Deletes all replicas of a topic, or all but one whose log has diverged. An unclean election then
 /// keeps the remote log.
-async fn lose_replicas(scene: &mut Scene<'_>, keeps_stray: bool) -> Result<()> {
+async fn lose_replicas(scenario: &mut Scenario<'_>, keeps_stray: bool) -> Result<()> {
     // A lost marker leaves a transaction open, a share group remembers lost offsets, and a toggled
     // topic may have no remote log.
-    let has_queue = scene.has_queue;
-    let suits = |it: &Ledger| {
+    let has_queue = scenario.has_queue;
+    let suits = |it: &Model| {
         !(it.has_transactions || it.kind == Kind::Toggled || (has_queue && it.kind == Kind::Kept))
     };
-    let Some(ledger) = scene.choose(suits) else { return Ok(()) };
-    await_replicas(scene).await?;
-    let stray = scene.stage.partition(&ledger.of).leader.filter(|_| keeps_stray);
+    let Some(model) = scenario.choose(suits) else { return Ok(()) };
+    await_replicas(scenario).await?;
+    let stray = scenario.harness.partition(&model.of).leader.filter(|_| keeps_stray);
     if let Some(leader) = stray {
-        Box::pin(diverge(scene, &ledger, leader)).await?;
+        Box::pin(diverge(scenario, &model, leader)).await?;
     }
-    announce_upheaval(scene, if stray.is_some() { "diverged replica" } else { "lost replicas" })?;
-    scene.stage.crash_all(Crash::Killed);
-    for id in scene.stage.world.shape.brokers().into_iter().filter(|id| Some(*id) != stray) {
-        if let Ok(folder) = scene.stage.folder(id, &ledger.of) {
-            scene.stage.world.disk(id).restore(&folder, None);
+    announce_possible_loss(
+        scenario,
+        if stray.is_some() { "diverged replica" } else { "lost replicas" },
+    )?;
+    scenario.harness.crash_all(Crash::Killed);
+    for id in scenario.harness.world.shape.brokers().into_iter().filter(|id| Some(*id) != stray) {
+        if let Ok(folder) = scenario.harness.folder(id, &model.of) {
+            scenario.harness.world.disk(id).restore(&folder, None);
         }
     }
     // The last acknowledgements are still on their way.
-    scene.watch(Duration::from_millis(500), |_| false).await?;
-    ledger.book().lose_from(remote_end(scene, &ledger));
-    scene.stage.start_stopped().await?;
-    elect_uncleanly(scene, &ledger).await
+    scenario.watch(Duration::from_millis(500), |_| false).await?;
+    model.facts().lose_from(remote_end(scenario, &model));
+    scenario.harness.start_stopped().await?;
+    elect_uncleanly(scenario, &model).await
 }
 
 /// Lets a leader take records that no follower gets, kills it, and gives its successor time to
 /// upload others at their offsets.
-async fn diverge(scene: &mut Scene<'_>, ledger: &Ledger, leader: NodeId) -> Result<()> {
-    let world = scene.stage.world.clone();
+async fn diverge(scenario: &mut Scenario<'_>, model: &Model, leader: NodeId) -> Result<()> {
+    let world = scenario.harness.world.clone();
     let followers = world.shape.brokers().into_iter().filter(|id| *id != leader);
-    let way = |id| Way::to_port(&world.host(id), &world.host(leader), PORT);
-    let ways = Vec::from_iter(followers.map(way));
-    world.network.trouble(&ways, Trouble::Silence);
-    scene.watch(Duration::from_millis(600), |_| false).await?;
-    let fork = ledger.book().end;
+    let flow = |id| Flow::to_port(&world.host(id), &world.host(leader), PORT);
+    let flows = Vec::from_iter(followers.map(flow));
+    world.network.add_fault(&flows, PacketFault::Silence);
+    scenario.watch(Duration::from_millis(600), |_| false).await?;
+    let fork = model.facts().end;
     let options = ProducerOptions { acks: Acks::Leader, idempotent: false, ..Default::default() };
-    let producer = scene.stage.producer(options)?;
+    let producer = scenario.harness.producer(options)?;
     for _ in 0..STRAY_RECORDS {
-        let value = ledger.book().next_mark(0).to_value(RECORD_BYTES);
-        drop(producer.send(Record::new(ledger.of.topic.clone(), value)).await?);
+        let value = model.facts().next_record_id(0).to_value(RECORD_BYTES);
+        drop(producer.send(Record::new(model.of.topic.clone(), value)).await?);
     }
     drop(timeout(PROMPTLY, producer.flush()).await);
-    scene.audit()?;
-    scene.stage.node(leader).die(Crash::Killed);
-    world.network.heal(&ways, Trouble::Silence);
-    scene.watch(4 * PROMPTLY, |scene| remote_end(scene, ledger) > fork).await.map(drop)
+    scenario.audit()?;
+    scenario.harness.node(leader).die(Crash::Killed);
+    world.network.heal(&flows, PacketFault::Silence);
+    scenario.watch(4 * PROMPTLY, |scenario| remote_end(scenario, model) > fork).await.map(drop)
 }
 
 /// Elects a leader whenever the partition has none, until it takes records again.
-async fn elect_uncleanly(scene: &mut Scene<'_>, ledger: &Ledger) -> Result<()> {
+async fn elect_uncleanly(scenario: &mut Scenario<'_>, model: &Model) -> Result<()> {
     let limit = Instant::now() + EVENTUALLY;
-    let acks = ledger.book().acks;
-    while !scene.watch(Duration::from_secs(1), |_| ledger.book().acks > acks).await? {
-        let partition = scene.stage.partition(&ledger.of);
-        ensure!(Instant::now() < limit, "{} does not recover: {partition:?}", ledger.of);
+    let acks = model.facts().acks;
+    while !scenario.watch(Duration::from_secs(1), |_| model.facts().acks > acks).await? {
+        let partition = scenario.harness.partition(&model.of);
+        ensure!(Instant::now() < limit, "{} does not recover: {partition:?}", model.of);
         if partition.leader.is_none() {
-            let only = std::slice::from_ref(&ledger.of);
-            drop(scene.stage.admin().elect_leaders(Election::Unclean, Some(only)).await);
+            let only = std::slice::from_ref(&model.of);
+            drop(scenario.harness.admin().elect_leaders(Election::Unclean, Some(only)).await);
         }
     }
     Ok(())
 }
 
-fn remote_end(scene: &Scene<'_>, ledger: &Ledger) -> Offset {
-    let image = scene.stage.world.metadata.image();
-    image.remote().log(ledger.key()).map_or(Offset::ZERO, RemoteLog::end)
+fn remote_end(scenario: &Scenario<'_>, model: &Model) -> Offset {
+    let image = scenario.harness.world.metadata.image();
+    image.remote().log(model.key()).map_or(Offset::ZERO, RemoteLog::end)
 }

@@ -12,9 +12,9 @@ use rand::RngExt;
 use rand::seq::SliceRandom;
 use tokio::time::timeout;
 
-use super::ledger::{BRIEFLY, CAPPED_RECORDS, Kind, Ledger, RECORD_BYTES};
-use super::{Scene, changes};
-use crate::sim::partial::stage::{PROMPTLY, Stage};
+use super::model::{BRIEFLY, CAPPED_RECORDS, Kind, Model, RECORD_BYTES};
+use super::{Scenario, changes};
+use crate::sim::partial::harness::{Harness, PROMPTLY};
 
 /// The number of times that the owner sends a request that has no effect.
 const ATTEMPTS: usize = 10;
@@ -29,84 +29,84 @@ enum Mode {
     Local,
 }
 
-pub(super) async fn create(stage: &mut Stage, kind: Kind) -> Result<Ledger> {
+pub(super) async fn create(harness: &mut Harness, kind: Kind) -> Result<Model> {
     let name = format!("{kind:?}").to_lowercase();
     let retention_ms =
         if kind == Kind::Brief { BRIEFLY.as_millis().to_string() } else { "-1".into() };
     let mut new = NewTopic::new(&name)
-        .config("segment.ms", stage.rng.random_range(200..1_500_u32).to_string())
+        .config("segment.ms", harness.rng.random_range(200..1_500_u32).to_string())
         .config("retention.ms", retention_ms);
     if kind == Kind::Capped {
         new = new.config("retention.bytes", (CAPPED_RECORDS * RECORD_BYTES as i64).to_string());
     }
     if kind != Kind::BackedUp {
-        let tail_bytes = if stage.rng.random() { "8000" } else { "-2" };
+        let tail_bytes = if harness.rng.random() { "8000" } else { "-2" };
         new = new
             .config("remote.storage.enable", "true")
-            .config("local.retention.ms", stage.rng.random_range(300..3_000_u32).to_string())
+            .config("local.retention.ms", harness.rng.random_range(300..3_000_u32).to_string())
             .config("local.retention.bytes", tail_bytes);
     }
-    let mut replicas = stage.world.shape.brokers();
-    replicas.shuffle(&mut stage.rng);
-    let of = stage.create(new, &replicas).await?;
-    let id = stage.world.metadata.image().topic(&name).context("no such topic")?.id;
+    let mut replicas = harness.world.shape.brokers();
+    replicas.shuffle(&mut harness.rng);
+    let of = harness.create(new, &replicas).await?;
+    let id = harness.world.metadata.image().topic(&name).context("no such topic")?.id;
     // Markers would count as records in the check of `retention.bytes`.
-    let has_transactions = kind != Kind::Capped && stage.rng.random_ratio(1, 3);
-    Ok(Ledger { kind, id, of, has_transactions, book: Arc::default() })
+    let has_transactions = kind != Kind::Capped && harness.rng.random_ratio(1, 3);
+    Ok(Model { kind, id, of, has_transactions, facts: Arc::default() })
 }
 
 /// Changes one of the topics.
-pub(super) async fn act(scene: &mut Scene<'_>) -> Result<()> {
-    let ledger = scene.choose(|_| true).context("all topics are gone")?;
-    match (scene.stage.rng.random_range(0..8), ledger.kind) {
-        (0, _) => Box::pin(undelete(scene, &ledger)).await,
-        (1, kind) if kind != Kind::Kept => Box::pin(purge(scene, &ledger)).await,
-        (2.., Kind::Trimmed | Kind::BackedUp) => Box::pin(trim(scene, &ledger)).await,
+pub(super) async fn act(scenario: &mut Scenario<'_>) -> Result<()> {
+    let model = scenario.choose(|_| true).context("all topics are gone")?;
+    match (scenario.harness.rng.random_range(0..8), model.kind) {
+        (0, _) => Box::pin(undelete(scenario, &model)).await,
+        (1, kind) if kind != Kind::Kept => Box::pin(purge(scenario, &model)).await,
+        (2.., Kind::Trimmed | Kind::BackedUp) => Box::pin(trim(scenario, &model)).await,
         (2.., Kind::Toggled) => {
             let modes = [Mode::Tiered, Mode::Frozen, Mode::BackedUp, Mode::Local];
-            let mode = modes[scene.stage.rng.random_range(0..modes.len())];
-            Box::pin(toggle(scene, &ledger, mode)).await
+            let mode = modes[scenario.harness.rng.random_range(0..modes.len())];
+            Box::pin(toggle(scenario, &model, mode)).await
         }
-        _ => Box::pin(reassign(scene, &ledger)).await,
+        _ => Box::pin(reassign(scenario, &model)).await,
     }
 }
 
 /// Prepares the final checks: the toggled topic is tiered again, and every other run purges a
 /// topic.
-pub(super) async fn conclude(scene: &mut Scene<'_>) -> Result<()> {
-    if let Some(ledger) = scene.choose(|it| it.kind == Kind::Toggled) {
-        Box::pin(toggle(scene, &ledger, Mode::Tiered)).await?;
+pub(super) async fn conclude(scenario: &mut Scenario<'_>) -> Result<()> {
+    if let Some(model) = scenario.choose(|it| it.kind == Kind::Toggled) {
+        Box::pin(toggle(scenario, &model, Mode::Tiered)).await?;
     }
-    match scene.choose(|it| it.kind != Kind::Kept) {
-        Some(ledger) if scene.stage.world.seed.is_multiple_of(2) => {
-            Box::pin(purge(scene, &ledger)).await
+    match scenario.choose(|it| it.kind != Kind::Kept) {
+        Some(model) if scenario.harness.world.seed.is_multiple_of(2) => {
+            Box::pin(purge(scenario, &model)).await
         }
         _ => Ok(()),
     }
 }
 
-async fn trim(scene: &mut Scene<'_>, ledger: &Ledger) -> Result<()> {
-    scene.count("trim");
+async fn trim(scenario: &mut Scenario<'_>, model: &Model) -> Result<()> {
+    scenario.count("trim");
     let before = {
-        let mut book = ledger.book();
-        let end = book.acknowledged_end().get();
-        let before = Offset(scene.stage.rng.random_range(book.start.get().min(end)..=end));
-        book.released = book.released.max(before);
+        let mut facts = model.facts();
+        let end = facts.acknowledged_end().get();
+        let before = Offset(scenario.harness.rng.random_range(facts.start.get().min(end)..=end));
+        facts.released = facts.released.max(before);
         before
     };
-    let admin = scene.stage.admin();
-    let wanted = [(ledger.of.clone(), Some(before))].into();
+    let admin = scenario.harness.admin();
+    let wanted = [(model.of.clone(), Some(before))].into();
     let answer = timeout(PROMPTLY, admin.delete_records(&wanted)).await;
     if matches!(answer, Ok(Ok(each)) if each.iter().all(|(_, start)| start.is_ok())) {
-        let mut book = ledger.book();
-        book.trimmed = book.trimmed.max(before);
+        let mut facts = model.facts();
+        facts.trimmed = facts.trimmed.max(before);
     }
-    scene.audit()
+    scenario.audit()
 }
 
-async fn toggle(scene: &mut Scene<'_>, ledger: &Ledger, mode: Mode) -> Result<()> {
-    scene.count("toggled settings");
-    scene.stage.note(format!("{} becomes {mode:?}", ledger.of));
+async fn toggle(scenario: &mut Scenario<'_>, model: &Model, mode: Mode) -> Result<()> {
+    scenario.count("toggled settings");
+    scenario.harness.log_event(format!("{} becomes {mode:?}", model.of));
     let keeps_history = matches!(mode, Mode::Tiered | Mode::Frozen);
     let flag = |is_set: bool| if is_set { "true" } else { "false" };
     let settings = [
@@ -118,75 +118,78 @@ async fn toggle(scene: &mut Scene<'_>, ledger: &Ledger, mode: Mode) -> Result<()
         ("local.retention.bytes", "-2"),
     ];
     if !keeps_history {
-        ledger.book().released = Offset(i64::MAX);
+        model.facts().released = Offset(i64::MAX);
     }
-    let resource = Resource::Topic(ledger.of.topic.to_string());
+    let resource = Resource::Topic(model.of.topic.to_string());
     let changes = changes(&settings);
     let alter = async |admin: &Admin| admin.alter_configs(&resource, &changes, false).await;
     let is_set = |image: &Image| {
-        let values = image.configs().of_topic(&ledger.of.topic);
+        let values = image.configs().of_topic(&model.of.topic);
         settings.iter().all(|&(key, wanted)| {
             values.and_then(|values| values.get(key)).is_some_and(|value| &**value == wanted)
         })
     };
-    insist(scene, alter, is_set).await?;
-    let mut book = ledger.book();
-    book.released = book.released.min(book.end);
+    retry_until_done(scenario, alter, is_set).await?;
+    let mut facts = model.facts();
+    facts.released = facts.released.min(facts.end);
     Ok(())
 }
 
 /// Moves a partition to two or three brokers, and elects the first of them if it is in sync.
-async fn reassign(scene: &mut Scene<'_>, ledger: &Ledger) -> Result<()> {
-    let mut replicas = scene.stage.world.shape.brokers();
+async fn reassign(scenario: &mut Scenario<'_>, model: &Model) -> Result<()> {
+    let mut replicas = scenario.harness.world.shape.brokers();
     if replicas.len() > 1 {
-        scene.count("reassignment");
-        replicas.shuffle(&mut scene.stage.rng);
-        replicas.truncate(scene.stage.rng.random_range(2..=3));
-        let admin = scene.stage.admin();
-        let targets = [(ledger.of.clone(), Some(replicas))];
+        scenario.count("reassignment");
+        replicas.shuffle(&mut scenario.harness.rng);
+        replicas.truncate(scenario.harness.rng.random_range(2..=3));
+        let admin = scenario.harness.admin();
+        let targets = [(model.of.clone(), Some(replicas))];
         drop(admin.reassign_each(&targets, ReplicationFactor::MayChange).await);
-        scene.watch_up_to(1_000).await?;
+        scenario.watch_up_to(1_000).await?;
         drop(admin.elect_leaders(Election::Preferred, None).await);
     }
     Ok(())
 }
 
-async fn delete(scene: &mut Scene<'_>, ledger: &Ledger) -> Result<()> {
-    let names = [ledger.of.topic.clone()];
+async fn delete(scenario: &mut Scenario<'_>, model: &Model) -> Result<()> {
+    let names = [model.of.topic.clone()];
     let delete = async |admin: &Admin| admin.delete_topics(&names).await.map(drop);
-    insist(scene, delete, |image| image.topics().by_id(ledger.id).is_none()).await
+    retry_until_done(scenario, delete, |image| image.topics().by_id(model.id).is_none()).await
 }
 
 /// Leaves a topic in the trash, at times for long enough that its backups expire, and brings it
 /// back.
-async fn undelete(scene: &mut Scene<'_>, ledger: &Ledger) -> Result<()> {
-    scene.count("undelete");
-    delete(scene, ledger).await?;
-    scene.watch_up_to(8_000).await?;
-    let undelete = async |admin: &Admin| admin.undelete_topic(ledger.id, &ledger.of.topic).await;
-    insist(scene, undelete, |image| image.topics().by_id(ledger.id).is_some()).await
+async fn undelete(scenario: &mut Scenario<'_>, model: &Model) -> Result<()> {
+    scenario.count("undelete");
+    delete(scenario, model).await?;
+    scenario.watch_up_to(8_000).await?;
+    let undelete = async |admin: &Admin| admin.undelete_topic(model.id, &model.of.topic).await;
+    retry_until_done(scenario, undelete, |image| image.topics().by_id(model.id).is_some()).await
 }
 
-async fn purge(scene: &mut Scene<'_>, ledger: &Ledger) -> Result<()> {
-    scene.count("purge");
-    delete(scene, ledger).await?;
-    let purge = async |admin: &Admin| admin.purge_topic(ledger.id).await;
-    insist(scene, purge, |image| image.trash().get(ledger.id).is_none()).await
+async fn purge(scenario: &mut Scenario<'_>, model: &Model) -> Result<()> {
+    scenario.count("purge");
+    delete(scenario, model).await?;
+    let purge = async |admin: &Admin| admin.purge_topic(model.id).await;
+    retry_until_done(scenario, purge, |image| image.trash().get(model.id).is_none()).await
 }
 
 /// Repeats a request until the metadata shows its effect. The cluster may still be recovering from
 /// a fault.
-async fn insist(
-    scene: &mut Scene<'_>,
+async fn retry_until_done(
+    scenario: &mut Scenario<'_>,
     request: impl AsyncFn(&Admin) -> Result<(), client::Error>,
     is_done: impl Fn(&Image) -> bool,
 ) -> Result<()> {
-    let admin = scene.stage.admin();
+    let admin = scenario.harness.admin();
     let mut answer = Ok(());
     for _ in 0..ATTEMPTS {
         answer = Box::pin(request(&admin)).await;
         let time = Duration::from_secs(2);
-        if scene.watch(time, |scene| is_done(&scene.stage.world.metadata.image())).await? {
+        if scenario
+            .watch(time, |scenario| is_done(&scenario.harness.world.metadata.image()))
+            .await?
+        {
             return Ok(());
         }
     }

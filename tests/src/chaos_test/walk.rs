@@ -11,7 +11,7 @@ use rand::rngs::StdRng;
 use rand::seq::IndexedRandom;
 use rand::{RngExt, SeedableRng};
 
-use crate::process::lab::{CLIENTS, Host, Lab, Machine, Way, between};
+use crate::process::lab::{CLIENTS, Flow, Host, Lab, Machine, between};
 use crate::process::wait;
 
 /// The duration of a fault: from barely noticeable to longer than a broker session.
@@ -81,7 +81,7 @@ impl Walk {
 
     /// Chooses the directions to cut: none, those between one host and the others or the clients,
     /// those out of one host, or a random set.
-    fn cut(&mut self, hosts: &[Host]) -> BTreeSet<Way> {
+    fn cut(&mut self, hosts: &[Host]) -> BTreeSet<Flow> {
         let one = [*hosts.choose(&mut self.rng).expect("the list is not empty")];
         let all = between(hosts, hosts);
         match self.rng.random_range(0..6) {
@@ -130,8 +130,8 @@ fn end(fault: Fault, victim: Host, lab: &mut Lab) {
             let machine = &mut machines[usize::from(victim.0) - 1];
             machine.power_on(network).and_then(|()| machine.restart_alone())
         }
-        Fault::FullDisk => machine(lab, victim).disk.make_room(),
-        Fault::HangingDisk => machine(lab, victim).disk.go_on(),
+        Fault::FullDisk => machine(lab, victim).disk.free_space(),
+        Fault::HangingDisk => machine(lab, victim).disk.resume(),
         Fault::NarrowLink => lab.network.narrow(victim, None),
     };
     ended.unwrap_or_else(|error| panic!("after {fault:?} {victim:?}: {error:#}"));

@@ -1,4 +1,4 @@
-//! Cuts of the network between the nodes, while clients reach all of them
+//! Network partitions between the nodes, while clients reach all of them
 //! (docs/decisions/leases.md). As long as a majority stays connected:
 //!
 //! 1. No client is kept away from a working leader or coordinator for more than [`PAUSE_MAX`].
@@ -26,20 +26,20 @@ use rand::RngExt;
 use rand::seq::{IndexedRandom, SliceRandom};
 use tokio::time::{Instant, sleep, timeout};
 
+use super::harness::{GROUPS, Harness, SESSION, TIMEOUT};
 use super::shipper::{LINE_BYTES, Shipper};
-use super::stage::{GROUPS, SESSION, Stage, TIMEOUT};
-use crate::sim::network::{Trouble, Way};
+use crate::sim::network::{Flow, PacketFault};
 use crate::sim::process::Crash;
 use crate::sim::shape::Role::{self, Both, Broker, Controller};
 use crate::sim::world::{CONTROLLER_PORT, PORT, World};
 
-/// The longest time for which a cut may stop a client.
+/// The longest time for which a network partition may stop a client.
 const PAUSE_MAX: Duration = Duration::from_secs(15);
 
 /// The interval between two lines of a shipper.
 const INTERVAL: Duration = Duration::from_millis(300);
 
-/// The links that a cut affects.
+/// The links that a network partition affects.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Extent {
     /// Those between one broker and all other nodes.
@@ -52,62 +52,62 @@ enum Extent {
     Controllers,
 }
 
-/// The packets that a cut affects.
+/// The packets that a network partition affects.
 #[derive(Clone, Copy, Debug)]
-struct Cut {
+struct NetworkPartition {
     extent: Extent,
-    trouble: Trouble,
+    packet_fault: PacketFault,
     /// True if it affects the packets from the minority; the same for those to it.
     directions: [bool; 2],
     ports: &'static [u16],
 }
 
 const EXTENTS: [Extent; 3] = [Extent::OneBroker, Extent::TwoBrokers, Extent::OneLink];
-const TROUBLES: [Trouble; 4] =
-    [Trouble::Silence, Trouble::Refusal, Trouble::LargePackets, Trouble::Firewall];
+const PACKET_FAULTS: [PacketFault; 4] =
+    [PacketFault::Silence, PacketFault::Refusal, PacketFault::LargePackets, PacketFault::Firewall];
 const DIRECTIONS: [[bool; 2]; 4] = [[true, true], [true, true], [true, false], [false, true]];
 const PORTS: [&[u16]; 4] =
     [&[PORT, CONTROLLER_PORT], &[PORT, CONTROLLER_PORT], &[PORT], &[CONTROLLER_PORT]];
 
-/// Each extent with each trouble, and then the outage of the controllers.
-pub(super) const CASES: usize = EXTENTS.len() * TROUBLES.len() + 1;
+/// Each extent with each packet fault, and then the outage of the controllers.
+pub(super) const CASES: usize = EXTENTS.len() * PACKET_FAULTS.len() + 1;
 
-pub(super) async fn run(stage: &mut Stage, case: usize) -> Result<()> {
-    let cut = Cut {
-        extent: EXTENTS.get(case / TROUBLES.len()).copied().unwrap_or(Extent::Controllers),
-        trouble: TROUBLES[case % TROUBLES.len()],
-        directions: *DIRECTIONS.choose(&mut stage.rng).expect("not empty"),
-        ports: PORTS.choose(&mut stage.rng).expect("not empty"),
+pub(super) async fn run(harness: &mut Harness, case: usize) -> Result<()> {
+    let cut = NetworkPartition {
+        extent: EXTENTS.get(case / PACKET_FAULTS.len()).copied().unwrap_or(Extent::Controllers),
+        packet_fault: PACKET_FAULTS[case % PACKET_FAULTS.len()],
+        directions: *DIRECTIONS.choose(&mut harness.rng).expect("not empty"),
+        ports: PORTS.choose(&mut harness.rng).expect("not empty"),
     };
     let roles: &[Role] = match cut.extent {
         Extent::OneBroker | Extent::OneLink => &[Both; 3],
         Extent::TwoBrokers => &[Both; 5],
         Extent::Controllers => &[Controller, Broker, Broker, Broker],
     };
-    stage.start(cut, (roles, 1), &[]).await?;
-    let mut brokers = stage.world.shape.brokers();
-    brokers.shuffle(&mut stage.rng);
-    stage.note(format!("the cut separates the first of {brokers:?}"));
+    harness.start(cut, (roles, 1), &[]).await?;
+    let mut brokers = harness.world.shape.brokers();
+    brokers.shuffle(&mut harness.rng);
+    harness.log_event(format!("the network partition separates the first of {brokers:?}"));
 
     // The first broker leads both topics. Their followers are in the majority.
     let replicas = [brokers[0], brokers[brokers.len() - 2], brokers[brokers.len() - 1]];
-    let plain = stage.create(NewTopic::new("plain"), &replicas).await?;
+    let plain = harness.create(NewTopic::new("plain"), &replicas).await?;
     let protected = NewTopic::new("protected").config("min.acks", "all");
-    let protected = stage.create(protected, &replicas).await?;
-    let transactional = stage.create(NewTopic::new("transactional"), &replicas).await?;
-    let probed = stage.create(NewTopic::new("probed"), &replicas).await?;
-    let plain_shipper = Shipper::start(stage, &plain, Acks::Leader, INTERVAL)?;
-    let protected_shipper = Shipper::start(stage, &protected, Acks::Leader, INTERVAL)?;
-    stage.commit(&plain, TIMEOUT).await?;
-    let reader = tokio::spawn(read(stage.world.clone(), plain.clone()));
-    let producer = transactional_producer(stage).await?;
+    let protected = harness.create(protected, &replicas).await?;
+    let transactional = harness.create(NewTopic::new("transactional"), &replicas).await?;
+    let probed = harness.create(NewTopic::new("probed"), &replicas).await?;
+    let plain_shipper = Shipper::start(harness, &plain, Acks::Leader, INTERVAL)?;
+    let protected_shipper = Shipper::start(harness, &protected, Acks::Leader, INTERVAL)?;
+    harness.commit(&plain, TIMEOUT).await?;
+    let reader = tokio::spawn(read(harness.world.clone(), plain.clone()));
+    let producer = transactional_producer(harness).await?;
     let transactions = tokio::spawn(transact(producer, transactional));
 
-    sleep(Duration::from_millis(stage.rng.random_range(1_000..3_000))).await;
+    sleep(Duration::from_millis(harness.rng.random_range(1_000..3_000))).await;
     let began = Instant::now();
-    strike(stage, cut, &brokers);
-    sleep(PAUSE_MAX + Duration::from_millis(stage.rng.random_range(0..10_000))).await;
-    let world = &stage.world;
+    inject(harness, cut, &brokers);
+    sleep(PAUSE_MAX + Duration::from_millis(harness.rng.random_range(0..10_000))).await;
+    let world = &harness.world;
     try_join_all(brokers.iter().map(|id| write_through(world, *id, &probed))).await?;
     for group in GROUPS {
         let coordinators = coordinators_of(world, &brokers, group).await?;
@@ -115,12 +115,12 @@ pub(super) async fn run(stage: &mut Stage, case: usize) -> Result<()> {
     }
     // A minority of two may have two of the three replicas of a group's offsets.
     if cut.extent != Extent::TwoBrokers {
-        stage.commit(&plain, PAUSE_MAX).await?;
+        harness.commit(&plain, PAUSE_MAX).await?;
     }
 
-    stage.note("the cut ends");
-    stage.world.network.heal_all();
-    stage.start_stopped().await?;
+    harness.log_event("the cut ends");
+    harness.world.network.heal_all();
+    harness.start_stopped().await?;
     sleep(SESSION / 2).await;
     for task in [reader, transactions] {
         if task.is_finished() {
@@ -128,8 +128,8 @@ pub(super) async fn run(stage: &mut Stage, case: usize) -> Result<()> {
         }
         task.abort();
     }
-    let plain = plain_shipper.finish(stage).await?;
-    let protected = protected_shipper.finish(stage).await?;
+    let plain = plain_shipper.finish(harness).await?;
+    let protected = protected_shipper.finish(harness).await?;
     protected.check_kept(None)?;
     if cut.extent == Extent::Controllers {
         plain.check_exact()?;
@@ -140,29 +140,29 @@ pub(super) async fn run(stage: &mut Stage, case: usize) -> Result<()> {
     protected.check_pauses(PAUSE_MAX)
 }
 
-fn strike(stage: &mut Stage, cut: Cut, brokers: &[NodeId]) {
-    stage.note("the cut begins");
+fn inject(harness: &mut Harness, cut: NetworkPartition, brokers: &[NodeId]) {
+    harness.log_event("the cut begins");
     let (minority, others) = match cut.extent {
         Extent::OneBroker => brokers.split_at(1),
         Extent::TwoBrokers => brokers.split_at(2),
         Extent::OneLink => brokers[..2].split_at(1),
-        Extent::Controllers => return stage.node(NodeId(1)).die(Crash::Killed),
+        Extent::Controllers => return harness.node(NodeId(1)).die(Crash::Killed),
     };
-    let world = &stage.world;
-    let mut ways = Vec::new();
+    let world = &harness.world;
+    let mut flows = Vec::new();
     for inside in minority.iter().map(|id| world.host(*id)) {
         for outside in others.iter().map(|id| world.host(*id)) {
             for port in cut.ports {
                 if cut.directions[0] {
-                    ways.push(Way::to_port(&inside, &outside, *port));
+                    flows.push(Flow::to_port(&inside, &outside, *port));
                 }
                 if cut.directions[1] {
-                    ways.push(Way::to_port(&outside, &inside, *port));
+                    flows.push(Flow::to_port(&outside, &inside, *port));
                 }
             }
         }
     }
-    world.network.trouble(&ways, cut.trouble);
+    world.network.add_fault(&flows, cut.packet_fault);
 }
 
 /// Writes a line with a new client that knows only this broker, which may be cut off.
@@ -208,11 +208,11 @@ async fn read(world: World, partition: TopicPartition) -> Result<()> {
     }
 }
 
-async fn transactional_producer(stage: &mut Stage) -> Result<Producer> {
+async fn transactional_producer(harness: &mut Harness) -> Result<Producer> {
     // The id selects the coordinator.
-    let transactional_id = Some(format!("ledger-{}", stage.rng.random::<u8>()));
+    let transactional_id = Some(format!("ledger-{}", harness.rng.random::<u8>()));
     let producer =
-        stage.producer(ProducerOptions { transactional_id, ..ProducerOptions::default() })?;
+        harness.producer(ProducerOptions { transactional_id, ..ProducerOptions::default() })?;
     producer.init_transactions().await?;
     Ok(producer)
 }

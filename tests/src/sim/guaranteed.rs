@@ -1,4 +1,4 @@
-//! The promises of one partition: everything that a replica must have on its disk before it may be
+//! The guarantees of one partition: everything that a replica must have on its disk before it may be
 //! in sync or eligible to lead.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -8,14 +8,14 @@ use engine::txn::State;
 use protocol::ids::{Offset, ProducerId, TimestampMs, TopicPartition};
 
 use super::check::is_compacted;
-use super::history::Mark;
+use super::history::RecordId;
 use super::saved::{Fact, SavedLog};
 
 /// The data that every replica of a partition must keep.
 #[derive(Default)]
-pub(super) struct Promised {
+pub(super) struct Guaranteed {
     /// The records that were acknowledged with `acks=all`.
-    pub(super) records: BTreeMap<Offset, Promise>,
+    pub(super) records: BTreeMap<Offset, Guarantee>,
     /// The offset of the last commit that a group coordinator has returned to a client.
     pub(super) commit: Option<Offset>,
     /// The transactions that their coordinator has completed, by producer and start time. Each must
@@ -25,24 +25,24 @@ pub(super) struct Promised {
     releases: Vec<(Duration, Offset)>,
 }
 
-/// The promise to keep a record.
+/// The guarantee to keep a record.
 #[derive(Clone, Copy)]
-pub(super) struct Promise {
-    pub(super) mark: Mark,
+pub(super) struct Guarantee {
+    pub(super) record_id: RecordId,
     /// The time at which the writer sent the record.
     pub(super) sent: Duration,
     /// The time from which retention may delete the record, if any.
     pub(super) until: Option<Duration>,
 }
 
-impl Promised {
+impl Guaranteed {
     /// Requires an acknowledged record, unless a client has asked to delete it since it was sent.
     /// The acknowledgement of a retry can arrive long after those of later records.
-    pub(super) fn require(&mut self, offset: Offset, promise: Promise) {
+    pub(super) fn require(&mut self, offset: Offset, guarantee: Guarantee) {
         let is_released =
-            self.releases.iter().any(|(asked, start)| promise.sent <= *asked && offset < *start);
+            self.releases.iter().any(|(asked, start)| guarantee.sent <= *asked && offset < *start);
         if !is_released {
-            self.records.insert(offset, promise);
+            self.records.insert(offset, guarantee);
         }
     }
 
@@ -53,7 +53,7 @@ impl Promised {
         self.releases.push((now, start));
     }
 
-    /// Describes the first promised record, commit or marker that is missing from a replica.
+    /// Describes the first guaranteed record, commit or marker that is missing from a replica.
     pub(super) fn missing_in(&self, log: &SavedLog, of: &TopicPartition) -> Option<String> {
         let record = self.missing_record(log, of);
         record.or_else(|| self.missing_commit(log)).or_else(|| self.missing_marker(log))
@@ -62,15 +62,16 @@ impl Promised {
     fn missing_record(&self, log: &SavedLog, of: &TopicPartition) -> Option<String> {
         let held = log.written();
         let is_compacted = is_compacted(of);
-        let has = |offset: Offset, mark: Mark| {
+        let has = |offset: Offset, record_id: RecordId| {
             if is_compacted {
-                held.range(offset..).any(|(_, later)| later.key() == mark.key())
+                held.range(offset..).any(|(_, later)| later.key() == record_id.key())
             } else {
-                held.get(&offset) == Some(&mark)
+                held.get(&offset) == Some(&record_id)
             }
         };
-        let (offset, promise) = self.records.iter().find(|(at, one)| !has(**at, one.mark))?;
-        Some(format!("{} at offset {offset}", promise.mark))
+        let (offset, guarantee) =
+            self.records.iter().find(|(at, one)| !has(**at, one.record_id))?;
+        Some(format!("{} at offset {offset}", guarantee.record_id))
     }
 
     /// Compaction may have replaced the commit by a later record.
@@ -89,16 +90,19 @@ impl Promised {
         Some(format!("the marker of a completed transaction of producer {producer}"))
     }
 
-    /// Returns the promised records that a replica has.
-    pub(super) fn kept_by(&self, log: &SavedLog) -> BTreeMap<Offset, Promise> {
+    /// Returns the guaranteed records that a replica has.
+    pub(super) fn kept_by(&self, log: &SavedLog) -> BTreeMap<Offset, Guarantee> {
         let held = log.written();
-        let kept = self.records.iter().filter(|(at, promise)| held.get(at) == Some(&promise.mark));
-        kept.map(|(at, promise)| (*at, *promise)).collect()
+        let kept = self
+            .records
+            .iter()
+            .filter(|(at, guarantee)| held.get(at) == Some(&guarantee.record_id));
+        kept.map(|(at, guarantee)| (*at, *guarantee)).collect()
     }
 
     /// Stops requiring the records that retention may have deleted by now.
     pub(super) fn expire(&mut self, now: Duration) {
-        self.records.retain(|_, promise| promise.until.is_none_or(|until| now < until));
+        self.records.retain(|_, guarantee| guarantee.until.is_none_or(|until| now < until));
     }
 }
 
@@ -135,36 +139,36 @@ mod tests {
     const EARLIER: Duration = Duration::from_secs(9);
     const LATER: Duration = Duration::from_secs(11);
 
-    fn acknowledge(promised: &mut Promised, offset: i64, sent: Duration) {
-        let mark = Mark { writer: 0, number: 0 };
-        promised.require(Offset(offset), Promise { mark, sent, until: None });
+    fn acknowledge(guaranteed: &mut Guaranteed, offset: i64, sent: Duration) {
+        let record_id = RecordId { writer: 0, number: 0 };
+        guaranteed.require(Offset(offset), Guarantee { record_id, sent, until: None });
     }
 
-    fn required(promised: &Promised) -> Vec<i64> {
-        promised.records.keys().map(|offset| offset.get()).collect()
+    fn required(guaranteed: &Guaranteed) -> Vec<i64> {
+        guaranteed.records.keys().map(|offset| offset.get()).collect()
     }
 
     #[test]
     fn a_deletion_releases_the_same_records_whenever_they_are_acknowledged() {
         for prompt in 0..=4 {
-            let mut promised = Promised::default();
+            let mut guaranteed = Guaranteed::default();
             for offset in 0..prompt {
-                acknowledge(&mut promised, offset, EARLIER);
+                acknowledge(&mut guaranteed, offset, EARLIER);
             }
-            promised.release(Offset(2), ASKED);
-            promised.release(Offset(1), LATER);
+            guaranteed.release(Offset(2), ASKED);
+            guaranteed.release(Offset(1), LATER);
             for offset in prompt..4 {
-                acknowledge(&mut promised, offset, EARLIER);
+                acknowledge(&mut guaranteed, offset, EARLIER);
             }
-            assert_eq!(required(&promised), [2, 3], "{prompt} were acknowledged before it");
+            assert_eq!(required(&guaranteed), [2, 3], "{prompt} were acknowledged before it");
         }
     }
 
     #[test]
     fn a_deletion_releases_no_record_that_is_sent_after_it() {
-        let mut promised = Promised::default();
-        promised.release(Offset(2), ASKED);
-        acknowledge(&mut promised, 0, LATER);
-        assert_eq!(required(&promised), [0]);
+        let mut guaranteed = Guaranteed::default();
+        guaranteed.release(Offset(2), ASKED);
+        acknowledge(&mut guaranteed, 0, LATER);
+        assert_eq!(required(&guaranteed), [0]);
     }
 }

@@ -1,4 +1,4 @@
-//! A siege: one client sends the most expensive requests, while another keeps requesting metadata.
+//! One client sends the most expensive requests, while another keeps requesting metadata.
 
 use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, SocketAddr};
@@ -46,7 +46,7 @@ pub(crate) enum Versions {
     Older,
 }
 
-pub(crate) struct Siege {
+pub(crate) struct AttackTarget {
     broker: Sapwood,
     attacker: Attacker,
     versions: Versions,
@@ -70,7 +70,7 @@ struct Cost {
     answer: u64,
 }
 
-impl Siege {
+impl AttackTarget {
     /// Starts a broker with a hundred topics, and a group that has committed offsets for all of
     /// them.
     pub(crate) fn begin(attacker: Attacker, versions: Versions) -> Self {
@@ -138,7 +138,7 @@ impl Siege {
     }
 }
 
-impl Sender for Siege {
+impl Sender for AttackTarget {
     /// Sends a megabyte of each kind of item in each selected version.
     fn every<R: RequestBody>(&mut self, request: impl Fn(i16, Items<'_>) -> R) {
         let mut versions: Vec<_> = self.advertised.take(R::KEY).collect();

@@ -1,4 +1,4 @@
-//! The ledger: the history of each job as the clients have seen it, and the rules for it.
+//! The model: the history of each job as the clients have seen it, and the rules for it.
 //!
 //! A client knows only a period in which the broker has acted. A rule against early deliveries uses
 //! the beginning of that period, and a rule against late ones uses its end.
@@ -20,11 +20,11 @@ use crate::sim::world::World;
 
 /// The longest time for which a record may wait while a worker is idle.
 const WAIT_MAX: Duration = Duration::from_secs(2);
-/// The time within which a broker learns of a verdict, of the end of a session, or of a new
+/// The time within which a broker learns of an acknowledgement, of the end of a session, or of a new
 /// setting.
 const NOTICE: Duration = Duration::from_millis(700);
 
-pub(super) struct Ledger {
+pub(super) struct Model {
     world: World,
     plan: Plan,
     /// The jobs, by number.
@@ -48,7 +48,7 @@ struct Entry {
     predecessor: Option<usize>,
     /// The number of its deliveries.
     count: i16,
-    hold: Option<Hold>,
+    delivery: Option<Delivery>,
     /// The earliest time for its next delivery; `None` unless its last one has failed.
     allowed_at: Option<Instant>,
     /// The time from which it is certainly ready, apart from its key.
@@ -58,11 +58,11 @@ struct Entry {
     given_up: Option<Range<Instant>>,
     /// The time from which it is certainly finished.
     finished_at: Option<Instant>,
-    letter_read_at: Option<Instant>,
+    dead_letter_read_at: Option<Instant>,
 }
 
 /// A delivery whose end the broker has not confirmed.
-struct Hold {
+struct Delivery {
     worker: u32,
     /// The period in which its lock expires.
     expiry: Range<Instant>,
@@ -72,13 +72,13 @@ struct Hold {
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Work {
     Running,
-    /// The worker has sent a final verdict.
+    /// The worker has sent a final acknowledgement.
     Decided,
     /// The worker lets the lock expire.
     Forgotten,
 }
 
-impl Ledger {
+impl Model {
     pub(super) fn new(world: World, plan: Plan) -> Self {
         let (entries, idle, lost_fetches, counts) = Default::default();
         let moved_at = Some(Instant::now());
@@ -104,7 +104,8 @@ impl Ledger {
 
     /// Returns whether a worker has a job that it has not finished.
     pub(super) fn is_any_running(&self, is_wanted: impl Fn(&Job) -> bool) -> bool {
-        let is_running = |it: &&Entry| it.hold.as_ref().is_some_and(|it| it.state == Work::Running);
+        let is_running =
+            |it: &&Entry| it.delivery.as_ref().is_some_and(|it| it.state == Work::Running);
         self.entries.iter().filter(is_running).any(|it| is_wanted(&it.job))
     }
 
@@ -115,13 +116,13 @@ impl Ledger {
             headers,
             predecessor,
             count: 0,
-            hold: None,
+            delivery: None,
             allowed_at: Some(Instant::now()),
             ready_at: None,
             is_accepted: false,
             given_up: None,
             finished_at: None,
-            letter_read_at: None,
+            dead_letter_read_at: None,
         });
     }
 
@@ -140,12 +141,12 @@ impl Ledger {
         }
     }
 
-    /// Notes the delivery with this count, and checks the fourth and the sixth rule.
+    /// Records the delivery with this count, and checks the fourth and the sixth rule.
     pub(super) fn deliver(&mut self, worker: u32, number: usize, count: i16, asked_at: Instant) {
         let now = Instant::now();
         let entry = &self.entries[number];
         let what = format!("worker {worker} gets job {number} of {} ({count})", entry.job.of);
-        self.world.note(Event::Struck(what.clone()));
+        self.world.log_event(Event::Note(what.clone()));
         match entry.allowed_at {
             None => self.world.broken(format!("{what} again, although no worker has failed")),
             Some(at) if now < at => self.world.broken(format!("{what} {:?} early", at - now)),
@@ -156,45 +157,45 @@ impl Ledger {
         }
         let entry = &mut self.entries[number];
         let expiry = asked_at + LOCK..now + LOCK;
-        entry.hold = Some(Hold { worker, expiry, state: Work::Running });
+        entry.delivery = Some(Delivery { worker, expiry, state: Work::Running });
         (entry.count, entry.allowed_at, entry.ready_at) = (count, None, None);
         (entry.is_accepted, entry.given_up, entry.finished_at) = (false, None, None);
     }
 
-    /// Notes a verdict that is being sent.
+    /// Records an acknowledgement that is being sent.
     pub(super) fn decide(&mut self, number: usize, acknowledge_type: AcknowledgeType) {
         let entry = &mut self.entries[number];
-        for hold in entry.hold.iter_mut() {
-            hold.state = Work::Decided;
+        for delivery in entry.delivery.iter_mut() {
+            delivery.state = Work::Decided;
         }
         match acknowledge_type {
             AcknowledgeType::Accept => entry.is_accepted = true,
             AcknowledgeType::Reject => entry.given_up = Some(soon()),
             _ => {
-                entry.hold = None;
+                entry.delivery = None;
                 self.fail(number, soon(), "backoff after a release");
             }
         }
     }
 
-    /// Notes that the broker has stored a final verdict.
+    /// Records that the broker has stored a final acknowledgement.
     pub(super) fn confirm(&mut self, number: usize) {
         let entry = &mut self.entries[number];
-        entry.hold = None;
-        if entry.is_accepted || !self.plan.has_letters {
+        entry.delivery = None;
+        if entry.is_accepted || !self.plan.has_dead_letters {
             entry.finished_at = Some(Instant::now());
         }
     }
 
-    /// Notes that a worker lets a lock expire.
+    /// Records that a worker lets a lock expire.
     pub(super) fn forget(&mut self, number: usize) {
-        let Some(hold) = &mut self.entries[number].hold else { return };
-        hold.state = Work::Forgotten;
-        let expiry = hold.expiry.clone();
+        let Some(delivery) = &mut self.entries[number].delivery else { return };
+        delivery.state = Work::Forgotten;
+        let expiry = delivery.expiry.clone();
         self.fail(number, expiry, "backoff after an expired lock");
     }
 
-    /// Notes the end of a worker and its sessions. `kind` names the backoffs that begin.
+    /// Records the end of a worker and its sessions. `kind` names the backoffs that begin.
     pub(super) fn end(&mut self, worker: u32, is_fetching: bool, kind: &'static str) {
         let now = Instant::now();
         self.idle.remove(&worker);
@@ -203,14 +204,17 @@ impl Ledger {
         }
         for number in 0..self.entries.len() {
             let entry = &mut self.entries[number];
-            let Some(hold) = entry.hold.take_if(|hold| hold.worker == worker) else { continue };
-            match hold.state {
-                // The verdict may not have arrived.
+            let Some(delivery) = entry.delivery.take_if(|delivery| delivery.worker == worker)
+            else {
+                continue;
+            };
+            match delivery.state {
+                // The acknowledgement may not have arrived.
                 Work::Decided => {
                     entry.allowed_at = Some(now + self.plan.backoff(entry.count));
                     entry.given_up = None;
                 }
-                Work::Forgotten if hold.expiry.start <= now => {}
+                Work::Forgotten if delivery.expiry.start <= now => {}
                 Work::Running | Work::Forgotten => self.fail(number, soon(), kind),
             }
         }
@@ -229,18 +233,22 @@ impl Ledger {
         }
     }
 
-    /// Notes a dead letter, and checks its content.
-    pub(super) fn read_letter(&mut self, letter: &Record) {
-        let Some(entry) = number_in(&letter.headers).map(|number| &mut self.entries[number]) else {
-            return self.world.broken(format!("a dead letter has no content: {letter:?}"));
+    /// Records a dead letter, and checks its content.
+    pub(super) fn read_dead_letter(&mut self, dead_letter: &Record) {
+        let Some(entry) = number_in(&dead_letter.headers).map(|number| &mut self.entries[number])
+        else {
+            return self.world.broken(format!("a dead letter has no content: {dead_letter:?}"));
         };
-        let has_value = letter.value.as_ref() == Some(&entry.job.value);
-        if !has_value || letter.key != entry.job.key || !letter.headers.starts_with(&entry.headers)
+        let has_value = dead_letter.value.as_ref() == Some(&entry.job.value);
+        if !has_value
+            || dead_letter.key != entry.job.key
+            || !dead_letter.headers.starts_with(&entry.headers)
         {
-            self.world.broken(format!("a dead letter has another content: {:?}", letter.headers));
+            self.world
+                .broken(format!("a dead letter has another content: {:?}", dead_letter.headers));
         }
         (entry.ready_at, entry.finished_at) = (None, Some(Instant::now()));
-        entry.letter_read_at = entry.finished_at;
+        entry.dead_letter_read_at = entry.finished_at;
         let kind = if entry.job.kind == Kind::Bulky { "bulky letter" } else { "letter" };
         self.count(kind);
     }
@@ -251,28 +259,28 @@ impl Ledger {
         let unnamed = self.unnamed.clone().map(|it| it.start..it.end + NOTICE);
         let mut waited = 0;
         for (number, entry) in self.entries.iter().enumerate().filter(|(_, it)| !it.is_accepted) {
-            let needs_letter = match (&unnamed, &entry.given_up) {
+            let needs_dead_letter = match (&unnamed, &entry.given_up) {
                 (Some(unnamed), Some(at)) => at.end < unnamed.start || unnamed.end < at.start,
                 (Some(_), None) => false,
-                (None, _) => self.plan.has_letters && entry.job.kind != Kind::Easy,
+                (None, _) => self.plan.has_dead_letters && entry.job.kind != Kind::Easy,
             };
-            if needs_letter && entry.letter_read_at.is_none() {
+            if needs_dead_letter && entry.dead_letter_read_at.is_none() {
                 self.world.broken(format!("job {number} of {} has no dead letter", entry.job.of));
             }
             if let (Some(unnamed), Some(at)) = (&unnamed, &entry.given_up) {
-                let is_late = entry.letter_read_at > Some(unnamed.start);
+                let is_late = entry.dead_letter_read_at > Some(unnamed.start);
                 waited += u32::from(at.end < unnamed.start && is_late);
             }
         }
         self.counts.insert("letter that waited for a name", waited);
     }
 
-    /// Notes that a delivery fails within a period.
+    /// Records that a delivery fails within a period.
     fn fail(&mut self, number: usize, period: Range<Instant>, kind: &'static str) {
         let entry = &mut self.entries[number];
         let backoff = self.plan.backoff(entry.count);
         if entry.count >= DELIVERIES_MAX {
-            entry.finished_at = (!self.plan.has_letters).then_some(period.end);
+            entry.finished_at = (!self.plan.has_dead_letters).then_some(period.end);
             entry.given_up = Some(period);
             return self.count("last delivery");
         }

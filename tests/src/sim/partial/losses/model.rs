@@ -1,4 +1,4 @@
-//! The ledger: topics whose owners have chosen different limits, and the invariant that every lost
+//! The model: topics whose owners have chosen different limits, and the invariant that every lost
 //! record has such a reason.
 
 use std::collections::BTreeMap;
@@ -12,7 +12,7 @@ use futures::future::join_all;
 use protocol::ids::{Offset, PartitionIndex, TopicId};
 use tokio::time::{Instant, sleep, timeout};
 
-use crate::sim::partial::stage::Stage;
+use crate::sim::partial::harness::Harness;
 use crate::sim::topics::topic;
 
 pub(super) const RECORD_BYTES: usize = 8_000;
@@ -44,7 +44,7 @@ const CHOICES: [Choice; 7] = [
     ("elastic", &[("retention.min.ms", "5000")], |loss| loss.age >= 5 && loss.is_pressed),
 ];
 
-pub(super) struct Ledger {
+pub(super) struct Model {
     producer: Producer,
     /// The time at which each remaining record was sent.
     sent: BTreeMap<&'static str, BTreeMap<Offset, Instant>>,
@@ -54,12 +54,12 @@ pub(super) struct Ledger {
     pub(super) in_trash: Vec<TopicId>,
 }
 
-impl Ledger {
-    pub(super) async fn open(stage: &Stage) -> Result<Self> {
+impl Model {
+    pub(super) async fn open(harness: &Harness) -> Result<Self> {
         for (name, settings, _) in CHOICES {
             let new = NewTopic::new(name).config("segment.ms", "3000");
             let new = settings.iter().fold(new, |new, (key, value)| new.config(*key, *value));
-            stage.create(new, &stage.world.shape.brokers()).await?;
+            harness.create(new, &harness.world.shape.brokers()).await?;
         }
         let delivery_timeout = Duration::from_secs(2);
         let options = ProducerOptions {
@@ -67,7 +67,7 @@ impl Ledger {
             create_topics: false,
             ..ProducerOptions::default()
         };
-        let producer = stage.producer(options)?;
+        let producer = harness.producer(options)?;
         Ok(Self { producer, sent: BTreeMap::new(), is_pressed: false, in_trash: Vec::new() })
     }
 
@@ -88,19 +88,19 @@ impl Ledger {
     }
 
     /// Lets some seconds pass, and checks the invariant after each.
-    pub(super) async fn watch(&mut self, stage: &Stage, seconds: u64) -> Result<()> {
+    pub(super) async fn watch(&mut self, harness: &Harness, seconds: u64) -> Result<()> {
         for _ in 0..seconds {
             sleep(Duration::from_secs(1)).await;
-            self.check(stage)?;
+            self.check(harness)?;
         }
         Ok(())
     }
 
     /// Checks that each record that any replica has deleted has a reason that its topic's owner
     /// chose.
-    pub(super) fn check(&mut self, stage: &Stage) -> Result<()> {
+    pub(super) fn check(&mut self, harness: &Harness) -> Result<()> {
         for (name, _, allows) in CHOICES {
-            let Some(Offsets { start, end, .. }) = offsets(stage, name) else { continue };
+            let Some(Offsets { start, end, .. }) = offsets(harness, name) else { continue };
             let sent = self.sent.entry(name).or_default();
             let kept = sent.split_off(&start);
             for (offset, at) in std::mem::replace(sent, kept) {
@@ -113,24 +113,24 @@ impl Ledger {
                 );
             }
         }
-        let image = stage.world.metadata.image();
+        let image = harness.world.metadata.image();
         let purged = self.in_trash.iter().find(|id| image.trash().get(**id).is_none());
         ensure!(purged.is_none(), "the deleted topic {purged:?} was purged without a reason");
         Ok(())
     }
 
     /// Creates a topic with some records, and deletes it. It must stay in the trash.
-    pub(super) async fn put_in_trash(&mut self, stage: &mut Stage, name: &str) -> Result<()> {
-        let of = stage.create(NewTopic::new(name), &stage.world.shape.brokers()).await?;
-        stage.write(&of, (5, RECORD_BYTES), Duration::from_secs(60)).await?;
-        self.in_trash.push(delete(stage, name).await?);
+    pub(super) async fn put_in_trash(&mut self, harness: &mut Harness, name: &str) -> Result<()> {
+        let of = harness.create(NewTopic::new(name), &harness.world.shape.brokers()).await?;
+        harness.write(&of, (5, RECORD_BYTES), Duration::from_secs(60)).await?;
+        self.in_trash.push(delete(harness, name).await?);
         Ok(())
     }
 }
 
 /// Returns the highest log start and the highest log end among the running replicas of a topic.
-pub(super) fn offsets(stage: &Stage, name: &str) -> Option<Offsets> {
-    let running = stage.fleet.processes.iter().filter(|process| process.runs());
+pub(super) fn offsets(harness: &Harness, name: &str) -> Option<Offsets> {
+    let running = harness.fleet.processes.iter().filter(|process| process.runs());
     let all = running.filter_map(|process| {
         let topics = process.broker().registry().topics();
         Some(topics.by_name(name)?.partition(PartitionIndex(0))?.lock().ok()?.offsets())
@@ -143,14 +143,14 @@ pub(super) fn offsets(stage: &Stage, name: &str) -> Option<Offsets> {
 }
 
 /// Returns the number of records that a topic has left.
-pub(super) fn count(stage: &Stage, name: &str) -> Result<i64> {
-    let Offsets { start, end, .. } = offsets(stage, name).context("no replica runs")?;
+pub(super) fn count(harness: &Harness, name: &str) -> Result<i64> {
+    let Offsets { start, end, .. } = offsets(harness, name).context("no replica runs")?;
     Ok(end.get() - start.get())
 }
 
 /// Deletes a topic, and returns its id.
-pub(super) async fn delete(stage: &Stage, name: &str) -> Result<TopicId> {
-    let id = stage.world.metadata.image().topic(name).context("no such topic")?.id;
-    stage.admin().delete_topics(&[topic(name)]).await?.into_iter().try_for_each(|(_, it)| it)?;
+pub(super) async fn delete(harness: &Harness, name: &str) -> Result<TopicId> {
+    let id = harness.world.metadata.image().topic(name).context("no such topic")?.id;
+    harness.admin().delete_topics(&[topic(name)]).await?.into_iter().try_for_each(|(_, it)| it)?;
     Ok(id)
 }

@@ -1,14 +1,14 @@
-//! Runs many seeds for a test, and reports those that break a promise.
+//! Runs many seeds for a test, and reports those that violate a guarantee.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use super::{Outcome, Scale, run, write_log};
 
-/// Checks that no seed breaks a promise. For the default seeds, returns how often each kind of
+/// Checks that no seed violates a guarantee. For the default seeds, returns how often each kind of
 /// fault occurred, because runs without faults prove nothing. `test` is the filter that selects the
 /// calling test.
-pub fn judge(
+pub fn check_seeds(
     test: &str,
     usual: &std::ops::Range<u64>,
     scale: Scale,
@@ -24,7 +24,7 @@ pub fn judge(
         broken.iter().map(|outcome| report(outcome, (test, scale), is_alone)).collect();
     assert!(
         broken.is_empty(),
-        "{} of {} runs broke a promise:\n{}",
+        "{} of {} runs violated a guarantee:\n{}",
         broken.len(),
         outcomes.len(),
         reports.concat()
@@ -65,7 +65,7 @@ fn seeds(usual: &std::ops::Range<u64>) -> std::ops::Range<u64> {
     }
 }
 
-/// Runs the seeds on all processors, until a few have broken a promise.
+/// Runs the seeds on all processors, until a few have violated a guarantee.
 fn run_all(seeds: std::ops::Range<u64>, scale: Scale) -> Vec<Outcome> {
     let next = AtomicU64::new(seeds.start);
     let broken = AtomicU64::new(0);
@@ -77,14 +77,14 @@ fn run_all(seeds: std::ops::Range<u64>, scale: Scale) -> Vec<Outcome> {
             let is_enough = broken.load(Ordering::Relaxed) >= reports;
             (seed < seeds.end && !is_enough).then_some(seed)
         };
-        let note = |outcome: &Outcome| {
+        let count_failure = |outcome: &Outcome| {
             if let Some(first) = outcome.violations.first() {
                 broken.fetch_add(1, Ordering::Relaxed);
                 // With `--nocapture`, a long search prints each failure as soon as it is found.
                 println!("seed {}: {first}", outcome.seed);
             }
         };
-        let judged = |mut outcome: Outcome| {
+        let drop_events = |mut outcome: Outcome| {
             if outcome.violations.is_empty() {
                 // Drop the events of a successful run: nothing reads them, and thousands of runs
                 // are kept.
@@ -93,7 +93,7 @@ fn run_all(seeds: std::ops::Range<u64>, scale: Scale) -> Vec<Outcome> {
             outcome
         };
         let outcomes = std::iter::from_fn(take).map(|seed| run(seed, scale));
-        outcomes.inspect(note).map(judged).collect::<Vec<_>>()
+        outcomes.inspect(count_failure).map(drop_events).collect::<Vec<_>>()
     };
     std::thread::scope(|scope| {
         let threads: Vec<_> = (0..threads).map(|_| scope.spawn(share)).collect();
@@ -117,6 +117,6 @@ fn report(outcome: &Outcome, (test, scale): (&str, Scale), is_alone: bool) -> St
     }
     let seed = outcome.seed;
     format!(
-        "{text}seed {seed} broke a promise. To repeat it:\n  SAPWOOD_SEEDS={seed} cargo test --workspace --test {executable} {test}\nFor the log of the brokers, add SAPWOOD_LOG=debug\n"
+        "{text}seed {seed} violated a guarantee. To repeat it:\n  SAPWOOD_SEEDS={seed} cargo test --workspace --test {executable} {test}\nFor the log of the brokers, add SAPWOOD_LOG=debug\n"
     )
 }

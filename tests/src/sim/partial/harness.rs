@@ -1,4 +1,4 @@
-//! The stage of a partial failure: a cluster, its clients, and the records that it has
+//! The test harness of a partial failure: a cluster, its clients, and the records that it has
 //! acknowledged.
 
 use std::collections::BTreeMap;
@@ -33,7 +33,7 @@ use crate::sim::world::World;
 
 /// The default of `broker.session.timeout.ms`.
 pub(super) const SESSION: Duration = Duration::from_secs(9);
-/// The time limit for a step whose duration is not promised.
+/// The time limit for a step whose duration is not guaranteed.
 pub(super) const TIMEOUT: Duration = Duration::from_secs(60);
 /// The time limit for a request to a cluster that serves.
 pub(super) const PROMPTLY: Duration = Duration::from_secs(4);
@@ -43,7 +43,7 @@ pub(super) const GROUPS: [&str; 3] = ["a", "b", "c"];
 /// The values in a log, by offset.
 pub(super) type Values = BTreeMap<Offset, Option<Bytes>>;
 
-pub(super) struct Stage {
+pub(super) struct Harness {
     pub(super) world: World,
     pub(super) fleet: Fleet,
     pub(super) rng: SmallRng,
@@ -56,7 +56,7 @@ pub(super) struct Stage {
     pub(super) fault_counts: FaultCounts,
 }
 
-impl Stage {
+impl Harness {
     pub(super) fn new(seed: u64) -> Self {
         Self::on(World::new(seed, Shape::alone()), &[])
     }
@@ -114,8 +114,8 @@ impl Stage {
         self.fleet.processes.iter_mut().find(|process| process.id == id).expect("the node exists")
     }
 
-    pub(super) fn note(&self, what: impl Into<String>) {
-        self.world.note(Event::Struck(what.into()));
+    pub(super) fn log_event(&self, what: impl Into<String>) {
+        self.world.log_event(Event::Note(what.into()));
     }
 
     pub(super) fn admin(&self) -> Admin {

@@ -1,4 +1,4 @@
-//! The ledger of a cluster: all that its clients were told, and the laws that the contents of a
+//! The model of a cluster: all that its clients were told, and the laws that the contents of a
 //! consistent backup must obey.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -10,14 +10,14 @@ use parking_lot::Mutex;
 use protocol::ids::{Offset, PartitionIndex, TopicPartition};
 use tokio::time::Instant;
 
-use crate::sim::history::Mark;
+use crate::sim::history::RecordId;
 use crate::sim::topics::topic;
 
 /// Transactions write to several of its partitions.
 pub(super) const ORDERS: &str = "orders";
 /// The second stage converts each order to an invoice, exactly once.
 pub(super) const INVOICES: &str = "invoices";
-/// A tiered topic with a short tail.
+/// A tiered topic with a short local retention.
 pub(super) const EVENTS: &str = "events";
 /// A plain consumer copies each event here, and then commits.
 pub(super) const COPIES: &str = "copies";
@@ -60,21 +60,21 @@ pub(super) struct Log {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Entry {
     pub(super) key: Option<Bytes>,
-    pub(super) mark: Option<Mark>,
+    pub(super) record_id: Option<RecordId>,
 }
 
 /// The last value of each key in a compacted topic.
-pub(super) type Table = BTreeMap<Option<Bytes>, Mark>;
+pub(super) type Table = BTreeMap<Option<Bytes>, RecordId>;
 
 impl Contents {
-    /// Returns the marks in a topic, with their places.
-    fn marks<'a>(
+    /// Returns the record ids in a topic, with their places.
+    fn record_ids<'a>(
         &'a self,
         name: &'a str,
-    ) -> impl Iterator<Item = (&'a TopicPartition, Offset, Mark)> {
+    ) -> impl Iterator<Item = (&'a TopicPartition, Offset, RecordId)> {
         let logs = self.logs.iter().filter(move |(of, _)| of.topic.as_str() == name);
         logs.flat_map(|(of, log)| {
-            log.records.iter().filter_map(move |(at, entry)| Some((of, *at, entry.mark?)))
+            log.records.iter().filter_map(move |(at, entry)| Some((of, *at, entry.record_id?)))
         })
     }
 
@@ -82,33 +82,41 @@ impl Contents {
         self.offsets.get(&(group.to_owned(), of.clone())).copied().unwrap_or_default()
     }
 
-    /// Returns the marks in a topic that a group has committed.
-    fn consumed(&self, group: &str, name: &str) -> BTreeSet<Mark> {
+    /// Returns the record ids in a topic that a group has committed.
+    fn consumed(&self, group: &str, name: &str) -> BTreeSet<RecordId> {
         let logs = self.logs.iter().filter(|(of, _)| of.topic.as_str() == name);
         let records = logs.flat_map(|(of, log)| log.records.range(..self.committed(group, of)));
-        records.filter_map(|(_, entry)| entry.mark).collect()
+        records.filter_map(|(_, entry)| entry.record_id).collect()
     }
 
     fn has(&self, ack: &Ack) -> bool {
         let entry = self.logs.get(&ack.of).and_then(|log| log.records.get(&ack.offset));
-        entry.is_some_and(|entry| entry.mark == Some(ack.mark))
+        entry.is_some_and(|entry| entry.record_id == Some(ack.record_id))
     }
 
     /// Checks that the second stage has one output for each input that it has committed, and no
     /// other.
     fn check_invoices(&self) -> Result<()> {
-        let orders = BTreeSet::from_iter(self.marks(ORDERS).map(|(_, _, mark)| mark));
+        let orders =
+            BTreeSet::from_iter(self.record_ids(ORDERS).map(|(_, _, record_id)| record_id));
         let mut converted = self.consumed(CONVERTERS, ORDERS);
-        for (of, offset, mark) in self.marks(INVOICES) {
-            ensure!(orders.contains(&mark), "the output {of}@{offset} lacks its input {mark}");
-            ensure!(converted.remove(&mark), "the output {of}@{offset} is or will be repeated");
+        for (of, offset, record_id) in self.record_ids(INVOICES) {
+            ensure!(
+                orders.contains(&record_id),
+                "the output {of}@{offset} lacks its input {record_id}"
+            );
+            ensure!(
+                converted.remove(&record_id),
+                "the output {of}@{offset} is or will be repeated"
+            );
         }
         ensure!(converted.is_empty(), "the second stage skips {converted:?}");
         Ok(())
     }
 
     fn check_copies(&self) -> Result<()> {
-        let copies = BTreeSet::from_iter(self.marks(COPIES).map(|(_, _, mark)| mark));
+        let copies =
+            BTreeSet::from_iter(self.record_ids(COPIES).map(|(_, _, record_id)| record_id));
         for group in COPIERS {
             let skipped = self.consumed(group, EVENTS).into_iter().find(|it| !copies.contains(it));
             ensure!(skipped.is_none(), "group {group} skips {skipped:?}, which has no copy");
@@ -133,8 +141,8 @@ impl Log {
 
 impl Entry {
     fn apply_to(&self, table: &mut Table) {
-        match self.mark {
-            Some(mark) => table.insert(self.key.clone(), mark),
+        match self.record_id {
+            Some(record_id) => table.insert(self.key.clone(), record_id),
             None => table.remove(&self.key),
         };
     }
@@ -145,7 +153,7 @@ impl Entry {
 pub(super) struct Ack {
     pub(super) of: TopicPartition,
     pub(super) offset: Offset,
-    pub(super) mark: Mark,
+    pub(super) record_id: RecordId,
 }
 
 /// An offset commit that was acknowledged.
@@ -156,11 +164,11 @@ pub(super) struct Commit {
     pub(super) offset: Offset,
 }
 
-pub(super) type SharedLedger = Arc<Mutex<Ledger>>;
+pub(super) type SharedModel = Arc<Mutex<Model>>;
 
 #[derive(Clone, Debug, Default)]
-pub(super) struct Ledger {
-    /// The last writer in a mark. Each transaction has its own, and so has each other record.
+pub(super) struct Model {
+    /// The last writer in a record id. Each transaction has its own, and so has each other record.
     writers: u32,
     pub(super) acks: Vec<(Instant, Ack)>,
     pub(super) commits: Vec<(Instant, Commit)>,
@@ -173,13 +181,13 @@ pub(super) struct Ledger {
     /// The number of successful writes to each topic.
     pub(super) writes: BTreeMap<&'static str, u32>,
     /// True while no client may request the commit of a transaction.
-    pub(super) commits_rest: bool,
+    pub(super) are_commits_paused: bool,
 }
 
-impl Ledger {
-    pub(super) fn next_mark(&mut self) -> Mark {
+impl Model {
+    pub(super) fn next_record_id(&mut self) -> RecordId {
         self.writers += 1;
-        Mark { writer: self.writers, number: 0 }
+        RecordId { writer: self.writers, number: 0 }
     }
 
     /// Checks the contents of a consistent backup. It must have all that was acknowledged before
@@ -188,7 +196,7 @@ impl Ledger {
         self.check_transactions(contents)?;
         contents.check_invoices()?;
         contents.check_copies()?;
-        ensure!(contents.marks(SCRATCH).next().is_none(), "it has a topic without a backup");
+        ensure!(contents.record_ids(SCRATCH).next().is_none(), "it has a topic without a backup");
         let has_expired = |ack: &Ack| {
             let log = contents.logs.get(&ack.of);
             ack.of.topic.as_str() == BRIEF && log.is_some_and(|log| ack.offset < log.start)
@@ -207,7 +215,7 @@ impl Ledger {
         self.find_prefix(contents, owed).map(drop)
     }
 
-    /// Returns the ledger of a cluster that is restored with these contents.
+    /// Returns the model of a cluster that is restored with these contents.
     pub(super) fn fork(&self, contents: &Contents) -> Result<Self> {
         let mut fork = Self { commits: Vec::new(), ..self.clone() };
         fork.acks.retain(|(_, ack)| contents.has(ack));
@@ -217,8 +225,8 @@ impl Ledger {
 
     fn check_transactions(&self, contents: &Contents) -> Result<()> {
         let mut found: BTreeMap<u32, usize> = BTreeMap::new();
-        for (_, _, mark) in contents.marks(ORDERS) {
-            *found.entry(mark.writer).or_default() += 1;
+        for (_, _, record_id) in contents.record_ids(ORDERS) {
+            *found.entry(record_id.writer).or_default() += 1;
         }
         for (writer, count) in found {
             let size = self.sizes.get(&writer).copied().unwrap_or(0);

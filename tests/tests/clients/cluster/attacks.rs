@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 /// The number of restarts of each broker.
 const ROUNDS: usize = 10;
 /// The duration of the phase in which leaders are killed, and the interval between kills.
-const SIEGE: Duration = Duration::from_secs(600);
+const ATTACK_DURATION: Duration = Duration::from_secs(600);
 const BETWEEN_KILLS: Duration = Duration::from_secs(5);
 
 /// A client with its own topic.
@@ -78,14 +78,14 @@ fn ten_rolling_restarts_and_ten_minutes_of_kills_lose_nothing() {
         await_progress(&mut clients, 0, began);
         broker.restart().expect("the broker restarts");
     }
-    let siege = wait::now();
+    let began = wait::now();
     for turn in 0.. {
         let broker = &mut cluster.brokers[turn % 3];
         broker.kill();
         let dead = wait::now();
         await_progress(&mut clients, 1, dead);
         broker.restart().expect("the broker restarts");
-        if siege.elapsed() > SIEGE {
+        if began.elapsed() > ATTACK_DURATION {
             break;
         }
         wait::pause(BETWEEN_KILLS.saturating_sub(dead.elapsed()));

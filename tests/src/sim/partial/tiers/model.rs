@@ -1,4 +1,4 @@
-//! The ledger of a topic: the choices of its owner, and all that is known about its records.
+//! The model of a topic: the choices of its owner, and all that is known about its records.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -9,9 +9,9 @@ use parking_lot::{Mutex, MutexGuard};
 use protocol::ids::{Offset, PartitionIndex, TopicId, TopicPartition};
 use tokio::time::Instant;
 
-use crate::sim::history::Mark;
+use crate::sim::history::RecordId;
 
-/// The padding of every record. Equal sizes let the ledger count records instead of bytes.
+/// The padding of every record. Equal sizes let the model count records instead of bytes.
 pub(super) const RECORD_BYTES: usize = 4_000;
 /// The number of records that [`Kind::Capped`] keeps. One record fewer is below its limit, even
 /// with the headers.
@@ -36,20 +36,20 @@ pub(super) enum Kind {
     BackedUp,
 }
 
-/// The ledger of a topic with one partition. Clones share their book.
+/// The model of a topic with one partition. Clones share their facts.
 #[derive(Clone, Debug)]
-pub(super) struct Ledger {
+pub(super) struct Model {
     pub(super) kind: Kind,
     pub(super) id: TopicId,
     pub(super) of: TopicPartition,
     /// True if it also has a transactional producer.
     pub(super) has_transactions: bool,
-    pub(super) book: Arc<Mutex<Book>>,
+    pub(super) facts: Arc<Mutex<Facts>>,
 }
 
-impl Ledger {
-    pub(super) fn book(&self) -> MutexGuard<'_, Book> {
-        self.book.lock()
+impl Model {
+    pub(super) fn facts(&self) -> MutexGuard<'_, Facts> {
+        self.facts.lock()
     }
 
     /// Returns the key of its remote log.
@@ -62,26 +62,26 @@ impl Ledger {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Uncommitted {
     /// Its producer has not asked for a commit.
-    Withheld,
+    NotRequested,
     /// Its producer has asked for a commit, and has got no confirmation.
-    Unverified,
+    Unconfirmed,
 }
 
 /// The facts that clients and checks have collected.
 #[derive(Debug, Default)]
-pub(super) struct Book {
+pub(super) struct Facts {
     /// The number of records that were sent.
     sent: u32,
     /// The number of acknowledgements.
     pub(super) acks: u32,
     /// The acknowledged records that the log must still have, and the times at which they were
     /// sent.
-    acknowledged: BTreeMap<Offset, (Mark, Instant)>,
-    pub(super) uncommitted: BTreeMap<Mark, Uncommitted>,
-    /// The records of all remote segments that have ever counted. Transaction markers have no mark.
-    uploaded: BTreeMap<Offset, Option<Mark>>,
+    acknowledged: BTreeMap<Offset, (RecordId, Instant)>,
+    pub(super) uncommitted: BTreeMap<RecordId, Uncommitted>,
+    /// The records of all remote segments that have ever counted. Transaction markers have no record id.
+    uploaded: BTreeMap<Offset, Option<RecordId>>,
     /// The records that the share group has received.
-    pub(super) shared: BTreeSet<Mark>,
+    pub(super) shared: BTreeSet<RecordId>,
     /// The offsets that readers did not get, and how. Only a log start beyond them excuses that.
     pub(super) denied: Vec<(Offset, &'static str)>,
     /// The highest log start so far.
@@ -94,41 +94,53 @@ pub(super) struct Book {
     pub(super) trimmed: Offset,
     /// The number of faults that may have taken records which were visible, but not acknowledged.
     /// Readers then start over.
-    pub(super) upheavals: u32,
+    pub(super) possible_losses: u32,
 }
 
-impl Book {
-    /// Returns the mark of the next record.
-    pub(super) fn next_mark(&mut self, writer: u32) -> Mark {
+impl Facts {
+    /// Returns the record id of the next record.
+    pub(super) fn next_record_id(&mut self, writer: u32) -> RecordId {
         self.sent += 1;
-        Mark { writer, number: self.sent }
+        RecordId { writer, number: self.sent }
     }
 
-    pub(super) fn acknowledge(&mut self, offset: Offset, mark: Mark, sent: Instant) -> Result<()> {
-        self.compare(offset, Some(mark))?;
-        self.acknowledged.insert(offset, (mark, sent));
+    pub(super) fn acknowledge(
+        &mut self,
+        offset: Offset,
+        record_id: RecordId,
+        sent: Instant,
+    ) -> Result<()> {
+        self.compare(offset, Some(record_id))?;
+        self.acknowledged.insert(offset, (record_id, sent));
         self.acks += 1;
         self.end = self.end.max(offset.next());
         Ok(())
     }
 
-    /// Notes a record of a remote segment that counts.
-    pub(super) fn record_uploaded(&mut self, offset: Offset, mark: Option<Mark>) -> Result<()> {
-        self.compare(offset, mark)?;
-        self.uploaded.insert(offset, mark);
+    /// Records a record of a remote segment that counts.
+    pub(super) fn record_uploaded(
+        &mut self,
+        offset: Offset,
+        record_id: Option<RecordId>,
+    ) -> Result<()> {
+        self.compare(offset, record_id)?;
+        self.uploaded.insert(offset, record_id);
         Ok(())
     }
 
     /// Checks that no other record was acknowledged or uploaded at this offset.
-    pub(super) fn compare(&self, offset: Offset, found: Option<Mark>) -> Result<()> {
-        if let Some((mark, _)) = self.acknowledged.get(&offset) {
+    pub(super) fn compare(&self, offset: Offset, found: Option<RecordId>) -> Result<()> {
+        if let Some((record_id, _)) = self.acknowledged.get(&offset) {
             ensure!(
-                found == Some(*mark),
-                "offset {offset} has {found:?}, not the acknowledged {mark}"
+                found == Some(*record_id),
+                "offset {offset} has {found:?}, not the acknowledged {record_id}"
             );
         }
-        if let Some(mark) = self.uploaded.get(&offset) {
-            ensure!(found == *mark, "offset {offset} has {found:?}, not the uploaded {mark:?}");
+        if let Some(record_id) = self.uploaded.get(&offset) {
+            ensure!(
+                found == *record_id,
+                "offset {offset} has {found:?}, not the uploaded {record_id:?}"
+            );
         }
         Ok(())
     }
@@ -138,9 +150,12 @@ impl Book {
         &self,
         from: Offset,
         is_committed_only: bool,
-    ) -> impl Iterator<Item = (Offset, Mark)> {
-        let all = self.acknowledged.range(from..).map(|(offset, (mark, _))| (*offset, *mark));
-        all.filter(move |(_, mark)| !(is_committed_only && self.uncommitted.contains_key(mark)))
+    ) -> impl Iterator<Item = (Offset, RecordId)> {
+        let all =
+            self.acknowledged.range(from..).map(|(offset, (record_id, _))| (*offset, *record_id));
+        all.filter(move |(_, record_id)| {
+            !(is_committed_only && self.uncommitted.contains_key(record_id))
+        })
     }
 
     /// Returns the offset after the last acknowledged record that the log still has.
@@ -177,6 +192,6 @@ impl Book {
         self.start = self.start.min(remote_end);
         self.trimmed = self.trimmed.min(remote_end);
         self.denied.clear();
-        self.upheavals += 1;
+        self.possible_losses += 1;
     }
 }

@@ -1,4 +1,4 @@
-//! A place: a set of namespaces with its own network, mounts and processes, invisible from outside.
+//! A set of namespaces with its own network, mounts and processes, invisible from outside.
 //!
 //! Namespaces belong to threads. So a new thread enters them, runs a function there, and ends. The
 //! processes that it starts remain.
@@ -12,17 +12,17 @@ use std::thread;
 
 use anyhow::{Context, Result};
 
-/// A set of namespaces. Clones refer to the same place.
+/// A set of namespaces. Clones refer to the same namespaces.
 #[derive(Clone, Debug)]
 #[cfg_attr(not(target_os = "linux"), expect(dead_code, reason = "only Linux enters a place"))]
-pub struct Place {
+pub struct Namespaces {
     network: Arc<File>,
     mounts: Arc<File>,
     processes: Arc<File>,
 }
 
-impl Place {
-    /// The place in which the children of the process `pid` run. That process must already have
+impl Namespaces {
+    /// The namespaces in which the children of the process `pid` run. That process must already have
     /// started a child.
     pub(super) fn of_children(pid: u32) -> Result<Self> {
         let open = |kind: &str| {
@@ -36,7 +36,7 @@ impl Place {
         })
     }
 
-    /// The same place with a new, empty network.
+    /// The same namespaces with a new, empty network.
     pub(super) fn apart(&self) -> Result<Self> {
         let network = self.run(new_network);
         Ok(Self { network: Arc::new(network.context("a new network")?), ..self.clone() })
@@ -51,7 +51,7 @@ impl Place {
     pub fn run<T: Send>(&self, act: impl FnOnce() -> T + Send) -> T {
         thread::scope(|scope| {
             let inside = scope.spawn(|| {
-                self.enter().expect("the namespaces exist while the keeper runs");
+                self.enter().expect("the namespaces exist while the init process runs");
                 act()
             });
             inside.join().unwrap_or_else(|panic| resume_unwind(panic))

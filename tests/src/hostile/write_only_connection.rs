@@ -1,4 +1,4 @@
-//! A pusher: a connection that sends the same bytes again and again, and never reads.
+//! A write-only connection, which sends the same bytes again and again, and never reads.
 
 use std::io::{ErrorKind, Write};
 use std::net::TcpStream;
@@ -8,13 +8,13 @@ const REPEATS_MAX: usize = 300;
 
 /// A connection that never reads.
 #[derive(Debug)]
-pub struct Pusher {
+pub struct WriteOnlyConnection {
     stream: TcpStream,
     bytes: Vec<u8>,
     sent: usize,
 }
 
-impl Pusher {
+impl WriteOnlyConnection {
     pub(super) fn new(stream: TcpStream, bytes: Vec<u8>) -> Self {
         stream.set_nonblocking(true).expect("a socket that does not block");
         Self { stream, bytes, sent: 0 }

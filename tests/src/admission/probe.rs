@@ -21,9 +21,9 @@ const LIMIT: Duration = Duration::from_secs(120);
 
 /// A client with or without a certificate.
 #[derive(Debug)]
-pub(super) struct Visitor(Arc<ClientConfig>);
+pub(super) struct Probe(Arc<ClientConfig>);
 
-impl Visitor {
+impl Probe {
     /// Creates a client that trusts `authority`, and presents `own` whenever it is asked for a
     /// certificate.
     pub(super) fn new(authority: &Peer, own: Option<&Peer>) -> Self {
@@ -42,7 +42,7 @@ impl Visitor {
 
     /// Returns whether the listener serves this client. With a password, it logs in as `ada`.
     /// Panics if the listener is silent.
-    pub(super) fn gets_in(&self, address: SocketAddr, password: Option<&str>) -> bool {
+    pub(super) fn is_admitted(&self, address: SocketAddr, password: Option<&str>) -> bool {
         // Kafka opens its listeners one after the other.
         let socket = wait::until("the listener", LIMIT, || TcpStream::connect(address).ok());
         let socket = socket.expect("the listener accepts");

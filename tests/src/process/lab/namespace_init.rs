@@ -1,10 +1,10 @@
-//! The keeper: a process that holds the resources of a laboratory, and removes them when the test
+//! The init process of the namespaces: a process that holds the resources of a laboratory, and removes them when the test
 //! ends, however it ends.
 //!
-//! The keeper is the first process in a PID namespace, so the kernel kills all processes in the
+//! It is the first process in a PID namespace, so the kernel kills all processes in the
 //! namespace when it ends. Networks are freed with their last process, mounts with their namespace,
 //! loop devices with their mounts, and the disk images are in memory. Only a directory remains,
-//! which the keeper removes. The test holds a pipe open, and the keeper knows that the test has
+//! which the init process removes. The test holds a pipe open, and the init process knows that the test has
 //! ended when that pipe closes.
 
 use std::io::{BufRead, BufReader};
@@ -14,12 +14,12 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 
-use super::place::Place;
+use super::namespaces::Namespaces;
 use crate::process::wait;
 
 const END_MAX: Duration = Duration::from_secs(20);
 
-/// The keeper's script. It unfreezes disks first: processes that write to a frozen disk cannot be
+/// The init process's script. It unfreezes disks first: processes that write to a frozen disk cannot be
 /// killed, and the disk would stay frozen. It hides the host's DNS servers, which are out of reach:
 /// Java would wait for each of them.
 const SCRIPT: &str = r#"
@@ -32,15 +32,15 @@ umount --lazy "$1"/disk-* "$1/images" 2>/dev/null
 rm -rf "$1"
 "#;
 
-/// The keeper process, with its directory and namespaces.
+/// The init process, with its directory and namespaces.
 #[derive(Debug)]
-pub(crate) struct Keeper {
+pub(crate) struct NamespaceInit {
     process: Child,
     dir: PathBuf,
-    place: Place,
+    namespaces: Namespaces,
 }
 
-impl Keeper {
+impl NamespaceInit {
     pub(crate) fn start() -> Result<Self> {
         let dir = tempfile::Builder::new().prefix("sapwood-lab-").tempdir();
         let dir = dir.context("a directory for the laboratory")?.keep();
@@ -53,10 +53,10 @@ impl Keeper {
             .context("run unshare (util-linux)")?;
         let mut output = String::new();
         let out = process.stdout.take().expect("stdout is piped");
-        BufReader::new(out).read_line(&mut output).context("read from the keeper")?;
-        ensure!(output == "ready\n", "the keeper exited with {}", process.wait()?);
-        let place = Place::of_children(process.id())?;
-        Ok(Self { process, dir, place })
+        BufReader::new(out).read_line(&mut output).context("read from the init process")?;
+        ensure!(output == "ready\n", "the init process exited with {}", process.wait()?);
+        let namespaces = Namespaces::of_children(process.id())?;
+        Ok(Self { process, dir, namespaces })
     }
 
     /// The laboratory's directory. File systems that are mounted there are visible only inside the
@@ -65,18 +65,18 @@ impl Keeper {
         &self.dir
     }
 
-    pub(crate) fn place(&self) -> &Place {
-        &self.place
+    pub(crate) fn namespaces(&self) -> &Namespaces {
+        &self.namespaces
     }
 }
 
-impl Drop for Keeper {
+impl Drop for NamespaceInit {
     fn drop(&mut self) {
         drop(self.process.stdin.take());
-        // The keeper ends after all processes in its namespace. The test has already reaped those
+        // The init process ends after all processes in its namespace. The test has already reaped those
         // that it started.
         let ended = || self.process.try_wait().ok().flatten();
-        if let Err(late) = wait::until("the keeper to exit", END_MAX, ended) {
+        if let Err(late) = wait::until("the init process to exit", END_MAX, ended) {
             eprintln!("{}: {late}", self.dir.display());
         }
     }

@@ -1,7 +1,7 @@
-//! A trial: real broker processes on a test network, with clients that write and read while the
+//! A chaos test: real broker processes on a test network, with clients that write and read while the
 //! network, disks and processes fail.
 //!
-//! The test breaks something, says how soon clients must resume, and finally calls [`Trial::end`].
+//! The test breaks something, says how soon clients must resume, and finally calls [`ChaosTest::end`].
 //! That checks that no acknowledged record is lost, duplicated or out of order, that readers have
 //! skipped nothing, and that all replicas are in sync again.
 
@@ -32,9 +32,9 @@ const MORE: usize = 100;
 /// The clients' topic. Broker 1 leads all partitions at first.
 const TOPIC: &str = "trial";
 
-/// A running trial. The clients are dropped first, as they run on the network of `lab`.
+/// A running chaos test. The clients are dropped first, as they run on the network of `lab`.
 #[derive(Debug)]
-pub struct Trial {
+pub struct ChaosTest {
     shipping: Child,
     endurance: Endurance,
     /// The brokers and their network.
@@ -51,13 +51,13 @@ pub fn short_timeouts(_: Host, properties: &mut Properties) {
         .set("replica.socket.timeout.ms", &session);
 }
 
-impl Trial {
+impl ChaosTest {
     /// Starts three brokers and the clients. Panics if this host cannot run a [`Lab`].
     pub fn begin() -> Self {
         Self::begin_with(short_timeouts)
     }
 
-    /// Like [`Trial::begin`], with other settings.
+    /// Like [`ChaosTest::begin`], with other settings.
     pub fn begin_with(change: fn(Host, &mut Properties)) -> Self {
         let lab = Lab::start(3, change).expect("a lab");
         let mut endurance = Endurance::on(lab.bootstrap(), TOPIC).expect("the client");
@@ -66,14 +66,14 @@ impl Trial {
         assert_eq!(created.code, Some(0), "{created:?}");
         endurance = endurance.under_power_cuts();
         let shipping = lab.clients.run(|| endurance.ship()).expect("the client starts");
-        let mut trial = Self { shipping, endurance, lab };
-        trial.go_on(HEALED_MAX);
-        trial
+        let mut chaos_test = Self { shipping, endurance, lab };
+        chaos_test.resume(HEALED_MAX);
+        chaos_test
     }
 
     /// Waits until clients get new requests acknowledged, which must happen within this time.
     /// Returns how long it took.
-    pub fn go_on(&mut self, within: Duration) -> Duration {
+    pub fn resume(&mut self, within: Duration) -> Duration {
         let began = wait::now();
         wait::pause(ANSWERED);
         let more = self.endurance.await_more_within(within, MORE, &mut self.shipping);

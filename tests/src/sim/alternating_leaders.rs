@@ -1,4 +1,4 @@
-//! The seesaw: two brokers that cannot replicate from each other take turns leading a partition,
+//! Two brokers that cannot replicate from each other take turns leading a partition,
 //! and each accepts records with `acks=1`.
 //!
 //! Their logs then diverge in several epochs, so the follower has to truncate more than once
@@ -13,7 +13,7 @@ use client::producer::{Acks, Producer, ProducerOptions, Record};
 use protocol::ids::{NodeId, PartitionIndex, TopicPartition};
 use tokio::time::{Instant, sleep_until, timeout_at};
 
-use super::network::{Trouble, Way};
+use super::network::{Flow, PacketFault};
 use super::topics::topic;
 use super::world::{PORT, World};
 
@@ -25,17 +25,17 @@ pub(super) const DURATION: Duration = Duration::from_secs(10);
 
 /// Moves the leadership back and forth between two brokers. Gives up if other faults get in the
 /// way.
-pub(super) async fn swing(world: World, pair: [NodeId; 2], turns: u32) {
+pub(super) async fn alternate_leaders(world: World, pair: [NodeId; 2], steps: u32) {
     let [one, other] = pair.map(|id| world.host(id));
-    let ways = [Way::to_port(&one, &other, PORT), Way::to_port(&other, &one, PORT)];
+    let flows = [Flow::to_port(&one, &other, PORT), Flow::to_port(&other, &one, PORT)];
     let until = Instant::now() + DURATION;
-    world.network.trouble(&ways, Trouble::Silence);
-    let _ = timeout_at(until, take_turns(&world, pair, turns)).await;
+    world.network.add_fault(&flows, PacketFault::Silence);
+    let _ = timeout_at(until, alternate(&world, pair, steps)).await;
     sleep_until(until).await;
-    world.network.heal(&ways, Trouble::Silence);
+    world.network.heal(&flows, PacketFault::Silence);
 }
 
-async fn take_turns(world: &World, mut pair: [NodeId; 2], turns: u32) -> Result<(), Error> {
+async fn alternate(world: &World, mut pair: [NodeId; 2], steps: u32) -> Result<(), Error> {
     let admin = Admin::new(world.cluster(ID));
     let new = NewTopic { assignment: vec![pair.to_vec()], ..NewTopic::new(NAME) };
     admin.create_topics(&[new], false).await?;
@@ -47,7 +47,7 @@ async fn take_turns(world: &World, mut pair: [NodeId; 2], turns: u32) -> Result<
         ..ProducerOptions::default()
     };
     let producer = Producer::new(admin.cluster().clone(), options)?;
-    for _ in 0..turns {
+    for _ in 0..steps {
         producer.write(Record::new(of.topic.clone(), "unreplicated")).await?;
         pair.reverse();
         admin.reassign(&[(of.clone(), pair.to_vec())]).await?;

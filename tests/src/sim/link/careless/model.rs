@@ -1,4 +1,4 @@
-//! The ledger: the promises that clients have received, and the checks that the clusters keep them.
+//! The model: the guarantees that clients have received, and the checks that the clusters keep them.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -30,7 +30,7 @@ pub(super) struct Instance {
 }
 
 #[derive(Default)]
-pub(super) struct Ledger {
+pub(super) struct Model {
     /// The number of records that were sent. Each has its number as its key.
     pub(super) sent: u64,
     pub(super) records: BTreeMap<u64, Entry>,
@@ -54,14 +54,14 @@ pub(super) fn group_of(topic: &str) -> &'static str {
     if topic == LOCAL { LOCAL } else { READERS }
 }
 
-impl Ledger {
-    /// Gives up the promises for a topic in one cluster.
+impl Model {
+    /// Gives up the guarantees for a topic in one cluster.
     pub(super) fn forget(&mut self, side: Side, topic: &str) {
         self.records.retain(|_, entry| (entry.home, entry.topic) != (side, topic));
         self.offsets.retain(|name, (home, _)| (*home, *name) != (side, topic));
     }
 
-    /// Moves all promises of the source to this cluster.
+    /// Moves all guarantees of the source to this cluster.
     pub(super) fn move_here(&mut self) {
         for entry in self.records.values_mut().filter(|entry| entry.topic != LOCAL) {
             entry.home = Side::Here;
@@ -87,7 +87,7 @@ impl Ledger {
         }
     }
 
-    /// Gives up the promises of a cluster that is retired. If that is the source, the other cluster
+    /// Gives up the guarantees of a cluster that is retired. If that is the source, the other cluster
     /// takes its place.
     pub(super) fn retire(&mut self, side: Side) {
         self.records.retain(|_, entry| entry.home != side);
@@ -104,7 +104,7 @@ impl Ledger {
 }
 
 impl Run {
-    /// Checks that a cluster has the records and the offsets that it has promised.
+    /// Checks that a cluster has the records and the offsets that it has guaranteed.
     pub(super) async fn verify(&mut self, side: Side) {
         if !self.site(side).runs() {
             return;
@@ -112,10 +112,10 @@ impl Run {
         let world = self.site(side).world.clone();
         let admin = self.site(side).admin();
         for topic in TOPICS.into_iter().chain([LOCAL]) {
-            let records = self.ledger.records.iter();
-            let promised: Vec<_> =
+            let records = self.model.records.iter();
+            let guaranteed: Vec<_> =
                 records.filter(|(_, it)| (it.home, it.topic) == (side, topic)).collect();
-            if let Some((_, offset)) = self.ledger.offsets.get(topic).filter(|it| it.0 == side) {
+            if let Some((_, offset)) = self.model.offsets.get(topic).filter(|it| it.0 == side) {
                 let offsets = admin.committed_offsets(group_of(topic)).await;
                 let found = offsets
                     .map(|mut all| all.remove(&partition(topic)).flatten().map(|it| it.offset));
@@ -125,7 +125,7 @@ impl Run {
                     ));
                 }
             }
-            if promised.is_empty() {
+            if guaranteed.is_empty() {
                 continue;
             }
             let keys = async |isolation| {
@@ -137,17 +137,17 @@ impl Run {
                 )
             };
             let all = keys(Isolation::ReadUncommitted).await;
-            for (number, _) in promised {
+            for (number, _) in guaranteed {
                 let count = all.iter().filter(|key| *key == number).count();
                 if count != 1 {
                     world.broken(format!("{side:?}: {topic} has record {number} {count} times"));
                 }
             }
             // A transaction that a forced command has left open would block the read.
-            if !self.ledger.has_hanging && self.ledger.aborted.values().any(|name| *name == topic) {
+            if !self.model.has_hanging && self.model.aborted.values().any(|name| *name == topic) {
                 let committed = keys(Isolation::ReadCommitted).await;
                 if let Some(number) =
-                    committed.iter().find(|it| self.ledger.aborted.contains_key(it))
+                    committed.iter().find(|it| self.model.aborted.contains_key(it))
                 {
                     world.broken(format!(
                         "{side:?}: the aborted record {number} is committed in {topic}"

@@ -1,4 +1,4 @@
-//! A crowd: a request in which one list or a pair of lists is full. It is generated from the
+//! A request in which one list or a pair of lists is full. It is generated from the
 //! request's schema.
 
 use std::fmt;
@@ -7,7 +7,7 @@ use protocol::validator::schema::{Element, Field, Kind};
 use protocol::{ApiKey, varint, versions};
 use uuid::Uuid;
 
-use super::values::{self, Place};
+use super::values::{self, FieldContext};
 
 /// The lists that get one element even if they are not full, because a handler does little without
 /// them.
@@ -22,12 +22,12 @@ const NEVER_EMPTY: &[&str] = &[
     "source_topics",
 ];
 
-/// The length of the strings in the lists of a crowd with long names.
+/// The length of the strings in the lists of a large request with long names.
 const LONG_NAME_LEN: usize = 4000;
 
 /// A request with none, one or two of its lists full.
 #[derive(Clone, Debug)]
-pub struct Crowd {
+pub struct LargeRequest {
     pub(super) api: ApiKey,
     pub(super) version: i16,
     /// The paths of the full lists, such as `.topics.partitions`.
@@ -86,25 +86,25 @@ impl Shape {
     }
 }
 
-impl Crowd {
-    /// Returns two crowds for each list of a request, with distinct and with repeated items, and
-    /// one for each pair of lists. A request without lists has one crowd.
+impl LargeRequest {
+    /// Returns two large requests for each list of a request, with distinct and with repeated items, and
+    /// one for each pair of lists. A request without lists has one large request.
     pub(super) fn all(api: ApiKey, version: i16, fields: &'static [Field]) -> Vec<Self> {
         let plan = |full: Vec<String>, repeats: bool| {
             let body = Planner::new(version, &full, repeats).structure("", fields, false);
             Self { api, version, full, repeats, has_long_names: false, body }
         };
         let lists = Shape::of(api, version, fields).lists;
-        let mut crowds = Vec::new();
+        let mut large_requests = Vec::new();
         for (at, list) in lists.iter().enumerate() {
-            crowds.extend([false, true].map(|repeats| plan(vec![list.clone()], repeats)));
+            large_requests.extend([false, true].map(|repeats| plan(vec![list.clone()], repeats)));
             let pairs = lists[at + 1..].iter().map(|other| vec![list.clone(), other.clone()]);
-            crowds.extend(pairs.map(|pair| plan(pair, false)));
+            large_requests.extend(pairs.map(|pair| plan(pair, false)));
         }
-        if crowds.is_empty() { vec![plan(Vec::new(), false)] } else { crowds }
+        if large_requests.is_empty() { vec![plan(Vec::new(), false)] } else { large_requests }
     }
 
-    /// Returns the same crowd with long strings in its lists, or `None` if its full lists have no
+    /// Returns the same large request with long strings in its lists, or `None` if its full lists have no
     /// strings.
     pub(super) fn with_long_names(&self) -> Option<Self> {
         let long = Self { has_long_names: true, ..self.clone() };
@@ -118,8 +118,9 @@ impl Crowd {
         let name_len_min = if self.has_long_names { LONG_NAME_LEN } else { 0 };
         let count = self.count(limit);
         let mut writer = Writer { out: Vec::new(), is_flexible, count, name_len_min, depth: 0 };
-        let place = Place { api: self.api, version: self.version, serial, topics, index: 0 };
-        writer.write(&self.body, place);
+        let context =
+            FieldContext { api: self.api, version: self.version, serial, topics, index: 0 };
+        writer.write(&self.body, context);
         if !self.is_extension() {
             return writer.out;
         }
@@ -156,7 +157,7 @@ impl Crowd {
     }
 }
 
-impl fmt::Display for Crowd {
+impl fmt::Display for LargeRequest {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let manner = if self.repeats { " repeated" } else { "" };
         let names = if self.has_long_names { " with long names" } else { "" };
@@ -188,7 +189,7 @@ impl Length {
     }
 }
 
-/// Turns a schema into nodes, and notes the path of each list and id.
+/// Turns a schema into nodes, and records the path of each list and id.
 struct Planner<'a> {
     version: i16,
     full: &'a [String],
@@ -231,7 +232,11 @@ impl<'a> Planner<'a> {
         if field.tag_in(self.version).is_none() {
             return Some(node);
         }
-        assert_eq!(self.lists.len(), lists_before, "a crowd cannot fill the tagged field {path}");
+        assert_eq!(
+            self.lists.len(),
+            lists_before,
+            "a large request cannot fill the tagged field {path}"
+        );
         None
     }
 
@@ -267,23 +272,23 @@ struct Writer {
 }
 
 impl Writer {
-    fn write(&mut self, node: &Node, place: Place<'_>) {
+    fn write(&mut self, node: &Node, context: FieldContext<'_>) {
         match node {
             Node::Fixed { name, len } => {
-                let bytes = values::number(name, *len, place).to_be_bytes();
+                let bytes = values::number(name, *len, context).to_be_bytes();
                 self.out.extend_from_slice(&bytes[bytes.len().saturating_sub(*len)..]);
                 self.out.resize(self.out.len() + len.saturating_sub(bytes.len()), 0);
             }
             Node::Text { name, is_nullable } => {
                 let len_min = if self.depth > 0 { self.name_len_min } else { 0 };
-                let text = values::text(name, *is_nullable, place).map(|text| {
+                let text = values::text(name, *is_nullable, context).map(|text| {
                     [text.as_str(), &"x".repeat(len_min.saturating_sub(text.len()))].concat()
                 });
                 self.length(text.as_ref().map(String::len), size_of::<i16>());
                 self.out.extend_from_slice(text.unwrap_or_default().as_bytes());
             }
             Node::Bytes { name } => {
-                let bytes = values::bytes(name, place);
+                let bytes = values::bytes(name, context);
                 self.length(Some(bytes.len()), size_of::<i32>());
                 self.out.extend_from_slice(bytes);
             }
@@ -292,7 +297,7 @@ impl Writer {
                     self.out.push(1_u8);
                 }
                 for field in fields {
-                    self.write(field, place);
+                    self.write(field, context);
                 }
                 if self.is_flexible {
                     self.out.push(0_u8);
@@ -305,7 +310,7 @@ impl Writer {
                 self.depth += usize::from(indexes.len() > 1);
                 for index in indexes {
                     let index = if matches!(length, Length::Repeated) { 0 } else { index };
-                    self.write(element, Place { index, ..place });
+                    self.write(element, FieldContext { index, ..context });
                 }
                 self.depth = outer_depth;
             }
