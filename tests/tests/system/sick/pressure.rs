@@ -72,13 +72,18 @@ fn a_test_suite_does_not_use_up_the_inodes() {
     run("topic undelete precious");
     assert_eq!(run("topic consume precious -e").lines().count(), 100);
 
-    for number in inodes.. {
-        if std::fs::write(disk.path().join(number.to_string()), "").is_err() {
-            break;
+    // The broker frees inodes by purging the rest of the trash, so the other program takes those too.
+    let mut number = inodes;
+    let mut health = String::new();
+    let reported = wait::until_slowly("a report of the missing inodes", LIMIT, || {
+        while std::fs::write(disk.path().join(number.to_string()), "").is_ok() {
+            number += 1;
         }
-    }
-    let health = CmdOutput::by_sapwood(&["cluster", "health", "-b", &address]).expect("it runs");
-    assert!(health.out.contains("inodes"), "{health:?}");
+        let output = CmdOutput::by_sapwood(&["cluster", "health", "-b", &address]);
+        health = output.expect("it runs").out;
+        health.contains("inodes").then_some(())
+    });
+    assert!(reported.is_ok(), "{health}");
 }
 
 /// Before, the trim deleted the records, and then reported a failed disk.
