@@ -50,7 +50,7 @@ def null_broker():
 @functools.cache
 def built(package, kind, name):
     """Builds one of our programs in the release profile, and returns its path."""
-    run("cargo", "build", "--release", "--locked", "--package", package, f"--{kind}", name, cwd=ROOT)
+    run("cargo", "build", "--release", "--locked", "--no-default-features", "--package", package, f"--{kind}", name, cwd=ROOT)
     return TARGET / "release" / ("examples" if kind == "example" else "") / name
 
 

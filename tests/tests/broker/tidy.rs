@@ -68,22 +68,29 @@ fn comments_begin_with_a_noun_phrase_or_a_verb() {
     assert_none(&words::clauses(&files(&["rs"])));
 }
 
+/// Returns the crates that `cargo tree` lists with these flags, each with its features.
+fn crates(flags: &str) -> BTreeSet<String> {
+    let mut cargo = Command::new(env!("CARGO"));
+    cargo.current_dir(workspace());
+    cargo.args(["tree", "--offline", "--prefix=none", "--format={p} [{f}]"]);
+    let tree = CmdOutput::by(cargo.args(flags.split(' '))).expect("cargo runs");
+    assert_eq!(tree.code, Some(0), "{}", tree.err);
+    tree.out.lines().map(|line| line.trim_end_matches(" (*)").to_owned()).collect()
+}
+
+#[test]
+fn releases_are_built_without_the_test_features_of_dependencies() {
+    let script = std::fs::read_to_string(workspace().join("packaging/static-binary"));
+    assert!(script.expect("the script exists").contains("--no-default-features"));
+    for line in crates("--no-default-features -e normal") {
+        assert!(!line.contains("test-util"), "a release has {line}");
+    }
+}
+
 /// Regression test: criterion enabled zerocopy's `derive`, so the tests built every crate above
 /// zerocopy a second time.
 #[test]
 fn the_tests_build_each_crate_with_the_same_features_as_cargo_run() {
-    let crates = |flags: &str| -> BTreeSet<String> {
-        let mut cargo = Command::new(env!("CARGO"));
-        cargo.current_dir(workspace()).args([
-            "tree",
-            "--offline",
-            "--prefix=none",
-            "--format={p} [{f}]",
-        ]);
-        let tree = CmdOutput::by(cargo.args(flags.split(' '))).expect("cargo runs");
-        assert_eq!(tree.code, Some(0), "{}", tree.err);
-        tree.out.lines().map(|line| line.trim_end_matches(" (*)").to_owned()).collect()
-    };
     let run = crates("-e normal,build");
     let test = crates("--workspace -e normal,build,dev");
     let rebuilt: Vec<&String> = run.difference(&test).collect();
