@@ -9,12 +9,12 @@ use crate::ids::TimestampMs;
 use crate::tags;
 
 /// Returns the tagged fields of a request that asks for the times.
-pub fn question() -> BTreeMap<i32, Bytes> {
+pub fn request_fields() -> BTreeMap<i32, Bytes> {
     BTreeMap::from([(tags::COMMIT_TIME, Bytes::new())])
 }
 
 /// Returns whether the tagged fields of a request ask for the times.
-pub fn is_asked(fields: &BTreeMap<i32, Bytes>) -> bool {
+pub fn is_requested(fields: &BTreeMap<i32, Bytes>) -> bool {
     fields.contains_key(&tags::COMMIT_TIME)
 }
 

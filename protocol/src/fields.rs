@@ -125,7 +125,7 @@ impl Reader {
         for _ in 0..if self.is_flexible { self.varint()? } else { 0 } {
             let tag = self.varint()?;
             let length = self.varint()?;
-            self.pay(2 * size_of::<(i32, Bytes)>())?;
+            self.reserve_memory(2 * size_of::<(i32, Bytes)>())?;
             tags.insert(tag.cast_signed(), self.take(length as usize)?);
         }
         Ok(tags)
@@ -148,7 +148,7 @@ impl Reader {
         if length > Some(self.bytes.len()) { Err(FieldError::Truncated) } else { Ok(length) }
     }
 
-    fn pay(&mut self, bytes: usize) -> Result<(), FieldError> {
+    fn reserve_memory(&mut self, bytes: usize) -> Result<(), FieldError> {
         self.memory_left = self.memory_left.checked_sub(bytes).ok_or(FieldError::TooExpensive)?;
         Ok(())
     }
@@ -351,7 +351,8 @@ impl<T: Field> Field for Vec<T> {
         let count = input.length(Width::Long)?;
         if let Some(count @ 1..) = count {
             // A vector starts with four elements, and doubles.
-            input.pay(count.next_power_of_two().max(4).saturating_mul(size_of::<T>()))?;
+            input
+                .reserve_memory(count.next_power_of_two().max(4).saturating_mul(size_of::<T>()))?;
         }
         count.map(|count| (0..count).map(|_| input.read()).collect()).transpose()
     }

@@ -2,7 +2,7 @@
 //!
 //! The declared length is not trusted. It is checked against a limit first, and then memory is
 //! reserved according to the data that has arrived: a peer that declares a hundred megabytes and
-//! sends ten bytes costs sixteen kilobytes. Once an eighth of a frame has arrived, room for the
+//! sends ten bytes costs sixteen kilobytes. Once an eighth of a frame has arrived, space for the
 //! rest is reserved at once. So the buffer for a one-megabyte frame is reallocated only twice, and
 //! only a seventh of the frame's bytes are copied.
 //!
@@ -83,23 +83,23 @@ impl FrameDecoder {
         self.limits = limits;
     }
 
-    /// Returns the buffer with room for the next read at its end. Only append to it.
+    /// Returns the buffer with spare capacity for the next read at its end. Only append to it.
     pub fn space(&mut self) -> &mut BytesMut {
         let have = self.buffer.len();
         let wanted = match self.announced() {
             Some(len) => (SIZE_LEN + len).saturating_sub(have),
             None => self.initial_capacity,
         };
-        let room = wanted.clamp(1, self.initial_capacity.max(have * (GROWTH - 1)));
+        let capacity = wanted.clamp(1, self.initial_capacity.max(have * (GROWTH - 1)));
         // Reclaim the memory of earlier frames early, while there is little to move.
-        if !self.buffer.try_reclaim(wanted.max(room)) {
-            self.reserve(room, have + wanted);
+        if !self.buffer.try_reclaim(wanted.max(capacity)) {
+            self.reserve(capacity, have + wanted);
         }
         &mut self.buffer
     }
 
-    /// Makes room for `more` bytes. The capacity at least doubles, but not beyond the `end` of a
-    /// huge frame.
+    /// Reserves `more` bytes. The capacity at least doubles, but not beyond the `end` of a huge
+    /// frame.
     fn reserve(&mut self, more: usize, end: usize) {
         let doubled = 2 * self.buffer.capacity();
         let grows = self.buffer.len() + more > self.buffer.capacity();
@@ -135,7 +135,7 @@ impl FrameDecoder {
         Ok(Some(self.buffer.split_to(len).freeze()))
     }
 
-    /// Gives up the memory that holds no received data.
+    /// Frees the memory that holds no received data.
     pub fn shrink(&mut self) {
         self.buffer = BytesMut::from(&*self.buffer);
     }
@@ -190,8 +190,8 @@ mod tests {
     fn a_huge_frame_reserves_no_more_than_its_size() {
         let stream = framed(&[vec![7; HUGE_LEN + HUGE_LEN / 8]]);
         let mut decoder = FrameDecoder::new(FrameLimits::default());
-        for piece in stream.chunks(INITIAL_CAPACITY) {
-            decoder.space().extend_from_slice(piece);
+        for chunk in stream.chunks(INITIAL_CAPACITY) {
+            decoder.space().extend_from_slice(chunk);
             assert!(decoder.reserved() <= stream.len());
         }
         assert!(decoder.take().expect("a valid length").expect("a frame") == stream[SIZE_LEN..]);
@@ -199,7 +199,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn frames_are_reassembled_from_any_pieces(
+        fn frames_are_reassembled_from_any_chunks(
             frames in proptest::collection::vec(proptest::collection::vec(any::<u8>(), 0..300), 1..8),
             cuts in proptest::collection::vec(1usize..64, 1..200),
         ) {
@@ -250,8 +250,8 @@ mod tests {
             let mut rest = stream.as_slice();
             while !rest.is_empty() {
                 let space = decoder.space();
-                let room = (space.capacity() - space.len()).min(rest.len());
-                let (now, later) = rest.split_at(room);
+                let capacity = (space.capacity() - space.len()).min(rest.len());
+                let (now, later) = rest.split_at(capacity);
                 space.extend_from_slice(now);
                 rest = later;
                 *rooms += 1;
@@ -259,11 +259,11 @@ mod tests {
             let frame = decoder.take().expect("it is short enough").expect("it is whole");
             frame.as_ptr()
         };
-        let mut first_rooms = 0;
-        let mut second_rooms = 0;
-        let first = receive(&mut first_rooms);
-        assert_eq!(receive(&mut second_rooms), first);
-        assert_eq!((first_rooms, second_rooms), (3, 1), "reads that were needed");
+        let mut first_reads = 0;
+        let mut second_reads = 0;
+        let first = receive(&mut first_reads);
+        assert_eq!(receive(&mut second_reads), first);
+        assert_eq!((first_reads, second_reads), (3, 1), "reads that were needed");
     }
 
     #[test]

@@ -45,8 +45,8 @@ impl LogEnd {
     }
 }
 
-/// The offsets for which a replica vouches. After a crash or damage, a replica compares them with
-/// its peers' before it leads.
+/// The offsets that a replica has verified as intact. After a crash or damage, a replica compares
+/// them with its peers' before it leads.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct IntactRange {
     /// The log start offset.

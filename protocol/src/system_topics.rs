@@ -6,7 +6,7 @@
 use crate::ids::TopicName;
 use crate::zookeeper;
 
-/// A topic whose loss would cost the brokers their own state.
+/// A topic in which the brokers store their own state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum SystemTopic {
     /// `__consumer_offsets`: groups and their committed offsets.

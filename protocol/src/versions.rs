@@ -6,7 +6,7 @@
 //!
 //! The `kafka-protocol` crate has a similar table, but that table lists the versions of responses,
 //! so it is wrong where the versions of requests differ. Rows marked `own` include versions that
-//! the crate's codec lacks: their bodies are in `message/own`. Rows marked `layout` have structs of
+//! the crate's codec lacks: their bodies are in `codec/own`. Rows marked `layout` have structs of
 //! our own, with a derived codec. A test encodes and decodes every version of every row.
 //!
 //! After changing a row, run `protocol/generate-schemas` to update the validator.

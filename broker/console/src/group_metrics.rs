@@ -63,9 +63,11 @@ pub(crate) fn write(groups: &[Group], listed_max: usize, page: &mut Page) {
 /// after the groups at work.
 fn urgency(members: usize, backlogs: &[Backlog]) -> [bool; 3] {
     [
-        backlogs.iter().any(|backlog| backlog.is_troubled() && (members > 0 || !backlog.is_brief)),
+        backlogs
+            .iter()
+            .any(|backlog| backlog.needs_attention() && (members > 0 || !backlog.is_brief)),
         members > 0 || backlogs.iter().any(|backlog| backlog.trend() == LagTrend::Reading),
-        backlogs.iter().any(Backlog::is_troubled),
+        backlogs.iter().any(Backlog::needs_attention),
     ]
 }
 

@@ -81,7 +81,7 @@ impl CompletedFetch {
             next,
             epoch: LeaderEpoch::NONE,
             leader: LeaderEpoch::NONE,
-            unpacked_bytes_max: RecordBatch::UNPACKED_LEN_MAX,
+            unpacked_bytes_max: RecordBatch::DECOMPRESSED_LEN_MAX,
             headers_max: usize::MAX,
             pause_above: None,
             paused: None,

@@ -53,7 +53,7 @@ pub(super) fn slow_commits(wait: &CommitWait) -> Problem {
 /// step less severe.
 fn judge(backlog: &Backlog) -> Option<(Severity, ProblemKind)> {
     use {ProblemKind as K, Severity as S};
-    if !backlog.is_troubled() || backlog.group.ends_with(COPY_SUFFIX) {
+    if !backlog.needs_attention() || backlog.group.ends_with(COPY_SUFFIX) {
         return None;
     }
     let was_experiment = backlog.is_brief && backlog.members == 0;

@@ -47,7 +47,7 @@ impl PipelineFacts {
                 .into();
         }
         let topics = self.reports.iter().flat_map(|report| &report.topics);
-        let busy = topics.filter(|it| !rhythm::has_ended(&it.rhythm)).map(|it| &it.topic);
+        let busy = topics.filter(|it| !rhythm::has_ended(&it.timing)).map(|it| &it.topic);
         let mut summary = match BTreeSet::from_iter(busy).len() {
             0 => "No client is writing records at the moment.".to_owned(),
             busy => format!("Clients write to {}, and no group is stuck.", counted(busy, "topic")),
@@ -62,7 +62,7 @@ impl PipelineFacts {
     /// writes since they started.
     pub fn last_write_ms(&self, topic: &str) -> Option<i64> {
         let topics = self.reports.iter().flat_map(|report| &report.topics);
-        let times = topics.filter(|it| it.topic == topic).map(|it| it.rhythm.idle_ms);
+        let times = topics.filter(|it| it.topic == topic).map(|it| it.timing.idle_ms);
         times.min().filter(|_| self.are_complete)
     }
 }

@@ -27,10 +27,10 @@ const JOINS: [ApiKey; 4] = [
 
 /// Returns the refusals that have lasted, and still continue.
 pub(super) fn lasting(reports: &[Pipelines]) -> Vec<&Refusal> {
-    let is_lasting = |Refusal { rhythm, .. }: &&Refusal| {
-        rhythm.span_ms >= SPAN_MIN_MS
-            && rhythm.active_seconds >= SECONDS_MIN
-            && !rhythm::has_ended(rhythm)
+    let is_lasting = |Refusal { timing, .. }: &&Refusal| {
+        timing.span_ms >= SPAN_MIN_MS
+            && timing.active_seconds >= SECONDS_MIN
+            && !rhythm::has_ended(timing)
     };
     reports.iter().flat_map(|report| &report.refusals).filter(is_lasting).collect()
 }
@@ -51,7 +51,7 @@ pub(super) fn problem(refusal: &Refusal) -> Problem {
     // cluster has, such as `admin`.
     let is_stranger = refusal.client.principal.is_empty() || refusal.is_configured_user;
     let subject = words::client(&refusal.client);
-    let span = words::duration(refusal.rhythm.span_ms);
+    let span = words::duration(refusal.timing.span_ms);
     let finding = Finding {
         severity: if is_stranger || only_waits(refusal) {
             Severity::Warning

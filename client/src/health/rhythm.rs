@@ -1,6 +1,6 @@
 //! The rules for a series of events, which tell a habit from an accident, and its end from a pause.
 
-use protocol::extension::Rhythm;
+use protocol::extension::EventTiming;
 
 /// The shortest silence that ends a series.
 const TIMEOUT_MIN_MS: i64 = 60_000;
@@ -19,19 +19,19 @@ const SLOW_STEADY_SECONDS: i64 = 200;
 
 /// Returns whether writes come from a program that is expected to continue, and not from a person
 /// or a short load.
-pub fn is_steady(writes: &Rhythm) -> bool {
-    let Rhythm { span_ms, active_seconds, .. } = *writes;
+pub fn is_steady(writes: &EventTiming) -> bool {
+    let EventTiming { span_ms, active_seconds, .. } = *writes;
     let is_brisk = span_ms <= active_seconds.saturating_mul(BRISK_INTERVAL_MS);
     let needed = if is_brisk { STEADY_SECONDS } else { SLOW_STEADY_SECONDS };
     span_ms >= STEADY_SPAN_MS && active_seconds >= needed
 }
 
 /// Returns whether the next event is overdue.
-pub(super) fn has_ended(series: &Rhythm) -> bool {
+pub(super) fn has_ended(series: &EventTiming) -> bool {
     series.idle_ms > max_wait_ms(series)
 }
 
 /// Returns the longest silence that is only a pause.
-pub(super) fn max_wait_ms(series: &Rhythm) -> i64 {
+pub(super) fn max_wait_ms(series: &EventTiming) -> i64 {
     series.pause_ms.saturating_mul(PAUSES_MAX).max(TIMEOUT_MIN_MS)
 }

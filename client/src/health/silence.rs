@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use protocol::extension::{ClientName, Pipelines, Refusal, Rhythm, TopicWrites};
+use protocol::extension::{ClientName, EventTiming, Pipelines, Refusal, TopicWrites};
 
 use super::problem::{Problem, ProblemKind};
 use super::report::{Finding, Severity};
@@ -31,24 +31,24 @@ pub(super) fn problems(reports: &[Pipelines], refused: &[&Refusal]) -> Vec<Probl
 /// The writes to a topic through all brokers.
 struct Topic<'a> {
     name: &'a str,
-    rhythm: Rhythm,
+    timing: EventTiming,
     settled_ms: i64,
     /// Empty unless the brokers know all writers.
-    writers: Vec<(&'a ClientName, Rhythm)>,
+    writers: Vec<(&'a ClientName, EventTiming)>,
 }
 
 impl<'a> Topic<'a> {
     fn of(name: &'a str, seen: &[&'a TopicWrites]) -> Self {
-        let mut writers = BTreeMap::<_, Rhythm>::new();
-        if seen.iter().all(|it| !it.is_crowded) {
+        let mut writers = BTreeMap::<_, EventTiming>::new();
+        if seen.iter().all(|it| !it.has_untracked_writers) {
             for it in seen.iter().flat_map(|it| &it.writers) {
-                let known = writers.entry(&it.client).or_insert(it.rhythm);
-                *known = combined(*known, it.rhythm);
+                let known = writers.entry(&it.client).or_insert(it.timing);
+                *known = combined(*known, it.timing);
             }
         }
         Self {
             name,
-            rhythm: seen.iter().map(|it| it.rhythm).reduce(combined).unwrap_or_default(),
+            timing: seen.iter().map(|it| it.timing).reduce(combined).unwrap_or_default(),
             settled_ms: seen.iter().map(|it| it.settled_ms).min().unwrap_or(0),
             writers: writers.into_iter().collect(),
         }
@@ -56,20 +56,20 @@ impl<'a> Topic<'a> {
 
     fn problems(&self, refused: &[&Refusal]) -> Vec<Problem> {
         let is_refused = |client| refused.iter().any(|it| is_about(it, client));
-        if self.is_silent(&self.rhythm) {
+        if self.is_silent(&self.timing) {
             let last = self.writers.iter().min_by_key(|(_, it)| it.idle_ms).map(|(it, _)| *it);
             let is_explained = last.is_some_and(is_refused);
             return Vec::from_iter((!is_explained).then(|| self.silent_topic(last)));
         }
-        let silent = self.writers.iter().filter(|(client, rhythm)| {
-            self.is_silent(rhythm) && !is_refused(client) && !self.is_replaced(client, rhythm)
+        let silent = self.writers.iter().filter(|(client, timing)| {
+            self.is_silent(timing) && !is_refused(client) && !self.is_replaced(client, timing)
         });
-        silent.map(|(client, rhythm)| self.silent_client(client, rhythm)).collect()
+        silent.map(|(client, timing)| self.silent_client(client, timing)).collect()
     }
 
     /// A former leader may have taken the latest writes with it, so writers first get the time to
     /// reach the new one.
-    fn is_silent(&self, writes: &Rhythm) -> bool {
+    fn is_silent(&self, writes: &EventTiming) -> bool {
         let reported_ms = writes.span_ms.saturating_mul(REPORTED_SPANS);
         is_steady(writes)
             && writes.idle_ms.min(self.settled_ms) > max_wait_ms(writes)
@@ -78,7 +78,7 @@ impl<'a> Topic<'a> {
 
     /// Returns whether the same user has begun to write under another name, as after a restart with
     /// a new address.
-    fn is_replaced(&self, client: &ClientName, old: &Rhythm) -> bool {
+    fn is_replaced(&self, client: &ClientName, old: &EventTiming) -> bool {
         let overlap_ms = (old.span_ms / 2).min(OVERLAP_MS_MAX);
         self.writers.iter().any(|(other, new)| {
             new.idle_ms.saturating_add(new.span_ms) < old.idle_ms + overlap_ms
@@ -90,7 +90,7 @@ impl<'a> Topic<'a> {
 
     fn silent_topic(&self, last_writer: Option<&ClientName>) -> Problem {
         let topic = words::name(self.name);
-        let idle = words::duration(self.rhythm.idle_ms);
+        let idle = words::duration(self.timing.idle_ms);
         let check = last_writer.map_or_else(
             || "Check its producers.".to_owned(),
             |client| format!("Check its last writer, {}.", words::client(client)),
@@ -98,12 +98,12 @@ impl<'a> Topic<'a> {
         let finding = Finding {
             severity: Severity::Warning,
             cause: format!("Topic {topic} has gone silent: its last record arrived {idle} ago."),
-            advice: self.advice(&self.rhythm, &check),
+            advice: self.advice(&self.timing, &check),
         };
         Problem { kind: ProblemKind::SilentTopic, variant: 0, subject: topic, finding }
     }
 
-    fn silent_client(&self, client: &ClientName, writes: &Rhythm) -> Problem {
+    fn silent_client(&self, client: &ClientName, writes: &EventTiming) -> Problem {
         let subject = words::client(client);
         let idle = words::duration(writes.idle_ms);
         let topic = words::name(self.name);
@@ -115,7 +115,7 @@ impl<'a> Topic<'a> {
         Problem { kind: ProblemKind::SilentClient, variant: 0, subject, finding }
     }
 
-    fn advice(&self, writes: &Rhythm, check: &str) -> String {
+    fn advice(&self, writes: &EventTiming, check: &str) -> String {
         format!(
             "The writes had been steady for {}. {check} `sapwood client list --topic {}` shows who is connected.",
             words::duration(writes.span_ms),
@@ -124,10 +124,10 @@ impl<'a> Topic<'a> {
     }
 }
 
-/// Combines the views of two brokers: the latest steady rhythm, with the latest write of either.
-fn combined(one: Rhythm, other: Rhythm) -> Rhythm {
+/// Combines the views of two brokers: the latest steady timing, with the latest write of either.
+fn combined(one: EventTiming, other: EventTiming) -> EventTiming {
     let best = std::cmp::min_by_key(one, other, |it| (!is_steady(it), it.idle_ms));
-    Rhythm { idle_ms: one.idle_ms.min(other.idle_ms), ..best }
+    EventTiming { idle_ms: one.idle_ms.min(other.idle_ms), ..best }
 }
 
 /// A client that fails early has not yet named itself.

@@ -32,8 +32,8 @@ fn read(reports: Vec<Pipelines>) -> Vec<String> {
 
 /// Returns events that came every `interval` seconds for `span` seconds, and ended `idle` seconds
 /// ago.
-fn every(interval: i64, span: i64, idle: i64) -> Rhythm {
-    Rhythm {
+fn every(interval: i64, span: i64, idle: i64) -> EventTiming {
+    EventTiming {
         idle_ms: idle * 1000,
         span_ms: span * 1000,
         active_seconds: span / interval + 1,
@@ -46,7 +46,7 @@ fn client(host: usize) -> ClientName {
     ClientName { address, principal: "User:shipper".into(), client_id: "logstash".into() }
 }
 
-fn refusal(code: ErrorCode, rhythm: Rhythm) -> Refusal {
+fn refusal(code: ErrorCode, timing: EventTiming) -> Refusal {
     let mut error =
         ClientError { api: ApiKey::Produce as i16, code: code.code(), ..ClientError::default() };
     match code {
@@ -56,7 +56,7 @@ fn refusal(code: ErrorCode, rhythm: Rhythm) -> Refusal {
         }
         _ => error.topic = "logs".into(),
     }
-    Refusal { client: client(0), error, rhythm, ..Refusal::default() }
+    Refusal { client: client(0), error, timing, ..Refusal::default() }
 }
 
 fn refusing(refusal: Refusal) -> Pipelines {
@@ -64,15 +64,15 @@ fn refusing(refusal: Refusal) -> Pipelines {
 }
 
 /// Returns the writes of hosts 0, 1 and so on to a topic.
-fn writes(hosts: &[Rhythm]) -> TopicWrites {
+fn writes(hosts: &[EventTiming]) -> TopicWrites {
     let writer =
-        |(host, rhythm): (usize, &Rhythm)| Writer { client: client(host), rhythm: *rhythm };
+        |(host, timing): (usize, &EventTiming)| Writer { client: client(host), timing: *timing };
     TopicWrites {
         topic: "logs".into(),
-        rhythm: *hosts.iter().min_by_key(|host| host.idle_ms).expect("a host"),
+        timing: *hosts.iter().min_by_key(|host| host.idle_ms).expect("a host"),
         settled_ms: i64::MAX,
         writers: hosts.iter().enumerate().map(writer).collect(),
-        is_crowded: false,
+        has_untracked_writers: false,
     }
 }
 
@@ -100,15 +100,15 @@ fn coordinating(backlogs: impl IntoIterator<Item = Backlog>) -> Vec<Pipelines> {
 #[test]
 fn only_a_refusal_that_lasts_is_a_problem() {
     use ErrorCode::*;
-    let of = |code, rhythm| vec![refusing(refusal(code, rhythm))];
-    let login = |rhythm| of(SaslAuthenticationFailed, rhythm);
+    let of = |code, timing| vec![refusing(refusal(code, timing))];
+    let login = |timing| of(SaslAuthenticationFailed, timing);
     let lasting = every(1, 40, 0);
     let mut stranger = refusal(SaslAuthenticationFailed, lasting);
     stranger.client.principal.clear();
     let admin = Refusal { is_configured_user: true, ..refusal(SaslAuthenticationFailed, lasting) };
     assert!(!read(vec![refusing(admin.clone())]).concat().contains("user passwd"));
-    let asking = |code, rhythm| {
-        let mut refusal = refusal(code, rhythm);
+    let asking = |code, timing| {
+        let mut refusal = refusal(code, timing);
         refusal.error.api = ApiKey::Metadata as i16;
         vec![refusing(refusal)]
     };
@@ -185,11 +185,11 @@ fn refused_records_have_their_real_cause() {
 
 #[test]
 fn only_a_steady_writer_that_stops_is_silent() {
-    let of = |hosts: &[Rhythm]| vec![seeing(writes(hosts))];
+    let of = |hosts: &[EventTiming]| vec![seeing(writes(hosts))];
     let stopped = every(1, HOUR, 70);
     let running = every(1, HOUR, 0);
     let failed_over = TopicWrites { settled_ms: 5_000, ..writes(&[stopped]) };
-    let crowded = TopicWrites { is_crowded: true, ..writes(&[stopped, running]) };
+    let crowded = TopicWrites { has_untracked_writers: true, ..writes(&[stopped, running]) };
     let refused = refusing(refusal(ErrorCode::MessageTooLarge, every(1, 70, 0)));
     let cases: [Case; 16] = [
         ("no traffic", vec![Pipelines::default()], &[]),

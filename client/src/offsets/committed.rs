@@ -64,7 +64,7 @@ pub(crate) async fn fetch_timed(
     connection: &Connection,
     group: &str,
 ) -> Result<(GroupOffsets, CommitTimes), Error> {
-    let request = batched(group, None).with_unknown_tagged_fields(commit_time::question());
+    let request = batched(group, None).with_unknown_tagged_fields(commit_time::request_fields());
     let response = connection.call(&request).await?;
     let topics = response.groups.iter().flat_map(|group| &group.topics);
     let times = topics.flat_map(|topic| {

@@ -27,7 +27,7 @@ fuzz_target!(|data: &[u8]| {
             records.for_each(drop);
         }
     }
-    let rules = Rules { unpacked_len_max: limit, ..Rules::at(TimestampMs(0)) };
+    let rules = Rules { decompressed_len_max: limit, ..Rules::at(TimestampMs(0)) };
     if let Ok(Valid { batch, .. }) = produced(bytes, &rules) {
         let records = batch.records_within(limit).expect("an accepted batch decompresses");
         let read = records.map(|record| record.expect("an accepted record is valid")).count();

@@ -88,7 +88,8 @@ impl BatchBuilder {
         Self::with_capacity(options, 0)
     }
 
-    /// Creates an empty batch with room for `bytes` bytes, to avoid reallocations up to that size.
+    /// Creates an empty batch with capacity for `bytes` bytes, to avoid reallocations up to that
+    /// size.
     pub fn with_capacity(options: BatchOptions, bytes: usize) -> Self {
         let mut buffer = Vec::with_capacity(bytes.max(HEADER_LEN));
         buffer.resize(HEADER_LEN, 0);
@@ -127,14 +128,14 @@ impl BatchBuilder {
         if self.count == 0 {
             self.base_timestamp = timestamp;
         }
-        let age = timestamp.0.wrapping_sub(self.base_timestamp.0);
-        let body = body_len(age, offset_delta, key, value, headers);
+        let timestamp_delta = timestamp.0.wrapping_sub(self.base_timestamp.0);
+        let body = body_len(timestamp_delta, offset_delta, key, value, headers);
         let out = &mut self.buffer;
         out.reserve(varint::size_i32(body as i32) + body);
         varint::write_i32(out, body as i32);
         let began = out.len();
         out.push(0);
-        varint::write_i64(out, age);
+        varint::write_i64(out, timestamp_delta);
         varint::write_i32(out, offset_delta);
         write_nullable(out, key);
         write_nullable(out, value);
@@ -171,7 +172,7 @@ impl BatchBuilder {
         if self.count == 0 {
             return Err(BuildError::Empty);
         }
-        self.pack()?;
+        self.compress_records()?;
         let batch_length = i32::try_from(self.buffer.len() - LOG_OVERHEAD)
             .map_err(|_| BuildError::TooLarge(self.buffer.len()))?;
         let mut header = self.header(base_offset, batch_length);
@@ -181,13 +182,13 @@ impl BatchBuilder {
         Ok(RecordBatch { header, bytes: Bytes::from(self.buffer) })
     }
 
-    fn pack(&mut self) -> Result<(), BuildError> {
+    fn compress_records(&mut self) -> Result<(), BuildError> {
         let BatchOptions { compression, compression_level, .. } = self.options;
         if compression != Compression::None {
             let records = self.buffer.get(HEADER_LEN..).unwrap_or_default();
-            let packed = compress(compression, compression_level, records)?;
+            let compressed = compress(compression, compression_level, records)?;
             self.buffer.truncate(HEADER_LEN);
-            self.buffer.extend_from_slice(&packed);
+            self.buffer.extend_from_slice(&compressed);
         }
         Ok(())
     }
@@ -222,7 +223,7 @@ impl BatchBuilder {
 
 /// Returns the length of a record without its length field.
 fn body_len(
-    age: i64,
+    timestamp_delta: i64,
     offset_delta: i32,
     key: Option<&[u8]>,
     value: Option<&[u8]>,
@@ -230,7 +231,7 @@ fn body_len(
 ) -> usize {
     let header =
         |header: &Header| nullable_len(Some(&header.key)) + nullable_len(header.value.as_deref());
-    1 + varint::size_i64(age)
+    1 + varint::size_i64(timestamp_delta)
         + varint::size_i32(offset_delta)
         + nullable_len(key)
         + nullable_len(value)

@@ -106,7 +106,7 @@ pub fn compress(
     level: Option<i32>,
     mut data: &[u8],
 ) -> Result<Vec<u8>, CompressionError> {
-    let packed = match codec {
+    let compressed = match codec {
         // One-shot compression stores the uncompressed size in the frame, so that readers allocate
         // no more memory than they need.
         Compression::Zstd => {
@@ -114,15 +114,15 @@ pub fn compress(
         }
         codec => {
             let out = Vec::with_capacity(data.len() / 2);
-            pack(codec, level, &mut data, out)
+            compress_stream(codec, level, &mut data, out)
         }
     };
-    packed.map_err(|error| damaged(codec, error))
+    compressed.map_err(|error| damaged(codec, error))
 }
 
-/// Decompresses `data` and compresses it again with `codec` and `level`, piece by piece. Memory is
+/// Decompresses `data` and compresses it again with `codec` and `level`, incrementally. Memory is
 /// only used for the output, up to `limit` bytes.
-pub fn repack(
+pub fn recompress(
     from: Compression,
     data: &[u8],
     (codec, level): (Compression, Option<i32>),
@@ -131,7 +131,7 @@ pub fn repack(
     let mut input = reader(from, data).map_err(|error| damaged(from, error))?;
     let is_full = Cell::new(false);
     let out = Bounded { out: Vec::new(), limit, is_full: &is_full };
-    match pack(codec, level, &mut input, out) {
+    match compress_stream(codec, level, &mut input, out) {
         Ok(bounded) => Ok(bounded.out),
         Err(_) if is_full.get() => Err(CompressionError::TooLarge { codec, limit }),
         Err(error) => Err(damaged(from, error)),
@@ -207,14 +207,15 @@ pub(super) fn check_blocks(
     data: &[u8],
     limit: usize,
 ) -> Result<(), CompressionError> {
-    let len_max = |packed: &[u8]| packed.len().saturating_mul(SnappyReader::EXPANSION_MAX);
+    let len_max = |compressed: &[u8]| compressed.len().saturating_mul(SnappyReader::EXPANSION_MAX);
     if codec != Compression::Snappy || len_max(data) <= limit {
         return Ok(());
     }
     // The reader reports damaged blocks.
     let mut blocks = SnappyReader::new(data);
-    while let Ok(Some(packed)) = blocks.take_packed() {
-        if snap::raw::decompress_len(packed).is_ok_and(|len| len > limit && len <= len_max(packed))
+    while let Ok(Some(compressed)) = blocks.take_compressed_block() {
+        if snap::raw::decompress_len(compressed)
+            .is_ok_and(|len| len > limit && len <= len_max(compressed))
         {
             return Err(CompressionError::TooLarge { codec, limit });
         }
@@ -222,7 +223,7 @@ pub(super) fn check_blocks(
     Ok(())
 }
 
-/// Returns a reader that decompresses `data` piece by piece, and needs little memory.
+/// Returns a reader that decompresses `data` incrementally, and needs little memory.
 pub fn reader<'a>(codec: Compression, data: &'a [u8]) -> io::Result<Box<dyn Read + 'a>> {
     Ok(match codec {
         Compression::None => Box::new(data),
@@ -247,7 +248,7 @@ const ZSTD_SMALL_LEVEL_MAX: i32 = 9;
 const ZSTD_LIMITS: [CParameter; 3] =
     [CParameter::WindowLog(21), CParameter::HashLog(20), CParameter::ChainLog(21)];
 
-fn pack<W: Write>(
+fn compress_stream<W: Write>(
     codec: Compression,
     level: Option<i32>,
     input: &mut impl Read,
@@ -262,7 +263,7 @@ fn pack<W: Write>(
             io::copy(input, &mut encoder)?;
             encoder.finish()
         }
-        Compression::Snappy => pack_snappy(input, out),
+        Compression::Snappy => compress_snappy(input, out),
         Compression::Lz4 => {
             use lz4_flex::frame::{BlockMode, BlockSize, FrameEncoder, FrameInfo};
             let form =
@@ -298,7 +299,7 @@ const XERIAL_HEADER_LEN: usize = 16;
 /// The uncompressed length of a block, which is the default of the Java library.
 const XERIAL_BLOCK_LEN: usize = 32 * 1024;
 
-fn pack_snappy<W: Write>(input: &mut impl Read, mut out: W) -> io::Result<W> {
+fn compress_snappy<W: Write>(input: &mut impl Read, mut out: W) -> io::Result<W> {
     out.write_all(&XERIAL_MAGIC)?;
     out.write_all(&1i32.to_be_bytes())?;
     out.write_all(&1i32.to_be_bytes())?;
@@ -310,9 +311,9 @@ fn pack_snappy<W: Write>(input: &mut impl Read, mut out: W) -> io::Result<W> {
         if block.is_empty() {
             return Ok(out);
         }
-        let packed = encoder.compress_vec(&block).map_err(io::Error::other)?;
-        out.write_all(&(packed.len() as i32).to_be_bytes())?;
-        out.write_all(&packed)?;
+        let compressed = encoder.compress_vec(&block).map_err(io::Error::other)?;
+        out.write_all(&(compressed.len() as i32).to_be_bytes())?;
+        out.write_all(&compressed)?;
     }
 }
 
@@ -337,18 +338,20 @@ impl<'a> SnappyReader<'a> {
 
     /// Decompresses the next block. Returns false at the end.
     fn next_block(&mut self) -> io::Result<bool> {
-        let Some(packed) = self.take_packed()? else { return Ok(false) };
-        let len = snap::raw::decompress_len(packed).map_err(io::Error::other)?;
-        if len > packed.len().saturating_mul(Self::EXPANSION_MAX) {
+        let Some(compressed) = self.take_compressed_block()? else { return Ok(false) };
+        let len = snap::raw::decompress_len(compressed).map_err(io::Error::other)?;
+        if len > compressed.len().saturating_mul(Self::EXPANSION_MAX) {
             return Err(io::Error::other("a block declares an impossible size"));
         }
         self.block.resize(len, 0);
         self.read = 0;
-        snap::raw::Decoder::new().decompress(packed, &mut self.block).map_err(io::Error::other)?;
+        snap::raw::Decoder::new()
+            .decompress(compressed, &mut self.block)
+            .map_err(io::Error::other)?;
         Ok(true)
     }
 
-    fn take_packed(&mut self) -> io::Result<Option<&'a [u8]>> {
+    fn take_compressed_block(&mut self) -> io::Result<Option<&'a [u8]>> {
         if self.rest.is_empty() {
             return Ok(None);
         }
@@ -362,10 +365,10 @@ impl<'a> SnappyReader<'a> {
         let split = self.rest.split_first_chunk::<4>();
         let (len, rest) = split.ok_or_else(|| io::Error::other("a block length is truncated"))?;
         let len = usize::try_from(i32::from_be_bytes(*len)).map_err(io::Error::other)?;
-        let (packed, rest) =
+        let (compressed, rest) =
             rest.split_at_checked(len).ok_or_else(|| io::Error::other("a block is truncated"))?;
         self.rest = rest;
-        Ok(Some(packed))
+        Ok(Some(compressed))
     }
 }
 
@@ -397,7 +400,7 @@ mod tests {
 
     use super::*;
 
-    const PACKED: [Compression; 4] =
+    const CODECS: [Compression; 4] =
         [Compression::Gzip, Compression::Snappy, Compression::Lz4, Compression::Zstd];
 
     proptest! {
@@ -408,9 +411,9 @@ mod tests {
         ) {
             let data = data.repeat(repeats);
             for codec in Compression::ALL {
-                let packed = compress(codec, None, &data).expect("it can be compressed");
-                let unpacked = decompress(codec, &packed.into(), data.len());
-                prop_assert_eq!(unpacked.as_deref(), Ok(data.as_slice()), "{:?}", codec);
+                let compressed = compress(codec, None, &data).expect("it can be compressed");
+                let decompressed = decompress(codec, &compressed.into(), data.len());
+                prop_assert_eq!(decompressed.as_deref(), Ok(data.as_slice()), "{:?}", codec);
             }
         }
 
@@ -419,13 +422,13 @@ mod tests {
             flips in proptest::collection::vec((any::<usize>(), any::<u8>()), 1..6),
         ) {
             let data = b"a log line that repeats itself, ".repeat(50);
-            for codec in PACKED {
-                let mut packed = compress(codec, None, &data).expect("it can be compressed");
+            for codec in CODECS {
+                let mut compressed = compress(codec, None, &data).expect("it can be compressed");
                 for (at, byte) in &flips {
-                    let at = at % packed.len();
-                    packed[at] ^= byte;
+                    let at = at % compressed.len();
+                    compressed[at] ^= byte;
                 }
-                let _ = decompress(codec, &packed.into(), 1 << 20);
+                let _ = decompress(codec, &compressed.into(), 1 << 20);
             }
         }
     }
@@ -434,11 +437,12 @@ mod tests {
     fn large_output_takes_no_more_memory_than_its_size() {
         let mut data = vec![0; 17 << 20];
         data.push(1);
-        let packed = compress(Compression::Zstd, None, &data).expect("it compresses");
-        let unpacked = decompress(Compression::Zstd, &packed.into(), data.len()).expect("it fits");
-        let unpacked = Vec::from(unpacked);
-        assert_eq!(unpacked.capacity(), data.len());
-        assert!(unpacked.eq(&data));
+        let compressed = compress(Compression::Zstd, None, &data).expect("it compresses");
+        let decompressed =
+            decompress(Compression::Zstd, &compressed.into(), data.len()).expect("it fits");
+        let decompressed = Vec::from(decompressed);
+        assert_eq!(decompressed.capacity(), data.len());
+        assert!(decompressed.eq(&data));
     }
 
     /// Regression: the broker accepted such a batch, and its cleaner then took it for damage.
@@ -446,9 +450,9 @@ mod tests {
     fn data_after_the_first_lz4_frame_is_ignored() {
         let frame = compress(Compression::Lz4, None, b"records").expect("it compresses");
         for rest in [frame.as_slice(), [0; 8].as_slice()] {
-            let packed = Bytes::from([frame.as_slice(), rest].concat());
-            let unpacked = decompress(Compression::Lz4, &packed, 1000);
-            assert_eq!(unpacked, Ok(Bytes::from_static(b"records")));
+            let compressed = Bytes::from([frame.as_slice(), rest].concat());
+            let decompressed = decompress(Compression::Lz4, &compressed, 1000);
+            assert_eq!(decompressed, Ok(Bytes::from_static(b"records")));
         }
     }
 
@@ -464,27 +468,28 @@ mod tests {
     #[test]
     fn decompression_stops_at_the_limit() {
         let data = vec![0; 8 << 20];
-        for codec in PACKED {
-            let packed: Bytes = compress(codec, None, &data).expect("it can be compressed").into();
+        for codec in CODECS {
+            let compressed: Bytes =
+                compress(codec, None, &data).expect("it can be compressed").into();
             let limit = data.len() - 1;
             assert_eq!(
-                decompress(codec, &packed, limit),
+                decompress(codec, &compressed, limit),
                 Err(CompressionError::TooLarge { codec, limit })
             );
-            assert!(decompress(codec, &packed, data.len()).is_ok());
+            assert!(decompress(codec, &compressed, data.len()).is_ok());
         }
     }
 
     #[test]
     fn recompressed_data_is_equal_and_within_the_limit() {
         let data = b"a log line that repeats itself, ".repeat(5000);
-        for (from, to) in Compression::ALL.iter().flat_map(|from| PACKED.map(|to| (*from, to))) {
-            let packed = compress(from, None, &data).expect("it can be compressed");
-            let again = repack(from, &packed, (to, Some(1)), data.len()).expect("it fits");
+        for (from, to) in Compression::ALL.iter().flat_map(|from| CODECS.map(|to| (*from, to))) {
+            let compressed = compress(from, None, &data).expect("it can be compressed");
+            let again = recompress(from, &compressed, (to, Some(1)), data.len()).expect("it fits");
             let limit = again.len();
-            assert_eq!(repack(from, &packed, (to, Some(1)), limit), Ok(again.clone()));
+            assert_eq!(recompress(from, &compressed, (to, Some(1)), limit), Ok(again.clone()));
             let too_large = CompressionError::TooLarge { codec: to, limit: limit - 1 };
-            assert_eq!(repack(from, &packed, (to, Some(1)), limit - 1), Err(too_large));
+            assert_eq!(recompress(from, &compressed, (to, Some(1)), limit - 1), Err(too_large));
             assert_eq!(decompress(to, &again.into(), data.len()).as_deref(), Ok(&data[..]));
         }
     }
@@ -492,9 +497,10 @@ mod tests {
     #[test]
     fn a_raw_snappy_block_as_librdkafka_sends_it_is_read() {
         let data = b"raw snappy raw snappy raw snappy".repeat(10);
-        let packed = snap::raw::Encoder::new().compress_vec(&data).expect("it can be compressed");
-        let unpacked = decompress(Compression::Snappy, &packed.into(), 1 << 20);
-        assert_eq!(unpacked.as_deref(), Ok(data.as_slice()));
+        let compressed =
+            snap::raw::Encoder::new().compress_vec(&data).expect("it can be compressed");
+        let decompressed = decompress(Compression::Snappy, &compressed.into(), 1 << 20);
+        assert_eq!(decompressed.as_deref(), Ok(data.as_slice()));
     }
 
     #[test]

@@ -1,6 +1,6 @@
 //! Corrects produced batches in the cases where Kafka corrects them rather than rejecting them.
 
-use super::compression::{Compression, CompressionError, repack};
+use super::compression::{Compression, CompressionError, recompress};
 use super::header::{BatchHeader, TimestampType};
 use super::validate::{Rejected, Rules, Summary, check_size, invalid, rejected};
 use super::{BatchBuilder, BatchOptions, HEADER_LEN, RecordBatch, patch};
@@ -24,21 +24,21 @@ pub(super) fn correct(
         header.max_timestamp = seen.max_timestamp;
     }
     if target.0 != header.compression() {
-        return repacked(&batch, header, target, rules);
+        return recompressed(&batch, header, target, rules);
     }
     if header == *batch.header() { Ok(batch) } else { Ok(patch::with_header(&batch, header)) }
 }
 
 /// Compresses the records with another codec.
-fn repacked(
+fn recompressed(
     batch: &RecordBatch,
     mut header: BatchHeader,
     target: (Compression, Option<i32>),
     rules: &Rules,
 ) -> Result<RecordBatch, Rejected> {
-    let room = rules.max_batch_size.saturating_sub(HEADER_LEN);
-    let packed = repack(header.compression(), &batch.stored_records(), target, room);
-    let packed = packed.map_err(|error| match error {
+    let capacity = rules.max_batch_size.saturating_sub(HEADER_LEN);
+    let compressed = recompress(header.compression(), &batch.stored_records(), target, capacity);
+    let compressed = compressed.map_err(|error| match error {
         CompressionError::TooLarge { .. } => rejected(
             ErrorCode::MessageTooLarge,
             format!(
@@ -50,7 +50,7 @@ fn repacked(
         error => invalid(error.to_string()),
     })?;
     header.attributes = header.attributes.with_compression(target.0);
-    Ok(patch::from_parts(header, packed.into()))
+    Ok(patch::from_parts(header, compressed.into()))
 }
 
 /// The maximum uncompressed size of a batch with wrong offsets, which must be rebuilt in memory. No

@@ -49,7 +49,7 @@ pub struct RecordBatch {
 impl RecordBatch {
     /// The default limit for the size of decompressed records. It is Kafka's default for
     /// `max.decompressed.message.bytes`, which is the maximum length of a Java array.
-    pub const UNPACKED_LEN_MAX: usize = 2_147_483_639;
+    pub const DECOMPRESSED_LEN_MAX: usize = 2_147_483_639;
 
     /// Parses `bytes`, which must be exactly one batch.
     pub fn parse(bytes: Bytes) -> Result<Self, BatchError> {
@@ -107,9 +107,9 @@ impl RecordBatch {
         self.bytes.slice(HEADER_LEN..)
     }
 
-    /// Returns the records. Decompresses up to [`Self::UNPACKED_LEN_MAX`] bytes.
+    /// Returns the records. Decompresses up to [`Self::DECOMPRESSED_LEN_MAX`] bytes.
     pub fn records(&self) -> Result<Records, BatchError> {
-        self.records_within(Self::UNPACKED_LEN_MAX)
+        self.records_within(Self::DECOMPRESSED_LEN_MAX)
     }
 
     /// Returns the records, if they decompress to at most `limit` bytes.

@@ -30,9 +30,9 @@ pub struct StampedBatch {
     /// The new header, with a matching CRC.
     pub header: BatchHeader,
     /// The encoded header.
-    pub head: [u8; HEADER_LEN],
+    pub encoded_header: [u8; HEADER_LEN],
     /// The data after the header.
-    pub tail: Bytes,
+    pub records: Bytes,
 }
 
 impl StampedBatch {
@@ -43,14 +43,14 @@ impl StampedBatch {
 
     /// Returns the two parts of the batch, for a vectored write.
     pub fn parts(&self) -> [&[u8]; 2] {
-        [&self.head, &self.tail]
+        [&self.encoded_header, &self.records]
     }
 
     /// Joins the parts. Copies the batch.
     pub fn to_batch(&self) -> RecordBatch {
         let mut bytes = BytesMut::with_capacity(self.size_in_bytes());
-        bytes.extend_from_slice(&self.head);
-        bytes.extend_from_slice(&self.tail);
+        bytes.extend_from_slice(&self.encoded_header);
+        bytes.extend_from_slice(&self.records);
         RecordBatch { header: self.header, bytes: bytes.freeze() }
     }
 }
@@ -58,17 +58,17 @@ impl StampedBatch {
 impl RecordBatch {
     /// Returns the batch with the fields that the broker assigns.
     pub fn stamped(&self, stamp: Stamp) -> StampedBatch {
-        let tail = self.bytes.slice(HEADER_LEN..);
+        let records = self.bytes.slice(HEADER_LEN..);
         let mut header = self.header;
         header.base_offset = stamp.base_offset;
         header.partition_leader_epoch = stamp.leader_epoch;
         if let Some(time) = stamp.log_append_time {
             header.attributes = header.attributes.with_timestamp_type(TimestampType::LogAppendTime);
             header.max_timestamp = time;
-            let head = header.to_bytes();
-            header.crc = crc32c_of_two(covered(&head), &tail);
+            let encoded_header = header.to_bytes();
+            header.crc = crc32c_of_two(covered(&encoded_header), &records);
         }
-        StampedBatch { header, head: header.to_bytes(), tail }
+        StampedBatch { header, encoded_header: header.to_bytes(), records }
     }
 
     /// Returns the batch as if another producer, or another incarnation of it, had sent it. Copies
@@ -91,11 +91,11 @@ pub(super) fn with_header(batch: &RecordBatch, header: BatchHeader) -> RecordBat
 /// # Panics
 /// If the records are too long for the length field. Callers must have checked them against a
 /// limit.
-pub(super) fn from_parts(mut header: BatchHeader, tail: Bytes) -> RecordBatch {
-    let len = HEADER_LEN + tail.len() - LOG_OVERHEAD;
+pub(super) fn from_parts(mut header: BatchHeader, records: Bytes) -> RecordBatch {
+    let len = HEADER_LEN + records.len() - LOG_OVERHEAD;
     header.batch_length = i32::try_from(len).expect("the length was checked against a limit");
-    header.crc = crc32c_of_two(covered(&header.to_bytes()), &tail);
-    StampedBatch { header, head: header.to_bytes(), tail }.to_batch()
+    header.crc = crc32c_of_two(covered(&header.to_bytes()), &records);
+    StampedBatch { header, encoded_header: header.to_bytes(), records }.to_batch()
 }
 
 /// Returns the part of a batch that its CRC covers.

@@ -31,9 +31,9 @@
 //!
 //! # Cost
 //!
-//! Compressed records are decompressed piece by piece, and compressed again in the same way if the
+//! Compressed records are decompressed incrementally, and compressed again in the same way if the
 //! topic has another codec. So memory use depends on the stored size, not on the uncompressed size.
-//! [`Rules::unpacked_len_max`] limits the time that this takes.
+//! [`Rules::decompressed_len_max`] limits the time that this takes.
 
 use bytes::Bytes;
 
@@ -70,9 +70,9 @@ pub struct Rules {
     pub compression: Option<(Compression, Option<i32>)>,
     /// `max.decompressed.message.bytes`: the maximum uncompressed size of a record in a compressed
     /// batch. Uncompressed records are only limited by the size of their batch.
-    pub max_unpacked_record_size: usize,
+    pub max_decompressed_record_size: usize,
     /// The maximum uncompressed size of all records together, which limits the time for validation.
-    pub unpacked_len_max: usize,
+    pub decompressed_len_max: usize,
 }
 
 /// A batch that can be appended.
@@ -82,7 +82,7 @@ pub struct Valid {
     /// something was corrected.
     pub batch: RecordBatch,
     /// The number of bytes that were decompressed or converted for the validation.
-    pub unpacked_len: usize,
+    pub decompressed_len: usize,
 }
 
 impl Rules {
@@ -98,8 +98,8 @@ impl Rules {
             timestamp_after_max_ms: 3_600_000,
             now,
             compression: None,
-            max_unpacked_record_size: RecordBatch::UNPACKED_LEN_MAX,
-            unpacked_len_max: RecordBatch::UNPACKED_LEN_MAX,
+            max_decompressed_record_size: RecordBatch::DECOMPRESSED_LEN_MAX,
+            decompressed_len_max: RecordBatch::DECOMPRESSED_LEN_MAX,
         }
     }
 }
@@ -114,9 +114,9 @@ pub struct Rejected {
     pub message: String,
     /// The invalid records, if the problem is in individual ones; at most [`RECORD_ERRORS_MAX`].
     pub record_errors: Vec<RecordError>,
-    /// True if the records exceed [`Rules::unpacked_len_max`]. Then nothing else is known about
+    /// True if the records exceed [`Rules::decompressed_len_max`]. Then nothing else is known about
     /// them.
-    pub unpacks_to_more: bool,
+    pub exceeds_decompression_limit: bool,
 }
 
 /// An invalid record.
@@ -136,7 +136,12 @@ pub const RECORD_ERRORS_MAX: usize = 100;
 pub const MISSING_KEY: &str = "a compacted topic cannot accept a record without a key";
 
 pub(super) fn rejected(code: ErrorCode, message: impl Into<String>) -> Rejected {
-    Rejected { code, message: message.into(), record_errors: Vec::new(), unpacks_to_more: false }
+    Rejected {
+        code,
+        message: message.into(),
+        record_errors: Vec::new(),
+        exceeds_decompression_limit: false,
+    }
 }
 
 pub(super) fn invalid(message: impl Into<String>) -> Rejected {
@@ -156,8 +161,8 @@ pub fn produced(records: Bytes, rules: &Rules) -> Result<Valid, Rejected> {
     batch.verify_crc().map_err(|error| rejected(ErrorCode::CorruptMessage, error.to_string()))?;
     check_header(batch.header())?;
     let seen = inspect(&batch, rules)?;
-    let unpacked_len = seen.unpacked_len.max(converted_len);
-    Ok(Valid { unpacked_len, batch: correct(batch, &seen, rules)? })
+    let decompressed_len = seen.decompressed_len.max(converted_len);
+    Ok(Valid { decompressed_len, batch: correct(batch, &seen, rules)? })
 }
 
 /// Parses a record set, which must be exactly one batch.
@@ -230,7 +235,7 @@ fn check_header(header: &BatchHeader) -> Result<(), Rejected> {
                 batch_index: 0,
                 message: "a producer must not set the timestamp type to LogAppendTime".into(),
             }],
-            unpacks_to_more: false,
+            exceeds_decompression_limit: false,
         }),
     }
 }
@@ -263,18 +268,21 @@ fn check_producer(header: &BatchHeader) -> Result<(), Rejected> {
 pub(super) struct Summary {
     pub(super) max_timestamp: TimestampMs,
     pub(super) offsets_consecutive: bool,
-    unpacked_len: usize,
+    decompressed_len: usize,
 }
 
 /// Reads all records and checks them against the rules.
 fn inspect(batch: &RecordBatch, rules: &Rules) -> Result<Summary, Rejected> {
     let base = batch.header().base_timestamp;
     let range = TimestampRange::of(rules);
-    let mut faults = Faults::default();
-    let mut seen =
-        Summary { max_timestamp: TimestampMs::NONE, offsets_consecutive: true, unpacked_len: 0 };
+    let mut invalid_records = InvalidRecords::default();
+    let mut seen = Summary {
+        max_timestamp: TimestampMs::NONE,
+        offsets_consecutive: true,
+        decompressed_len: 0,
+    };
     let walked = batch.walk(
-        rules.unpacked_len_max,
+        rules.decompressed_len_max,
         #[inline(always)]
         |step| {
             // A timestamp that overflows would stop every reader that calculates it.
@@ -282,25 +290,27 @@ fn inspect(batch: &RecordBatch, rules: &Rules) -> Result<Summary, Rejected> {
             let timestamp = TimestampMs(sum.unwrap_or(i64::MIN));
             seen.max_timestamp = seen.max_timestamp.max(timestamp);
             seen.offsets_consecutive &= step.offset_delta == step.at;
-            if step.unpacked_len > rules.max_unpacked_record_size {
-                faults.too_large(step, rules.max_unpacked_record_size);
+            if step.decompressed_len > rules.max_decompressed_record_size {
+                invalid_records.too_large(step, rules.max_decompressed_record_size);
             } else if rules.compacted && !step.has_key {
-                faults.no_key(step);
+                invalid_records.no_key(step);
             } else if sum.is_none() || !range.contains(timestamp) {
-                faults.timestamp(step, timestamp, range);
+                invalid_records.timestamp(step, timestamp, range);
             }
         },
     );
-    seen.unpacked_len = walked.map_err(|error| match error {
-        BatchError::Compression(CompressionError::TooLarge { limit, .. }) => unpacks_to_more(limit),
+    seen.decompressed_len = walked.map_err(|error| match error {
+        BatchError::Compression(CompressionError::TooLarge { limit, .. }) => {
+            exceeds_decompression_limit(limit)
+        }
         error => invalid(error.to_string()),
     })?;
-    faults.into_result().map(|()| seen)
+    invalid_records.into_result().map(|()| seen)
 }
 
-pub(super) fn unpacks_to_more(limit: usize) -> Rejected {
+pub(super) fn exceeds_decompression_limit(limit: usize) -> Rejected {
     let message = format!("the records of the batch decompress to more than {limit} bytes");
-    Rejected { unpacks_to_more: true, ..rejected(ErrorCode::MessageTooLarge, message) }
+    Rejected { exceeds_decompression_limit: true, ..rejected(ErrorCode::MessageTooLarge, message) }
 }
 
 /// The timestamps that a topic accepts.
@@ -333,19 +343,19 @@ impl TimestampRange {
 
 /// The invalid records found so far.
 #[derive(Default)]
-struct Faults {
+struct InvalidRecords {
     count: usize,
     any_timestamp: bool,
     named: Vec<RecordError>,
 }
 
-impl Faults {
+impl InvalidRecords {
     #[cold]
     fn too_large(&mut self, step: Step, limit: usize) {
         self.add(step, || {
             format!(
                 "the decompressed record has {} bytes, but max.decompressed.message.bytes of the topic is {limit}",
-                step.unpacked_len
+                step.decompressed_len
             )
         });
     }

@@ -51,7 +51,7 @@ fn a_valid_batch_is_accepted_without_copying() {
         let bytes = batch_with(options(codec), &[Some(b"k"), None], &[NOW.0 + 5, NOW.0]);
         let taken = produced(bytes.clone(), &rules()).expect("nothing is wrong with it");
         assert_eq!(taken.batch.bytes().as_ptr(), bytes.as_ptr());
-        assert_eq!(taken.unpacked_len > 0, codec != Compression::None);
+        assert_eq!(taken.decompressed_len > 0, codec != Compression::None);
     }
 }
 
@@ -178,16 +178,16 @@ fn only_the_first_hundred_errors_are_listed() {
 fn an_invalid_record_is_rejected_with_every_codec() {
     for codec in Compression::ALL {
         let inner = b"\x0e\x00\x00\x00\x01\x0aab\x00"; // Value length 5, but only 2 bytes.
-        let packed = super::super::compression::compress(codec, None, inner).expect("small");
+        let compressed = super::super::compression::compress(codec, None, inner).expect("small");
         let header = RecordBatch::parse(good()).expect("whole").header;
         let header = BatchHeader {
-            batch_length: (49 + packed.len()) as i32,
+            batch_length: (49 + compressed.len()) as i32,
             attributes: header.attributes.with_compression(codec),
             record_count: 1,
             last_offset_delta: 0,
             ..header
         };
-        let bytes = Bytes::from([&header.to_bytes()[..], &packed].concat());
+        let bytes = Bytes::from([&header.to_bytes()[..], &compressed].concat());
         assert_eq!(code(changed(&bytes, &[]), &rules()), ErrorCode::InvalidRecord, "{codec:?}");
     }
 }
@@ -209,18 +209,18 @@ fn decompression_stops_at_the_limit() {
         let mut builder = BatchBuilder::new(options(*codec));
         builder.append(NOW, None, Some(&vec![0; 4 << 20]), &[]);
         let bytes = builder.build(Offset::ZERO).expect("shrinks").into_bytes();
-        let bounded = Rules { unpacked_len_max: 1 << 20, ..rules() };
+        let bounded = Rules { decompressed_len_max: 1 << 20, ..rules() };
         let rejected =
             produced(bytes.clone(), &bounded).expect_err("it unpacks to four times that");
         assert_eq!(rejected.code, ErrorCode::MessageTooLarge, "{codec:?}");
-        assert!(rejected.unpacks_to_more);
+        assert!(rejected.exceeds_decompression_limit);
         assert!(produced(bytes, &rules()).is_ok());
     }
 }
 
 #[test]
 fn only_compressed_records_have_a_size_limit() {
-    let bounded = Rules { max_unpacked_record_size: 100, ..rules() };
+    let bounded = Rules { max_decompressed_record_size: 100, ..rules() };
     for codec in Compression::ALL {
         let mut builder = BatchBuilder::new(options(codec));
         builder.append(NOW, None, Some(&[0; 50]), &[]).append(NOW, None, Some(&[0; 100]), &[]);

@@ -2,7 +2,7 @@
 //!
 //! A broker walks over each batch that it accepts, so that later readers never find an invalid
 //! record, a wrong count or a wrong offset, which would permanently stop a consumer. Compressed
-//! records are decompressed piece by piece through a small buffer, so a decompression bomb costs
+//! records are decompressed incrementally through a small buffer, so a decompression bomb costs
 //! only the time that it takes to reach the size limit, and little memory.
 
 use std::io::Read;
@@ -14,7 +14,7 @@ use crate::ids::{Offset, TimestampMs};
 use crate::varint;
 
 /// The number of bytes to decompress at a time.
-const PIECE_LEN: usize = 16 * 1024;
+const CHUNK_LEN: usize = 16 * 1024;
 
 /// The properties of a record that a walk reports.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -28,7 +28,7 @@ pub struct Step {
     /// True if the key is not null.
     pub has_key: bool,
     /// The uncompressed size without the length field; 0 if the batch is not compressed.
-    pub unpacked_len: usize,
+    pub decompressed_len: usize,
 }
 
 /// The number of bytes of a field that a [`Preview`] has.
@@ -65,7 +65,7 @@ impl RecordBatch {
     ) -> Result<(), BatchError> {
         let stored = self.bytes().get(HEADER_LEN..).unwrap_or_default();
         let batch = self.header();
-        let mut input = Unpacked::new(batch.compression(), stored, Self::UNPACKED_LEN_MAX)?;
+        let mut input = Decompressor::new(batch.compression(), stored, Self::DECOMPRESSED_LEN_MAX)?;
         let [mut key, mut name, mut header] = [const { Vec::new() }; 3];
         for at in 0..batch.record_count {
             let mut key_len = None;
@@ -105,8 +105,8 @@ impl RecordBatch {
         match self.header().compression() {
             Compression::None => walk_whole(stored, count, visit).map(|()| 0),
             codec => {
-                let mut unpacked = Unpacked::new(codec, stored, limit)?;
-                walk(&mut unpacked, count, visit).map(|()| limit - unpacked.left)
+                let mut decompressed = Decompressor::new(codec, stored, limit)?;
+                walk(&mut decompressed, count, visit).map(|()| limit - decompressed.left)
             }
         }
     }
@@ -134,7 +134,10 @@ fn skip_any(mut bytes: &[u8], at: i32) -> Result<(Step, &[u8]), RecordProblem> {
     let record = RawRecord::take(&mut bytes)?;
     record.check_headers()?;
     let RawRecord { timestamp_delta, offset_delta, key, .. } = record;
-    Ok((Step { at, timestamp_delta, offset_delta, has_key: key.is_some(), unpacked_len: 0 }, bytes))
+    Ok((
+        Step { at, timestamp_delta, offset_delta, has_key: key.is_some(), decompressed_len: 0 },
+        bytes,
+    ))
 }
 
 /// A faster [`skip_any`], only for a valid record with a value, no headers, and small, non-negative
@@ -156,7 +159,7 @@ fn skip_plain(bytes: &[u8], at: i32) -> Option<(Step, &[u8])> {
     let timestamp_delta = (timestamp / 2) as i64;
     let offset_delta = (offset / 2) as i32;
     (signs % 2 == 0 && next + value / 2 == fields.len())
-        .then_some((Step { at, timestamp_delta, offset_delta, has_key, unpacked_len: 0 }, rest))
+        .then_some((Step { at, timestamp_delta, offset_delta, has_key, decompressed_len: 0 }, rest))
 }
 
 fn walk<I: Input>(
@@ -184,8 +187,8 @@ fn walk_record<I: Input>(
     mut read: impl FnMut(Field, &mut Body<'_, I>) -> Result<bool, Stop>,
 ) -> Result<Step, Stop> {
     let len = input.varint()?;
-    let unpacked_len = usize::try_from(len).map_err(|_| RecordProblem::Length)?;
-    let mut left = unpacked_len;
+    let decompressed_len = usize::try_from(len).map_err(|_| RecordProblem::Length)?;
+    let mut left = decompressed_len;
     let body = &mut Body { input, left: &mut left };
     body.byte()?;
     let timestamp_delta = body.varlong()?;
@@ -203,7 +206,7 @@ fn walk_record<I: Input>(
         read(Field::HeaderValue, body)?;
     }
     match left {
-        0 => Ok(Step { at, timestamp_delta, offset_delta, has_key, unpacked_len }),
+        0 => Ok(Step { at, timestamp_delta, offset_delta, has_key, decompressed_len }),
         _ => Err(RecordProblem::Size.into()),
     }
 }
@@ -319,31 +322,31 @@ impl<I: Input> Input for Body<'_, I> {
     }
 }
 
-/// Records that are decompressed piece by piece.
-struct Unpacked<'a> {
+/// Records that are decompressed incrementally.
+struct Decompressor<'a> {
     reader: Box<dyn Read + 'a>,
     codec: Compression,
-    piece: Vec<u8>,
-    /// The number of bytes of the piece that have been read.
+    chunk: Vec<u8>,
+    /// The number of bytes of the chunk that have been read.
     read: usize,
     /// The number of bytes that may still be decompressed.
     left: usize,
     limit: usize,
 }
 
-impl<'a> Unpacked<'a> {
+impl<'a> Decompressor<'a> {
     fn new(codec: Compression, stored: &'a [u8], limit: usize) -> Result<Self, BatchError> {
         compression::check_blocks(codec, stored, limit)?;
         let reader = compression::reader(codec, stored)
             .map_err(|error| compression::damaged(codec, error))?;
-        Ok(Self { reader, codec, piece: Vec::new(), read: 0, left: limit, limit })
+        Ok(Self { reader, codec, chunk: Vec::new(), read: 0, left: limit, limit })
     }
 
-    /// Decompresses the next piece. Returns false at the end.
+    /// Decompresses the next chunk. Returns false at the end.
     fn refill(&mut self) -> Result<bool, Stop> {
-        self.piece.resize(PIECE_LEN, 0);
+        self.chunk.resize(CHUNK_LEN, 0);
         let len = loop {
-            match self.reader.read(&mut self.piece) {
+            match self.reader.read(&mut self.chunk) {
                 Ok(len) => break len,
                 Err(error) if error.kind() == std::io::ErrorKind::Interrupted => {}
                 Err(error) => {
@@ -351,7 +354,7 @@ impl<'a> Unpacked<'a> {
                 }
             }
         };
-        self.piece.truncate(len);
+        self.chunk.truncate(len);
         self.read = 0;
         let codec = self.codec;
         let limit = self.limit;
@@ -361,11 +364,11 @@ impl<'a> Unpacked<'a> {
     }
 }
 
-impl Input for Unpacked<'_> {
+impl Input for Decompressor<'_> {
     #[inline]
     fn byte(&mut self) -> Result<u8, Stop> {
         loop {
-            if let Some(byte) = self.piece.get(self.read) {
+            if let Some(byte) = self.chunk.get(self.read) {
                 self.read += 1;
                 return Ok(*byte);
             }
@@ -378,7 +381,7 @@ impl Input for Unpacked<'_> {
     #[inline]
     fn skip(&mut self, mut len: usize) -> Result<(), Stop> {
         loop {
-            let ready = self.piece.len() - self.read;
+            let ready = self.chunk.len() - self.read;
             if len <= ready {
                 self.read += len;
                 return Ok(());
@@ -391,7 +394,7 @@ impl Input for Unpacked<'_> {
     }
 
     fn at_end(&mut self) -> Result<bool, Stop> {
-        Ok(self.read == self.piece.len() && !self.refill()?)
+        Ok(self.read == self.chunk.len() && !self.refill()?)
     }
 }
 

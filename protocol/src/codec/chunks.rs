@@ -50,8 +50,8 @@ impl Chunks {
             return self.0.pop().unwrap_or_default();
         }
         let mut joined = BytesMut::with_capacity(self.len());
-        for piece in self.0.iter() {
-            joined.extend_from_slice(piece);
+        for chunk in self.0.iter() {
+            joined.extend_from_slice(chunk);
         }
         joined.freeze()
     }
@@ -99,13 +99,13 @@ impl ChunkWriter {
     #[inline]
     fn put_copy(&mut self, bytes: &[u8]) {
         if bytes.len() > self.tail.capacity() - self.tail.len() {
-            self.make_room(bytes.len());
+            self.ensure_capacity(bytes.len());
         }
         self.tail.extend_from_slice(bytes);
     }
 
     #[cold]
-    fn make_room(&mut self, len_min: usize) {
+    fn ensure_capacity(&mut self, len_min: usize) {
         if self.tail.len() + len_min <= SLICE_LEN {
             return self.tail.reserve(len_min);
         }
@@ -124,14 +124,14 @@ impl ChunkWriter {
             _ => &mut self.tail,
         };
         first.get_mut(..len.len())?.copy_from_slice(&len);
-        let mut pieces: Vec<Bytes> = Vec::with_capacity(self.done.len() + 1);
-        pieces.extend(self.done.into_iter().map(|piece| match piece {
+        let mut chunks: Vec<Bytes> = Vec::with_capacity(self.done.len() + 1);
+        chunks.extend(self.done.into_iter().map(|chunk| match chunk {
             BytesMutOrShared::Written(written) => written.freeze(),
             BytesMutOrShared::Shared(shared) => shared,
         }));
-        pieces.push(self.tail.freeze());
-        pieces.retain(|piece| !piece.is_empty());
-        Some(Chunks(pieces))
+        chunks.push(self.tail.freeze());
+        chunks.retain(|chunk| !chunk.is_empty());
+        Some(Chunks(chunks))
     }
 }
 
@@ -195,7 +195,7 @@ mod tests {
         writer.put_u8(9);
         assert_eq!(writer.offset(), 4 + 6 + 5 + 4096 + 1);
         let chunks = writer.finish().expect("short");
-        assert!(chunks.as_slice().iter().any(|piece| piece.as_ptr() == large.as_ptr()));
+        assert!(chunks.as_slice().iter().any(|chunk| chunk.as_ptr() == large.as_ptr()));
         assert_eq!(chunks.as_slice().len(), 3);
         let joined = chunks.into_bytes();
         assert_eq!(joined[..4], (6i32 + 5 + 4096 + 1).to_be_bytes());
@@ -207,11 +207,11 @@ mod tests {
     fn a_long_message_is_written_in_slices_that_do_not_grow() {
         let mut writer = ChunkWriter::new(Vec::new());
         let numbers: Vec<u8> = (0..1_000_000_u32).flat_map(u32::to_be_bytes).collect();
-        for piece in numbers.chunks(1001) {
-            writer.put_slice(piece);
+        for chunk in numbers.chunks(1001) {
+            writer.put_slice(chunk);
         }
         let chunks = writer.finish().expect("short");
-        assert!(chunks.as_slice().iter().all(|piece| piece.len() <= 2 * SLICE_LEN));
+        assert!(chunks.as_slice().iter().all(|chunk| chunk.len() <= 2 * SLICE_LEN));
         assert!(chunks.into_bytes() == [4_000_000_i32.to_be_bytes().to_vec(), numbers].concat());
     }
 

@@ -271,7 +271,7 @@ pub fn encode_response<B: ApiBody>(
 }
 
 /// Like [`encode_response`], with the permission that the request lacked. Only the header of a
-/// flexible version has room for it.
+/// flexible version can carry it.
 pub fn encode_response_with<B: ApiBody>(
     key: ApiKey,
     version: i16,

@@ -8,7 +8,7 @@ const STUCK_AFTER_MS: i64 = 60_000;
 /// The time without members and commits after which a group counts as abandoned.
 const ABANDONED_AFTER_MS: i64 = 24 * 3_600_000;
 
-/// The time for which a group counts as troubled after it has lost records and moved on.
+/// The time for which a group still needs attention after it has skipped lost records.
 const LOSS_REPORTED_MS: i64 = 3_600_000;
 
 messages! {
@@ -65,7 +65,7 @@ messages! {
     }
 }
 
-/// The way in which a group deals with its unread records, from best to worst.
+/// The trend of a group's lag, from best to worst.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum LagTrend {
     /// It has read everything.
@@ -106,9 +106,9 @@ impl Backlog {
         }
     }
 
-    /// Returns whether the group is stuck or stopped, or has recently lost records. An abandoned
-    /// group has no troubles.
-    pub fn is_troubled(&self) -> bool {
+    /// Returns whether the group is stuck or stopped, or has recently lost records. It is false for
+    /// an abandoned group.
+    pub fn needs_attention(&self) -> bool {
         let has_lost = self.is_in_gap || self.lost_ms.is_some_and(|ago| ago < LOSS_REPORTED_MS);
         self.idle_ms < ABANDONED_AFTER_MS && (has_lost || self.trend() >= LagTrend::Stopped)
     }

@@ -58,7 +58,7 @@ messages! {
         accepts_loss: bool,
     }
 
-    /// Asks a broker what the store loses once the foreign backups expire.
+    /// Asks a broker which records the store loses once the foreign backups expire.
     #[derive(Debug, Default)]
     DescribeForeignBackups {}
 

@@ -35,7 +35,7 @@ pub use self::clients::{
 pub use self::codec::Reply;
 pub use self::peers::{ListPeerFailures, PeerFailure};
 pub use self::pipelines::{
-    ClientName, CommitWait, DescribePipelines, Limit, LimitUsage, Pipelines, Refusal, Rhythm,
+    ClientName, CommitWait, DescribePipelines, EventTiming, Limit, LimitUsage, Pipelines, Refusal,
     TopicWrites, Writer,
 };
 pub use self::queue::{DescribeQueues, HintBacklogs, Queue};
@@ -121,11 +121,11 @@ macro_rules! extensions {
 with_extensions!(extensions);
 
 messages! {
-    /// Asks the console of another broker a question. The response has the answer, unless that
-    /// release does not know the question.
+    /// Queries the console of another broker. The response has the result, unless that release does
+    /// not know the query.
     #[derive(Debug, Default)]
     QueryConsole {
-        /// The question, in the console's own format.
+        /// The query, in the console's own format.
         question: Bytes,
     }
 }

@@ -1,5 +1,5 @@
-//! The facts from which the health report judges pipelines: refusals, the rhythm of writes, and
-//! groups in trouble.
+//! The inputs of the health report on pipelines: refused requests, the timing of writes, and
+//! lagging groups.
 //!
 //! All durations are in milliseconds. They are relative to the response, so the clocks of the
 //! brokers need not agree.
@@ -24,7 +24,8 @@ messages! {
         refusals: Vec<Refusal>,
         /// The topics that clients have written through this broker since it started.
         topics: Vec<TopicWrites>,
-        /// The backlogs that [are troubled](Backlog::is_troubled), as of the last measurement.
+        /// The backlogs that [need attention](Backlog::needs_attention), as of the last
+        /// measurement.
         backlogs: Vec<Backlog>,
         /// The limits that clients have reached, or are about to reach.
         limits: Vec<LimitUsage>,
@@ -46,9 +47,9 @@ messages! {
         client_id: String,
     }
 
-    /// A series of events, such as the writes of a client.
+    /// The timing of a series of events, such as the writes of a client.
     #[derive(Copy, Debug, Default)]
-    Rhythm {
+    EventTiming {
         /// The time since the last event.
         idle_ms: i64,
         /// The time from the first event to the last.
@@ -74,7 +75,7 @@ messages! {
         /// True if a login has failed for a user of the broker's `sasl.jaas.config`.
         is_configured_user: bool,
         /// The times of the errors.
-        rhythm: Rhythm,
+        timing: EventTiming,
     }
 
     /// The use of one limit of a broker.
@@ -117,13 +118,13 @@ messages! {
         /// The topic.
         topic: String,
         /// The writes of all clients together.
-        rhythm: Rhythm,
+        timing: EventTiming,
         /// The time for which each of its partitions has had the same leader; 0 while one has none.
         settled_ms: i64,
         /// The clients that have written it.
         writers: Vec<Writer>,
-        /// True if the broker had no room to remember some of those clients.
-        is_crowded: bool,
+        /// True if the broker lacked the memory to track some of those clients.
+        has_untracked_writers: bool,
     }
 
     /// The writes of one client to a topic.
@@ -132,7 +133,7 @@ messages! {
         /// The client.
         client: ClientName,
         /// The times of its writes.
-        rhythm: Rhythm,
+        timing: EventTiming,
     }
 }
 

@@ -31,7 +31,7 @@ messages! {
         waiting: i64,
         /// The records that wait for an earlier one with their key.
         blocked: i64,
-        /// The records that are on their way to the dead letter topic.
+        /// The records that are being written to the dead-letter topic.
         archiving: i64,
         /// The failures and limits that keep records from being delivered, in sentences.
         blockers: Vec<String>,

@@ -33,7 +33,7 @@ messages! {
         partition: i32,
         /// The size of the records before the offset that are still in the replica's segments.
         deleted_bytes: i64,
-        /// The part of them that leaves the disk.
+        /// The part of them that is freed on the disk.
         freed_bytes: i64,
         /// A later offset that would free more, or −1 if no segment keeps deleted records.
         better_start: i64,

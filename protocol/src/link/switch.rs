@@ -12,9 +12,9 @@ pub enum CoordinateSwitch {
     /// Asks for the progress of the partitions that the broker leads. Each topic comes with the
     /// time of the change of state that the broker must have seen before it reports.
     Report(Vec<(TopicId, TimestampMs)>),
-    /// Waits until the broker has finished its current round of copying this link's group offsets.
+    /// Waits until the broker has finished its current pass of copying this link's group offsets.
     AwaitOffsets(String),
-    /// Starts a round of copying this link's settings, if the broker is the one that copies them.
+    /// Starts a pass of copying this link's settings, if the broker is the one that copies them.
     CopySettings(String),
 }
 

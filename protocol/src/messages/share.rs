@@ -67,7 +67,7 @@ layouts! {
     ShareAcknowledgeTopicResponse { topic_id: Uuid, partitions: Vec<PartitionData>, }
     /// The result in one partition.
     PartitionData { partition_index: i32, error_code: i16, error_message: Option<StrBytes>, current_leader: LeaderIdAndEpoch, }
-    /// The leader to which a client should turn.
+    /// The leader that a client should use instead.
     LeaderIdAndEpoch { leader_id: i32, leader_epoch: i32, }
     /// The address of such a leader.
     NodeEndpoint { node_id: i32, host: StrBytes, port: i32, rack: Option<StrBytes>, }

@@ -1,4 +1,4 @@
-//! Places new partitions. They are empty, so the brokers simply take turns.
+//! Places new partitions. They are empty, so plain round-robin suffices.
 //!
 //! Brokers are arranged in a row in which racks alternate. Each partition's leader is one position
 //! after the previous partition's, so leaders spread evenly. Followers are taken from the positions
@@ -24,7 +24,8 @@ pub fn place(
     let rows =
         [State::Open, State::Cordoned, State::Full, State::Down].map(|state| row(brokers, state));
     let replicas = |position: usize| {
-        let mut waiting: Vec<&Broker> = rows.iter().flat_map(|row| turns(row, position)).collect();
+        let mut waiting: Vec<&Broker> =
+            rows.iter().flat_map(|row| candidate_order(row, position)).collect();
         let mut chosen: Vec<&Broker> = Vec::with_capacity(replication_factor);
         while chosen.len() < replication_factor {
             let best =
@@ -50,7 +51,7 @@ fn row(brokers: &[Broker], state: State) -> Vec<&Broker> {
 }
 
 /// Returns the order in which the brokers of a row are considered for the partition at `position`.
-fn turns<'a>(row: &[&'a Broker], position: usize) -> Vec<&'a Broker> {
+fn candidate_order<'a>(row: &[&'a Broker], position: usize) -> Vec<&'a Broker> {
     let mut order = row.to_vec();
     if row.len() > 1 {
         order.rotate_left(position % row.len());

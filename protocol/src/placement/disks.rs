@@ -90,7 +90,7 @@ pub fn balance_disks(disks: &[Disk]) -> Vec<DiskMove> {
 /// that is then the least full.
 ///
 /// # Errors
-/// A replica for which none of the `others` has room.
+/// A replica for which none of the `others` has enough free space.
 pub fn drain_disks(leaving: &[Disk], others: &[Disk]) -> Result<Vec<DiskMove>, TopicPartition> {
     let mut replicas: Vec<_> =
         leaving.iter().flat_map(|disk| disk.replicas.iter().map(move |one| (one, disk))).collect();

@@ -2,10 +2,10 @@
 //! command-line tools both use it.
 //!
 //! Brokers are ranked first by their [`State`], and then by how many replicas of the partition
-//! their rack already has (KIP-36). [`place`] assigns new partitions to equally ranked brokers in
-//! turn. A [`Planner`] changes existing partitions: it uses only brokers in [`State::Open`], and
-//! prefers those with less load. [`balance_disks`] levels the log directories of one broker, and
-//! [`drain_disks`] empties some of them. All are pure functions of their input.
+//! their rack already has (KIP-36). [`place`] assigns new partitions to equally ranked brokers
+//! round-robin. A [`Planner`] changes existing partitions: it uses only brokers in [`State::Open`],
+//! and prefers those with less load. [`balance_disks`] levels the log directories of one broker,
+//! and [`drain_disks`] empties some of them. All are pure functions of their input.
 
 mod balance;
 mod create;

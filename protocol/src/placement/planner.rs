@@ -223,7 +223,7 @@ impl Planner {
         best.ok_or_else(|| partition.before.id.clone())
     }
 
-    /// Returns whether a broker is open and has room for a partition.
+    /// Returns whether a broker is open and has free space for a partition.
     pub(super) fn fits(&self, index: usize, node: usize) -> bool {
         let Node { broker, incoming, .. } = &self.nodes[node];
         let before = &self.partitions[index].before;

@@ -37,10 +37,10 @@ pub(super) enum MoveKind {
 
 /// The transfer of a broker's role in one partition to another broker.
 #[derive(Clone, Copy)]
-struct Handover {
+struct RoleTransfer {
     index: usize,
     topic: usize,
-    /// The load that changes hands. Its bytes are the partition's [weight](Planned::weight).
+    /// The load that is transferred. Its bytes are the partition's [weight](Planned::weight).
     load: Load,
     /// The bytes that it adds to the copying that is already planned.
     copied: u64,
@@ -80,9 +80,9 @@ impl Planner {
             let mut each = by_traffic.iter().copied();
             let mut found = each.find_map(|to| Some((to, self.best_exchange(from, to, &bounds)?)));
             while let Some((to, (given, taken))) = found.take() {
-                self.hand_over(given, from, to);
+                self.transfer_role(given, from, to);
                 if let Some(taken) = taken {
-                    self.hand_over(taken, to, from);
+                    self.transfer_role(taken, to, from);
                 }
                 has_changed = true;
                 // A pass for each small exchange would take too long.
@@ -119,7 +119,7 @@ impl Planner {
             MoveKind::WarmLeaders => (busy.load.traffic / busy.load.leaders.max(1) / 4).max(1),
             MoveKind::Leaders | MoveKind::Replicas => bounds.gain_min,
         };
-        let worth = |given: Handover, taken: Option<Handover>| {
+        let worth = |given: RoleTransfer, taken: Option<RoleTransfer>| {
             let back = taken.map_or(Load::default(), |taken| taken.load);
             let gain = given.load.traffic.checked_sub(back.traffic)?;
             let keeps_counts = match taken {
@@ -140,10 +140,10 @@ impl Planner {
             (narrows && keeps_counts && keeps_bytes)
                 .then(|| gain as f64 * (gap - gain) as f64 / cost as f64)
         };
-        let returns = self.handovers(to, from, bounds.kind).map(Some);
+        let returns = self.role_transfers(to, from, bounds.kind).map(Some);
         let returns: Vec<_> = returns.chain([None]).collect();
         let mut hot: Vec<_> = self
-            .handovers(from, to, bounds.kind)
+            .role_transfers(from, to, bounds.kind)
             .filter(|one| one.load.traffic >= gain_min)
             .collect();
         hot.sort_by_key(|one| Reverse(one.load.traffic));
@@ -157,10 +157,15 @@ impl Planner {
     }
 
     /// Returns the roles that one broker can hand to another with this kind of move.
-    fn handovers(&self, from: usize, to: usize, kind: MoveKind) -> impl Iterator<Item = Handover> {
-        let giver = &self.nodes[from];
-        let taker = &self.nodes[to];
-        let may_lead = matches!(taker.broker.state, State::Open | State::Cordoned);
+    fn role_transfers(
+        &self,
+        from: usize,
+        to: usize,
+        kind: MoveKind,
+    ) -> impl Iterator<Item = RoleTransfer> {
+        let source = &self.nodes[from];
+        let destination = &self.nodes[to];
+        let may_lead = matches!(destination.broker.state, State::Open | State::Cordoned);
         self.partitions.iter().enumerate().filter_map(move |(index, partition)| {
             let Planned { before, topic, weight, replicas } = partition;
             let position = replicas.iter().position(|node| *node == from)?;
@@ -184,7 +189,7 @@ impl Planner {
                 }
                 MoveKind::Replicas if self.may_move(index, from, to) => {
                     let had = |id| before.replicas.contains(id);
-                    let is_extra = had(&giver.broker.id) && !had(&taker.broker.id);
+                    let is_extra = had(&source.broker.id) && !had(&destination.broker.id);
                     (
                         Load { replicas: 1, leaders, bytes: *weight, traffic },
                         if is_extra { before.bytes } else { 0 },
@@ -192,14 +197,15 @@ impl Planner {
                 }
                 _ => return None,
             };
-            let keeps_spread = keeps_counts(load, giver.topics[*topic], taker.topics[*topic]);
-            Some(Handover { index, topic: *topic, load, copied, keeps_spread })
+            let keeps_spread =
+                keeps_counts(load, source.topics[*topic], destination.topics[*topic]);
+            Some(RoleTransfer { index, topic: *topic, load, copied, keeps_spread })
         })
     }
 
     /// Gives `to` the position of `from` among a partition's replicas. If both have a replica, they
     /// trade positions.
-    fn hand_over(&mut self, index: usize, from: usize, to: usize) {
+    fn transfer_role(&mut self, index: usize, from: usize, to: usize) {
         let traded = self.partitions[index].replicas.iter().map(|node| match *node {
             node if node == from => to,
             node if node == to => from,
@@ -209,8 +215,8 @@ impl Planner {
     }
 }
 
-/// Returns whether the counts of replicas and leaders are at least as even after `moved` has
-/// changed hands.
+/// Returns whether the counts of replicas and leaders are at least as even after `moved` was
+/// transferred.
 fn keeps_counts(moved: Load, from: Load, to: Load) -> bool {
     (moved.replicas == 0 || from.replicas > to.replicas)
         && (moved.leaders == 0 || from.leaders > to.leaders)

@@ -273,7 +273,7 @@ impl Walk<'_> {
     fn array(&mut self, element: Element, nullable: bool) -> Step<()> {
         let declared = self.bytes_len()?;
         let Some(count) = self.length(declared, nullable)? else { return Ok(()) };
-        self.pay(count.saturating_mul(element.size()))?;
+        self.reserve_memory(count.saturating_mul(element.size()))?;
         self.measure.elements += count;
         if self.depth == 0 {
             self.measure.outer_elements += count;
@@ -323,7 +323,7 @@ impl Walk<'_> {
                 }
             }
         }
-        self.pay(map_size(unknown))
+        self.reserve_memory(map_size(unknown))
     }
 
     fn tagged(&mut self, field: &Field, len: usize) -> Step<()> {
@@ -384,13 +384,13 @@ impl Walk<'_> {
         varint::read_u32(&mut self.rest).map_err(|_| ValidationProblem::Truncated)
     }
 
-    fn pay(&mut self, cost: usize) -> Step<()> {
+    fn reserve_memory(&mut self, cost: usize) -> Step<()> {
         self.budget = self.budget.checked_sub(cost).ok_or(ValidationProblem::TooExpensive)?;
         Ok(())
     }
 }
 
-/// Returns the maximum size of a `BTreeMap` with this many tagged fields. Its nodes have room for
+/// Returns the maximum size of a `BTreeMap` with this many tagged fields. Its nodes hold up to
 /// eleven fields and are at least half full. A leaf takes 408 bytes, and other nodes take 504.
 const fn map_size(fields: usize) -> usize {
     match fields {

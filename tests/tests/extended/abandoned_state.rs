@@ -480,7 +480,7 @@ fn a_tenant_that_invents_names_hides_no_other_client_or_writer() {
     let facts = eve.call(0, &DescribePipelines::default()).content.expect("the facts");
     let writes = facts.topics.iter().find(|topic| topic.topic == "logs").expect("it has writes");
     assert!(writes.writers.iter().any(|writer| writer.client.client_id == "honest"));
-    assert!(writes.is_crowded, "Eve has no room for all her names");
+    assert!(writes.has_untracked_writers, "Eve has no room for all her names");
     let clients = run_sapwood(&broker.address().to_string(), "client list --all -o name");
     assert!(clients.expect("a list").contains("honest"));
 }

@@ -155,7 +155,7 @@ impl PartitionMachine for group::Coordinator {
     }
 
     fn tick(is_clock_trusted: bool) -> group::Input {
-        if is_clock_trusted { group::Input::Tick } else { group::Input::UndatedTick }
+        if is_clock_trusted { group::Input::Tick } else { group::Input::TickWithoutWallClock }
     }
 
     fn topics_deleted(topics: Vec<TopicName>) -> Option<group::Input> {
@@ -206,7 +206,7 @@ impl PartitionMachine for group::Coordinator {
             group::Input::TopicsDeleted(_)
             | group::Input::TopicsMoved(_)
             | group::Input::Tick
-            | group::Input::UndatedTick => None,
+            | group::Input::TickWithoutWallClock => None,
         }
     }
 
@@ -246,7 +246,7 @@ impl PartitionMachine for txn::Coordinator {
     }
 
     fn tick(is_clock_trusted: bool) -> txn::Input {
-        if is_clock_trusted { txn::Input::Tick } else { txn::Input::UndatedTick }
+        if is_clock_trusted { txn::Input::Tick } else { txn::Input::TickWithoutWallClock }
     }
 
     fn footprints(&self) -> Vec<(Arc<str>, usize)> {
@@ -260,7 +260,7 @@ impl PartitionMachine for txn::Coordinator {
     fn request_ticket(input: &txn::Input) -> Option<Ticket> {
         match input {
             txn::Input::Request(ticket, _) => Some(*ticket),
-            txn::Input::Written(..) | txn::Input::Tick | txn::Input::UndatedTick => None,
+            txn::Input::Written(..) | txn::Input::Tick | txn::Input::TickWithoutWallClock => None,
         }
     }
 
@@ -276,7 +276,7 @@ impl PartitionMachine for txn::Coordinator {
             txn::Input::Request(ticket, request) => {
                 Some(txn::Output::Reply(ticket, request.refused(error)))
             }
-            txn::Input::Written(..) | txn::Input::Tick | txn::Input::UndatedTick => None,
+            txn::Input::Written(..) | txn::Input::Tick | txn::Input::TickWithoutWallClock => None,
         }
     }
 

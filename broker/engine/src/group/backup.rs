@@ -1,11 +1,11 @@
 //! The part of the groups that a backup keeps: committed offsets, and share groups without their
 //! members.
 //!
-//! A group of any other type returns as a simple group, which each protocol takes over. Members
-//! that have survived are unknown there, and rejoin with their subscriptions and topologies.
+//! A group of any other type is restored as a simple group, which any protocol can convert. Its
+//! surviving members are unknown to it, and rejoin with their subscriptions and topologies.
 //!
 //! A backup stores each offset with the id of its topic. The name may belong to another topic by
-//! the time at which the metadata is noted.
+//! the time at which the metadata is backed up.
 
 use std::collections::BTreeMap;
 
@@ -19,7 +19,7 @@ use crate::metadata::{Image, Trash};
 impl Coordinator {
     /// Returns the records for a backup, which [`Owners::identify`] completes. Offsets that a
     /// transaction has only staged are left out.
-    pub fn lasting_records(&self) -> Vec<Record> {
+    pub fn backup_records(&self) -> Vec<Record> {
         let mut records = Vec::new();
         for (id, group) in self.stored.groups() {
             let share = group.share().into_iter().flat_map(|it| it.without_members());
@@ -37,8 +37,8 @@ impl Coordinator {
     }
 }
 
-/// The topics to which stored offsets belong, even if they have yet to follow them into the trash
-/// or out of it.
+/// The topics to which stored offsets belong, even if the offsets have not yet been moved after a
+/// deletion or an undeletion.
 #[derive(Debug)]
 pub struct Owners<'a> {
     image: &'a Image,

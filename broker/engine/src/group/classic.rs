@@ -233,14 +233,14 @@ pub(super) fn refuse_sync(context: &mut Context<'_>, ticket: Ticket, error: Erro
 }
 
 /// The delay in which an empty group waits for more members after the first join (KIP-134). Each
-/// round in which a member joins is followed by another round, until the longest rebalance timeout
-/// is used up.
+/// period in which a member joins is followed by another period, until the longest rebalance
+/// timeout is used up.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct InitialDelay {
-    /// The length of the current round.
-    pub(super) round: Duration,
-    /// The time that is left for later rounds.
+    /// The length of the current period.
+    pub(super) period: Duration,
+    /// The time that is left for later periods.
     pub(super) remaining: Duration,
-    /// True if a member joined in this round, not counting the very first one.
+    /// True if a member joined in this period, not counting the very first one.
     pub(super) joined: bool,
 }

@@ -80,7 +80,7 @@ impl Default for GroupConfig {
 impl GroupConfig {
     /// The time between two searches for expired offsets. It is at least one second, so that an
     /// interval of zero causes no busy loop.
-    pub(super) fn sweep_interval(&self) -> Duration {
+    pub(super) fn expiry_interval(&self) -> Duration {
         self.offsets_retention_check_interval.max(Duration::from_secs(1))
     }
 }

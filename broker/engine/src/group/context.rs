@@ -1,4 +1,4 @@
-//! A context: everything that a group may read or use while the coordinator handles one input.
+//! The context that the coordinator passes to a classic group with each input.
 
 use std::time::Duration;
 

@@ -6,7 +6,7 @@
 //! | is empty | all | the departure of the last member, or the commit if that was later |
 //! | is stable, and we can read its subscriptions | in topics that no member subscribes to | the commit |
 //! | uses the consumer protocol | in topics that no member subscribes to | the commit |
-//! | used the consumer protocol, and is empty | all | the first sweep that found it empty, or the commit if that was later |
+//! | used the consumer protocol, and is empty | all | the first expiry scan that found it empty, or the commit if that was later |
 //! | is a streams group | as with the consumer protocol | |
 //! | any other | none | |
 //!
@@ -14,7 +14,7 @@
 //! retention period, wherever the table allows the offset to expire at all. An empty group is
 //! deleted with its last offset.
 //!
-//! An offset from a backup counts as committed at the first sweep, which runs as soon as its
+//! An offset from a backup counts as committed at the first expiry scan, which runs as soon as its
 //! coordinator has loaded it.
 
 use std::collections::BTreeSet;
@@ -35,28 +35,34 @@ use crate::machine::{Now, Out};
 use crate::metadata::Trash;
 
 impl Coordinator {
-    /// Returns the time from the replay to the first sweep.
-    pub(super) fn first_sweep_in(&self) -> Duration {
+    /// Returns the time from the replay to the first expiry scan.
+    pub(super) fn first_expiry_in(&self) -> Duration {
         let topics = self.stored.groups().flat_map(|(_, group)| group.offsets.values());
         let mut commits = topics.flat_map(|partitions| partitions.values());
         if commits.any(|commit| commit.committed == CommittedOffset::UNDATED) {
             Duration::ZERO
         } else {
-            self.config.sweep_interval()
+            self.config.expiry_interval()
         }
     }
 
     /// Deletes the offsets that have expired as of `date`. If `date` is `None`, no offset expires.
-    /// Tombstones that do not fit into one batch are left to another sweep, which follows at once.
-    pub(super) fn sweep(&mut self, now: Now, date: Option<TimestampMs>, out: &mut Out<Self>) {
+    /// Tombstones that do not fit into one batch are left to another expiry scan, which follows at
+    /// once.
+    pub(super) fn expire_offsets(
+        &mut self,
+        now: Now,
+        date: Option<TimestampMs>,
+        out: &mut Out<Self>,
+    ) {
         if let Some(date) = date {
             self.track_empty_groups(date);
         }
         let due =
             self.stored.groups().flat_map(|(id, group)| self.due_in_group((now, date), id, group));
         let is_complete = self.record_batch(due, out);
-        let wait = if is_complete { self.config.sweep_interval() } else { Default::default() };
-        self.timers.set(Timer::Sweep, now.instant.after(wait));
+        let wait = if is_complete { self.config.expiry_interval() } else { Default::default() };
+        self.timers.set(Timer::Expiry, now.instant.after(wait));
     }
 
     /// Deletes or moves the offsets in deleted and restored topics. It visits only the groups that
@@ -66,7 +72,7 @@ impl Coordinator {
         let groups = ids.into_iter().filter_map(|id| Some((id, self.stored.group(id)?)));
         let due = groups.flat_map(|(id, group)| self.due_in_group((now, None), id, group));
         let is_written = self.record_batch(due.chain(self.staged_in_deleted_topics()), out);
-        if !(is_written && self.moves.finish_sweep()) {
+        if !(is_written && self.moves.finish_scan()) {
             self.timers.set(Timer::Moves, now.instant);
         }
     }
@@ -154,15 +160,18 @@ impl Coordinator {
         if is_empty && live.is_none() && group.metadata.is_some() && !group.has_members() {
             due.push(Record::Group { group: id.clone(), value: None });
         }
-        // A share group never expires. Records that another type of group has displaced go at once.
+        // A share group never expires. Records that another type of group has displaced are deleted
+        // at once.
         if group.share().is_none()
             && group.streams().is_none_or(|streams| is_empty && streams.members.is_empty())
         {
             due.extend(group.roster_tombstones(id));
         }
         if is_empty && !group.has_consumers() {
-            let facts = group.consumer.as_deref().into_iter().flat_map(ConsumerGroup::tombstones);
-            due.extend(facts.map(|fact| Record::Consumer { group: id.clone(), fact: fact.into() }));
+            let entries = group.consumer.as_deref().into_iter().flat_map(ConsumerGroup::tombstones);
+            due.extend(
+                entries.map(|entry| Record::Consumer { group: id.clone(), entry: entry.into() }),
+            );
         }
         due
     }

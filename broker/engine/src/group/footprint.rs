@@ -1,5 +1,5 @@
-//! The footprint of a group: an upper bound on its memory, which the host charges to a tenant. It
-//! decides nothing in the machine.
+//! The footprint of a group: an upper bound on its memory, which the host reserves from a tenant's
+//! memory pool. It does not affect the state machine.
 //!
 //! Measuring a group visits all of it. So the host does that rarely, and only after a change.
 //! Meanwhile it adds the growth that each request may cause.
@@ -36,7 +36,7 @@ const OFFSET_BYTES: usize = 100;
 const METADATA_BYTES: usize = 32;
 /// The memory of a pending member id, and of a classic member's copy in the stored generation.
 const ENTRY_BYTES: usize = 512;
-/// The memory of the maps that hold the members. A B-tree allocates room for eleven entries at
+/// The memory of the maps that hold the members. A B-tree allocates space for eleven entries at
 /// once.
 const TABLES_BYTES: usize = 4 << 10;
 /// The memory of the map that holds the offsets in one topic, or the staged offsets of one
@@ -46,7 +46,7 @@ const MAP_BYTES: usize = 768;
 /// a draft.
 const NAME_BYTES: usize = 128;
 /// The memory of a share-partition's state without its group id. It is at a share coordinator, but
-/// the group pays for it.
+/// counts towards the group.
 const SHARE_STATE_BYTES: usize = 256;
 /// The memory of an item in a list, without its text.
 const ITEM_BYTES: usize = 64;
@@ -66,8 +66,8 @@ impl Coordinator {
         });
         let staged = self.stored.staged_in(id).map(|it| 2 * MAP_BYTES + offset_bytes(it));
         let staged = staged.reduce(|sum, more| sum + more);
-        let reported = self.streams.get(id).map(|memory| {
-            memory.offsets.values().flatten().map(|offsets| task_bytes(offsets)).sum::<usize>()
+        let reported = self.streams.get(id).map(|soft_state| {
+            soft_state.offsets.values().flatten().map(|offsets| task_bytes(offsets)).sum::<usize>()
         });
         let stored = self.stored.group(id).map(|group| {
             let states: usize = state_counts(Some(group)).values().sum();
@@ -84,7 +84,7 @@ impl Coordinator {
         std::mem::take(&mut self.resized)
     }
 
-    /// Notes the groups that a record is about to change.
+    /// Records the groups that a record is about to change.
     pub(super) fn record_resized(&mut self, record: &Record) {
         match record {
             Record::Offset { group, .. }
@@ -198,8 +198,8 @@ impl Coordinator {
     }
 }
 
-/// Returns whether a heartbeat can add to its group. That of a removed member cannot, and must
-/// reach the group: only its error makes the member give up its partitions.
+/// Returns whether a heartbeat can add to its group. The heartbeat of a removed member cannot, and
+/// must reach the group: only its error makes the member give up its partitions.
 fn joins_or_stays<M>(epoch: i32, id: &MemberId, members: Option<&BTreeMap<MemberId, M>>) -> bool {
     epoch == 0 || (epoch > 0 && members.is_some_and(|members| members.contains_key(id)))
 }
@@ -375,7 +375,7 @@ fn streams_member_bytes(member: &StreamsMemberValue) -> usize {
 }
 
 fn topology_bytes(topology: &Topology) -> usize {
-    // A subtopology has six lists, each of which may have room for four items.
+    // A subtopology has six lists, each of which may have capacity for four items.
     let parts = topology.subtopologies.len() * 2 * MAP_BYTES;
     parts + topology_items(topology) * NAME_BYTES + record_bytes(topology)
 }

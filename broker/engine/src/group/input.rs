@@ -28,7 +28,7 @@ pub enum Input {
     /// Time has passed; see [`Machine::wake_at`](crate::machine::Machine::wake_at).
     Tick,
     /// Time has passed, but the wall clock cannot be trusted, so nothing expires by age.
-    UndatedTick,
+    TickWithoutWallClock,
 }
 
 impl Input {
@@ -36,7 +36,10 @@ impl Input {
     pub fn ticket(&self) -> Option<Ticket> {
         match self {
             Self::Request(ticket, _) => Some(*ticket),
-            Self::TopicsDeleted(_) | Self::TopicsMoved(_) | Self::Tick | Self::UndatedTick => None,
+            Self::TopicsDeleted(_)
+            | Self::TopicsMoved(_)
+            | Self::Tick
+            | Self::TickWithoutWallClock => None,
         }
     }
 }

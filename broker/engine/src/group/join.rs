@@ -31,8 +31,8 @@ impl ClassicGroup {
         }
     }
 
-    /// Returns whether the group has room. During a rebalance, only members that have already
-    /// joined are counted, so an oversized group drops the members that rejoin last.
+    /// Returns whether the group is below its maximum size. During a rebalance, only members that
+    /// have already joined are counted, so an oversized group drops the members that rejoin last.
     fn has_headroom_for(&self, id: &MemberId, size_max: usize) -> bool {
         let member = self.members.get(id);
         match self.state {

@@ -118,7 +118,7 @@ pub(super) fn not_of_type(id: &GroupId, kind: &str) -> ApiError {
 
 impl Coordinator {
     /// Refuses a request of the classic or the consumer protocol to a group of another type. An
-    /// empty streams group gives way to a member that joins, and keeps its offsets.
+    /// empty streams group is converted when a member joins, and keeps its offsets.
     pub(super) fn check_type(
         &self,
         request: &Request,
@@ -175,11 +175,11 @@ impl Coordinator {
         let Some(group) = self.stored.group(id) else { return false };
         let records: Vec<_> = match (group.share(), group.streams()) {
             (Some(share), _) if share.members.contains_key(member) => share
-                .departure(member)
+                .leave_entries(member)
                 .map(|entry| Record::Share(id.clone(), entry.into()))
                 .collect(),
             (_, Some(streams)) if streams.members.contains_key(member) => streams
-                .departure(member)
+                .leave_entries(member)
                 .map(|entry| Record::Streams(id.clone(), entry.into()))
                 .collect(),
             _ => return false,
@@ -201,8 +201,8 @@ impl Coordinator {
 }
 
 impl StoredGroup {
-    /// Returns the share group. A Kafka without share groups ignores its records, so a group of
-    /// another type may have taken its id. That one wins.
+    /// Returns the share group. A Kafka release without share groups ignores their records, so a
+    /// group of another type may have reused the id. The other group then takes precedence.
     pub fn share(&self) -> Option<&super::share::ShareGroup> {
         self.share.as_deref().filter(|_| {
             self.metadata.is_none() && self.consumer.is_none() && self.offsets.is_empty()

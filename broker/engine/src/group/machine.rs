@@ -41,8 +41,8 @@ pub struct Coordinator {
     /// Soft: the metadata that each group of the consumer protocol last saw, and its unconfirmed
     /// assignments.
     pub(super) soft_state: BTreeMap<GroupId, SoftState>,
-    /// Soft: when a sweep first found a group of the consumer protocol empty. The records do not
-    /// say when its last member left.
+    /// Soft: when an expiry scan first found a group of the consumer protocol empty. The records do
+    /// not say when its last member left.
     pub(super) empty_since: BTreeMap<GroupId, TimestampMs>,
     /// Soft: the state of the streams groups that have members.
     pub(super) streams: BTreeMap<GroupId, StreamsSoftState>,
@@ -77,7 +77,7 @@ impl Machine for Coordinator {
                 self.timers.set(Timer::Moves, now.instant);
             }
             Input::Tick => self.tick(now, Some(now.wall), out),
-            Input::UndatedTick => self.tick(now, None, out),
+            Input::TickWithoutWallClock => self.tick(now, None, out),
         }
     }
 
@@ -247,7 +247,7 @@ impl Coordinator {
         if std::mem::replace(&mut self.awake, true) {
             return;
         }
-        self.timers.set(Timer::Sweep, now.instant.after(self.first_sweep_in()));
+        self.timers.set(Timer::Expiry, now.instant.after(self.first_expiry_in()));
         for (id, group) in self.stored.groups().filter(|(_, group)| group.has_members()) {
             let metadata = group.metadata.as_ref().expect("a group with members has metadata");
             self.live.insert(id.clone(), ClassicGroup::loaded(id.clone(), metadata));
@@ -408,7 +408,7 @@ impl Coordinator {
                     self.with_group(now, &id, out, ClassicGroup::handle_sync_timeout);
                 }
                 Timer::Moves => self.move_offsets(now, out),
-                Timer::Sweep => self.sweep(now, date, out),
+                Timer::Expiry => self.expire_offsets(now, date, out),
             }
         }
     }

@@ -178,7 +178,7 @@ impl Members {
         Some(ticket)
     }
 
-    /// Notes that the member can send heartbeats from now on.
+    /// Records that the member can send heartbeats from now on.
     pub(super) fn set_known(&mut self, id: &MemberId) {
         if let Some(member) = self.members.get_mut(id) {
             member.is_new = false;

@@ -73,6 +73,7 @@
 //! [Share groups](share) and [streams groups](streams) have their own modules. Authorization is
 //! left to the host, which filters requests and responses.
 
+mod assignment_interval;
 pub mod backup;
 mod classic;
 mod commit;
@@ -95,7 +96,6 @@ mod moves;
 mod multi_map;
 mod offsets;
 mod overlay;
-mod pace;
 mod protocols;
 mod rebalance;
 pub mod records;

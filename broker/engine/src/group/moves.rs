@@ -1,8 +1,8 @@
 //! Offsets follow their topic into the [trash](Trash), and out of it.
 //!
 //! Offsets are stored by the name of their topic, and a new topic with that name must not inherit
-//! them. While a topic is in the trash, they are therefore stored under a hidden name. A sweep of
-//! the groups that have such offsets carries out the moves.
+//! them. While a topic is in the trash, they are therefore stored under a hidden name. An expiry
+//! scan of the groups that have such offsets carries out the moves.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -90,8 +90,8 @@ pub(super) fn place(image: &Image, id: TopicId) -> Option<TopicName> {
     image.topics().by_id(id).map(|topic| topic.name.clone()).or_else(hidden)
 }
 
-/// The moves that sweeps have yet to carry out. All offsets first leave their old names, and only
-/// then take new ones, because one topic may take the name of another.
+/// The moves that expiry scans have yet to carry out. All offsets first leave their old names, and
+/// only then take new ones, because one topic may take the name of another.
 #[derive(Debug, Default)]
 pub(super) struct PendingMoves {
     /// The deleted topics whose offsets are dropped, unless they move.
@@ -130,8 +130,8 @@ impl PendingMoves {
         self.deleted.contains(topic)
     }
 
-    /// Returns the name under which the current sweep must store an offset, or `None` if its topic
-    /// is gone.
+    /// Returns the name under which the current expiry scan must store an offset, or `None` if its
+    /// topic is gone.
     pub(super) fn place_of<'a>(
         &'a self,
         topic: &'a TopicName,
@@ -150,9 +150,9 @@ impl PendingMoves {
         }
     }
 
-    /// Notes that a sweep has written all of its records. Returns whether no further sweep is
-    /// needed.
-    pub(super) fn finish_sweep(&mut self) -> bool {
+    /// Records that an expiry scan has written all of its records. Returns whether no further
+    /// expiry scan is needed.
+    pub(super) fn finish_scan(&mut self) -> bool {
         let returning = std::mem::take(&mut self.returning);
         *self = Self {
             returning: if self.is_leaving() { returning } else { BTreeMap::new() },

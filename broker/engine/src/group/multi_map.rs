@@ -1,4 +1,4 @@
-//! A multimap: an index that finds the members or the groups with some property, without a visit to
+//! A multimap: an index that finds the members or the groups with some property, without scanning
 //! the others.
 
 use std::collections::BTreeSet;

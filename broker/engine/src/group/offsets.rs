@@ -137,8 +137,9 @@ impl Coordinator {
             for record in stored.roster_tombstones(id) {
                 out.record(record);
             }
-            for fact in stored.consumer.as_deref().into_iter().flat_map(ConsumerGroup::tombstones) {
-                out.record(Record::Consumer { group: id.clone(), fact: fact.into() });
+            for entry in stored.consumer.as_deref().into_iter().flat_map(ConsumerGroup::tombstones)
+            {
+                out.record(Record::Consumer { group: id.clone(), entry: entry.into() });
             }
         }
         self.forget_live(id);

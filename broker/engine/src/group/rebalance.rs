@@ -56,10 +56,10 @@ impl ClassicGroup {
     }
 
     fn delay_first_rebalance(&mut self, context: &mut Context<'_>) {
-        let round = context.config.initial_rebalance_delay;
-        let remaining = self.members.rebalance_timeout().saturating_sub(round);
-        self.initial_delay = Some(InitialDelay { round, remaining, joined: false });
-        let deadline = context.after(round);
+        let period = context.config.initial_rebalance_delay;
+        let remaining = self.members.rebalance_timeout().saturating_sub(period);
+        self.initial_delay = Some(InitialDelay { period, remaining, joined: false });
+        let deadline = context.after(period);
         context.timers.set(Timer::Join(self.id.clone()), deadline);
     }
 
@@ -85,7 +85,7 @@ impl ClassicGroup {
         }
     }
 
-    /// Handles the rebalance timeout, or the end of a round of the initial delay.
+    /// Handles the rebalance timeout, or the end of a period of the initial delay.
     pub(super) fn handle_join_timeout(&mut self, context: &mut Context<'_>) {
         if self.state != GroupState::PreparingRebalance {
             return;
@@ -99,10 +99,10 @@ impl ClassicGroup {
     }
 
     fn extend_initial_delay(&mut self, context: &mut Context<'_>, last: InitialDelay) {
-        let round = context.config.initial_rebalance_delay.min(last.remaining);
-        let remaining = last.remaining.saturating_sub(last.round);
-        self.initial_delay = Some(InitialDelay { round, remaining, joined: false });
-        let deadline = context.after(round);
+        let period = context.config.initial_rebalance_delay.min(last.remaining);
+        let remaining = last.remaining.saturating_sub(last.period);
+        self.initial_delay = Some(InitialDelay { period, remaining, joined: false });
+        let deadline = context.after(period);
         context.timers.set(Timer::Join(self.id.clone()), deadline);
     }
 

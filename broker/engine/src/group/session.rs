@@ -1,4 +1,4 @@
-//! Sessions: how long a member may be silent, and what happens after that.
+//! Sessions of classic members: heartbeats, and the removal of members whose session has expired.
 
 use protocol::ErrorCode;
 

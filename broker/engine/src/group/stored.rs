@@ -72,9 +72,9 @@ impl Stored {
             Record::Group { group, value } => {
                 self.change(group, |group| group.metadata.clone_from(value));
             }
-            Record::Consumer { group, fact } => self.change(group, |group| {
+            Record::Consumer { group, entry } => self.change(group, |group| {
                 let consumer = group.consumer.get_or_insert_default();
-                if !consumer.apply(fact) {
+                if !consumer.apply(entry) {
                     group.consumer = None;
                 }
             }),

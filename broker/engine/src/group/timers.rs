@@ -10,14 +10,14 @@ pub(super) enum Timer {
     /// A member of a consumer group (KIP-848) took too long to revoke partitions or, if it uses the
     /// classic protocol, to rejoin.
     Revoke(GroupId, MemberId),
-    /// The rebalance timeout has expired, or a round of the initial delay has ended.
+    /// The rebalance timeout has expired, or a period of the initial delay has ended.
     Join(GroupId),
     /// The deadline for the members' SyncGroup requests has passed.
     Sync(GroupId),
     /// The offsets of deleted or restored topics must move.
     Moves,
     /// The next search for expired offsets is due.
-    Sweep,
+    Expiry,
 }
 
 pub(super) type Timers = crate::machine::Timers<Timer>;

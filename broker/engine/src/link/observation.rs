@@ -14,7 +14,7 @@ use super::{Check, FailedPrecondition};
 pub struct Observation {
     /// Every partition of the topics, always in the same order.
     pub partitions: Vec<(Progress, SourceEnd)>,
-    /// The failed precondition that the members of the source's groups are, if there are any.
+    /// The failed precondition if the source's groups still have members.
     pub members: Option<FailedPrecondition>,
     /// The transactional ids that have an open transaction at the source.
     pub open_transactions: Vec<String>,
@@ -52,8 +52,8 @@ impl Observation {
         for (here, source) in &self.partitions {
             let partition = here.partition();
             let theirs = source.high_watermark;
-            // The source is given up after the switch, so a record counts only once it is as safe
-            // here as one that was acknowledged for `acks=all`.
+            // The source is decommissioned after the switch, so a record counts only once it is as
+            // safe here as one that was acknowledged for `acks=all`.
             let ours = if here.end > theirs { here.end } else { here.durable };
             if ours != theirs {
                 differing.push(format!("{partition} (offset {ours} here, {theirs} at the source)"));

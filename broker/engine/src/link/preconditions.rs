@@ -85,7 +85,7 @@ impl Command {
     }
 
     /// Returns the result of each precondition. The command may proceed if all of them have passed.
-    pub fn judge(
+    pub fn evaluate(
         self,
         is_forced: bool,
         failed_preconditions: &[FailedPrecondition],
@@ -197,7 +197,7 @@ mod tests {
     fn results(action: LinkAction, is_forced: bool, check: Check) -> Vec<(bool, String)> {
         let failed_precondition =
             FailedPrecondition::of(check, "lost", (0..12).map(|it| it.to_string()), "Wait.");
-        let checks = Command::Change(action).judge(is_forced, failed_precondition.as_slice());
+        let checks = Command::Change(action).evaluate(is_forced, failed_precondition.as_slice());
         checks
             .into_iter()
             .filter(|check| !check.text.is_empty())

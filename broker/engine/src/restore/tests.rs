@@ -157,7 +157,7 @@ fn revived_groups(records: &[group::Record]) -> group::Coordinator {
         old.apply(record);
     }
     let image = Image::default().apply(&backup().records);
-    revived(GroupConfig::default(), &Owners::new(&image).identify(old.lasting_records()))
+    revived(GroupConfig::default(), &Owners::new(&image).identify(old.backup_records()))
 }
 
 fn commit(group: &str, topic: TopicName, offset: i64, at: i64) -> group::Record {

@@ -150,7 +150,7 @@ impl Coordinator {
             (Request::Read { leader_epoch, epoch_starts }, Some(known)) => {
                 let mut state = State { leader_epoch, ..known.clone() };
                 if leader_epoch > known.leader_epoch {
-                    cut(&mut state, known.leader_epoch, &epoch_starts);
+                    truncate(&mut state, known.leader_epoch, &epoch_starts);
                     out.record(state.snapshot(key, now));
                 }
                 return Ok(Reply::State(Stored { batches: state.batches(), ..state.summary() }));
@@ -230,10 +230,10 @@ impl Coordinator {
     }
 }
 
-/// Forgets the offsets that the log has lost since `known_epoch`. Records are visible before they
-/// are synced, so new ones can get the offsets of records that were accepted. This is the only case
-/// in which the start offset moves back.
-fn cut(state: &mut State, known_epoch: i32, epoch_starts: &[EpochStart]) {
+/// Truncates the state to drop the offsets that the log has lost since `known_epoch`. Records are
+/// visible before they are synced, so new ones can get the offsets of records that were accepted.
+/// This is the only case in which the start offset moves back.
+fn truncate(state: &mut State, known_epoch: i32, epoch_starts: &[EpochStart]) {
     if let Some(next) = epoch_starts.iter().find(|it| it.epoch > known_epoch && known_epoch >= 0) {
         state.start = state.start.min(next.offset);
         state.ranges.remove(next.offset..i64::MAX);

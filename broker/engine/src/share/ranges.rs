@@ -41,7 +41,7 @@ impl<V: Clone + Eq> RangeMap<V> {
             .map(|(_, (_, value))| value)
     }
 
-    /// Returns the ranges in order, cut off at the ends of `within`.
+    /// Returns the ranges in order, clamped to `within`.
     pub(super) fn within(
         &self,
         within: Range<i64>,

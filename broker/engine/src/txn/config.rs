@@ -12,7 +12,7 @@ pub struct TransactionConfig {
     pub id_expiration: Duration,
     /// `transaction.remove.expired.transaction.cleanup.interval.ms`: the time between two searches
     /// for unused ids.
-    pub sweep_interval: Duration,
+    pub expiry_interval: Duration,
     /// The time that a reply may wait for the log, or for the previous transaction's markers,
     /// before the client is told to retry.
     pub reply_timeout: Duration,
@@ -24,7 +24,7 @@ impl Default for TransactionConfig {
         Self {
             timeout_max: Duration::from_secs(15 * 60),
             id_expiration: Duration::from_secs(7 * 24 * 3600),
-            sweep_interval: Duration::from_secs(3600),
+            expiry_interval: Duration::from_secs(3600),
             reply_timeout: Duration::from_secs(5),
         }
     }

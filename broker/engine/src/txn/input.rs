@@ -22,7 +22,7 @@ pub enum Input {
     /// Time has passed.
     Tick,
     /// Time has passed, but the wall clock cannot be trusted, so nothing expires by age.
-    UndatedTick,
+    TickWithoutWallClock,
 }
 
 /// An output of the coordinator.

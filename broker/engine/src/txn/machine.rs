@@ -72,7 +72,7 @@ impl Machine for Coordinator {
             Input::Request(ticket, request) => self.handle_request(now, ticket, request, out),
             Input::Written(id, decision) => self.written(now, id, decision, out),
             Input::Tick => self.tick(now, Some(now.wall), out),
-            Input::UndatedTick => self.tick(now, None, out),
+            Input::TickWithoutWallClock => self.tick(now, None, out),
         }
         for record in out.records().iter().skip(earlier) {
             if let Some(known) = self.stored.get(&record.id) {
@@ -170,7 +170,7 @@ impl Coordinator {
         if std::mem::replace(&mut self.awake, true) {
             return;
         }
-        self.timers.set(Timer::Sweep, now.instant.after(self.config.sweep_interval));
+        self.timers.set(Timer::Expiry, now.instant.after(self.config.expiry_interval));
         for (id, transaction) in &self.stored {
             match transaction.state {
                 State::Ongoing => {
@@ -327,7 +327,7 @@ impl Coordinator {
                 Some(Timer::Open(id)) => self.abort(now, id, out),
                 Some(Timer::Markers(id)) => self.retry_markers(now, id, out),
                 Some(Timer::Waiting(id)) => self.serve_waiting(now, &id, out),
-                Some(Timer::Sweep) => self.sweep(now, date, out),
+                Some(Timer::Expiry) => self.expire_ids(now, date, out),
                 None => return,
             }
         }
@@ -378,8 +378,8 @@ impl Coordinator {
 
     /// Deletes the ids that have not been used for `transactional.id.expiration.ms` at `date`. If
     /// `date` is `None`, none is deleted.
-    fn sweep(&mut self, now: Now, date: Option<TimestampMs>, out: &mut Out<Self>) {
-        self.timers.set(Timer::Sweep, now.instant.after(self.config.sweep_interval));
+    fn expire_ids(&mut self, now: Now, date: Option<TimestampMs>, out: &mut Out<Self>) {
+        self.timers.set(Timer::Expiry, now.instant.after(self.config.expiry_interval));
         let Some(date) = date else { return };
         let kept = i64::try_from(self.config.id_expiration.as_millis()).unwrap_or(i64::MAX);
         for (id, known) in &self.stored {

@@ -13,7 +13,7 @@ pub(super) enum Timer {
     /// out.
     Waiting(TransactionalId),
     /// The next search for unused ids is due.
-    Sweep,
+    Expiry,
 }
 
 pub(super) type Timers = crate::machine::Timers<Timer>;

@@ -1,4 +1,4 @@
-//! The clients that this broker refuses, with the rhythm of each refusal.
+//! The clients that this broker refuses, with the timing of each refusal.
 //!
 //! Anyone who reaches a listener can fail to log in, under any name. Failed logins therefore have a
 //! table of their own, each address has a small share of a table, and a newcomer never displaces a
@@ -397,10 +397,10 @@ impl Table {
                     reason,
                     is_configured_user,
                 } = key.clone();
-                let rhythm = series.meter.read(now);
+                let timing = series.meter.read(now);
                 let reason = series.fault.clone().unwrap_or(reason);
                 let client = ClientName { address: address.to_string(), principal, client_id };
-                let error = ClientError { api, code, topic, reason, age_ms: rhythm.idle_ms };
+                let error = ClientError { api, code, topic, reason, age_ms: timing.idle_ms };
                 let colliding_topic = String::new();
                 all.push(Refusal {
                     client,
@@ -408,7 +408,7 @@ impl Table {
                     group,
                     colliding_topic,
                     is_configured_user,
-                    rhythm,
+                    timing,
                 });
             }
         }

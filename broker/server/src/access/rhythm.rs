@@ -1,9 +1,9 @@
-//! Measures the rhythm of a series of events, on the monotonic clock.
+//! Measures the timing of a series of events, on the monotonic clock.
 
 use std::time::Duration;
 
 use engine::machine::Instant;
-use protocol::extension::Rhythm;
+use protocol::extension::EventTiming;
 
 /// A pause is remembered for one to two such periods, which is long enough to recognize an hourly
 /// job.
@@ -44,8 +44,8 @@ impl RhythmMeter {
         self.active_seconds += 1;
     }
 
-    pub(super) fn read(&self, now: Instant) -> Rhythm {
-        Rhythm {
+    pub(super) fn read(&self, now: Instant) -> EventTiming {
+        EventTiming {
             idle_ms: now.since(self.last).as_millis() as i64,
             span_ms: self.last.since(self.first).as_millis() as i64,
             active_seconds: self.active_seconds,

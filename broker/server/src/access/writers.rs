@@ -1,8 +1,8 @@
-//! The writers of each topic, with the rhythm of their writes, so that the health report notices
+//! The writers of each topic, with the timing of their writes, so that the health report notices
 //! when they stop.
 //!
 //! The list of clients soon forgets those that have left, which are the ones that matter here.
-//! Clients invent their own names, so each writer is charged to its tenant. The rhythm of a topic
+//! Clients invent their own names, so each writer is charged to its tenant. The timing of a topic
 //! as a whole does not depend on that.
 
 use std::collections::BTreeMap;
@@ -133,27 +133,27 @@ impl Written {
             self.unsettled_at = now;
         }
         self.writers.retain(|_, (writer, _)| {
-            let rhythm = writer.read(now);
-            let kept_ms = if is_steady(&rhythm) {
+            let timing = writer.read(now);
+            let kept_ms = if is_steady(&timing) {
                 SILENCE_REPORTED_MS_MAX
             } else {
                 KEPT_FOR.as_millis() as i64
             };
-            rhythm.idle_ms < kept_ms
+            timing.idle_ms < kept_ms
         });
     }
 
     fn describe(&self, topic: &Topic, now: Instant) -> TopicWrites {
         let writers = self.writers.iter().map(|(client, (writer, _))| Writer {
             client: ClientName::clone(client),
-            rhythm: writer.read(now),
+            timing: writer.read(now),
         });
         TopicWrites {
             topic: topic.name.to_string(),
-            rhythm: self.all.read(now),
+            timing: self.all.read(now),
             settled_ms: now.since(self.unsettled_at).as_millis() as i64,
             writers: writers.collect(),
-            is_crowded: self.crowded_at.is_some_and(|at| now.since(at) < KEPT_FOR),
+            has_untracked_writers: self.crowded_at.is_some_and(|at| now.since(at) < KEPT_FOR),
         }
     }
 }

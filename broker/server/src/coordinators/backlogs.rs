@@ -187,8 +187,12 @@ impl Backlogs {
                 group.backlogs = memory.backlogs(group, now, &mut report_loss);
             }
             group.positions.retain(|position| position.is_committed);
-            memory.troubled =
-                group.backlogs.iter().filter(|backlog| backlog.is_troubled()).cloned().collect();
+            memory.troubled = group
+                .backlogs
+                .iter()
+                .filter(|backlog| backlog.needs_attention())
+                .cloned()
+                .collect();
         }
     }
 }

@@ -11,7 +11,7 @@ use crate::Broker;
 impl Broker {
     /// Returns the records that a restore needs of each loaded group and share coordinator. Blocks.
     pub(crate) fn back_up_coordinators(&self) -> Vec<CoordinatorBackup> {
-        let groups = copy(&self.coordinators.groups, group::Coordinator::lasting_records);
+        let groups = copy(&self.coordinators.groups, group::Coordinator::backup_records);
         let states = copy(&self.coordinators.share_states, share::Coordinator::start_offsets);
         // The image comes last, so that it has the topic of each offset.
         let image = self.image();

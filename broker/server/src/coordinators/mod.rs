@@ -167,7 +167,7 @@ fn transaction_config(config: &BrokerConfig) -> TransactionConfig {
     TransactionConfig {
         timeout_max: transactions.transaction_max_timeout,
         id_expiration: transactions.transactional_id_expiration,
-        sweep_interval: transactions.transaction_remove_expired_cleanup_interval,
+        expiry_interval: transactions.transaction_remove_expired_cleanup_interval,
         ..TransactionConfig::default()
     }
 }

@@ -32,9 +32,9 @@ pub(crate) fn produce_rules(
         timestamp_before_max_ms: topic.message_timestamp_before_max_ms,
         timestamp_after_max_ms: topic.message_timestamp_after_max_ms,
         compression,
-        max_unpacked_record_size: topic.max_decompressed_message_bytes,
+        max_decompressed_record_size: topic.max_decompressed_message_bytes,
         // Compaction holds all records of a batch in memory, and recompression may do so too.
-        unpacked_len_max: if topic.cleanup_policy.compact || compression.is_some() {
+        decompressed_len_max: if topic.cleanup_policy.compact || compression.is_some() {
             decompression_limits.held_len_max()
         } else {
             decompression_limits.batch_len_max()

@@ -18,7 +18,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use config::{GroupSettings, TopicConfig};
-use engine::share::{GivenUp, Window};
+use engine::share::{AbandonedRange, Window};
 use protocol::ErrorCode;
 use protocol::fields::text;
 use protocol::ids::{PartitionIndex, TopicName};
@@ -132,8 +132,9 @@ pub(super) async fn run(broker: &Arc<Broker>, share: &Arc<SharePartition>) {
 
 /// Returns the dead letters that are worth an attempt.
 fn pending(window: &Window, oversized: &Oversized) -> impl Iterator<Item = DeadLetterRecord> {
-    let of_range =
-        |GivenUp { offsets, count, cause }| offsets.map(move |offset| (offset, count, cause));
+    let of_range = |AbandonedRange { offsets, count, cause }| {
+        offsets.map(move |offset| (offset, count, cause))
+    };
     window
         .dead_letters()
         .flat_map(of_range)

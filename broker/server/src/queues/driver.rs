@@ -4,7 +4,7 @@
 use std::sync::{Arc, Once};
 use std::time::Duration;
 
-use engine::share::{Cause, GivenUp, Reply, Request, Tally, Window};
+use engine::share::{AbandonedRange, Cause, Reply, Request, Window, WindowEvents};
 use protocol::messages::share_state::StateChange;
 use tokio::time::{Instant, sleep, sleep_until};
 use tracing::warn;
@@ -36,8 +36,8 @@ struct Driver {
 
 impl Drop for Driver {
     fn drop(&mut self) {
-        if let Some(tally) = self.share.with_window(Window::take_tally) {
-            self.report(&tally);
+        if let Some(events) = self.share.with_window(Window::take_events) {
+            self.report(&events);
         }
         self.broker.shares.close(&self.share);
     }
@@ -130,7 +130,7 @@ impl Driver {
             if is_stale && !self.follow_metadata() {
                 return;
             }
-            let due_at = self.pass_time();
+            let due_at = self.advance_time();
             if share.close_if_idle() {
                 return;
             }
@@ -169,22 +169,22 @@ impl Driver {
     }
 
     /// Ends the locks and delays that are over, and returns the time of the next one.
-    fn pass_time(&self) -> Option<Instant> {
+    fn advance_time(&self) -> Option<Instant> {
         let clock = self.broker.node.platform.clock;
         let date = self.broker.node.peers.trusted_date();
         let now = clock.instant();
-        let (tally, wake_at) = self.share.with_window(|window| {
-            window.pass_time(now, date);
-            (window.take_tally(), window.wake_at(now, self.broker.date()))
+        let (events, wake_at) = self.share.with_window(|window| {
+            window.advance_time(now, date);
+            (window.take_events(), window.wake_at(now, self.broker.date()))
         })?;
-        self.report(&tally);
+        self.report(&events);
         let is_crowded = self.share.charge_window();
         let wake_at =
             if is_crowded || date.is_none() { Some(now.after(POLL_INTERVAL)) } else { wake_at };
         wake_at.map(|at| clock.deadline(at))
     }
 
-    fn warn_of_cut_delays(&self) {
+    fn warn_of_capped_delays(&self) {
         let group = &self.share.key.group;
         let partition = &self.share.hosted.id;
         let limit = self.share.with(|state| state.settings.delay_max_ms);
@@ -199,25 +199,25 @@ impl Driver {
         );
     }
 
-    fn report(&self, tally: &Tally) {
+    fn report(&self, events: &WindowEvents) {
         let metrics = &self.share.metrics;
         let group = &self.share.key.group;
         let partition = &self.share.hosted.id;
         for (kind, count) in
-            Acknowledgement::ALL.iter().zip(tally.acknowledged).filter(|(_, count)| *count > 0)
+            Acknowledgement::ALL.iter().zip(events.acknowledged).filter(|(_, count)| *count > 0)
         {
             metrics.acknowledged.of(*kind).add(count);
         }
-        metrics.lock_timeouts.add(tally.lock_timeouts);
-        if tally.cut_delays > 0 {
-            metrics.cut_delays.add(tally.cut_delays);
-            self.delay_warning.call_once(|| self.warn_of_cut_delays());
+        metrics.lock_timeouts.add(events.lock_timeouts);
+        if events.capped_delays > 0 {
+            metrics.capped_delays.add(events.capped_delays);
+            self.delay_warning.call_once(|| self.warn_of_capped_delays());
         }
-        if tally.deleted > 0 {
-            metrics.abandoned.of(AbandonReason::Deleted).add(tally.deleted);
-            warn!(%group, %partition, records = tally.deleted, "records were deleted before a share group had finished them");
+        if events.deleted > 0 {
+            metrics.abandoned.of(AbandonReason::Deleted).add(events.deleted);
+            warn!(%group, %partition, records = events.deleted, "records were deleted before a share group had finished them");
         }
-        for GivenUp { offsets, count, cause } in &tally.abandoned {
+        for AbandonedRange { offsets, count, cause } in &events.abandoned {
             let is_expired = *cause == Cause::Expired;
             let reason =
                 if is_expired { AbandonReason::Expired } else { AbandonReason::DeliveryLimit };

@@ -327,13 +327,13 @@ impl SharePartition {
             let Some(window) = &mut state.window else { return false };
             let size = window.size();
             state.reservation.resize(own_bytes(&self.key) + TASK_BYTES + size * TRACKED_BYTES);
-            let is_crowded = size > TRACKED_MIN
+            let is_memory_limited = size > TRACKED_MIN
                 && !state
                     .reservation
                     .memory_pool()
                     .can_retain_with_margin(MemoryCategory::Windows, 0);
-            window.set_crowded(is_crowded);
-            is_crowded
+            window.set_memory_limited(is_memory_limited);
+            is_memory_limited
         })
     }
 
@@ -455,26 +455,26 @@ impl SharePartition {
         let end =
             self.hosted.lock_briefly().map_or(i64::MAX, |partition| partition.offsets().end.get());
         let state = self.state.lock();
-        let census = state.window.as_ref().map(Window::census);
-        let start = census.as_ref().map_or(-1, |it| it.start);
-        let census = census.unwrap_or_default();
+        let counts = state.window.as_ref().map(Window::counts);
+        let start = counts.as_ref().map_or(-1, |it| it.start);
+        let counts = counts.unwrap_or_default();
         Queue {
             topic: self.hosted.id.topic.to_string(),
             partition: self.key.partition.get(),
             sessions: state.sessions as i32,
             start,
-            deliveries: census.deliveries,
-            holder: census.holder.and_then(|holder| Some(holder.rsplit_once('#')?.0.to_owned())),
-            held: census.held,
-            waiting: census.waiting,
-            blocked: census.blocked,
-            archiving: census.archiving,
+            deliveries: counts.deliveries,
+            holder: counts.holder.and_then(|holder| Some(holder.rsplit_once('#')?.0.to_owned())),
+            held: counts.held,
+            waiting: counts.waiting,
+            blocked: counts.blocked,
+            archiving: counts.archiving,
             blockers: [
                 state.state_failure.clone(),
                 state.pause.map(Pause::blocker),
                 state.dead_letter_failure.clone(),
                 state.oversized_dead_letters.clone(),
-                census.limit,
+                counts.limit,
                 state.skipped.clone().filter(|it| it.0 == start).map(|it| it.1),
                 (start > end).then(|| format!("The group starts beyond the end of the partition, {end}, and skips the records until then.")),
             ]

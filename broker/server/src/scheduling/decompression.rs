@@ -26,7 +26,7 @@ impl DecompressionLimits {
 
     /// Returns the maximum decompressed size of a batch that is read piece by piece.
     pub(crate) fn batch_len_max(self) -> usize {
-        (self.budget / 2).clamp(BATCH_LEN_MIN, RecordBatch::UNPACKED_LEN_MAX)
+        (self.budget / 2).clamp(BATCH_LEN_MIN, RecordBatch::DECOMPRESSED_LEN_MAX)
     }
 
     /// Returns the maximum decompressed size of a batch that is held in memory.
@@ -54,6 +54,6 @@ mod tests {
         };
         assert_eq!(limits(1 << 20), (16 << 20, 16 << 20, 1));
         assert_eq!(limits(128 << 20), (64 << 20, 64 << 20, 1));
-        assert_eq!(limits(4 << 30), (RecordBatch::UNPACKED_LEN_MAX, 256 << 20, 8));
+        assert_eq!(limits(4 << 30), (RecordBatch::DECOMPRESSED_LEN_MAX, 256 << 20, 8));
     }
 }

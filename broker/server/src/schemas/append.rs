@@ -49,8 +49,8 @@ fn validated(broker: &Broker, bytes: Bytes) -> Result<RecordBatch, ApiError> {
         timestamp_after_max_ms: i64::MAX,
         now: broker.date(),
         compression: None,
-        max_unpacked_record_size: AppendSchemaLog::BATCH_BYTES_MAX,
-        unpacked_len_max: AppendSchemaLog::BATCH_BYTES_MAX,
+        max_decompressed_record_size: AppendSchemaLog::BATCH_BYTES_MAX,
+        decompressed_len_max: AppendSchemaLog::BATCH_BYTES_MAX,
     };
     let batch = produced(bytes, &rules).map_err(|it| ApiError::new(it.code, it.message))?.batch;
     if batch.header().has_producer_id() || batch.header().is_transactional() {

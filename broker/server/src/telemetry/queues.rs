@@ -28,7 +28,7 @@ counted! {
     dead_letter_failures: Counter = "sapwood_share_dead_letter_failures_total";
     /// Records that ask for a longer delay than `share.delivery.delay.max.ms`, and so become due
     /// early. A leader counts a waiting record again when it reloads the group's state.
-    cut_delays: Counter = "sapwood_share_cut_delays_total";
+    capped_delays: Counter = "sapwood_share_capped_delays_total";
     /// Records whose header `share.delivery.time.header` was ignored, because it is not a number.
     malformed_headers: Counter = "sapwood_share_malformed_time_headers_total";
 }

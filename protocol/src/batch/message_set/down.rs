@@ -4,7 +4,7 @@
 
 use bytes::Bytes;
 
-use super::PACKED_COST_MIN;
+use super::COMPRESSED_COST_MIN;
 use super::message::{Format, Message};
 use crate::batch::{BatchError, Compression, Record, RecordBatch, Records, batches};
 use crate::ids::{Offset, TimestampMs};
@@ -29,12 +29,12 @@ impl Budget {
         self.left = self.left.saturating_sub(len);
     }
 
-    /// Returns the records of a batch, and pays for their decompression.
+    /// Returns the records of a batch, and subtracts their decompressed size from the budget.
     fn open(&mut self, batch: &RecordBatch) -> Result<Records, BatchError> {
         let records = batch.records_within(self.batch_len_max);
         if batch.header().compression() != Compression::None {
             let len = records.as_ref().map_or(self.batch_len_max, Records::size_in_bytes);
-            self.spend(len.max(PACKED_COST_MIN));
+            self.spend(len.max(COMPRESSED_COST_MIN));
         }
         records
     }
@@ -151,8 +151,8 @@ impl Conversion<'_> {
     ) -> Result<(), BatchError> {
         // Old clients lack zstd. Kafka returns an error, but every client can read gzip.
         let compression = if codec == Compression::Zstd { Compression::Gzip } else { codec };
-        let packed = self.format.compress(compression, inner)?;
-        Message { compression, value: Some(&packed), ..last }.write(&mut self.out);
+        let compressed = self.format.compress(compression, inner)?;
+        Message { compression, value: Some(&compressed), ..last }.write(&mut self.out);
         Ok(())
     }
 }

@@ -46,11 +46,11 @@ impl Format {
         codec: Compression,
         data: &[u8],
     ) -> Result<Vec<u8>, CompressionError> {
-        let mut packed = compression::compress(codec, None, data)?;
+        let mut compressed = compression::compress(codec, None, data)?;
         if (self, codec) == (Self::V0, Compression::Lz4) {
-            set_lz4_checksum(&mut packed, 0);
+            set_lz4_checksum(&mut compressed, 0);
         }
-        Ok(packed)
+        Ok(compressed)
     }
 
     /// Decompresses the value of a wrapper to at most `limit` bytes.
@@ -60,11 +60,11 @@ impl Format {
         data: &[u8],
         limit: usize,
     ) -> Result<Bytes, CompressionError> {
-        let mut packed = data.to_vec();
+        let mut compressed = data.to_vec();
         if (self, codec) == (Self::V0, Compression::Lz4) {
-            set_lz4_checksum(&mut packed, LZ4_MAGIC_LEN);
+            set_lz4_checksum(&mut compressed, LZ4_MAGIC_LEN);
         }
-        compression::decompress(codec, &packed.into(), limit)
+        compression::decompress(codec, &compressed.into(), limit)
     }
 }
 

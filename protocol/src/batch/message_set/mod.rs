@@ -33,7 +33,7 @@ pub const PRODUCE_BATCHES_SINCE: i16 = 3;
 
 /// The maximum uncompressed size of the records that are converted at once. A conversion holds them
 /// in memory.
-pub const UNPACKED_LEN_MAX: usize = 64 << 20;
+pub const DECOMPRESSED_LEN_MAX: usize = 64 << 20;
 
 /// The uncompressed size up to which a conversion is ordinary. A broker keeps larger ones from
 /// delaying these.
@@ -41,7 +41,7 @@ pub const SMALL_LEN_MAX: usize = 8 << 20;
 
 /// The minimum number of bytes that a compressed batch or message counts as. Setting up a codec
 /// takes time, however little data follows.
-const PACKED_COST_MIN: usize = 16 << 10;
+const COMPRESSED_COST_MIN: usize = 16 << 10;
 
 /// Returns whether the data begins with an intact message.
 pub fn begins_with_message(mut data: &[u8]) -> bool {

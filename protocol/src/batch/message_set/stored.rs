@@ -6,9 +6,9 @@
 use bytes::Bytes;
 
 use super::message::{Format, Message};
-use super::up::{take, unnested, unpack};
-use super::{PACKED_COST_MIN, UNPACKED_LEN_MAX};
-use crate::batch::validate::{Rejected, invalid, unpacks_to_more};
+use super::up::{decompress_wrapper, take, unnested};
+use super::{COMPRESSED_COST_MIN, DECOMPRESSED_LEN_MAX};
+use crate::batch::validate::{Rejected, exceeds_decompression_limit, invalid};
 use crate::batch::{
     BatchBuilder, BatchOptions, Compression, LOG_OVERHEAD, RecordBatch, TimestampType,
 };
@@ -18,8 +18,8 @@ use crate::ids::Offset;
 /// returned unchanged, up to the first message. If it begins with messages, their records from
 /// offset `from` on are converted, up to the first batch. Converted batches have no leader epoch.
 ///
-/// The conversion stops once it has decompressed [`UNPACKED_LEN_MAX`] bytes. A damaged message is
-/// an error only if no record precedes it. In each case, the next fetch returns the rest.
+/// The conversion stops once it has decompressed [`DECOMPRESSED_LEN_MAX`] bytes. A damaged message
+/// is an error only if no record precedes it. In each case, the next fetch returns the rest.
 pub fn fetched_to_batches(fetched: &Bytes, from: Offset) -> Result<Bytes, Rejected> {
     if Format::of_first(fetched).is_none() {
         let mut rest = fetched.clone();
@@ -28,11 +28,11 @@ pub fn fetched_to_batches(fetched: &Bytes, from: Offset) -> Result<Bytes, Reject
         return Ok(fetched.slice(..fetched.len() - excess));
     }
     let mut out = Vec::new();
-    let mut unpacked_len = 0;
+    let mut decompressed_len = 0;
     let mut rest: &[u8] = fetched;
-    while begins_with_whole_message(rest) && unpacked_len < UNPACKED_LEN_MAX {
+    while begins_with_whole_message(rest) && decompressed_len < DECOMPRESSED_LEN_MAX {
         match take(&mut rest).and_then(|message| convert(&message, from, &mut out)) {
-            Ok(len) => unpacked_len += len,
+            Ok(len) => decompressed_len += len,
             Err(error) if out.is_empty() => return Err(error),
             Err(_) => break,
         }
@@ -40,7 +40,7 @@ pub fn fetched_to_batches(fetched: &Bytes, from: Offset) -> Result<Bytes, Reject
     Ok(out.into())
 }
 
-/// A broker cuts off a fetch response at the requested size. A negative length counts as whole, so
+/// A broker truncates a fetch response at the requested size. A negative length counts as whole, so
 /// that it is reported as damage.
 fn begins_with_whole_message(rest: &[u8]) -> bool {
     let length = rest.get(..LOG_OVERHEAD).and_then(<[u8]>::last_chunk).copied();
@@ -57,8 +57,8 @@ fn convert(outer: &Message<'_>, from: Offset, out: &mut Vec<u8>) -> Result<usize
         batch.append(outer)?;
         return batch.write(out).map(|()| 0);
     }
-    let inner = unpack(outer, UNPACKED_LEN_MAX)?;
-    let inner = inner.ok_or_else(|| unpacks_to_more(UNPACKED_LEN_MAX))?;
+    let inner = decompress_wrapper(outer, DECOMPRESSED_LEN_MAX)?;
+    let inner = inner.ok_or_else(|| exceeds_decompression_limit(DECOMPRESSED_LEN_MAX))?;
     // Relative offsets need not begin at 0 after compaction, so only the last one relates them to
     // the wrapper's offset.
     let mut shift = 0;
@@ -79,7 +79,7 @@ fn convert(outer: &Message<'_>, from: Offset, out: &mut Vec<u8>) -> Result<usize
             ..message
         })
     })?;
-    batch.write(out).map(|()| inner.len().max(PACKED_COST_MIN))
+    batch.write(out).map(|()| inner.len().max(COMPRESSED_COST_MIN))
 }
 
 fn for_each_inner(

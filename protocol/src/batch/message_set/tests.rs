@@ -25,7 +25,7 @@ fn batch(options: BatchOptions) -> Bytes {
     builder.build(Offset(10)).expect("a batch").into_bytes()
 }
 
-fn packed(compression: Compression) -> Bytes {
+fn compressed(compression: Compression) -> Bytes {
     batch(BatchOptions { compression, ..BatchOptions::default() })
 }
 
@@ -54,7 +54,7 @@ fn wrapper(compression: Compression, value: &[u8]) -> Bytes {
 #[test]
 fn records_survive_both_conversions() {
     for (format, codec) in FORMATS.iter().flat_map(|one| Compression::ALL.map(|two| (*one, two))) {
-        let set = down(packed(codec), format, 0).messages;
+        let set = down(compressed(codec), format, 0).messages;
         let batch = produced(set.into(), &rules()).expect("a valid message set").batch;
         let expected = if codec == Compression::Zstd { Compression::Gzip } else { codec };
         assert_eq!(batch.header().compression(), expected);
@@ -70,14 +70,14 @@ fn records_survive_both_conversions() {
 #[test]
 fn inner_offsets_are_relative_only_in_format_1() {
     for (format, inner) in [(Format::V0, [11, 15]), (Format::V1, [0, 4])] {
-        let set = down(packed(Compression::Lz4), format, 11).messages;
+        let set = down(compressed(Compression::Lz4), format, 11).messages;
         let wrapper = Message::take(&mut set.as_slice()).expect("a wrapper");
         assert_eq!(wrapper.offset, 15);
         let value = wrapper.value.expect("a value");
         // The header checksums of Kafka 0.9 and of the lz4 specification.
         assert_eq!(value[4..7], [0x60, 0x40, if format == Format::V0 { 0x1a } else { 0x82 }]);
-        let unpacked = format.decompress(Compression::Lz4, value, 1000).expect("valid lz4");
-        assert_eq!(offsets(&unpacked), inner);
+        let decompressed = format.decompress(Compression::Lz4, value, 1000).expect("valid lz4");
+        assert_eq!(offsets(&decompressed), inner);
     }
 }
 
@@ -95,14 +95,14 @@ fn a_conversion_stops_at_its_limits_but_always_makes_progress() {
     {
         let mut budget = Budget::for_batches_up_to(budget);
         let wanted = (Format::V0, Offset(0), bytes_max);
-        let set = from_batches(packed(Compression::None), wanted, &mut budget).expect("valid");
+        let set = from_batches(compressed(Compression::None), wanted, &mut budget).expect("valid");
         assert_eq!((offsets(&set.messages).as_slice(), set.next), (expected, Offset(0)));
     }
 }
 
 #[test]
 fn a_damaged_batch_does_not_get_a_valid_checksum() {
-    let mut damaged = packed(Compression::None).to_vec();
+    let mut damaged = compressed(Compression::None).to_vec();
     *damaged.iter_mut().nth_back(2).expect("a value") ^= 1;
     let mut budget = Budget::for_batches_up_to(1000);
     let converted = from_batches(damaged.into(), (Format::V1, Offset(0), 1000), &mut budget);
@@ -113,7 +113,7 @@ fn a_damaged_batch_does_not_get_a_valid_checksum() {
 fn the_codec_of_the_topic_applies() {
     for codec in Compression::ALL {
         let rules = Rules { compression: Some((codec, None)), ..rules() };
-        let set = down(packed(Compression::Snappy), Format::V0, 0).messages;
+        let set = down(compressed(Compression::Snappy), Format::V0, 0).messages;
         assert_eq!(
             produced(set.into(), &rules).expect("valid").batch.header().compression(),
             codec
@@ -129,7 +129,7 @@ fn invalid_message_sets_are_rejected() {
     let good = wrapper(Compression::None, b"value");
     let append_time =
         BatchOptions { timestamp_type: TimestampType::LogAppendTime, ..Default::default() };
-    let rules = Rules { unpacked_len_max: 100_000, ..rules() };
+    let rules = Rules { decompressed_len_max: 100_000, ..rules() };
     for (set, code) in [
         (good.slice(..good.len() - 1), ErrorCode::CorruptMessage),
         ([&good[..good.len() - 1], b"x"].concat().into(), ErrorCode::CorruptMessage),
@@ -150,7 +150,7 @@ proptest! {
     fn damaged_wrappers_never_cause_a_panic(value: Vec<u8>, codec in 0_usize..5, at: usize, flip: u8) {
         let codec = Compression::ALL[codec];
         let _ = produced(wrapper(codec, &value), &rules());
-        let mut inner = down(packed(Compression::None), Format::V1, 0).messages;
+        let mut inner = down(compressed(Compression::None), Format::V1, 0).messages;
         let at = at % inner.len();
         inner[at] ^= flip;
         let _ = produced(inner.into(), &rules());
@@ -170,7 +170,7 @@ fn copied(fetched: &[u8], from: i64) -> Vec<(i64, i64)> {
 #[test]
 fn stored_messages_keep_their_offsets_and_timestamps() {
     for (format, codec) in FORMATS.iter().flat_map(|one| Compression::ALL.map(|two| (*one, two))) {
-        let set = down(packed(codec), format, 0).messages;
+        let set = down(compressed(codec), format, 0).messages;
         let all = match format {
             Format::V0 => [(10, -1), (11, -1), (15, -1)],
             Format::V1 => [(10, 7), (11, 9), (15, 8)],
@@ -185,7 +185,7 @@ fn stored_messages_keep_their_offsets_and_timestamps() {
 
 #[test]
 fn a_copy_ends_where_the_format_changes() {
-    let batch = packed(Compression::None);
+    let batch = compressed(Compression::None);
     let set = down(batch.clone(), Format::V0, 15).messages;
     assert_eq!(copied(&[&set[..], &batch[..]].concat(), 0), [(15, -1)]);
     assert_eq!(copied(&[&batch[..], &set[..]].concat(), 0), [(10, 7), (11, 9), (15, 8)]);

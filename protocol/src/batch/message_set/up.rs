@@ -3,15 +3,17 @@
 use bytes::Bytes;
 
 use super::message::{Format, Message};
-use super::{PACKED_COST_MIN, UNPACKED_LEN_MAX};
+use super::{COMPRESSED_COST_MIN, DECOMPRESSED_LEN_MAX};
 use crate::ErrorCode;
-use crate::batch::validate::{Rejected, Rules, check_size, invalid, rejected, unpacks_to_more};
+use crate::batch::validate::{
+    Rejected, Rules, check_size, exceeds_decompression_limit, invalid, rejected,
+};
 use crate::batch::{BatchBuilder, BatchOptions, Compression, CompressionError, TimestampType};
 use crate::ids::Offset;
 
 /// Converts a message set to one batch, which the caller validates like any other. Other data is
 /// returned unchanged. As in Kafka, the producer's offsets are ignored. Also returns the part of
-/// [`Rules::unpacked_len_max`] that the conversion has used.
+/// [`Rules::decompressed_len_max`] that the conversion has used.
 pub(in crate::batch) fn to_batch(
     records: Bytes,
     rules: &Rules,
@@ -19,7 +21,7 @@ pub(in crate::batch) fn to_batch(
     if Format::of_first(&records).is_none() {
         return Ok((records, 0));
     }
-    let limit = rules.unpacked_len_max.min(UNPACKED_LEN_MAX);
+    let limit = rules.decompressed_len_max.min(DECOMPRESSED_LEN_MAX);
     let options = BatchOptions::default();
     let mut batch = Conversion { builder: BatchBuilder::new(options), options, limit, left: limit };
     let mut rest: &[u8] = &records;
@@ -64,7 +66,8 @@ impl Conversion {
     }
 
     fn spend(&mut self, len: usize) -> Result<(), Rejected> {
-        self.left = self.left.checked_sub(len).ok_or_else(|| unpacks_to_more(self.limit))?;
+        self.left =
+            self.left.checked_sub(len).ok_or_else(|| exceeds_decompression_limit(self.limit))?;
         Ok(())
     }
 
@@ -73,8 +76,9 @@ impl Conversion {
     }
 
     fn append_inner(&mut self, wrapper: &Message<'_>) -> Result<(), Rejected> {
-        let inner = unpack(wrapper, self.left)?.ok_or_else(|| unpacks_to_more(self.limit))?;
-        self.spend(inner.len().max(PACKED_COST_MIN))?;
+        let inner = decompress_wrapper(wrapper, self.left)?
+            .ok_or_else(|| exceeds_decompression_limit(self.limit))?;
+        self.spend(inner.len().max(COMPRESSED_COST_MIN))?;
         self.options.compression = wrapper.compression;
         let mut rest: &[u8] = &inner;
         loop {
@@ -95,7 +99,10 @@ pub(super) fn take<'a>(rest: &mut &'a [u8]) -> Result<Message<'a>, Rejected> {
 }
 
 /// Returns the inner messages of a wrapper, or `None` if they have more than `limit` bytes.
-pub(super) fn unpack(wrapper: &Message<'_>, limit: usize) -> Result<Option<Bytes>, Rejected> {
+pub(super) fn decompress_wrapper(
+    wrapper: &Message<'_>,
+    limit: usize,
+) -> Result<Option<Bytes>, Rejected> {
     let Message { format, compression, value, .. } = *wrapper;
     if compression == Compression::Zstd {
         let why = "zstd requires record format 2";

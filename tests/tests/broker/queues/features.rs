@@ -64,7 +64,7 @@ async fn due_records_overtake_waiting_ones() {
     offsets.sort_unstable();
     assert_eq!((offsets, queue.describe().await.waiting), (vec![1, 2, 3], 1));
     queue.await_count("malformed_time_headers", "", 1.0);
-    queue.await_count("cut_delays", "", 1.0);
+    queue.await_count("capped_delays", "", 1.0);
     queue.set(&[("share.delivery.delay.max.ms", "1000")]).await.expect("it is valid");
     assert_eq!(ada.take_offsets(9), [0]);
 }

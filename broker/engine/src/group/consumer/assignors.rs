@@ -25,7 +25,7 @@ const NEAR_SEARCH_MAX: usize = 256;
 
 /// The number of partitions and subscribers that each phase of `uniform` may visit. The next
 /// assignment continues from its result.
-const VISITS_MAX: usize = 500_000;
+const STEPS_MAX: usize = 500_000;
 
 /// The number of passes that each phase of `uniform` may make even in the largest group.
 const PASSES_MIN: usize = 4;
@@ -64,7 +64,7 @@ fn uniform(subscribers: &[Subscriber<'_>], topic_racks: &TopicRacks) -> Vec<Part
     let topics_by_subscribers = topics_by_subscribers(subscribers);
     let candidates: usize = topics_by_subscribers.iter().map(|(members, _)| members.len()).sum();
     let partitions: usize = topic_racks.values().map(Vec::len).sum();
-    let passes = (VISITS_MAX / (candidates + partitions).max(1)).max(PASSES_MIN);
+    let passes = (STEPS_MAX / (candidates + partitions).max(1)).max(PASSES_MIN);
     // Members with the most partitions donate first, which avoids needless moves. If they have
     // different topics, a pass moves few.
     for from in [Donors::None, Donors::MostLoaded, Donors::Overloaded] {
@@ -95,8 +95,7 @@ fn topics_by_subscribers(subscribers: &[Subscriber<'_>]) -> Vec<(Vec<usize>, Vec
             wanted.entry(*topic).or_default().push(members[0]);
         }
     }
-    // The first member stands for all with its subscription, so that a comparison does not visit
-    // them.
+    // The first member represents all members with its subscription, which keeps comparisons short.
     let mut by_first_members: BTreeMap<Vec<usize>, Vec<TopicId>> = BTreeMap::new();
     for (topic, first_members) in wanted {
         by_first_members.entry(first_members).or_default().push(topic);
@@ -112,8 +111,8 @@ fn topics_by_subscribers(subscribers: &[Subscriber<'_>]) -> Vec<(Vec<usize>, Vec
 fn members_by_subscription<'a>(
     subscribers: &[Subscriber<'a>],
 ) -> BTreeMap<&'a BTreeSet<TopicId>, Vec<usize>> {
-    // Members with the same subscription share one set. Comparing its address spares a visit to
-    // each topic for each member.
+    // Members with the same subscription share one set. Comparing its address avoids comparing each
+    // topic for each member.
     let mut by_address: BTreeMap<*const BTreeSet<TopicId>, Vec<usize>> = BTreeMap::new();
     for (at, subscriber) in subscribers.iter().enumerate() {
         by_address.entry(std::ptr::from_ref(subscriber.topics)).or_default().push(at);
@@ -129,8 +128,8 @@ fn members_by_subscription<'a>(
     by_topics
 }
 
-/// Returns what each member keeps: its previous partitions, if they exist and it still subscribes
-/// to them.
+/// Returns the partitions that each member keeps: its previous partitions, if they exist and it
+/// still subscribes to them.
 fn kept(subscribers: &[Subscriber<'_>], topic_racks: &TopicRacks) -> Vec<PartitionSet> {
     let mut taken = PartitionSet::new();
     let keeps = |subscriber: &Subscriber<'_>, (topic, index): &TopicIdPartition| {
@@ -220,7 +219,7 @@ impl<'a> Balancer<'a> {
         }
         let mut partitions: Vec<_> = (0..).map(PartitionIndex).zip(racks).collect();
         if from != Donors::None {
-            // In this order the donors take turns, so one pass levels them.
+            // In this order the donors alternate, so one pass levels them.
             let loads = self.loads_at_donation(topic);
             partitions.sort_by_cached_key(|(index, _)| Reverse((loads.get(index), *index)));
         }

@@ -28,7 +28,8 @@ use crate::group::messages::{
 };
 use crate::group::protocols::Support;
 use crate::group::records::{
-    ClassicMember, Current, Fact, GroupEpoch, GroupMetadata, MemberMetadata, Record, Subscription,
+    ClassicMember, ConsumerEntry, Current, GroupEpoch, GroupMetadata, MemberMetadata, Record,
+    Subscription,
 };
 use crate::group::state::GroupState;
 use crate::group::subscription::CONSUMER;
@@ -37,16 +38,16 @@ use crate::machine::{Now, Out};
 use crate::metadata::Image;
 
 impl ConsumerGroup {
-    /// Converts a classic group to records of the consumer protocol ([`Fact`]s). Returns `None` if
-    /// its members are not consumers. Each member keeps its partitions.
-    pub(super) fn from_classic(group: &ClassicGroup, image: &Image) -> Option<Vec<Fact>> {
+    /// Converts a classic group to records of the consumer protocol ([`ConsumerEntry`]s). Returns
+    /// `None` if its members are not consumers. Each member keeps its partitions.
+    pub(super) fn from_classic(group: &ClassicGroup, image: &Image) -> Option<Vec<ConsumerEntry>> {
         if !group.is_consumer() {
             return None;
         }
         let epoch = group.generation.0;
-        let mut facts = vec![
-            Fact::Epoch(Some(GroupEpoch { epoch, topics: 0 })),
-            Fact::TargetEpoch(Some(epoch)),
+        let mut entries = vec![
+            ConsumerEntry::Epoch(Some(GroupEpoch { epoch, topics: 0 })),
+            ConsumerEntry::TargetEpoch(Some(epoch)),
         ];
         let mut taken = PartitionSet::new();
         for member in group.members.iter() {
@@ -62,13 +63,13 @@ impl ConsumerGroup {
             owned.retain(|partition| taken.insert(*partition));
             let assigned = owned.iter().map(|partition| (*partition, epoch)).collect();
             let current = Current { epoch, previous: epoch, assigned, ..Current::default() };
-            facts.extend([
-                Fact::Member(member.id.clone(), Some(of_classic(member, sent))),
-                Fact::Target(member.id.clone(), Some(owned)),
-                Fact::Current(member.id.clone(), Some(current)),
+            entries.extend([
+                ConsumerEntry::Member(member.id.clone(), Some(of_classic(member, sent))),
+                ConsumerEntry::Target(member.id.clone(), Some(owned)),
+                ConsumerEntry::Current(member.id.clone(), Some(current)),
             ]);
         }
-        Some(facts)
+        Some(entries)
     }
 
     /// Returns the protocol that the members would select in a classic group. `None` if the group
@@ -100,8 +101,8 @@ impl ConsumerGroup {
     /// the old ones.
     fn size_max(&self) -> usize {
         let size = |(id, member): (&MemberId, &Subscription)| {
-            let member = Fact::Member(id.clone(), Some(member.clone())).size_max();
-            member + Fact::Current(id.clone(), Some(self.current(id))).size_max() + FRAME
+            let member = ConsumerEntry::Member(id.clone(), Some(member.clone())).size_max();
+            member + ConsumerEntry::Current(id.clone(), Some(self.current(id))).size_max() + FRAME
         };
         FRAME + self.members.iter().map(size).sum::<usize>()
     }
@@ -197,7 +198,7 @@ impl Coordinator {
     pub(super) fn convert_to_consumer(
         &self,
         request: &ConsumerHeartbeat,
-    ) -> Result<(Option<Record>, Vec<Fact>), ApiError> {
+    ) -> Result<(Option<Record>, Vec<ConsumerEntry>), ApiError> {
         let id = &request.group;
         // A pending member id is not a member yet.
         let members = match self.live.get(id).filter(|live| !live.members.is_empty()) {
@@ -252,8 +253,8 @@ impl Coordinator {
         let Some(metadata) = group.as_classic(&self.config, now.wall, request) else {
             return false;
         };
-        for fact in group.tombstones() {
-            out.record(Record::Consumer { group: id.clone(), fact: fact.into() });
+        for entry in group.tombstones() {
+            out.record(Record::Consumer { group: id.clone(), entry: entry.into() });
         }
         self.become_classic(now, id, metadata, out);
         true

@@ -14,7 +14,7 @@ use super::subscriptions::{SubscriptionKey, Subscriptions};
 use super::{PartitionSet, TopicIdPartition};
 use crate::group::ids::{GroupId, InstanceId, MemberId};
 use crate::group::overlay::Overlay;
-use crate::group::records::{Current, Fact, GroupEpoch, Record, Subscription};
+use crate::group::records::{ConsumerEntry, Current, GroupEpoch, Record, Subscription};
 use crate::metadata::Image;
 
 /// A group with the changes of one input. Only an assignment copies the group.
@@ -26,7 +26,7 @@ pub(super) struct Draft<'a> {
     pub(super) targets: Overlay<'a, PartitionSet>,
     current: Overlay<'a, Current>,
     pub(super) subscriptions: Cow<'a, Subscriptions>,
-    facts: Vec<Fact>,
+    entries: Vec<ConsumerEntry>,
 }
 
 impl<'a> Draft<'a> {
@@ -34,8 +34,8 @@ impl<'a> Draft<'a> {
         Self::continuing(group, Vec::new())
     }
 
-    /// Like [`Self::of`], for a group that already has `facts`, which are not written yet.
-    pub(super) fn continuing(group: &'a ConsumerGroup, facts: Vec<Fact>) -> Self {
+    /// Like [`Self::of`], for a group that already has `entries`, which are not written yet.
+    pub(super) fn continuing(group: &'a ConsumerGroup, entries: Vec<ConsumerEntry>) -> Self {
         Self {
             before: group,
             epoch: group.epoch,
@@ -44,25 +44,25 @@ impl<'a> Draft<'a> {
             targets: Overlay::of(Some(&group.targets)),
             current: Overlay::of(Some(&group.current)),
             subscriptions: Cow::Borrowed(&group.subscriptions),
-            facts,
+            entries,
         }
     }
 
-    pub(super) fn add(&mut self, fact: Fact) {
-        match &fact {
-            Fact::Epoch(value) => self.epoch = value.unwrap_or_default(),
-            Fact::Member(id, value) => {
+    pub(super) fn add(&mut self, entry: ConsumerEntry) {
+        match &entry {
+            ConsumerEntry::Epoch(value) => self.epoch = value.unwrap_or_default(),
+            ConsumerEntry::Member(id, value) => {
                 self.subscriptions.to_mut().replace(self.members.get(id), value.as_ref());
                 self.members.set(id, value.clone());
             }
-            Fact::TargetEpoch(value) => self.assignment_epoch = value.unwrap_or_default(),
-            Fact::Target(id, value) => self.targets.set(id, value.clone()),
-            Fact::Current(id, value) => self.current.set(id, value.clone()),
-            Fact::Pattern(pattern, value) => {
+            ConsumerEntry::TargetEpoch(value) => self.assignment_epoch = value.unwrap_or_default(),
+            ConsumerEntry::Target(id, value) => self.targets.set(id, value.clone()),
+            ConsumerEntry::Current(id, value) => self.current.set(id, value.clone()),
+            ConsumerEntry::Pattern(pattern, value) => {
                 self.subscriptions.to_mut().set_pattern(pattern, value.as_ref());
             }
         }
-        self.facts.push(fact);
+        self.entries.push(entry);
     }
 
     /// Returns a member's current assignment, which is empty for a new member.
@@ -75,24 +75,24 @@ impl<'a> Draft<'a> {
         self.before.holder(instance)
     }
 
-    /// Returns whether each fact fits into a record.
+    /// Returns whether each entry fits into a record.
     pub(super) fn fits(&self, record_bytes_max: usize) -> bool {
-        self.facts.iter().all(|fact| fact.size_max() + FRAME <= record_bytes_max)
+        self.entries.iter().all(|entry| entry.size_max() + FRAME <= record_bytes_max)
     }
 
-    /// Returns the facts as records. The group epoch comes first, so the assignment is recomputed
+    /// Returns the entries as records. The group epoch comes first, so the assignment is recomputed
     /// even if only some records reach the disk.
     pub(super) fn into_records(mut self, group: &GroupId) -> impl Iterator<Item = Record> {
-        self.facts.sort_by_key(|fact| !matches!(fact, Fact::Epoch(_)));
-        self.facts
+        self.entries.sort_by_key(|entry| !matches!(entry, ConsumerEntry::Epoch(_)));
+        self.entries
             .into_iter()
-            .map(|fact| Record::Consumer { group: group.clone(), fact: fact.into() })
+            .map(|entry| Record::Consumer { group: group.clone(), entry: entry.into() })
     }
 
     /// Removes members, and the patterns that only they used.
     pub(super) fn remove(&mut self, ids: &[MemberId]) {
-        for fact in ids.iter().flat_map(member_tombstones) {
-            self.add(fact);
+        for entry in ids.iter().flat_map(member_tombstones) {
+            self.add(entry);
         }
         self.forget_patterns();
     }
@@ -100,7 +100,7 @@ impl<'a> Draft<'a> {
     /// Removes the patterns that no member uses.
     pub(super) fn forget_patterns(&mut self) {
         for pattern in self.subscriptions.unused_patterns() {
-            self.add(Fact::Pattern(pattern, None));
+            self.add(ConsumerEntry::Pattern(pattern, None));
         }
     }
 
@@ -111,7 +111,7 @@ impl<'a> Draft<'a> {
         let topics = image.map_or(0, |image| self.subscriptions.fingerprint(image));
         let bumps = has_changed || topics != before;
         if bumps {
-            self.add(Fact::Epoch(Some(GroupEpoch { epoch: epoch + 1, topics })));
+            self.add(ConsumerEntry::Epoch(Some(GroupEpoch { epoch: epoch + 1, topics })));
         }
         bumps
     }
@@ -123,12 +123,12 @@ impl<'a> Draft<'a> {
         if epoch == self.assignment_epoch {
             return false;
         }
-        for (id, target) in targets(&self.before.after(&self.facts), image, default) {
+        for (id, target) in targets(&self.before.after(&self.entries), image, default) {
             if self.targets.get(&id) != Some(&target) {
-                self.add(Fact::Target(id, Some(target)));
+                self.add(ConsumerEntry::Target(id, Some(target)));
             }
         }
-        self.add(Fact::TargetEpoch(Some(epoch)));
+        self.add(ConsumerEntry::TargetEpoch(Some(epoch)));
         true
     }
 
@@ -150,13 +150,13 @@ impl<'a> Draft<'a> {
                 }),
                 "member {id} gets a partition that another member owns"
             );
-            self.add(Fact::Current(id.clone(), Some(next)));
+            self.add(ConsumerEntry::Current(id.clone(), Some(next)));
         }
     }
 }
 
-/// The bytes that a record needs in addition to its [`Fact`], for the group id and the enclosing
-/// batch.
+/// The bytes that a record needs in addition to its [`ConsumerEntry`], for the group id and the
+/// enclosing batch.
 pub(super) const FRAME: usize = 512;
 
 fn targets(group: &ConsumerGroup, image: &Image, default: &str) -> Vec<(MemberId, PartitionSet)> {

@@ -7,7 +7,7 @@ use super::{ConsumerGroupState, PartitionSet, STATIC_LEAVE_EPOCH, TopicIdPartiti
 use crate::group::ids::{InstanceId, MemberId};
 use crate::group::multi_map::MultiMap;
 use crate::group::overlay::put;
-use crate::group::records::{Current, Fact, GroupEpoch, Subscription};
+use crate::group::records::{ConsumerEntry, Current, GroupEpoch, Subscription};
 
 /// The stored state of a group that uses the consumer protocol. Compaction may have removed any of
 /// the records, so a target may exist without its member.
@@ -34,20 +34,20 @@ pub struct ConsumerGroup {
 }
 
 impl ConsumerGroup {
-    /// Applies one fact, and keeps the indexes up to date. Returns whether anything is left of the
+    /// Applies one entry, and keeps the indexes up to date. Returns whether anything is left of the
     /// group.
-    pub(in crate::group) fn apply(&mut self, fact: &Fact) -> bool {
-        match fact {
-            Fact::Epoch(value) => self.epoch = value.unwrap_or_default(),
-            Fact::Member(id, value) => self.set_member(id, value.as_ref()),
-            Fact::TargetEpoch(value) => self.assignment_epoch = value.unwrap_or_default(),
-            Fact::Target(id, value) => put(&mut self.targets, id, value.clone()),
-            Fact::Current(id, value) => {
+    pub(in crate::group) fn apply(&mut self, entry: &ConsumerEntry) -> bool {
+        match entry {
+            ConsumerEntry::Epoch(value) => self.epoch = value.unwrap_or_default(),
+            ConsumerEntry::Member(id, value) => self.set_member(id, value.as_ref()),
+            ConsumerEntry::TargetEpoch(value) => self.assignment_epoch = value.unwrap_or_default(),
+            ConsumerEntry::Target(id, value) => put(&mut self.targets, id, value.clone()),
+            ConsumerEntry::Current(id, value) => {
                 let old = self.current.get(id).into_iter().flat_map(Current::held);
                 self.owners.replace(id, old, value.iter().flat_map(Current::held));
                 put(&mut self.current, id, value.clone());
             }
-            Fact::Pattern(pattern, value) => {
+            ConsumerEntry::Pattern(pattern, value) => {
                 self.subscriptions.set_pattern(pattern, value.as_ref());
             }
         }
@@ -67,11 +67,11 @@ impl ConsumerGroup {
         put(&mut self.members, id, new);
     }
 
-    /// Returns a copy of the group with these facts.
-    pub(super) fn after(&self, facts: &[Fact]) -> Self {
+    /// Returns a copy of the group with these entries applied.
+    pub(super) fn after(&self, entries: &[ConsumerEntry]) -> Self {
         let mut copy = self.clone();
-        for fact in facts {
-            copy.apply(fact);
+        for entry in entries {
+            copy.apply(entry);
         }
         copy
     }
@@ -117,14 +117,14 @@ impl ConsumerGroup {
     }
 
     /// Returns the tombstones of all the group's records.
-    pub(in crate::group) fn tombstones(&self) -> Vec<Fact> {
+    pub(in crate::group) fn tombstones(&self) -> Vec<ConsumerEntry> {
         let members = self.members.keys().chain(self.targets.keys()).chain(self.current.keys());
         let members: BTreeSet<_> = members.collect();
-        let mut facts: Vec<_> = members.into_iter().flat_map(member_tombstones).collect();
+        let mut entries: Vec<_> = members.into_iter().flat_map(member_tombstones).collect();
         let patterns = self.subscriptions.patterns.keys();
-        facts.extend(patterns.map(|pattern| Fact::Pattern(pattern.clone(), None)));
-        facts.extend([Fact::TargetEpoch(None), Fact::Epoch(None)]);
-        facts
+        entries.extend(patterns.map(|pattern| ConsumerEntry::Pattern(pattern.clone(), None)));
+        entries.extend([ConsumerEntry::TargetEpoch(None), ConsumerEntry::Epoch(None)]);
+        entries
     }
 
     /// Checks the invariants that hold between inputs. The error names the one that is violated.
@@ -157,10 +157,10 @@ impl ConsumerGroup {
 }
 
 /// Returns the tombstones of a member.
-pub(super) fn member_tombstones(id: &MemberId) -> [Fact; 3] {
+pub(super) fn member_tombstones(id: &MemberId) -> [ConsumerEntry; 3] {
     [
-        Fact::Current(id.clone(), None),
-        Fact::Target(id.clone(), None),
-        Fact::Member(id.clone(), None),
+        ConsumerEntry::Current(id.clone(), None),
+        ConsumerEntry::Target(id.clone(), None),
+        ConsumerEntry::Member(id.clone(), None),
     ]
 }

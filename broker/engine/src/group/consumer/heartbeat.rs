@@ -16,7 +16,7 @@ use crate::group::ids::{GroupId, MemberId};
 use crate::group::input::{Output, Reply};
 use crate::group::machine::Coordinator;
 use crate::group::messages::{ApiError, ConsumerHeartbeat, ConsumerHeartbeatReply};
-use crate::group::records::{Current, Fact, MemberState, Subscription};
+use crate::group::records::{ConsumerEntry, Current, MemberState, Subscription};
 use crate::group::size::check_items;
 use crate::group::timers::Timer;
 use crate::machine::fields::TEXT_BYTES_MAX;
@@ -82,8 +82,10 @@ impl Coordinator {
             let bumped = draft.bump_epoch(has_changed, Some(&request.image));
             self.generations += u64::from(bumped);
         }
-        let pace = soft_state.filter(|_| !is_urgent).map(|it| it.pace).unwrap_or_default();
-        let wait = pace.wait(now.instant, draft.members.len(), request.assignment_interval);
+        let assignment_interval =
+            soft_state.filter(|_| !is_urgent).map(|it| it.assignment_interval).unwrap_or_default();
+        let wait =
+            assignment_interval.wait(now.instant, draft.members.len(), request.assignment_interval);
         let has_assigned =
             wait.is_none() && draft.assign(&request.image, self.config.consumer_assignor);
         draft.reconcile(&request.member_id, request.owned.as_ref());
@@ -102,7 +104,7 @@ impl Coordinator {
         self.take_over(now, id, out);
         let soft_state = self.soft_state.entry(id.clone()).or_default();
         if has_assigned {
-            soft_state.pace.restart(now.instant);
+            soft_state.assignment_interval.restart(now.instant);
         }
         if let Some(replaced) = replaced {
             soft_state.unconfirmed.remove(&replaced);
@@ -253,7 +255,7 @@ fn admit(
         // The client has started over, or has missed the response.
         Some(holder) if holder == *id && joins => {
             if draft.current(id) != Current::default() {
-                draft.add(Fact::Current(id.clone(), Some(Current::default())));
+                draft.add(ConsumerEntry::Current(id.clone(), Some(Current::default())));
             }
             Ok(None)
         }
@@ -278,11 +280,11 @@ fn admit(
 fn replace(draft: &mut Draft<'_>, old: &MemberId, new: &MemberId) {
     let member = draft.members.get(old).cloned();
     let target = draft.targets.get(old).cloned();
-    for fact in member_tombstones(old) {
-        draft.add(fact);
+    for entry in member_tombstones(old) {
+        draft.add(entry);
     }
-    draft.add(Fact::Member(new.clone(), member));
-    draft.add(Fact::Target(new.clone(), target));
+    draft.add(ConsumerEntry::Member(new.clone(), member));
+    draft.add(ConsumerEntry::Target(new.clone(), target));
 }
 
 /// Fences a member that sends the wrong epoch: its partitions may have new owners.
@@ -317,13 +319,13 @@ fn subscribe(draft: &mut Draft<'_>, request: &ConsumerHeartbeat) -> bool {
         .as_ref()
         .is_none_or(|before| (&before.topics, &before.pattern) != (&after.topics, &after.pattern));
     if before.as_ref() != Some(&after) {
-        draft.add(Fact::Member(request.member_id.clone(), Some(after)));
+        draft.add(ConsumerEntry::Member(request.member_id.clone(), Some(after)));
     }
     let new_match = request.matched.as_ref().filter(|(pattern, topics)| {
         draft.subscriptions.patterns.get(pattern).is_none_or(|known| **known != *topics)
     });
     if let Some((pattern, topics)) = new_match {
-        draft.add(Fact::Pattern(pattern.clone(), Some(topics.clone())));
+        draft.add(ConsumerEntry::Pattern(pattern.clone(), Some(topics.clone())));
     }
     if has_changed {
         draft.forget_patterns();
@@ -387,7 +389,7 @@ impl ConsumerHeartbeat {
         known.is_some_and(drops_topics)
     }
 
-    /// Returns whether the request leaves a subscription as it is, without a look at its topics.
+    /// Returns whether the request leaves a subscription as it is, without comparing its topics.
     /// Most heartbeats do.
     fn keeps(&self, known: &Subscription) -> bool {
         self.topics.is_none()

@@ -1,4 +1,4 @@
-//! The end of a membership: a member leaves, or times out.
+//! Removes members of the consumer protocol that leave or time out.
 
 use protocol::ErrorCode;
 
@@ -8,7 +8,7 @@ use super::{PartitionSet, STATIC_LEAVE_EPOCH};
 use crate::group::ids::{GroupId, MemberId};
 use crate::group::machine::Coordinator;
 use crate::group::messages::{ApiError, ConsumerHeartbeat, ConsumerHeartbeatReply};
-use crate::group::records::{Fact, MemberState};
+use crate::group::records::{ConsumerEntry, MemberState};
 use crate::group::timers::Timer;
 use crate::machine::{Now, Out};
 
@@ -56,7 +56,7 @@ impl Coordinator {
             let mut away = draft.current(member);
             (away.epoch, away.state, away.revoking) =
                 (STATIC_LEAVE_EPOCH, MemberState::Stable, PartitionSet::new());
-            draft.add(Fact::Current(member.clone(), Some(away)));
+            draft.add(ConsumerEntry::Current(member.clone(), Some(away)));
             for record in draft.into_records(id) {
                 out.record(record);
             }

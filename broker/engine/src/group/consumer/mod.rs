@@ -29,12 +29,13 @@
 //! # Hard and soft state
 //!
 //! All state is hard (durable), except the timers and each group's `SoftState`. Hard state is
-//! stored in Kafka's own record formats, one [`Fact`](super::records::Fact) per record. One
-//! heartbeat may produce several facts, and each one builds on those before it (`draft`). The group
-//! epoch is written first: if only some of the facts survive a crash, the next heartbeat does the
-//! rest.
+//! stored in Kafka's own record formats, one [`ConsumerEntry`](super::records::ConsumerEntry) per
+//! record. One heartbeat may produce several entries, and each one builds on those before it
+//! (`draft`). The group epoch is written first: if only some of the entries survive a crash, the
+//! next heartbeat does the rest.
 //!
-//! Only an assignment visits all members, and a large group batches its assignments (`pace`).
+//! Only an assignment visits all members, and a large group batches its assignments
+//! (`assignment_interval`).
 
 mod assignors;
 mod classic;

@@ -1,4 +1,4 @@
-//! Reconciliation: the next step from a member's current assignment to its target.
+//! Reconciliation (KIP-848): the next step from a member's current assignment to its target.
 
 use super::{PartitionSet, TopicIdPartition};
 use crate::group::records::{Current, MemberState};

@@ -3,15 +3,15 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use crate::group::assignment_interval::AssignmentInterval;
 use crate::group::ids::MemberId;
-use crate::group::pace::AssignmentInterval;
 use crate::metadata::Image;
 
 /// The metadata that a group last saw, and the members that may not know their assignments.
 #[derive(Debug, Default)]
 pub(in crate::group) struct SoftState {
     pub(super) image: Arc<Image>,
-    pub(super) pace: AssignmentInterval,
+    pub(super) assignment_interval: AssignmentInterval,
     /// The metadata that each pattern was last matched against.
     pub(super) patterns: BTreeMap<Arc<str>, Arc<Image>>,
     /// The members that have not confirmed a change of their assignment. The response may have been

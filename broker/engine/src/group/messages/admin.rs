@@ -88,7 +88,7 @@ pub struct DescribeRoster {
     pub group: GroupId,
 }
 
-/// The state of such a group.
+/// The state of a share group or a streams group.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum DescribedRoster {
     /// A share group.

@@ -1,5 +1,6 @@
-//! The records of a group of the consumer protocol (KIP-848). Each piece of the group's state (a
-//! [`Fact`]) has its own record, so a change to one member does not rewrite the whole group.
+//! The records of a group of the consumer protocol (KIP-848). Each part of the group's state (a
+//! [`ConsumerEntry`]) has its own record, so a change to one member does not rewrite the whole
+//! group.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -19,9 +20,9 @@ use crate::group::ids::{GroupId, InstanceId, MemberId};
 use crate::group::messages::classic::Protocol;
 use crate::machine::fields::{Encoded, decode, duration, millis};
 
-/// One fact about a group of the consumer protocol. `None` is a tombstone.
+/// One record of a group of the consumer protocol. `None` is a tombstone.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Fact {
+pub enum ConsumerEntry {
     /// The group epoch.
     Epoch(Option<GroupEpoch>),
     /// A member and its subscription.
@@ -113,7 +114,7 @@ impl Current {
     }
 }
 
-impl Fact {
+impl ConsumerEntry {
     /// The maximum size of the key and the value.
     pub(in crate::group) fn size_max(&self) -> usize {
         match self {
@@ -194,7 +195,7 @@ impl Fact {
         key: &mut Reader,
         value: Option<Bytes>,
     ) -> Result<Option<(GroupId, Self)>, FieldError> {
-        let (group, fact) = match key.version() {
+        let (group, entry) = match key.version() {
             GroupEpochValue::KIND => {
                 let epoch = |it: GroupEpochValue| {
                     Ok(GroupEpoch { epoch: it.epoch, topics: it.metadata_hash })
@@ -210,12 +211,12 @@ impl Fact {
                 let id = MemberId::new(&member_id);
                 let target =
                     |it: TargetValue| Ok(from_topics(it.topic_partitions, 0).into_keys().collect());
-                let fact = match kind {
+                let entry = match kind {
                     MemberValue::KIND => Self::Member(id, decode(value, Subscription::from_value)?),
                     TargetValue::KIND => Self::Target(id, decode(value, target)?),
                     _ => Self::Current(id, decode(value, Current::from_value)?),
                 };
-                (group_id, fact)
+                (group_id, entry)
             }
             PatternValue::KIND => {
                 let PatternKey { group_id, regular_expression } = key.read()?;
@@ -224,7 +225,7 @@ impl Fact {
             }
             _ => return Ok(None),
         };
-        Ok(Some((GroupId::new(&group), fact)))
+        Ok(Some((GroupId::new(&group), entry)))
     }
 }
 

@@ -19,7 +19,7 @@ use protocol::coordinator::{
 use protocol::fields::{FieldError, Reader, text};
 use protocol::ids::{PartitionIndex, TopicName};
 
-pub use consumer::{ClassicMember, Current, Fact, GroupEpoch, MemberState, Subscription};
+pub use consumer::{ClassicMember, ConsumerEntry, Current, GroupEpoch, MemberState, Subscription};
 pub use group_metadata::{GroupMetadata, MemberMetadata};
 pub use offset_commit::CommittedOffset;
 
@@ -30,7 +30,7 @@ use super::streams::Streams;
 use crate::machine::fields::{Encoded, decode};
 use crate::machine::{BatchKind, Producer};
 
-/// One durable fact about groups and their offsets.
+/// A record of `__consumer_offsets`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Record {
     /// The committed offset of a group in a partition, or its tombstone.
@@ -51,13 +51,13 @@ pub enum Record {
         /// Its generation and members.
         value: Option<GroupMetadata>,
     },
-    /// A fact about a group of the consumer protocol.
+    /// A record of a group of the consumer protocol.
     Consumer {
         /// The group.
         group: GroupId,
-        /// The fact. It is boxed because it is larger than an offset, and one request may contain
-        /// very many offsets.
-        fact: Box<Fact>,
+        /// The content. It is boxed because it is larger than an offset, and one request may
+        /// contain very many offsets.
+        entry: Box<ConsumerEntry>,
     },
     /// A record of a share group.
     Share(GroupId, Box<Entry<Share>>),
@@ -123,7 +123,7 @@ impl Record {
             Self::Group { group, value } => {
                 group.len() + value.as_ref().map_or(0, GroupMetadata::size_max)
             }
-            Self::Consumer { group, fact } => group.len() + fact.size_max(),
+            Self::Consumer { group, entry } => group.len() + entry.size_max(),
             Self::Share(group, entry) => group.len() + entry.size(),
             Self::Streams(group, entry) => group.len() + entry.size(),
             Self::Ended { .. } => 0,
@@ -147,7 +147,7 @@ impl Record {
             Self::Staged { group, topic, partition, value, .. } => {
                 offset(group, topic, partition, Some(value))
             }
-            Self::Consumer { group, fact } => fact.encode(group),
+            Self::Consumer { group, entry } => entry.encode(group),
             Self::Share(group, entry) => entry.encode(group),
             Self::Streams(group, entry) => entry.encode(group),
             // A marker needs no key or value here: its control batch carries all the information.
@@ -181,8 +181,8 @@ impl Record {
                 group: GroupId::new(&key.read::<ClassicGroupKey>()?.group),
                 value: decode(value, |value| Ok(GroupMetadata::from_value(value)))?,
             },
-            _ => match Fact::decode(&mut key, value)? {
-                Some((group, fact)) => Self::Consumer { group, fact: fact.into() },
+            _ => match ConsumerEntry::decode(&mut key, value)? {
+                Some((group, entry)) => Self::Consumer { group, entry: entry.into() },
                 None => return Ok(None),
             },
         }))

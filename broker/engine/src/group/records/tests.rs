@@ -185,13 +185,13 @@ fn a_truncated_or_corrupt_record_never_causes_a_panic() {
 
 #[test]
 fn a_member_of_the_consumer_protocol_is_read_as_kafka_wrote_it() {
-    let fact = |name| match decode(golden(CONSUMER).find(|row| row.0 == name).expect("a name").1) {
-        Record::Consumer { fact, .. } => *fact,
+    let entry = |name| match decode(golden(CONSUMER).find(|row| row.0 == name).expect("a name").1) {
+        Record::Consumer { entry, .. } => *entry,
         other => panic!("{other:?}"),
     };
-    let Fact::Member(_, Some(member)) = fact("member") else { panic!("it is a member") };
+    let ConsumerEntry::Member(_, Some(member)) = entry("member") else { panic!("it is a member") };
     assert_eq!((member.rack.as_deref(), member.pattern.as_deref()), (Some("r"), Some("l.*")));
-    let Fact::Current(_, Some(current)) = fact("current") else { panic!("it exists") };
+    let ConsumerEntry::Current(_, Some(current)) = entry("current") else { panic!("it exists") };
     assert_eq!((current.epoch, current.previous, current.state), (5, 4, MemberState::Revoking));
     assert_eq!(current.assigned.into_values().collect::<Vec<_>>(), [3, 5]);
 }

@@ -31,7 +31,7 @@ pub struct ShareHeartbeat {
     pub topics: Option<Vec<StrBytes>>,
 }
 
-/// The response to it.
+/// The response to a heartbeat.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ShareHeartbeatReply {
     /// The member epoch to use from now on.
@@ -89,14 +89,16 @@ impl Coordinator {
         }
         let earlier = draft.members.get(member).cloned();
         let has_changed = subscribe(&mut draft, &caller, rack, topics);
-        let memory = self.shares.get(id);
-        let settled = memory.and_then(|it| it.settled.as_ref()).filter(|_| !has_changed);
+        let soft_state = self.shares.get(id);
+        let settled = soft_state.and_then(|it| it.settled.as_ref()).filter(|_| !has_changed);
         let is_settled = settled.is_some_and(|image| Arc::ptr_eq(image, &caller.image));
         // The old target of a member may have topics that it no longer wants.
         let is_urgent =
             has_changed && earlier.is_some_and(|it| drops_topics(&it, &draft.members[member]));
-        let pace = memory.filter(|_| !is_urgent).map(|it| it.pace).unwrap_or_default();
-        let wait = pace.wait(now.instant, draft.members.len(), caller.assignment_interval);
+        let assignment_interval =
+            soft_state.filter(|_| !is_urgent).map(|it| it.assignment_interval).unwrap_or_default();
+        let wait =
+            assignment_interval.wait(now.instant, draft.members.len(), caller.assignment_interval);
         let may_assign = wait.is_none();
         let (work, has_assigned) = if may_assign && !is_settled {
             assign(&mut draft, &caller, has_changed, now)
@@ -121,10 +123,10 @@ impl Coordinator {
         self.record_share(id, draft, out)?;
         if !is_settled {
             let is_complete = may_assign && work.initialize.is_empty() && work.delete.is_empty();
-            let memory = self.shares.entry(id.clone()).or_default();
-            memory.settled = is_complete.then(|| Arc::clone(&caller.image));
+            let soft_state = self.shares.entry(id.clone()).or_default();
+            soft_state.settled = is_complete.then(|| Arc::clone(&caller.image));
             if may_assign {
-                memory.pace.restart(now.instant);
+                soft_state.assignment_interval.restart(now.instant);
             }
         }
         self.generations += u64::from(has_assigned);
@@ -132,11 +134,11 @@ impl Coordinator {
             Timer::Session(id.clone(), member.clone()),
             now.instant.after(caller.session_timeout),
         );
-        let is_news =
+        let has_new_assignment =
             is_full || epoch != before.member_epoch || assigned != before.assigned_partitions;
         Ok(ShareHeartbeatReply {
             epoch: member_epoch,
-            assigned: is_news.then_some(assigned),
+            assigned: has_new_assignment.then_some(assigned),
             work,
             retry_in: wait.filter(|_| has_changed),
         })
@@ -144,8 +146,8 @@ impl Coordinator {
 
     /// Makes a later heartbeat of a share group check whether its targets are still complete.
     pub(in crate::group) fn unsettle_share(&mut self, id: &crate::group::GroupId) {
-        if let Some(memory) = self.shares.get_mut(id) {
-            memory.settled = None;
+        if let Some(soft_state) = self.shares.get_mut(id) {
+            soft_state.settled = None;
         }
     }
 
@@ -217,7 +219,7 @@ fn subscribe(
     has_changed
 }
 
-/// Notes new partitions, and computes the targets if anything has changed. Returns the open work,
+/// Records new partitions, and computes the targets if anything has changed. Returns the open work,
 /// and whether it computed them.
 fn assign(
     draft: &mut Draft<'_, Share>,

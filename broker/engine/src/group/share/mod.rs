@@ -20,8 +20,8 @@ use protocol::messages::share::TopicPartitions;
 
 pub use self::heartbeat::{ShareHeartbeat, ShareHeartbeatReply};
 pub use self::partitions::{ShareAction, ShareAdmin, StateWork};
+use super::assignment_interval::AssignmentInterval;
 use super::ids::MemberId;
-use super::pace::AssignmentInterval;
 use super::roster::{Entry, Kind, Roster};
 use crate::metadata::Image;
 
@@ -71,7 +71,7 @@ pub type Partitions = BTreeMap<TopicId, BTreeSet<i32>>;
 pub(super) struct ShareSoftState {
     /// The metadata that the targets were computed from, if they are complete.
     settled: Option<Arc<Image>>,
-    pace: AssignmentInterval,
+    assignment_interval: AssignmentInterval,
 }
 
 impl ShareGroup {
@@ -80,7 +80,7 @@ impl ShareGroup {
         if self.members.is_empty() { "Empty" } else { "Stable" }
     }
 
-    pub(super) fn departure(
+    pub(super) fn leave_entries(
         &self,
         member: &MemberId,
     ) -> impl Iterator<Item = Entry<Share>> + use<> {

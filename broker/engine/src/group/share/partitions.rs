@@ -29,7 +29,7 @@ pub struct ShareAdmin {
     pub image: Arc<Image>,
 }
 
-/// The kinds of such changes.
+/// The kind of a [`ShareAdmin`] request.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ShareAction {
     /// Raises the epoch of a group without members, so that the state of these partitions can be
@@ -114,7 +114,7 @@ impl Topics {
         self.0.retain(|id, _| image.partition_count(*id).is_some());
     }
 
-    /// Notes the new partitions of a topic, and returns those that can be assigned.
+    /// Records the new partitions of a topic, and returns those that can be assigned.
     pub(super) fn subscribe(&mut self, topic: &Topic) -> BTreeSet<i32> {
         let state = self.entry(topic.id, text(&topic.name));
         let new = topic
@@ -173,7 +173,7 @@ impl ShareGroup {
         group.into_iter().chain(self.work.clone().map(|value| Entry::Work(Some(value))))
     }
 
-    /// Returns the number of those partitions in each topic, without a visit to them.
+    /// Returns the number of those partitions in each topic, without iterating over them.
     pub(in crate::group) fn partition_counts(&self) -> BTreeMap<TopicId, usize> {
         let mut counts = BTreeMap::<TopicId, usize>::new();
         let work = self.work.iter();

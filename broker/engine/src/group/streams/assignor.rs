@@ -1,4 +1,4 @@
-//! The assignor `sticky`: spreads tasks evenly, and keeps each where its state is.
+//! The assignor `sticky` (KIP-1071): spreads tasks evenly, and keeps each where its state is.
 //!
 //! A task with a state that should move stays with its owner until the new one has warmed it up.
 //! The warm-up is part of the stored target, so a new coordinator continues it.
@@ -11,7 +11,7 @@ use protocol::messages::streams::TaskOffset;
 
 use super::heartbeat::StreamsSettings;
 use super::loads::Loads;
-use super::memory::TaskOffsets;
+use super::soft_state::TaskOffsets;
 use super::{ACTIVE, Layout, Roles, STANDBY, StreamsGroup, Task, WARMUP, roles};
 use crate::group::ids::MemberId;
 use crate::group::overlay::Overlay;

@@ -9,8 +9,8 @@ use protocol::coordinator::queues::*;
 use protocol::fields::text;
 use protocol::messages::streams::*;
 
-use super::memory::{Notes, TaskOffsets, reported_offsets};
 use super::response::{NO_ENDPOINTS, response};
+use super::soft_state::{GroupStatus, TaskOffsets, reported_offsets};
 use super::{Layout, Roles, STABLE, Streams, StreamsGroup, StreamsSoftState, UNREVOKED, WARMUP};
 use super::{assignment, assignor, lay_out, reconcile, roles, tasks, topics};
 use crate::group::ids::{GroupId, MemberId};
@@ -24,10 +24,11 @@ use crate::group::timers::Timer;
 use crate::machine::fields::duration;
 use crate::machine::{ApiError, Now, Out};
 
-/// The member epoch of a static member that is away.
-const AWAY: i32 = -2;
-/// The time, after the initial delay, for which the members of a new group are asked to hurry.
-const HURRY: Duration = Duration::from_secs(5);
+/// The member epoch of a static member that has left temporarily.
+const STATIC_LEAVE_EPOCH: i32 = -2;
+/// The time, after the initial delay, for which the members of a new group send their heartbeats
+/// more often.
+const FAST_HEARTBEAT_PERIOD: Duration = Duration::from_secs(5);
 
 /// StreamsGroupHeartbeat.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -56,7 +57,7 @@ pub struct StreamsSettings {
     pub max_wait: Duration,
 }
 
-/// The response to it.
+/// The response to a heartbeat.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct StreamsHeartbeatReply {
     /// The response, without its intervals.
@@ -64,7 +65,7 @@ pub struct StreamsHeartbeatReply {
     /// The internal topics that the host should create with the member's permissions.
     pub missing: Vec<TopicInfo>,
     /// True if the member's first tasks are about to be ready.
-    pub should_hurry: bool,
+    pub should_heartbeat_soon: bool,
     /// The time after which the member's next heartbeat finds new targets, if its change waits for
     /// them.
     pub retry_in: Option<Duration>,
@@ -83,30 +84,36 @@ impl Coordinator {
         let id = &caller.group;
         let member = &caller.member;
         let (group, former) = self.streams_group(id, request.member_epoch == 0)?;
-        let memory = self.streams.get(id);
-        check_size(group, memory, member, &request)?;
+        let soft_state = self.streams.get(id);
+        check_size(group, soft_state, member, &request)?;
         let mut draft = Draft::of(group);
-        let mut notes = memory.map(|it| it.notes.clone()).unwrap_or_default();
-        notes.began = notes.began.or(draft.members.is_empty().then_some(now.instant));
+        let mut group_status = soft_state.map(|it| it.group_status.clone()).unwrap_or_default();
+        group_status.began = group_status.began.or(draft.members.is_empty().then_some(now.instant));
         let replaced = admit(&mut draft, &caller, &request)?;
-        if request.shutdown_application && notes.shutdown_by.is_none() {
-            notes.shutdown_by = Some(member.clone());
+        if request.shutdown_application && group_status.shutdown_by.is_none() {
+            group_status.shutdown_by = Some(member.clone());
         }
-        let new_offsets = reported_offsets(memory.and_then(|it| it.offsets.get(member)), &request);
+        let new_offsets =
+            reported_offsets(soft_state.and_then(|it| it.offsets.get(member)), &request);
         let before = draft.current.get(member).cloned().unwrap_or_default();
         if request.member_epoch < 0 {
-            self.remember(&caller, notes, new_offsets);
+            self.store_soft_state(&caller, group_status, new_offsets);
             return Ok(self.streams_member_leaves(&caller, &request, out));
         }
-        let mut offsets = Overlay::of(memory.map(|it| &it.offsets));
+        let mut offsets = Overlay::of(soft_state.map(|it| &it.offsets));
         if new_offsets.is_some() {
             offsets.set(member, new_offsets.clone());
         }
         let has_changed = describe_member(&mut draft, &caller, &request)?;
         let layout = lay_out(draft.work().unwrap_or(&Topology::default()), &caller.image)?;
-        let is_delayed =
-            notes.began.is_some_and(|began| now.instant < began.after(settings.initial_delay));
-        let wait = notes.pace.wait(now.instant, draft.members.len(), caller.assignment_interval);
+        let is_delayed = group_status
+            .began
+            .is_some_and(|began| now.instant < began.after(settings.initial_delay));
+        let wait = group_status.assignment_interval.wait(
+            now.instant,
+            draft.members.len(),
+            caller.assignment_interval,
+        );
         let may_assign = !is_delayed && wait.is_none();
         let has_assigned = assign(
             &mut draft,
@@ -117,12 +124,13 @@ impl Coordinator {
         let current = reconcile::next(&draft, member, &before, reported.as_ref());
         draft.add(Entry::Current(member.clone(), Some(current.clone())));
         let [assigned, revoking] = reconcile::owned(&current);
-        let is_news = request.member_epoch != before.member_epoch
+        let has_new_assignment = request.member_epoch != before.member_epoch
             || request.member_epoch == 0
             || reconcile::owned(&before)[0] != assigned;
-        let sent =
-            (is_news || reported.is_some_and(|it| it != assigned)).then(|| assignment(&assigned));
-        let response = response(&draft, (member, &request), (&layout, &notes, is_delayed), sent);
+        let sent = (has_new_assignment || reported.is_some_and(|it| it != assigned))
+            .then(|| assignment(&assigned));
+        let response =
+            response(&draft, (member, &request), (&layout, &group_status, is_delayed), sent);
         let rebalance_timeout = duration(draft.members[member].rebalance_timeout_ms);
         let entries = draft.finish(self.config.record_bytes_max).ok_or_else(too_large)?;
         for it in former
@@ -132,24 +140,24 @@ impl Coordinator {
             out.record(it);
         }
 
-        let is_new = notes
-            .began
-            .is_some_and(|began| now.instant < began.after(settings.initial_delay + HURRY));
+        let is_new = group_status.began.is_some_and(|began| {
+            now.instant < began.after(settings.initial_delay + FAST_HEARTBEAT_PERIOD)
+        });
         // Kafka Streams stops if a source is missing for two heartbeat intervals, so that interval
         // must not shrink.
-        let should_hurry =
+        let should_heartbeat_soon =
             is_new && (is_delayed && layout.status.is_none() || !layout.missing.is_empty());
         let retry_in = wait.filter(|_| has_changed && layout.status.is_none());
         self.generations += u64::from(has_assigned);
         self.forget_live(id);
         self.empty_since.remove(id);
         if has_assigned {
-            notes.pace.restart(now.instant);
+            group_status.assignment_interval.restart(now.instant);
         }
-        notes.endpoint_epoch = Some(response.endpoint_information_epoch);
-        let memory = self.remember(&caller, notes, new_offsets);
+        group_status.endpoint_epoch = Some(response.endpoint_information_epoch);
+        let soft_state = self.store_soft_state(&caller, group_status, new_offsets);
         if let Some(replaced) = replaced {
-            memory.set_offsets(&replaced, None);
+            soft_state.set_offsets(&replaced, None);
         }
         self.timers.set(
             Timer::Session(id.clone(), member.clone()),
@@ -165,30 +173,30 @@ impl Coordinator {
         Ok(StreamsHeartbeatReply {
             response: response.into(),
             missing: layout.missing,
-            should_hurry,
+            should_heartbeat_soon,
             retry_in,
             is_warming_up: !assigned[WARMUP].is_empty(),
         })
     }
 
     /// Stores the soft state after a heartbeat, with the member's offsets if it has reported any.
-    fn remember(
+    fn store_soft_state(
         &mut self,
         caller: &Caller,
-        notes: Notes,
+        group_status: GroupStatus,
         offsets: Option<TaskOffsets>,
     ) -> &mut StreamsSoftState {
-        let memory = self.streams.entry(caller.group.clone()).or_default();
-        memory.notes = notes;
+        let soft_state = self.streams.entry(caller.group.clone()).or_default();
+        soft_state.group_status = group_status;
         if offsets.is_some() {
-            memory.set_offsets(&caller.member, offsets);
+            soft_state.set_offsets(&caller.member, offsets);
             self.resized.insert(caller.group.clone());
         }
-        memory
+        soft_state
     }
 
-    /// Returns the streams group, and the tombstones of an empty group of another type that gives
-    /// way to it.
+    /// Returns the streams group, and the tombstones of an empty group of another type that it
+    /// replaces.
     fn streams_group(
         &self,
         id: &GroupId,
@@ -208,7 +216,7 @@ impl Coordinator {
             .consumer
             .iter()
             .flat_map(|it| it.tombstones())
-            .map(|fact| Record::Consumer { group: id.clone(), fact: fact.into() });
+            .map(|entry| Record::Consumer { group: id.clone(), entry: entry.into() });
         Ok((None, classic.into_iter().chain(consumer).chain(group.roster_tombstones(id)).collect()))
     }
 
@@ -219,11 +227,11 @@ impl Coordinator {
         out: &mut Out<Self>,
     ) -> StreamsHeartbeatReply {
         let current = self.stored.group(id).and_then(|group| group.streams()?.current.get(member));
-        if let Some(current) = current.filter(|_| request.member_epoch == AWAY) {
+        if let Some(current) = current.filter(|_| request.member_epoch == STATIC_LEAVE_EPOCH) {
             // Its tasks are reserved until its session ends.
             let away = reconcile::value(
                 current,
-                (AWAY, STABLE),
+                (STATIC_LEAVE_EPOCH, STABLE),
                 [&reconcile::owned(current)[0], &Roles::default()],
             );
             out.record(Record::Streams(
@@ -256,9 +264,9 @@ impl Coordinator {
         {
             self.streams.remove(id);
         }
-        if let Some(memory) = self.streams.get_mut(id) {
-            memory.set_offsets(member, None);
-            memory.notes.endpoint_epoch.take_if(|epoch| *epoch != NO_ENDPOINTS);
+        if let Some(soft_state) = self.streams.get_mut(id) {
+            soft_state.set_offsets(member, None);
+            soft_state.group_status.endpoint_epoch.take_if(|epoch| *epoch != NO_ENDPOINTS);
         }
     }
 }
@@ -280,8 +288,10 @@ fn validate(
         .all(|list| list.is_some())
         .then(|| lists.map(|list| tasks(list.as_deref().unwrap_or_default())));
     let why = match request.member_epoch {
-        ..AWAY => "The member epoch is invalid.",
-        AWAY if request.instance_id.is_none() => "Only a static member can leave with epoch -2.",
+        ..STATIC_LEAVE_EPOCH => "The member epoch is invalid.",
+        STATIC_LEAVE_EPOCH if request.instance_id.is_none() => {
+            "Only a static member can leave with epoch -2."
+        }
         _ if reported.is_none() && lists.iter().any(|list| list.is_some()) => {
             "If one task-type is non-null, all must be non-null."
         }
@@ -300,17 +310,17 @@ fn validate(
 /// Refuses tags and task offsets that are too many for the group.
 fn check_size(
     group: Option<&StreamsGroup>,
-    memory: Option<&StreamsSoftState>,
+    soft_state: Option<&StreamsSoftState>,
     member: &MemberId,
     request: &StreamsGroupHeartbeatRequest,
 ) -> Result<(), ApiError> {
     let tags = group.and_then(|it| it.members.get(member)).map_or(0, |it| it.client_tags.len());
-    let offsets = memory.and_then(|it| it.offsets.get(member));
+    let offsets = soft_state.and_then(|it| it.offsets.get(member));
     let [restored, ends] = offsets.map_or([0, 0], |lists| lists.each_ref().map(Vec::len));
     let sent = request.client_tags.as_ref().map_or(tags, Vec::len)
         + request.task_offsets.as_ref().map_or(restored, Vec::len)
         + request.task_end_offsets.as_ref().map_or(ends, Vec::len);
-    let all = group.map_or(0, |it| it.items) + memory.map_or(0, |it| it.items);
+    let all = group.map_or(0, |it| it.items) + soft_state.map_or(0, |it| it.items);
     check_items(tags + restored + ends, sent, all)
 }
 
@@ -330,7 +340,11 @@ fn admit(
                 ErrorCode::FencedInstanceId,
                 format!("The group.instance.id now belongs to member {holder}."),
             ));
-        } else if draft.current.get(&holder).is_some_and(|current| current.member_epoch != AWAY) {
+        } else if draft
+            .current
+            .get(&holder)
+            .is_some_and(|current| current.member_epoch != STATIC_LEAVE_EPOCH)
+        {
             return Err(ApiError::new(
                 ErrorCode::UnreleasedInstanceId,
                 format!("The group.instance.id is still in use by member {holder}."),

@@ -8,9 +8,9 @@ mod assignor;
 mod commit;
 mod heartbeat;
 mod loads;
-mod memory;
 mod reconcile;
 mod response;
+mod soft_state;
 mod topics;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -20,7 +20,7 @@ use protocol::coordinator::queues::*;
 use protocol::messages::streams::{Assignment, TaskIds, Topology};
 
 pub use self::heartbeat::{StreamsHeartbeat, StreamsHeartbeatReply, StreamsSettings};
-pub use self::memory::StreamsSoftState;
+pub use self::soft_state::StreamsSoftState;
 pub use self::topics::{Layout, MISSING_INTERNAL_TOPICS, lay_out};
 use super::ids::MemberId;
 use super::roster::{Entry, HeldTask, Kind, Roster};
@@ -120,7 +120,7 @@ impl StreamsGroup {
         readers
     }
 
-    pub(super) fn departure(
+    pub(super) fn leave_entries(
         &self,
         member: &MemberId,
     ) -> impl Iterator<Item = Entry<Streams>> + use<> {

@@ -8,7 +8,7 @@ use protocol::coordinator::queues::StreamsMemberValue;
 use protocol::fields::text;
 use protocol::messages::streams::*;
 
-use super::memory::Notes;
+use super::soft_state::GroupStatus;
 use super::{ACTIVE, Layout, Streams, StreamsGroup, reconcile, topics};
 use crate::group::ids::MemberId;
 use crate::group::kinds::fingerprint;
@@ -24,7 +24,7 @@ const ASSIGNMENT_DELAYED: i8 = 5;
 pub(super) fn response(
     group: &Draft<'_, Streams>,
     (member, request): (&MemberId, &StreamsGroupHeartbeatRequest),
-    (layout, notes, is_delayed): (&Layout, &Notes, bool),
+    (layout, group_status, is_delayed): (&Layout, &GroupStatus, bool),
     sent: Option<Assignment>,
 ) -> StreamsGroupHeartbeatResponse {
     let status = |status_code, why: &str| Status { status_code, status_detail: text(why) };
@@ -34,7 +34,7 @@ pub(super) fn response(
         is_stale
             .then(|| status(STALE_TOPOLOGY, "The member has an earlier topology than its group.")),
         layout.status.clone(),
-        notes.shutdown_by.as_ref().map(|by| {
+        group_status.shutdown_by.as_ref().map(|by| {
             status(
                 SHUTDOWN_APPLICATION,
                 &format!("Member {by} has requested a shutdown of the application."),
@@ -52,7 +52,7 @@ pub(super) fn response(
     });
     let asked = (member, request.endpoint_information_epoch);
     let (endpoint_information_epoch, partitions_by_user_endpoint) =
-        endpoint_news(group, asked, layout, notes.endpoint_epoch);
+        endpoints_if_changed(group, asked, layout, group_status.endpoint_epoch);
     StreamsGroupHeartbeatResponse {
         member_id: text(member),
         member_epoch: group.current[member].member_epoch,
@@ -67,8 +67,8 @@ pub(super) fn response(
 }
 
 /// Returns the endpoint epoch, with the endpoints unless the member has sent that epoch. The last
-/// epoch spares a visit to all members.
-fn endpoint_news(
+/// epoch avoids a scan of all members.
+fn endpoints_if_changed(
     group: &Draft<'_, Streams>,
     (member, sent): (&MemberId, i32),
     layout: &Layout,

@@ -254,7 +254,8 @@ impl Layout {
                 readers.entry(name).or_default().push(at);
             }
         }
-        // Each round visits the subtopologies that have got their first source in the round before.
+        // Each iteration visits the subtopologies whose first source became known in the previous
+        // one.
         let mut ready = BTreeSet::from_iter(
             (0..parts.len()).filter(|at| self.widest_source(&parts[*at]).is_some()),
         );

@@ -5,7 +5,7 @@ use std::ops::Range;
 use protocol::ErrorCode;
 use protocol::messages::share::AcknowledgementBatch;
 
-use super::{ALL, Cause, GivenUp, Outcome, Slot, Window};
+use super::{ALL, AbandonedRange, Cause, Outcome, Slot, Window};
 use crate::machine::{ApiError, Instant};
 
 /// The types of acknowledgements.
@@ -49,13 +49,13 @@ impl Window {
                     let Slot::Held(count, member, _) = slot.clone() else { return None };
                     Some(match kind {
                         ACCEPT => Slot::Finished(count, Outcome::Acknowledged),
-                        REJECT => window.given_up(count, Cause::Rejected),
+                        REJECT => window.abandoned_slot(count, Cause::Rejected),
                         RENEW => Slot::Held(count, member, now.after(window.settings.lock)),
                         _ => Slot::Finished(count, Outcome::Archived),
                     })
                 }),
             };
-            self.tally.acknowledged[usize::from(kind.unsigned_abs())] += records.unsigned_abs();
+            self.events.acknowledged[usize::from(kind.unsigned_abs())] += records.unsigned_abs();
         }
         Ok(())
     }
@@ -107,7 +107,7 @@ impl Window {
 
     pub(super) fn expire_locks(&mut self, now: Instant) {
         if self.next_expiry.is_some_and(|at| at <= now) {
-            self.tally.lock_timeouts +=
+            self.events.lock_timeouts +=
                 self.release(ALL, now, |_, until| until <= now).unsigned_abs();
             let ends = self.locks(ALL).filter_map(|(_, slot)| {
                 if let Slot::Held(.., until) = slot { Some(*until) } else { None }
@@ -132,12 +132,16 @@ impl Window {
         let mut released = 0;
         for (offsets, count) in Vec::from_iter(self.locks(offsets).filter_map(ended)) {
             let slot = if count >= self.settings.delivery_limit {
-                self.tally.abandoned.push(GivenUp { offsets: offsets.clone(), count, cause });
-                self.given_up(count, cause)
+                self.events.abandoned.push(AbandonedRange {
+                    offsets: offsets.clone(),
+                    count,
+                    cause,
+                });
+                self.abandoned_slot(count, cause)
             } else if self.settings.backoff.is_zero() {
                 Slot::Available(count)
             } else {
-                Slot::Resting(count, now)
+                Slot::Backoff(count, now)
             };
             released += self.change(offsets, |_, _| Some(slot.clone()));
         }

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use protocol::ids::TimestampMs;
 
-use super::{ALL, Cause, GivenUp, SPLIT_RANGES_MAX, Slot, Waiting, Window};
+use super::{ALL, AbandonedRange, Cause, SPLIT_RANGES_MAX, Slot, Waiting, Window};
 use crate::machine::Instant;
 
 /// The number of ranges after which the estimate of a backlog stops counting.
@@ -21,26 +21,26 @@ pub struct Batch {
     /// must not see.
     pub is_delivered: bool,
     /// Its records, if the window [needs them](Window::needs_records_from), or if it has gaps.
-    pub records: Option<Vec<RecordFacts>>,
+    pub records: Option<Vec<RecordMetadata>>,
     /// The offset before which `records` omits them. From there on, a missing record is one that
     /// compaction has removed.
     pub records_from: i64,
 }
 
-/// The facts about a record that decide when it is delivered.
+/// The properties of a record that determine when it is delivered.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct RecordFacts {
+pub struct RecordMetadata {
     /// Its offset.
     pub offset: i64,
     /// Its timestamp; negative if it has none.
     pub timestamp: i64,
     /// The time in the header that `share.delivery.time.header` names.
-    pub wanted_at: Option<i64>,
+    pub deliver_at: Option<i64>,
     /// A hash of its key.
     pub key: Option<u64>,
 }
 
-/// The wishes of a member.
+/// The parameters of a member's request to acquire records.
 #[derive(Clone, Debug)]
 pub struct AcquireRequest {
     /// The member.
@@ -65,17 +65,17 @@ pub struct Acquired {
 impl Window {
     /// Ends the locks, the backoffs and the delays that are over. `date` is `None` while the wall
     /// clock cannot be trusted.
-    pub fn pass_time(&mut self, now: Instant, date: Option<TimestampMs>) {
+    pub fn advance_time(&mut self, now: Instant, date: Option<TimestampMs>) {
         self.expire_locks(now);
         while let Some((_, start, end)) = self.backoffs.first().copied().filter(|it| it.0 <= now) {
             self.backoffs.pop_first();
             self.change(start..end, |_, slot| match *slot {
-                Slot::Resting(count, _) => Some(Slot::Available(count)),
+                Slot::Backoff(count, _) => Some(Slot::Available(count)),
                 _ => None,
             });
         }
         for (waiting, date) in self.waiting.iter_mut().zip(date) {
-            waiting.pass_time(date.get());
+            waiting.advance_time(date.get());
         }
     }
 
@@ -103,7 +103,7 @@ impl Window {
     }
 
     /// Estimates the number of records that members could acquire from a log with this end. Records
-    /// that it has not seen count too.
+    /// that the window has not read yet count too.
     pub fn backlog(&self, log_end: i64) -> i64 {
         let ranges = self.eligible(ALL).take(COUNTED_RANGES_MAX);
         let known: i64 = ranges.map(|(range, _)| range.end - range.start).sum();
@@ -120,7 +120,7 @@ impl Window {
         }
     }
 
-    /// Returns the first offset that it has to be shown.
+    /// Returns the first offset that must be read from the log.
     fn unread(&self) -> i64 {
         self.needs_records_from().unwrap_or(self.end)
     }
@@ -131,7 +131,7 @@ impl Window {
         self.waiting.as_ref().map(|waiting| waiting.known)
     }
 
-    /// Returns whether a record is given up if the delivery with this count fails. Such a record
+    /// Returns whether a record is abandoned if the delivery with this count fails. Such a record
     /// must be alone in its response.
     pub fn is_last_delivery(&self, count: i16) -> bool {
         count >= self.settings.delivery_limit
@@ -164,8 +164,8 @@ impl Window {
             if left <= 0 || self.held >= self.settings.locks_max {
                 return acquired;
             }
-            // A batch may be shown in parts. A full window must deliver those that it knows, or it
-            // never has room for the rest.
+            // A batch may arrive in parts. A full window must still deliver the parts that it
+            // tracks, or it would never free capacity for the rest.
             let is_observed = self.observe(at, batch);
             if !is_observed && !self.knows_part_of(batch) {
                 return acquired;
@@ -176,13 +176,15 @@ impl Window {
             }
             for (range, count) in Vec::from_iter(self.eligible(batch.offsets.clone())) {
                 let most = left.min(self.settings.locks_max - self.held);
-                let piece = self.piece(range.end - range.start, count);
+                let chunk_len = self.chunk_len(range.end - range.start, count);
                 let must_wait = demand.has_others && self.is_last_delivery(count.saturating_add(1));
-                if most <= 0 || must_wait || (piece.is_some() && !acquired.is_empty()) {
+                if most <= 0 || must_wait || (chunk_len.is_some() && !acquired.is_empty()) {
                     return acquired;
                 }
                 let offsets = range.start
-                    ..range.end.min(range.start.saturating_add(piece.unwrap_or(most).min(most)));
+                    ..range
+                        .end
+                        .min(range.start.saturating_add(chunk_len.unwrap_or(most).min(most)));
                 let count = count.saturating_add(1);
                 let until = now.after(self.settings.lock);
                 left -= self.change(offsets.clone(), |_, _| {
@@ -194,7 +196,7 @@ impl Window {
                     }
                     _ => acquired.push(Acquired { offsets, count }),
                 }
-                if piece.is_some() {
+                if chunk_len.is_some() {
                     return acquired;
                 }
             }
@@ -209,8 +211,8 @@ impl Window {
         batch.is_delivered && self.unread() > batch.offsets.start
     }
 
-    /// Takes note of a batch, and of the gap between `from` and the batch. Returns `false` if it
-    /// cannot.
+    /// Starts tracking a batch, and the gap between `from` and the batch. Returns `false` if the
+    /// window cannot accept the batch.
     fn observe(&mut self, from: i64, batch: &Batch) -> bool {
         let Range { start, end } = batch.offsets;
         // Records are missing if the settings have changed since the read began.
@@ -233,17 +235,17 @@ impl Window {
             return true;
         };
         let known = at;
-        for facts in batch.records.iter().flatten().filter(|facts| facts.offset >= known) {
-            self.skip(at..facts.offset);
-            at = facts.offset + 1;
-            let slot = self.slots.get(facts.offset);
+        for metadata in batch.records.iter().flatten().filter(|metadata| metadata.offset >= known) {
+            self.skip(at..metadata.offset);
+            at = metadata.offset + 1;
+            let slot = self.slots.get(metadata.offset);
             if let Some((waiting, slot)) = self.waiting.as_mut().zip(slot) {
-                waiting.add(facts, slot, &self.settings);
-                self.tally.cut_delays += u64::from(self.settings.cuts_delay_of(facts));
+                waiting.add(metadata, slot, &self.settings);
+                self.events.capped_delays += u64::from(self.settings.caps_delay_of(metadata));
             }
         }
         self.skip(at..end);
-        self.pass_finished(end);
+        self.advance_known(end);
         true
     }
 
@@ -260,10 +262,10 @@ impl Window {
         }
     }
 
-    /// Gives up the records that have been due for longer than `share.record.ttl.ms`.
+    /// Abandons the records that have been due for longer than `share.record.ttl.ms`.
     fn expire_records(&mut self, offsets: Range<i64>, date: TimestampMs) {
         let Some(waiting) = &mut self.waiting else { return };
-        waiting.pass_time(date.get());
+        waiting.advance_time(date.get());
         let Some(ttl_ms) = self.settings.ttl_ms else { return };
         let is_expired = |offset: &i64| {
             waiting
@@ -274,19 +276,25 @@ impl Window {
             waiting.ready.within(offsets).flat_map(|(range, ())| range).filter(is_expired),
         );
         for run in expired.chunk_by(|one, next| one + 1 == *next) {
-            let offsets = self.within_reach(run[0]..run[0] + run.len() as i64);
+            let offsets = self.deliverable_part(run[0]..run[0] + run.len() as i64);
             let cause = Cause::Expired;
             if offsets.is_empty() {
                 return;
             }
-            self.tally.abandoned.push(GivenUp { offsets: offsets.clone(), count: 0, cause });
-            self.change(offsets, |window, slot| Some(window.given_up(slot.stored().0, cause)));
+            self.events.abandoned.push(AbandonedRange {
+                offsets: offsets.clone(),
+                count: 0,
+                cause,
+            });
+            self.change(offsets, |window, slot| {
+                Some(window.abandoned_slot(slot.stored().0, cause))
+            });
         }
     }
 
     /// Returns the part of a range that may be delivered or expire. The first record always may, so
     /// a full window still advances.
-    fn within_reach(&self, offsets: Range<i64>) -> Range<i64> {
+    fn deliverable_part(&self, offsets: Range<i64>) -> Range<i64> {
         let end = if self.slots.len() < SPLIT_RANGES_MAX {
             i64::MAX
         } else {
@@ -299,14 +307,14 @@ impl Window {
     fn eligible(&self, offsets: Range<i64>) -> impl Iterator<Item = (Range<i64>, i16)> {
         let ready = self.waiting.as_ref().map_or(&self.available, |waiting| &waiting.ready);
         let slots = ready
-            .within(self.within_reach(offsets))
+            .within(self.deliverable_part(offsets))
             .flat_map(|(range, ())| self.slots.within(range));
         slots.map(|(range, slot)| (range, slot.stored().0))
     }
 
-    /// Returns the size of the pieces in which a range is delivered after many failures, so that
-    /// one bad record costs only itself.
-    fn piece(&self, len: i64, count: i16) -> Option<i64> {
+    /// Returns the size of the chunks in which a range is delivered after many failures, so that
+    /// one poison record does not take its neighbors to the delivery limit.
+    fn chunk_len(&self, len: i64, count: i16) -> Option<i64> {
         if self.is_last_delivery(count.saturating_add(1)) {
             return Some(1);
         }

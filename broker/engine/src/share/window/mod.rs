@@ -1,5 +1,5 @@
 //! The window: the records of a share-partition from the first unfinished one to the last one that
-//! was looked at.
+//! was read.
 //!
 //! ```text
 //!              acquire             accept
@@ -10,14 +10,14 @@
 //!      session ended            delivery limit
 //! ```
 //!
-//! A window has no clock and no disk. Its host asks where to read ([`Window::wanted`]), shows it
+//! A window has no clock and no disk. Its host asks where to read ([`Window::wanted`]), passes it
 //! the batches ([`Window::acquire`]), and stores its changes one write at a time
 //! ([`Window::begin_write`]). A write that fails is repeated, so no change is ever undone. If a
 //! write is fenced, the host drops the window.
 
 mod acknowledge;
 mod acquire;
-mod census;
+mod counts;
 mod settings;
 #[cfg(test)]
 mod tests;
@@ -29,8 +29,8 @@ use std::sync::Arc;
 
 use protocol::messages::share_state::StateBatch;
 
-pub use self::acquire::{AcquireRequest, Acquired, Batch, RecordFacts};
-pub use self::census::RecordCounts;
+pub use self::acquire::{AcquireRequest, Acquired, Batch, RecordMetadata};
+pub use self::counts::RecordCounts;
 pub use self::settings::QueueSettings;
 use self::waiting::Waiting;
 use super::ranges::{ALL, RangeMap};
@@ -39,7 +39,8 @@ use crate::machine::Instant;
 
 /// The number of unfinished ranges at which a window reads no further.
 const RANGES_MAX: usize = 100_000;
-/// The number at which only its first record can go, because each delivery may split a range.
+/// The number of ranges at which only the first record can be delivered, because each delivery may
+/// split a range.
 const SPLIT_RANGES_MAX: usize = 120_000;
 
 /// The state of a range of records. Each has the number of its deliveries.
@@ -47,7 +48,7 @@ const SPLIT_RANGES_MAX: usize = 120_000;
 enum Slot {
     Available(i16),
     /// It waits for the end of the backoff that began at this time.
-    Resting(i16, Instant),
+    Backoff(i16, Instant),
     /// This member holds it until this time.
     Held(i16, Arc<str>, Instant),
     /// It goes to the dead letter topic once this version is stored.
@@ -59,7 +60,7 @@ impl Slot {
     /// Returns the form in which it is stored.
     fn stored(&self) -> (i16, Outcome) {
         match *self {
-            Self::Available(count) | Self::Resting(count, _) => (count, Outcome::Available),
+            Self::Available(count) | Self::Backoff(count, _) => (count, Outcome::Available),
             Self::Held(count, ..) => (count - 1, Outcome::Available),
             Self::Archiving(count, ..) => (count, Outcome::Archiving),
             Self::Finished(count, outcome) => (count, outcome),
@@ -71,7 +72,7 @@ impl Slot {
     }
 }
 
-/// The reason why a record is given up.
+/// The reason why a record is abandoned.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Cause {
     /// A member has rejected it.
@@ -82,9 +83,9 @@ pub enum Cause {
     Expired,
 }
 
-/// Records that were given up.
+/// Consecutive records that will not be delivered again, although no member has accepted them.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct GivenUp {
+pub struct AbandonedRange {
     /// Their offsets.
     pub offsets: Range<i64>,
     /// The number of their deliveries.
@@ -95,7 +96,7 @@ pub struct GivenUp {
 
 /// The events in a window, in records, for metrics and the log.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Tally {
+pub struct WindowEvents {
     /// The acknowledgements, by Kafka's number for their type.
     pub acknowledged: [u64; 5],
     /// The locks that have expired.
@@ -103,9 +104,9 @@ pub struct Tally {
     /// The unfinished records that were deleted from the log.
     pub deleted: u64,
     /// The records that ask for a longer delay than `share.delivery.delay.max.ms`.
-    pub cut_delays: u64,
-    /// The records that were given up, other than by a member.
-    pub abandoned: Vec<GivenUp>,
+    pub capped_delays: u64,
+    /// The records that were abandoned, other than by a member's rejection.
+    pub abandoned: Vec<AbandonedRange>,
 }
 
 /// The changes that a window needs stored.
@@ -127,7 +128,7 @@ pub struct Window {
     settings: QueueSettings,
     /// The first unfinished record.
     start: i64,
-    /// The end of the records that were looked at.
+    /// The end of the records that were read from the log.
     end: i64,
     /// The unfinished ranges. The records between them are finished.
     slots: RangeMap<Slot>,
@@ -152,9 +153,9 @@ pub struct Window {
     next_expiry: Option<Instant>,
     /// The times and keys of records, if the settings need them.
     waiting: Option<Waiting>,
-    /// True while the tenant that pays for this window has no memory left for it.
-    is_crowded: bool,
-    tally: Tally,
+    /// True while the tenant that owns this window has no memory left for it.
+    is_memory_limited: bool,
+    events: WindowEvents,
 }
 
 impl Window {
@@ -176,7 +177,7 @@ impl Window {
             let limit = window.settings.delivery_limit;
             let has_backoff = !window.settings.backoff.is_zero();
             let slot = match (Outcome::of(batch), batch.delivery_count.max(0)) {
-                (Outcome::Available, count @ 1..) if has_backoff => Slot::Resting(count, now),
+                (Outcome::Available, count @ 1..) if has_backoff => Slot::Backoff(count, now),
                 (Outcome::Available, count) => Slot::Available(count),
                 (Outcome::Archiving, 0) => Slot::Archiving(0, Cause::Expired, 0),
                 (Outcome::Archiving, count) if count >= limit => {
@@ -194,8 +195,8 @@ impl Window {
     /// Applies new settings.
     pub fn configure(&mut self, settings: &QueueSettings) {
         if *settings != self.settings {
-            // Each unfinished record is read again. One whose predecessor has finished waits no
-            // longer for that to be stored.
+            // Each unfinished record is read again. A record whose predecessor has finished no
+            // longer waits for that outcome to be stored.
             self.waiting = settings.reads_records().then(|| Waiting::new(self.start));
             self.settings = settings.clone();
             let backoff = |(range, slot)| settings.backoff_of(&range, slot);
@@ -208,9 +209,9 @@ impl Window {
         self.slots.len() + self.backoffs.len() + self.waiting.as_ref().map_or(0, Waiting::len)
     }
 
-    /// Stops or resumes taking new records.
-    pub fn set_crowded(&mut self, is_crowded: bool) {
-        self.is_crowded = is_crowded;
+    /// Stops or resumes reading new records, depending on the tenant's memory.
+    pub fn set_memory_limited(&mut self, is_memory_limited: bool) {
+        self.is_memory_limited = is_memory_limited;
     }
 
     /// Returns whether a window that is loaded later would do the same: everything is stored, and
@@ -219,7 +220,7 @@ impl Window {
         let has_backoff = !self.settings.backoff.is_zero();
         let is_pending = |(_, slot): (_, &Slot)| {
             slot.is_held()
-                || (has_backoff && matches!(slot, Slot::Available(1..) | Slot::Resting(..)))
+                || (has_backoff && matches!(slot, Slot::Available(1..) | Slot::Backoff(..)))
         };
         self.written.1 == self.version && !self.slots.within(ALL).any(is_pending)
     }
@@ -238,8 +239,8 @@ impl Window {
     }
 
     /// Returns the events since the last call.
-    pub fn take_tally(&mut self) -> Tally {
-        std::mem::take(&mut self.tally)
+    pub fn take_events(&mut self) -> WindowEvents {
+        std::mem::take(&mut self.events)
     }
 
     /// Makes the next write happen even without changes.
@@ -273,10 +274,10 @@ impl Window {
     }
 
     /// Returns the records to write to the dead letter topic.
-    pub fn dead_letters(&self) -> impl Iterator<Item = GivenUp> {
+    pub fn dead_letters(&self) -> impl Iterator<Item = AbandonedRange> {
         self.locks(ALL).filter_map(|(offsets, slot)| match *slot {
             Slot::Archiving(count, cause, version) if version <= self.written.1 => {
-                Some(GivenUp { offsets, count, cause })
+                Some(AbandonedRange { offsets, count, cause })
             }
             _ => None,
         })
@@ -290,17 +291,17 @@ impl Window {
         });
     }
 
-    /// Gives up the records that the log no longer has. Those that are held follow when they are
+    /// Abandons the records that the log no longer has. Those that are held follow when they are
     /// released.
     pub fn follow_log_start(&mut self, log_start: i64) {
         self.log_start = self.log_start.max(log_start);
         if self.start < self.log_start {
-            self.tally.deleted += self.skip(self.start..self.log_start).unsigned_abs();
+            self.events.deleted += self.skip(self.start..self.log_start).unsigned_abs();
         }
     }
 
     fn has_headroom(&self) -> bool {
-        self.slots.len() < RANGES_MAX && !self.is_crowded
+        self.slots.len() < RANGES_MAX && !self.is_memory_limited
     }
 
     /// Returns the ranges that are held or archiving.
@@ -352,7 +353,7 @@ impl Window {
                 self.next_expiry = Some(self.next_expiry.map_or(until, |next| next.min(until)));
             }
             for waiting in self.waiting.iter_mut() {
-                waiting.note(range.clone(), &new, version);
+                waiting.track_change(range.clone(), &new, version);
             }
             self.backoffs.extend(self.settings.backoff_of(&range, &new));
             self.available.include(range.clone(), matches!(new, Slot::Available(_)));
@@ -366,13 +367,13 @@ impl Window {
         }
         self.start = self.slots.within(ALL).next().map_or(self.end, |(range, _)| range.start);
         self.dirty.remove(0..self.start);
-        self.pass_finished(self.start.max(self.log_start));
+        self.advance_known(self.start.max(self.log_start));
         records
     }
 
-    /// Notes that the records before `shown` need not be read, and neither do the finished ones
+    /// Records that the records before `shown` need not be read, and neither do the finished ones
     /// that follow them.
-    fn pass_finished(&mut self, shown: i64) {
+    fn advance_known(&mut self, shown: i64) {
         if let Some(waiting) = &mut self.waiting {
             let next = self.slots.within(waiting.known.max(shown)..i64::MAX).next();
             waiting.known = next.map_or(self.end, |(range, _)| range.start);
@@ -380,7 +381,7 @@ impl Window {
     }
 
     /// Returns the slot of a record that will not be delivered again.
-    fn given_up(&self, count: i16, cause: Cause) -> Slot {
+    fn abandoned_slot(&self, count: i16, cause: Cause) -> Slot {
         if self.settings.has_dead_letters {
             Slot::Archiving(count, cause, self.version + 1)
         } else {

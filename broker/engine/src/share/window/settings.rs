@@ -4,7 +4,7 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::{RecordFacts, Slot};
+use super::{RecordMetadata, Slot};
 use crate::machine::Instant;
 
 /// The settings of a share group that decide which records a window delivers.
@@ -71,18 +71,18 @@ impl QueueSettings {
 
     /// Returns whether a record is due before the time in its header, because it asks for too long
     /// a delay.
-    pub(super) fn cuts_delay_of(&self, facts: &RecordFacts) -> bool {
-        let latest = facts.timestamp.saturating_add(self.delay_max_ms);
-        facts.wanted_at.is_some_and(|at| at > latest)
+    pub(super) fn caps_delay_of(&self, metadata: &RecordMetadata) -> bool {
+        let latest = metadata.timestamp.saturating_add(self.delay_max_ms);
+        metadata.deliver_at.is_some_and(|at| at > latest)
     }
 
-    /// Returns the time at which a resting range becomes available, with its start and its end.
+    /// Returns the time at which a range in backoff becomes available, with its start and its end.
     pub(super) fn backoff_of(
         &self,
         range: &Range<i64>,
         slot: &Slot,
     ) -> Option<(Instant, i64, i64)> {
-        let Slot::Resting(count, since) = *slot else { return None };
+        let Slot::Backoff(count, since) = *slot else { return None };
         let factor = 1_u32 << (count - 1).clamp(0, 30);
         let wait = self.backoff.saturating_mul(factor).min(self.backoff_max.max(self.backoff));
         Some((since.after(wait), range.start, range.end))

@@ -40,20 +40,20 @@ impl Queue {
     fn fetch(&mut self, member: &str, records: i64) -> Vec<(i64, i16)> {
         let now = self.now();
         let date = Some(TimestampMs(self.now_ms as i64));
-        self.window.pass_time(now, date);
+        self.window.advance_time(now, date);
         let Some(from) = self.window.wanted().filter(|from| *from < self.log_end) else {
             return Vec::new();
         };
-        let facts = |offset| RecordFacts {
+        let metadata = |offset| RecordMetadata {
             offset,
             timestamp: 0,
-            wanted_at: None,
+            deliver_at: None,
             key: Some(offset as u64 % 3),
         };
         let batch = |start| Batch {
             offsets: start..start + 10,
             is_delivered: true,
-            records: Some((start..start + 10).map(facts).collect()),
+            records: Some((start..start + 10).map(metadata).collect()),
             records_from: start,
         };
         let batches = Vec::from_iter((from / 10 * 10..self.log_end).step_by(10).map(batch));
@@ -123,13 +123,14 @@ fn a_full_window_delivers_the_part_of_a_batch_that_it_knows() {
     let mut window = Window::load(settings, Instant::default(), (0, true), &[]);
     let demand = AcquireRequest { member: "a".into(), records: 5, has_others: false };
     let mut fetch = |shown: Range<i64>| {
-        let facts = |offset| RecordFacts { offset, timestamp: 0, wanted_at: None, key: None };
+        let metadata =
+            |offset| RecordMetadata { offset, timestamp: 0, deliver_at: None, key: None };
         let offsets = 0..shown.end;
         let batch = Batch {
             offsets,
             is_delivered: true,
             records_from: shown.start,
-            records: Some(shown.map(facts).collect()),
+            records: Some(shown.map(metadata).collect()),
         };
         let from = window.wanted().expect("it has a record to deliver");
         window.acquire(&demand, (Instant::default(), Some(TimestampMs(0))), from, &[batch])
@@ -147,8 +148,9 @@ fn a_window_skips_compacted_records_but_not_omitted_ones() {
     let mut window = Window::load(settings, Instant::default(), (0, true), &[]);
     let demand = AcquireRequest { member: "a".into(), records: 10, has_others: false };
     let mut fetch = |records_from| {
-        let facts = |offset| RecordFacts { offset, timestamp: 0, wanted_at: None, key: None };
-        let records = Some((5..10).map(facts).collect());
+        let metadata =
+            |offset| RecordMetadata { offset, timestamp: 0, deliver_at: None, key: None };
+        let records = Some((5..10).map(metadata).collect());
         let batch = Batch { offsets: 0..10, is_delivered: true, records, records_from };
         let acquired =
             window.acquire(&demand, (Instant::default(), Some(TimestampMs(0))), 0, &[batch]);
@@ -190,8 +192,8 @@ fn a_poison_record_costs_only_itself() {
     }
     assert_eq!((accepted.len(), queue.window.start), (9, 10));
     assert_eq!(
-        queue.window.take_tally().abandoned,
-        [GivenUp { offsets: 6..7, count: 5, cause: Cause::DeliveryLimit }]
+        queue.window.take_events().abandoned,
+        [AbandonedRange { offsets: 6..7, count: 5, cause: Cause::DeliveryLimit }]
     );
 }
 
@@ -217,7 +219,7 @@ fn a_released_record_backs_off_and_ends_as_a_dead_letter() {
     queue.fail_over();
     assert_eq!(
         Vec::from_iter(queue.window.dead_letters()),
-        [GivenUp { offsets: 0..1, count: 5, cause: Cause::DeliveryLimit }]
+        [AbandonedRange { offsets: 0..1, count: 5, cause: Cause::DeliveryLimit }]
     );
     queue.window.archive(0..1);
     assert_eq!(queue.window.start, 10);
@@ -241,7 +243,7 @@ fn records_wait_for_their_delay_and_expire_after_their_ttl() {
     assert_eq!(
         queue
             .window
-            .take_tally()
+            .take_events()
             .abandoned
             .iter()
             .map(|it| it.offsets.end - it.offsets.start)
@@ -294,7 +296,7 @@ fn a_crowded_window_delivers_the_known_part_of_a_batch() {
     queue.acknowledge("a", 0..1, RELEASE).expect("it holds it");
     queue.store();
     queue.fail_over();
-    queue.window.set_crowded(true);
+    queue.window.set_memory_limited(true);
     assert_eq!(queue.offsets("a", 9), [0]);
 }
 
@@ -305,7 +307,7 @@ fn deleted_records_are_given_up_once_nobody_holds_them() {
     queue.window.follow_log_start(50);
     assert_eq!((queue.window.start, queue.offsets("b", 1)), (0, vec![50]));
     queue.window.release_all("a", queue.now());
-    assert_eq!((queue.window.start, queue.window.take_tally().deleted), (50, 50));
+    assert_eq!((queue.window.start, queue.window.take_events().deleted), (50, 50));
 }
 
 proptest! {
@@ -342,7 +344,7 @@ finished.insert(offset);
                 },
                 9 => { queue.store(); stored.clone_from(&finished); }
                 10 => { queue.fail_over(); holders.clear(); finished.clone_from(&stored); }
-                _ => { queue.now_ms += 30_000; queue.window.pass_time(queue.now(), None); holders.clear(); }
+                _ => { queue.now_ms += 30_000; queue.window.advance_time(queue.now(), None); holders.clear(); }
             }
             prop_assert_eq!(queue.window.held, holders.len() as i64);
         }

@@ -4,14 +4,14 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::ops::Range;
 
 use super::Slot;
-use super::acquire::RecordFacts;
+use super::acquire::RecordMetadata;
 use super::settings::QueueSettings;
 use crate::share::ranges::{ALL, RangeMap};
 
 /// The times and keys of the unfinished records below `known`.
 #[derive(Clone, Debug)]
 pub(super) struct Waiting {
-    /// The first unfinished record that the window was not shown, or else the window's end.
+    /// The first unfinished record that the window has not read, or else the window's end.
     pub(super) known: i64,
     records: BTreeMap<i64, Entry>,
     /// The records that are not due yet, by their times.
@@ -53,25 +53,25 @@ impl Waiting {
     }
 
     /// Adds an unfinished record.
-    pub(super) fn add(&mut self, facts: &RecordFacts, slot: &Slot, settings: &QueueSettings) {
-        let offset = facts.offset;
-        let key = facts.key.filter(|_| settings.has_key_order);
-        let wanted = |at: i64| facts.wanted_at.unwrap_or(at.saturating_add(settings.delay_ms));
-        let due = (facts.timestamp >= 0).then(|| {
-            wanted(facts.timestamp).min(facts.timestamp.saturating_add(settings.delay_max_ms))
+    pub(super) fn add(&mut self, metadata: &RecordMetadata, slot: &Slot, settings: &QueueSettings) {
+        let offset = metadata.offset;
+        let key = metadata.key.filter(|_| settings.has_key_order);
+        let wanted = |at: i64| metadata.deliver_at.unwrap_or(at.saturating_add(settings.delay_ms));
+        let due = (metadata.timestamp >= 0).then(|| {
+            wanted(metadata.timestamp).min(metadata.timestamp.saturating_add(settings.delay_max_ms))
         });
         // Without a delay, even a record from the future is due.
-        let timer = due.filter(|_| settings.delay_ms > 0 || facts.wanted_at.is_some());
+        let timer = due.filter(|_| settings.delay_ms > 0 || metadata.deliver_at.is_some());
         self.timers.extend(timer.map(|at| (at, offset)));
         self.keys.extend(key.map(|key| (key, offset)));
-        let due = due.map(|due| due.max(facts.timestamp));
+        let due = due.map(|due| due.max(metadata.timestamp));
         let is_available = matches!(slot, Slot::Available(..));
         self.records.insert(offset, Entry { key, due, is_due: timer.is_none(), is_available });
-        self.review(offset);
+        self.update_readiness(offset);
     }
 
     /// Follows a change of slots, which `version` will store.
-    pub(super) fn note(&mut self, offsets: Range<i64>, slot: &Slot, version: u64) {
+    pub(super) fn track_change(&mut self, offsets: Range<i64>, slot: &Slot, version: u64) {
         for offset in Vec::from_iter(self.records.range(offsets).map(|(offset, _)| *offset)) {
             if matches!(slot, Slot::Finished(..)) {
                 let key = self.records.remove(&offset).and_then(|entry| entry.key);
@@ -79,28 +79,28 @@ impl Waiting {
             } else if let Some(entry) = self.records.get_mut(&offset) {
                 entry.is_available = matches!(slot, Slot::Available(..));
             }
-            self.review(offset);
+            self.update_readiness(offset);
         }
     }
 
-    /// Lets the next record of each key go, if the outcome of its predecessor is stored.
+    /// Unblocks the next record of each key, if the outcome of its predecessor is stored.
     pub(super) fn stored(&mut self, version: u64) {
         while let Some((_, key, offset)) =
             self.finishing.pop_front_if(|(needed, ..)| *needed <= version)
         {
             self.keys.remove(&(key, offset));
             if let Some(next) = self.first_of(key) {
-                self.review(next);
+                self.update_readiness(next);
             }
         }
     }
 
-    /// Makes the records due whose time has come.
-    pub(super) fn pass_time(&mut self, date: i64) {
+    /// Marks the records as due whose delivery time has been reached.
+    pub(super) fn advance_time(&mut self, date: i64) {
         while let Some((_, offset)) = self.timers.first().copied().filter(|(at, _)| *at <= date) {
             self.timers.pop_first();
             self.records.entry(offset).and_modify(|entry| entry.is_due = true);
-            self.review(offset);
+            self.update_readiness(offset);
         }
     }
 
@@ -118,7 +118,7 @@ impl Waiting {
         self.keys.range((key, 0)..=(key, i64::MAX)).next().map(|(_, offset)| *offset)
     }
 
-    fn review(&mut self, offset: i64) {
+    fn update_readiness(&mut self, offset: i64) {
         let is_first = |key| self.first_of(key) == Some(offset);
         let is_ready = |it: &Entry| it.is_due && it.is_available && it.key.is_none_or(is_first);
         let is_ready = self.records.get(&offset).is_some_and(is_ready);

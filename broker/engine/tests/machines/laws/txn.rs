@@ -26,7 +26,7 @@ impl Default for Transactions {
         Self(TransactionConfig {
             timeout_max: Duration::from_secs(60),
             id_expiration: Duration::from_secs(200),
-            sweep_interval: Duration::from_secs(50),
+            expiry_interval: Duration::from_secs(50),
             ..TransactionConfig::default()
         })
     }
@@ -194,7 +194,7 @@ proptest! {
         world.wait(Duration::from_secs(20)).map_err(TestCaseError::fail)?;
         let requests = steps.iter().filter_map(|step| match &step.input {
             Input::Request(ticket, _) => Some(*ticket),
-            Input::Written(..) | Input::Tick | Input::UndatedTick => None,
+            Input::Written(..) | Input::Tick | Input::TickWithoutWallClock => None,
         });
         let mut open: BTreeSet<_> = requests.collect();
         for (release, output) in &world.said {
@@ -254,7 +254,7 @@ proptest! {
         let world = played(&subject, &steps).map_err(TestCaseError::fail)?;
         let sent = plan.iter().zip(&steps).filter_map(|(of, step)| match &step.input {
             Input::Request(ticket, _) => Some((*ticket, of.client)),
-            Input::Written(..) | Input::Tick | Input::UndatedTick => None,
+            Input::Written(..) | Input::Tick | Input::TickWithoutWallClock => None,
         });
         let senders: BTreeMap<Ticket, u8> = sent.collect();
         let mut owners = BTreeMap::new();

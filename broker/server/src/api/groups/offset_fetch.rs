@@ -105,7 +105,7 @@ impl Api for OffsetFetchRequest {
         let fetches =
             fetches.map(|(one, refused)| (group::OffsetFetch { require_stable, ..one }, refused));
         let (requests, refused): (Vec<_>, Vec<_>) = fetches.unzip();
-        let wants_times = commit_time::is_asked(&request.unknown_tagged_fields);
+        let wants_times = commit_time::is_requested(&request.unknown_tagged_fields);
         call_coordinators(&call, requests.into_iter(), move |replies| {
             let replies = replies
                 .into_iter()

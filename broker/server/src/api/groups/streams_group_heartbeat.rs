@@ -68,7 +68,7 @@ impl Api for StreamsGroupHeartbeatRequest {
             let StreamsHeartbeatReply {
                 mut response,
                 missing,
-                should_hurry,
+                should_heartbeat_soon,
                 retry_in,
                 is_warming_up,
             } = match reply.await {
@@ -86,7 +86,7 @@ impl Api for StreamsGroupHeartbeatRequest {
                 }
             }
             StreamsGroupHeartbeatResponse {
-                heartbeat_interval_ms: millis(if should_hurry {
+                heartbeat_interval_ms: millis(if should_heartbeat_soon {
                     HURRIED_INTERVAL
                 } else {
                     group.streams_heartbeat_interval.min(retry_in.unwrap_or(Duration::MAX))

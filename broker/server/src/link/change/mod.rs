@@ -65,7 +65,7 @@ async fn finish(broker: &Arc<Broker>, change: LinkChange) -> Result<Vec<LinkChec
         failed_preconditions.extend(stopped);
         failed_preconditions.extend(Box::pin(abandoned_copies(broker, link)).await);
     }
-    let checks = Command::Change(LinkAction::Finish).judge(change.force, &failed_preconditions);
+    let checks = Command::Change(LinkAction::Finish).evaluate(change.force, &failed_preconditions);
     if change.dry_run || checks.iter().any(|check| !check.passed) {
         return Ok(checks);
     }

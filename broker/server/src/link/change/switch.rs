@@ -59,7 +59,7 @@ pub(super) async fn run(scope: Scope) -> Vec<LinkCheck> {
     if !change.dry_run {
         info!(link = change.link.as_str(), ?failed_preconditions, "a switch has ended");
     }
-    let mut checks = Command::Change(LinkAction::Switch).judge(false, &failed_preconditions);
+    let mut checks = Command::Change(LinkAction::Switch).evaluate(false, &failed_preconditions);
     // A failed precondition that the table does not expect must not turn a failure into a success.
     assert_eq!(
         checks.iter().all(|check| check.passed),

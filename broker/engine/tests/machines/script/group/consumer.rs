@@ -9,7 +9,7 @@ use protocol::ErrorCode;
 use protocol::consumer::Assignment;
 use protocol::ids::{TopicName, TopicPartition};
 use sapwood_engine::group::consumer::{PartitionSet, TopicIdPartition};
-use sapwood_engine::group::records::{Current, Fact, MemberState, Subscription};
+use sapwood_engine::group::records::{ConsumerEntry, Current, MemberState, Subscription};
 use sapwood_engine::group::{ApiError, ConsumerHeartbeat, ConsumerHeartbeatReply, InstanceId};
 
 use super::super::Command;
@@ -126,20 +126,26 @@ pub(super) fn shown_heartbeat(reply: &Result<ConsumerHeartbeatReply, ApiError>) 
     }
 }
 
-pub(super) fn shown_fact(fact: &Fact) -> String {
+pub(super) fn shown_entry(entry: &ConsumerEntry) -> String {
     let or_gone = |what: &str, value: Option<String>| match value {
         Some(value) => format!("{what} {value}"),
         None => format!("{what} is gone"),
     };
-    match fact {
-        Fact::Epoch(value) => or_gone("epoch", value.map(|value| value.epoch.to_string())),
-        Fact::TargetEpoch(value) => or_gone("targets of", value.map(|value| value.to_string())),
-        Fact::Member(id, value) => {
+    match entry {
+        ConsumerEntry::Epoch(value) => or_gone("epoch", value.map(|value| value.epoch.to_string())),
+        ConsumerEntry::TargetEpoch(value) => {
+            or_gone("targets of", value.map(|value| value.to_string()))
+        }
+        ConsumerEntry::Member(id, value) => {
             or_gone(&format!("member {id}"), value.as_ref().map(shown_member))
         }
-        Fact::Target(id, value) => or_gone(&format!("target of {id}"), value.as_ref().map(shown)),
-        Fact::Current(id, value) => or_gone(&format!("{id}"), value.as_ref().map(shown_current)),
-        Fact::Pattern(pattern, value) => {
+        ConsumerEntry::Target(id, value) => {
+            or_gone(&format!("target of {id}"), value.as_ref().map(shown))
+        }
+        ConsumerEntry::Current(id, value) => {
+            or_gone(&format!("{id}"), value.as_ref().map(shown_current))
+        }
+        ConsumerEntry::Pattern(pattern, value) => {
             let names = |topics: &BTreeSet<TopicName>| {
                 topics.iter().map(TopicName::as_str).collect::<Vec<_>>().join(",")
             };

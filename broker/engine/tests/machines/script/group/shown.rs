@@ -21,7 +21,7 @@ pub(super) fn shown_record(record: &Record) -> String {
         Record::Group { group, value: Some(value) } => format!("{group} {}", shown_metadata(value)),
         Record::Group { group, value: None } => format!("{group} is gone"),
         Record::Share(..) | Record::Streams(..) => format!("{record:?}"),
-        Record::Consumer { group, fact } => format!("{group} {}", consumer::shown_fact(fact)),
+        Record::Consumer { group, entry } => format!("{group} {}", consumer::shown_entry(entry)),
         Record::Staged { group, topic, partition, value, .. } => {
             format!("{group} will be at {topic}-{partition} {}", value.offset)
         }

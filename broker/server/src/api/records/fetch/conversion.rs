@@ -13,7 +13,9 @@ use std::sync::Arc;
 use bytes::Bytes;
 use engine::partition::{Fetch, Fetched, PartitionRequest};
 use protocol::ErrorCode;
-use protocol::batch::message_set::{Budget, Format, SMALL_LEN_MAX, UNPACKED_LEN_MAX, from_batches};
+use protocol::batch::message_set::{
+    Budget, DECOMPRESSED_LEN_MAX, Format, SMALL_LEN_MAX, from_batches,
+};
 use protocol::batch::{BatchError, CompressionError};
 use protocol::ids::Offset;
 use protocol::messages::FetchResponse;
@@ -111,7 +113,7 @@ impl FetchContext {
                 memory_pool.run(&records.conversions, move || round.convert_small()).await;
             if round.large.is_some() {
                 let len_max =
-                    self.broker.decompression_limits().held_len_max().min(UNPACKED_LEN_MAX);
+                    self.broker.decompression_limits().held_len_max().min(DECOMPRESSED_LEN_MAX);
                 let convert = move || round.convert_large(len_max);
                 round = memory_pool.run(&records.decompressions, convert).await;
             }

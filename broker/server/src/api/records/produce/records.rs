@@ -93,13 +93,15 @@ impl Records {
         if needs_slow_codec(&bytes, &rules) {
             return Ok(Self::Deferred(bytes, rules));
         }
-        let here = Rules { unpacked_len_max: rules.unpacked_len_max.min(*left), ..rules };
+        let here = Rules { decompressed_len_max: rules.decompressed_len_max.min(*left), ..rules };
         match produced(bytes.clone(), &here) {
-            Ok(Valid { batch, unpacked_len }) => {
-                *left -= unpacked_len;
+            Ok(Valid { batch, decompressed_len }) => {
+                *left -= decompressed_len;
                 Ok(Self::Valid(batch))
             }
-            Err(rejected) if rejected.unpacks_to_more && *left < rules.unpacked_len_max => {
+            Err(rejected)
+                if rejected.exceeds_decompression_limit && *left < rules.decompressed_len_max =>
+            {
                 // The budget is spent. The remaining records of the request are deferred too.
                 *left = 0;
                 Ok(Self::Deferred(bytes, rules))
@@ -205,7 +207,7 @@ mod tests {
 
     #[test]
     fn a_batch_that_is_too_large_is_refused_at_once() {
-        let rules = Rules { unpacked_len_max: 1000, ..Rules::at(TimestampMs(0)) };
+        let rules = Rules { decompressed_len_max: 1000, ..Rules::at(TimestampMs(0)) };
         let refused = Records::validate_inline(packed(2000), rules, &mut (1 << 20)).err();
         assert_eq!(refused.map(|refused| refused.code), Some(ErrorCode::MessageTooLarge));
     }

@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use config::GroupSettings;
-use engine::share::{Acquired, Batch, RecordFacts};
+use engine::share::{Acquired, Batch, RecordMetadata};
 use protocol::ErrorCode;
 use protocol::batch::compression::decompress;
 use protocol::batch::{
@@ -96,7 +96,7 @@ fn add_records(
     described: Vec<Batch>,
     from: i64,
     header: Option<&[u8]>,
-    facts: impl Fn(Preview<'_>) -> RecordFacts,
+    facts: impl Fn(Preview<'_>) -> RecordMetadata,
 ) -> Result<Vec<Batch>, Offset> {
     let mut opened = Vec::new();
     let mut left = RECORDS_MAX;
@@ -121,17 +121,22 @@ fn add_records(
     Ok(opened)
 }
 
-fn facts(share: &SharePartition, settings: &GroupSettings, record: Preview<'_>) -> RecordFacts {
-    let wanted_at =
+fn facts(share: &SharePartition, settings: &GroupSettings, record: Preview<'_>) -> RecordMetadata {
+    let deliver_at =
         record.header.and_then(|value| std::str::from_utf8(value).ok()?.trim().parse().ok());
-    share.metrics.malformed_headers.add((record.header.is_some() && wanted_at.is_none()).into());
+    share.metrics.malformed_headers.add((record.header.is_some() && deliver_at.is_none()).into());
     let hash = |key| {
         let mut hasher = DefaultHasher::new();
         (share.seed, key).hash(&mut hasher);
         hasher.finish()
     };
     let key = record.key.filter(|_| settings.has_key_order).map(hash);
-    RecordFacts { offset: record.offset.get(), timestamp: record.timestamp.get(), wanted_at, key }
+    RecordMetadata {
+        offset: record.offset.get(),
+        timestamp: record.timestamp.get(),
+        deliver_at,
+        key,
+    }
 }
 
 /// Returns the batches that have acquired records. If less than a quarter of a batch is acquired,
@@ -256,10 +261,10 @@ mod tests {
         let part = |from| {
             let plain =
                 Batch { offsets: 0..count, is_delivered: true, records: None, records_from: 0 };
-            let facts = |record: Preview<'_>| RecordFacts {
+            let facts = |record: Preview<'_>| RecordMetadata {
                 offset: record.offset.get(),
                 timestamp: 0,
-                wanted_at: None,
+                deliver_at: None,
                 key: None,
             };
             let opened =

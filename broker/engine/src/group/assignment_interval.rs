@@ -1,4 +1,4 @@
-//! The pace of assignments in consumer groups, share groups and streams groups.
+//! The minimum interval between assignments in consumer groups, share groups and streams groups.
 //!
 //! An assignment visits the whole group, so one for each join would take quadratic time. A large
 //! group therefore waits between two assignments, and the next one covers all changes since the
@@ -30,7 +30,7 @@ impl AssignmentInterval {
         (members > SMALL_MEMBERS_MAX && !left.is_zero()).then(|| left + Duration::from_millis(1))
     }
 
-    /// Notes that the group has computed its targets.
+    /// Records that the group has computed its targets.
     pub(super) fn restart(&mut self, now: Instant) {
         self.0 = Some(now);
     }

@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use protocol::fields::text;
 use protocol::messages::streams::{StreamsGroupHeartbeatRequest, TaskOffset};
 
+use crate::group::assignment_interval::AssignmentInterval;
 use crate::group::ids::MemberId;
 use crate::group::overlay::put;
-use crate::group::pace::AssignmentInterval;
 use crate::machine::Instant;
 
 /// The soft state of a group with members.
@@ -17,7 +17,7 @@ pub struct StreamsSoftState {
     pub offsets: BTreeMap<MemberId, TaskOffsets>,
     /// The number of those offsets and ends.
     pub(super) items: usize,
-    pub(super) notes: Notes,
+    pub(super) group_status: GroupStatus,
 }
 
 /// The changelog offsets that a member has restored, and their ends, sorted by task.
@@ -25,12 +25,12 @@ pub(super) type TaskOffsets = [Vec<TaskOffset>; 2];
 
 /// The part of the soft state that does not grow with the group. A heartbeat works on a copy.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(super) struct Notes {
+pub(super) struct GroupStatus {
     /// The time at which the first member joined the empty group.
     pub(super) began: Option<Instant>,
     /// The member that has asked all to shut down.
     pub(super) shutdown_by: Option<MemberId>,
-    pub(super) pace: AssignmentInterval,
+    pub(super) assignment_interval: AssignmentInterval,
     /// The endpoint epoch in the last response, unless a departure may have changed it.
     pub(super) endpoint_epoch: Option<i32>,
 }

@@ -1,4 +1,4 @@
-//! A count of a window's records, for people who ask why a queue does not advance.
+//! Counts a window's records by state, to diagnose a queue that does not advance.
 
 use std::sync::Arc;
 
@@ -15,7 +15,7 @@ pub struct RecordCounts {
     pub holder: Option<Arc<str>>,
     /// The records that members hold.
     pub held: i64,
-    /// The records that are on their way to the dead letter topic.
+    /// The records that are being written to the dead-letter topic.
     pub archiving: i64,
     /// The records that wait for the end of a backoff or a delay.
     pub waiting: i64,
@@ -27,9 +27,9 @@ pub struct RecordCounts {
 
 impl Window {
     /// Counts the records.
-    pub fn census(&self) -> RecordCounts {
+    pub fn counts(&self) -> RecordCounts {
         let (waiting, blocked) = self.waiting.as_ref().map_or((0, 0), |it| it.count());
-        let mut census = RecordCounts {
+        let mut counts = RecordCounts {
             start: self.start,
             waiting,
             blocked,
@@ -38,17 +38,17 @@ impl Window {
         };
         for (range, slot) in self.slots.within(ALL) {
             match slot {
-                Slot::Held(..) => census.held += range.end - range.start,
-                Slot::Archiving(..) => census.archiving += range.end - range.start,
-                Slot::Resting(..) => census.waiting += range.end - range.start,
+                Slot::Held(..) => counts.held += range.end - range.start,
+                Slot::Archiving(..) => counts.archiving += range.end - range.start,
+                Slot::Backoff(..) => counts.waiting += range.end - range.start,
                 _ => {}
             }
         }
-        (census.deliveries, census.holder) = match self.slots.get(self.start) {
+        (counts.deliveries, counts.holder) = match self.slots.get(self.start) {
             Some(Slot::Held(count, holder, _)) => (*count, Some(Arc::clone(holder))),
             slot => (slot.map_or(0, |slot| slot.stored().0), None),
         };
-        census
+        counts
     }
 
     /// Returns whether this member holds a record.
@@ -64,7 +64,7 @@ impl Window {
             Some(waiting) if waiting.len() >= tracked => {
                 format!("The group has reached share.partition.max.waiting.records={tracked}, and reads no further.")
             }
-            _ if self.is_crowded => "The group's user has used up its part of client.memory.max.bytes, so the group reads no further.".into(),
+            _ if self.is_memory_limited => "The group's user has used up its part of client.memory.max.bytes, so the group reads no further.".into(),
             _ if !self.has_headroom() => format!("The unfinished records form {RANGES_MAX} separate ranges, which is the limit, so the group reads no further."),
             _ => return None,
         })
