@@ -21,7 +21,7 @@ use uuid::Uuid;
 use super::completion::finish;
 use super::draft::Draft;
 use super::failures::Condition;
-use super::leaders::{ClusterEvent, settle};
+use super::leaders::{ClusterEvent, update_leaders};
 use super::{ApiError, Controller, cordons};
 use crate::machine::Now;
 use crate::metadata::codec::structs;
@@ -109,7 +109,7 @@ impl Controller {
         draft: &mut Draft,
     ) -> Result<i64, ApiError> {
         self.check_registration(now, &request, draft)?;
-        self.sessions.await_first(now.instant, request.id);
+        self.sessions.start_session(now.instant, request.id);
         let before = draft.image().brokers().get(request.id).cloned();
         if let Some(before) = before.as_deref().filter(|before| is_repeated(before, &request)) {
             return Ok(before.epoch);
@@ -128,11 +128,11 @@ impl Controller {
         });
         match before {
             Some(before) if is_emptied(&before, &log_dirs) => {
-                settle(ClusterEvent::Emptied(id), draft)
+                update_leaders(ClusterEvent::Emptied(id), draft)
             }
             // A broker that was unregistered may also have lost its page cache, so treat it as
             // restarted.
-            _ => settle(ClusterEvent::Restarted(id), draft),
+            _ => update_leaders(ClusterEvent::Restarted(id), draft),
         }
         Ok(epoch)
     }
@@ -185,7 +185,7 @@ impl Controller {
         }
         cordons::forget(id, draft);
         draft.add(RemoveBrokerRecord { id });
-        settle(ClusterEvent::StatusChanged(id), draft);
+        update_leaders(ClusterEvent::StatusChanged(id), draft);
         self.sessions.forget(id);
         Ok(())
     }
@@ -193,7 +193,7 @@ impl Controller {
     /// Extends the session of a broker as soon as its heartbeat arrives, even during a commit.
     /// Returns `None` if the heartbeat needs a decision and must be handled like any other request.
     /// A reply returned here changes nothing, and depends only on the `committed` image.
-    pub fn hear(
+    pub fn try_answer_heartbeat(
         &mut self,
         now: Now,
         heartbeat: &Heartbeat,
@@ -204,15 +204,19 @@ impl Controller {
             return None;
         }
         if !broker.fenced {
-            self.sessions.heard_of(now.instant, heartbeat.id);
+            self.sessions.record_heartbeat(now.instant, heartbeat.id);
         }
         let stopping = broker.shutting_down || heartbeat.is_stopping || heartbeat.want_shut_down;
         let changes = self.next_status(now, broker, heartbeat, false) != Status::of(broker);
         let is_committed = committed.brokers().get(heartbeat.id) == Some(broker);
         let is_fetched =
             self.conditions.stalled_followers(broker.id, self.image.brokers()).is_empty();
-        (!stopping && !changes && is_committed && is_fetched && self.unproven.is_empty())
-            .then_some(HeartbeatReply { fenced: broker.fenced, should_shut_down: false })
+        (!stopping
+            && !changes
+            && is_committed
+            && is_fetched
+            && self.postponed_reassignments.is_empty())
+        .then_some(HeartbeatReply { fenced: broker.fenced, should_shut_down: false })
     }
 
     pub(super) fn heartbeat(
@@ -225,12 +229,12 @@ impl Controller {
         let has_handed_over = hand_over(&broker, &request, draft);
         let next = self.next_status(now, &broker, &request, has_handed_over);
         if !next.fenced {
-            draft.heard_of(request.id);
+            draft.mark_live(request.id);
         }
         change_status(&broker, next, draft);
         self.bypass_stalled_fetches(now, request.id, draft);
-        let unproven = std::mem::take(&mut self.unproven);
-        for (topic, index) in unproven {
+        let postponed_reassignments = std::mem::take(&mut self.postponed_reassignments);
+        for (topic, index) in postponed_reassignments {
             finish(topic, index, draft);
         }
         if broker.fenced && !next.fenced {
@@ -239,7 +243,7 @@ impl Controller {
         if next.fenced {
             self.sessions.forget(request.id)
         } else {
-            self.sessions.heard_of(now.instant, request.id)
+            self.sessions.record_heartbeat(now.instant, request.id)
         }
         let should_shut_down = request.want_shut_down && next.shutting_down;
         Ok(HeartbeatReply { fenced: next.fenced, should_shut_down })
@@ -323,7 +327,7 @@ fn change_status(broker: &Broker, next: Status, draft: &mut Draft) {
     let epoch = broker.epoch;
     let Status { fenced, shutting_down, read_only } = next;
     draft.add(BrokerChangeRecord { id, epoch, fenced, shutting_down, read_only });
-    settle(ClusterEvent::StatusChanged(broker.id), draft);
+    update_leaders(ClusterEvent::StatusChanged(broker.id), draft);
 }
 
 /// Begins the handovers of a broker that is about to stop. Returns whether it wants to shut down,
@@ -335,7 +339,7 @@ fn hand_over(broker: &Broker, request: &Heartbeat, draft: &mut Draft) -> bool {
     if !broker.may_lead() {
         return request.want_shut_down;
     }
-    let stage_of = |broker: &Broker| draft.conditions.stage_of_stop(broker);
+    let stage_of = |broker: &Broker| draft.conditions.shutdown_stage(broker);
     let is_another_shutting_down = draft
         .image()
         .brokers()
@@ -347,12 +351,12 @@ fn hand_over(broker: &Broker, request: &Heartbeat, draft: &mut Draft) -> bool {
     }
     let is_new_stage = stage_of(broker) < Some(stage);
     if is_new_stage {
-        draft.conditions.set_stage_of_stop(broker, stage);
+        draft.conditions.set_shutdown_stage(broker, stage);
     }
     // Before the broker goes, look once more for partitions that have gained a successor.
     let may_go = stage == Condition::ShuttingDown;
     if is_new_stage || (may_go && !is_handing_over(broker.id, draft)) {
-        settle(ClusterEvent::StatusChanged(broker.id), draft);
+        update_leaders(ClusterEvent::StatusChanged(broker.id), draft);
     }
     may_go && !is_handing_over(broker.id, draft)
 }

@@ -5,7 +5,7 @@ use protocol::ids::{LeaderEpoch, NodeId, PartitionIndex, TopicId};
 use protocol::replication::required_in_sync;
 
 use super::draft::Draft;
-use super::eligible::{Next, eligible};
+use super::eligible::{NextReplicas, eligible};
 use super::handovers;
 use crate::metadata::{Anomaly, LeaderChange, Partition, PartitionChangeRecord, Reassignment};
 
@@ -54,7 +54,7 @@ pub(super) fn finish(topic: TopicId, index: PartitionIndex, draft: &mut Draft) {
         return draft.postpone(topic, index);
     }
     debug_assert!(!isr.is_empty(), "a reassignment leaves no replica in sync: {partition:?}");
-    let next = Next { isr: &isr, replicas: &replicas, adding: 0 };
+    let next = NextReplicas { isr: &isr, replicas: &replicas, adding: 0 };
     draft.add(PartitionChangeRecord {
         leader: next_leadership(partition, &replicas, &isr, draft),
         eligible: Some(eligible(name, partition, next, draft)),
@@ -71,7 +71,7 @@ pub(super) fn finish(topic: TopicId, index: PartitionIndex, draft: &mut Draft) {
 fn required_copies(partition: &Partition, target: usize) -> usize {
     if partition.reassignment.removing.is_empty() {
         0
-    } else if target < partition.settled_replicas() {
+    } else if target < partition.original_replica_count() {
         target
     } else {
         target.min(2)

@@ -10,7 +10,7 @@ use protocol::ErrorCode;
 use protocol::ids::{LeaderEpoch, NodeId, TimestampMs, TopicId, TopicName};
 
 use super::draft::Draft;
-use super::leaders::{ClusterEvent, settle_each};
+use super::leaders::{ClusterEvent, update_leaders_of};
 use super::{ApiError, Controller, Duplicates, eligible, links, quotas, topics};
 use crate::metadata::codec::structs;
 use crate::metadata::{
@@ -85,7 +85,7 @@ pub struct KeepMarkers {
 
 /// Topics have been back from the trash for longer than any transaction lasts.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct SettleTopics {
+pub struct FinishUndeletes {
     /// The topics, as in [`PurgeTopics`].
     pub topics: Vec<(TopicId, TimestampMs)>,
 }
@@ -101,7 +101,7 @@ structs! {
     RedateDeletions { topics }
     DropCopies { broker, topics }
     KeepMarkers { markers }
-    SettleTopics { topics }
+    FinishUndeletes { topics }
     DeleteTopics { topics }
     DeletedTopic { name, id }
     PurgeTopics { topics }
@@ -190,7 +190,7 @@ fn change_state(id: TopicId, draft: &mut Draft, change: impl FnOnce(&mut TrashSt
 /// Lets `retention.ms` apply to an undeleted topic, because its owner has set it.
 pub(super) fn resume_retention(topic: &str, draft: &mut Draft) {
     if let Some(id) = draft.image().topic(topic).map(|topic| topic.id) {
-        change_state(id, draft, |state| state.spares_records = false);
+        change_state(id, draft, |state| state.is_retention_paused = false);
     }
 }
 
@@ -214,9 +214,9 @@ pub(super) fn restore(request: &RestoreTopic, draft: &mut Draft) -> Result<(), A
     }
     quotas::check_partitions(&name, trashed.topic.partitions.len(), draft)?;
     draft.add(RestoreTopicRecord { id, name, restored_at: request.at });
-    change_state(id, draft, |state| state.spares_records = true);
-    eligible::review(draft);
-    settle_each(
+    change_state(id, draft, |state| state.is_retention_paused = true);
+    eligible::clear_if_isr_suffices(draft);
+    update_leaders_of(
         trashed.topic.numbered().map(|(index, _)| (id, index)),
         ClusterEvent::TakenOver,
         draft,
@@ -284,13 +284,13 @@ pub(super) fn keep_markers(request: &KeepMarkers, draft: &mut Draft) {
     }
 }
 
-pub(super) fn settle_topics(request: &SettleTopics, draft: &mut Draft) {
+pub(super) fn finish_undeletes(request: &FinishUndeletes, draft: &mut Draft) {
     for &(id, deleted_at) in &request.topics {
         if draft.image().trash().restored(id).is_some_and(|it| it.deleted_at == deleted_at) {
             change_state(id, draft, |state| {
                 state.names.clear();
-                state.settled = state.epoch;
-                state.spares_records = false;
+                state.finished_epoch = state.epoch;
+                state.is_retention_paused = false;
             });
         }
     }

@@ -7,7 +7,7 @@ use protocol::ids::{NodeId, PartitionIndex, TopicId, TopicName};
 use protocol::replication::required_in_sync;
 
 use super::completion::is_complete;
-use super::failures::{Condition, Conditions, Key};
+use super::failures::{Condition, Conditions, PartitionKey};
 use super::{ConfigRules, TopicRules};
 use crate::metadata::{ConfigValues, Image, Partition, Record};
 
@@ -18,7 +18,7 @@ pub(super) struct Draft {
     records: Vec<Record>,
     rules: Arc<dyn ConfigRules>,
     live: BTreeSet<NodeId>,
-    unproven: BTreeSet<(TopicId, PartitionIndex)>,
+    postponed_reassignments: BTreeSet<(TopicId, PartitionIndex)>,
     pub(super) conditions: Conditions,
 }
 
@@ -30,25 +30,25 @@ impl Draft {
             records: Vec::new(),
             rules,
             live: local.into_iter().collect(),
-            unproven: BTreeSet::new(),
+            postponed_reassignments: BTreeSet::new(),
             conditions: Conditions::default(),
         }
     }
 
     /// Returns the condition of a replica, or `None` if its broker is gone, fenced or shutting
     /// down.
-    pub(super) fn condition(&self, id: NodeId, key: Key) -> Option<Condition> {
+    pub(super) fn condition(&self, id: NodeId, key: PartitionKey) -> Option<Condition> {
         let broker = self.image.brokers().get(id).filter(|broker| broker.may_lead())?;
         Some(self.conditions.of(broker, key))
     }
 
     /// Returns whether a replica is able to lead.
-    pub(super) fn can_lead(&self, id: NodeId, key: Key) -> bool {
+    pub(super) fn can_lead(&self, id: NodeId, key: PartitionKey) -> bool {
         self.condition(id, key).is_some_and(|condition| condition < Condition::Unverified)
     }
 
     /// Notes that this broker is alive, because a message from it has just arrived.
-    pub(super) fn heard_of(&mut self, id: NodeId) {
+    pub(super) fn mark_live(&mut self, id: NodeId) {
         self.live.insert(id);
     }
 
@@ -60,7 +60,7 @@ impl Draft {
 
     /// Postpones the end of a reassignment until one of its new replicas proves that it is alive.
     pub(super) fn postpone(&mut self, topic: TopicId, partition: PartitionIndex) {
-        self.unproven.insert((topic, partition));
+        self.postponed_reassignments.insert((topic, partition));
     }
 
     /// Like [`Self::topic_rules`], for a topic with these values.
@@ -76,7 +76,10 @@ impl Draft {
 
     /// Returns the least size of a partition's ISR for `acks=all`.
     pub(super) fn required_in_sync(&self, topic: &TopicName, partition: &Partition) -> usize {
-        required_in_sync(self.topic_rules(topic).min_insync_replicas, partition.settled_replicas())
+        required_in_sync(
+            self.topic_rules(topic).min_insync_replicas,
+            partition.original_replica_count(),
+        )
     }
 
     /// Returns the image with all decisions so far.
@@ -127,7 +130,7 @@ impl Draft {
 
     /// Returns the records, and the reassignments that were [postponed](Self::postpone).
     pub(super) fn into_parts(self) -> (Vec<Record>, BTreeSet<(TopicId, PartitionIndex)>) {
-        (self.records, self.unproven)
+        (self.records, self.postponed_reassignments)
     }
 }
 

@@ -6,9 +6,9 @@ use protocol::ErrorCode;
 use protocol::ids::{NodeId, PartitionIndex};
 
 use super::draft::Draft;
-use super::failures::{Condition, Key};
+use super::failures::{Condition, PartitionKey};
 use super::handovers;
-use super::leaders::Settled;
+use super::leaders::LeaderAndIsr;
 use super::{ApiError, Controller};
 use crate::machine::Instant;
 use crate::metadata::codec::structs;
@@ -134,7 +134,7 @@ impl Election {
 }
 
 /// Elects the preferred leader of a partition, if that is possible.
-fn prefer((topic, index): Key, draft: &mut Draft) {
+fn prefer((topic, index): PartitionKey, draft: &mut Draft) {
     if let Some((_, partition)) = draft.partition(topic, index)
         && let Ok(settled) = elect_preferred(&partition, (topic, index), draft)
     {
@@ -161,7 +161,7 @@ fn elect(
     name: &str,
     index: PartitionIndex,
     draft: &mut Draft,
-    choose: impl FnOnce(&Partition, Key, &mut Draft) -> Result<Settled, ApiError>,
+    choose: impl FnOnce(&Partition, PartitionKey, &mut Draft) -> Result<LeaderAndIsr, ApiError>,
 ) -> Result<(), ApiError> {
     let topic = draft.image().topic(name);
     let found = topic.and_then(|topic| Some((topic.id, Arc::clone(topic.partition(index)?))));
@@ -184,9 +184,9 @@ fn elect(
 
 fn elect_preferred(
     partition: &Partition,
-    key: Key,
+    key: PartitionKey,
     draft: &mut Draft,
-) -> Result<Settled, ApiError> {
+) -> Result<LeaderAndIsr, ApiError> {
     let preferred = partition.replicas.first().copied();
     if partition.leader == preferred {
         let message = "the preferred replica is already the leader";
@@ -203,7 +203,7 @@ fn elect_preferred(
         let message = "the election is pending: it waits until the preferred replica has caught up, and until share groups have finished the records that they hold, for group.share.handover.timeout.ms at most";
         return Err(ApiError::new(ErrorCode::RequestTimedOut, message));
     }
-    Ok(Settled {
+    Ok(LeaderAndIsr {
         isr: partition.isr.clone(),
         leader: Some(preferred),
         eligible: partition.eligible.clone(),
@@ -215,9 +215,9 @@ fn elect_preferred(
 fn elect_unclean(
     partition: &Partition,
     ranked: &[NodeId],
-    key: Key,
+    key: PartitionKey,
     draft: &Draft,
-) -> Result<Settled, ApiError> {
+) -> Result<LeaderAndIsr, ApiError> {
     if partition.leader.is_some() {
         return Err(ApiError::new(
             ErrorCode::ElectionNotNeeded,
@@ -225,7 +225,7 @@ fn elect_unclean(
         ));
     }
     if let Some(clean) = partition.isr.iter().copied().find(|id| draft.can_lead(*id, key)) {
-        return Ok(Settled {
+        return Ok(LeaderAndIsr {
             isr: partition.isr.clone(),
             leader: Some(clean),
             eligible: partition.eligible.clone(),
@@ -240,7 +240,7 @@ fn elect_unclean(
     };
     // The records that the new leader lacks are abandoned, so replicas that have them are no longer
     // eligible.
-    Ok(Settled {
+    Ok(LeaderAndIsr {
         isr: [leader].into(),
         leader: Some(leader),
         eligible: Arc::default(),

@@ -15,14 +15,14 @@ use crate::metadata::{Anomaly, Partition, PartitionChangeRecord};
 
 /// The replicas of a partition after a change.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Next<'a> {
+pub(super) struct NextReplicas<'a> {
     pub(super) isr: &'a [NodeId],
     pub(super) replicas: &'a [NodeId],
     /// The number of replicas that a reassignment is adding (KIP-455).
     pub(super) adding: usize,
 }
 
-impl<'a> Next<'a> {
+impl<'a> NextReplicas<'a> {
     /// Changes only the ISR.
     pub(super) fn with_isr(was: &'a Partition, isr: &'a [NodeId]) -> Self {
         Self { isr, replicas: &was.replicas, adding: was.reassignment.adding.len() }
@@ -33,14 +33,19 @@ impl<'a> Next<'a> {
 pub(super) fn eligible(
     topic: &TopicName,
     was: &Partition,
-    next: Next<'_>,
+    next: NextReplicas<'_>,
     draft: &Draft,
 ) -> Arc<[NodeId]> {
-    let Next { isr, replicas, adding } = next;
-    let settled = replicas.len().saturating_sub(adding);
-    let is_enough =
-        || isr.len() >= required_in_sync(draft.topic_rules(topic).min_insync_replicas, settled);
-    if isr.len() >= settled || is_enough() {
+    let NextReplicas { isr, replicas, adding } = next;
+    let original_replica_count = replicas.len().saturating_sub(adding);
+    let is_enough = || {
+        isr.len()
+            >= required_in_sync(
+                draft.topic_rules(topic).min_insync_replicas,
+                original_replica_count,
+            )
+    };
+    if isr.len() >= original_replica_count || is_enough() {
         return Arc::default();
     }
     let has_all = |id: &NodeId| was.isr.contains(id) || was.eligible.contains(id);
@@ -49,10 +54,10 @@ pub(super) fn eligible(
 
 /// Clears the eligible replicas if a change of `min.insync.replicas` makes the ISR large enough.
 /// Records can then be committed without those replicas.
-pub(super) fn review(draft: &mut Draft) {
+pub(super) fn clear_if_isr_suffices(draft: &mut Draft) {
     let image = draft.image().clone();
     for (topic, index, partition) in image.topics().with_anomaly(Anomaly::HasEligible) {
-        let next = Next::with_isr(partition, &partition.isr);
+        let next = NextReplicas::with_isr(partition, &partition.isr);
         if eligible(&topic.name, partition, next, draft).is_empty() {
             draft.add(PartitionChangeRecord {
                 eligible: Some(Arc::default()),

@@ -10,14 +10,14 @@ use std::sync::Arc;
 use protocol::ids::{NodeId, PartitionIndex, TopicId};
 
 use super::draft::Draft;
-use super::leaders::{ClusterEvent, settle_each};
+use super::leaders::{ClusterEvent, update_leaders_of};
 use super::{ApiError, Controller, brokers};
 use crate::machine::{Instant, Now};
 use crate::metadata::codec::{enums, structs};
 use crate::metadata::{Broker, Brokers};
 
 /// A partition, by the id of its topic.
-pub(super) type Key = (TopicId, PartitionIndex);
+pub(super) type PartitionKey = (TopicId, PartitionIndex);
 
 /// The condition of a replica, from best to worst.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -97,14 +97,14 @@ pub(super) struct Conditions {
 struct Report {
     epoch: i64,
     expiry: Instant,
-    partitions: BTreeMap<Key, Condition>,
+    partitions: BTreeMap<PartitionKey, Condition>,
     stalled_leaders: Vec<(NodeId, i64)>,
 }
 
 impl Conditions {
-    pub(super) fn of(&self, broker: &Broker, key: Key) -> Condition {
+    pub(super) fn of(&self, broker: &Broker, key: PartitionKey) -> Condition {
         let of_broker = if !broker.read_only {
-            self.stage_of_stop(broker).unwrap_or(Condition::Healthy)
+            self.shutdown_stage(broker).unwrap_or(Condition::Healthy)
         } else if self.unreachable.contains(&broker.id) {
             Condition::Unreachable
         } else {
@@ -115,12 +115,12 @@ impl Conditions {
 
     /// Returns [`Condition::Stopping`] or [`Condition::ShuttingDown`] for a broker that is about to
     /// stop.
-    pub(super) fn stage_of_stop(&self, broker: &Broker) -> Option<Condition> {
+    pub(super) fn shutdown_stage(&self, broker: &Broker) -> Option<Condition> {
         let (epoch, stage) = self.stopping.get(&broker.id)?;
         (*epoch == broker.epoch).then_some(*stage)
     }
 
-    pub(super) fn set_stage_of_stop(&mut self, broker: &Broker, stage: Condition) {
+    pub(super) fn set_shutdown_stage(&mut self, broker: &Broker, stage: Condition) {
         self.stopping.insert(broker.id, (broker.epoch, stage));
     }
 
@@ -137,7 +137,7 @@ impl Conditions {
         followers
     }
 
-    fn reported(&self, broker: &Broker, key: Key) -> Option<Condition> {
+    fn reported(&self, broker: &Broker, key: PartitionKey) -> Option<Condition> {
         let report = self.reports.get(&broker.id).filter(|report| report.epoch == broker.epoch)?;
         report.partitions.get(&key).copied()
     }
@@ -172,7 +172,11 @@ impl Controller {
         draft: &mut Draft,
     ) -> Result<(), ApiError> {
         brokers::check_epoch(request.id, request.epoch, draft)?;
-        settle_each(request.partitions.iter().copied(), ClusterEvent::Emptied(request.id), draft);
+        update_leaders_of(
+            request.partitions.iter().copied(),
+            ClusterEvent::Emptied(request.id),
+            draft,
+        );
         Ok(())
     }
 }
@@ -192,5 +196,5 @@ fn replace_report(id: NodeId, report: Option<Report>, draft: &mut Draft) {
     let report = report.map(Arc::new);
     draft.conditions.reports.extend(report.clone().map(|report| (id, report)));
     let keys = before.iter().chain(&report).flat_map(|one| one.partitions.keys().copied());
-    settle_each(keys.collect::<BTreeSet<_>>(), ClusterEvent::Reported(id), draft);
+    update_leaders_of(keys.collect::<BTreeSet<_>>(), ClusterEvent::Reported(id), draft);
 }

@@ -16,8 +16,8 @@
 use protocol::ids::{NodeId, PartitionIndex, TopicId, TopicName};
 
 use super::draft::Draft;
-use super::failures::{Condition, Key};
-use super::leaders::{ClusterEvent, Settled, settle_each};
+use super::failures::{Condition, PartitionKey};
+use super::leaders::{ClusterEvent, LeaderAndIsr, update_leaders_of};
 use super::{ApiError, brokers};
 use crate::metadata::codec::structs;
 use crate::metadata::{HandoverRecord, Partition};
@@ -53,7 +53,12 @@ structs! {
 }
 
 /// Returns whether a partition's leader must hand it over before another replica leads.
-pub(super) fn is_needed(topic: &TopicName, key: Key, partition: &Partition, draft: &Draft) -> bool {
+pub(super) fn is_needed(
+    topic: &TopicName,
+    key: PartitionKey,
+    partition: &Partition,
+    draft: &Draft,
+) -> bool {
     // Only coordinators write to internal topics, and they acknowledge only replicated records.
     if topic.is_internal() {
         return false;
@@ -64,7 +69,7 @@ pub(super) fn is_needed(topic: &TopicName, key: Key, partition: &Partition, draf
 
 /// Asks the leader to hand over to `successor`. Returns false if no handover [is
 /// needed](is_needed), so that the caller moves the leadership itself.
-pub(super) fn begin(key: Key, successor: NodeId, draft: &mut Draft) -> bool {
+pub(super) fn begin(key: PartitionKey, successor: NodeId, draft: &mut Draft) -> bool {
     let Some((topic, partition)) = draft.partition(key.0, key.1) else { return false };
     if !is_needed(&topic, key, &partition, draft) {
         return false;
@@ -74,7 +79,7 @@ pub(super) fn begin(key: Key, successor: NodeId, draft: &mut Draft) -> bool {
 }
 
 /// Begins, redirects or cancels a handover. Does nothing if the successor stays the same.
-pub(super) fn set_successor(key: Key, successor: Option<NodeId>, draft: &mut Draft) {
+pub(super) fn set_successor(key: PartitionKey, successor: Option<NodeId>, draft: &mut Draft) {
     let (topic_id, index) = key;
     let Some((_, partition)) = draft.partition(topic_id, index) else { return };
     if partition.successor != successor {
@@ -84,7 +89,11 @@ pub(super) fn set_successor(key: Key, successor: Option<NodeId>, draft: &mut Dra
 }
 
 /// Returns the successor of an election or a reassignment, unless that move has become impossible.
-pub(super) fn planned_successor(key: Key, partition: &Partition, draft: &Draft) -> Option<NodeId> {
+pub(super) fn planned_successor(
+    key: PartitionKey,
+    partition: &Partition,
+    draft: &Draft,
+) -> Option<NodeId> {
     let successor = partition.successor.filter(|id| partition.isr.contains(id))?;
     let is_preferred = partition.replicas.first() == Some(&successor)
         && draft.condition(successor, key) == Some(Condition::Healthy);
@@ -111,19 +120,19 @@ pub(super) fn complete(request: &CompleteHandovers, draft: &mut Draft) -> Result
         };
         // An eligible replica does not inherit the ISR, whose members may have other records.
         let isr = if was.isr.contains(&next) { was.isr.to_vec() } else { vec![next] };
-        let elected = Settled::elected(&topic, &was, next, &isr, draft);
+        let elected = LeaderAndIsr::elected(&topic, &was, next, &isr, draft);
         draft.add(elected.record(key.0, key.1, &was));
         moved.push(key);
     }
     // A former leader with a full disk leaves the ISR, and a reassignment may end now.
-    settle_each(moved, ClusterEvent::Reported(request.id), draft);
+    update_leaders_of(moved, ClusterEvent::Reported(request.id), draft);
     Ok(())
 }
 
 /// Returns the replica that takes over, or `None` if the leader should stay because none has all of
 /// its records.
 fn next_leader(
-    key: Key,
+    key: PartitionKey,
     partition: &Partition,
     caught_up: &[NodeId],
     draft: &Draft,

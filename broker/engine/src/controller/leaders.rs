@@ -23,19 +23,15 @@ use protocol::ids::{LeaderEpoch, NodeId, PartitionIndex, TopicId, TopicName};
 
 use super::completion::{self, without};
 use super::draft::Draft;
-use super::eligible::{Next, eligible};
-use super::failures::{Condition, Key};
+use super::eligible::{NextReplicas, eligible};
+use super::failures::{Condition, PartitionKey};
 use super::handovers;
 use crate::metadata::{Brokers, LeaderChange, Partition, PartitionChangeRecord, Topic};
 
 /// Returns the brokers whose disks are writable, or all of them if none is.
 pub(super) fn writable_first(ids: Vec<NodeId>, brokers: &Brokers) -> Vec<NodeId> {
-    let takes_records = |id: &NodeId| brokers.get(*id).is_some_and(|one| one.takes_records());
-    if ids.iter().any(takes_records) {
-        ids.into_iter().filter(takes_records).collect()
-    } else {
-        ids
-    }
+    let is_writable = |id: &NodeId| brokers.get(*id).is_some_and(|one| one.is_writable());
+    if ids.iter().any(is_writable) { ids.into_iter().filter(is_writable).collect() } else { ids }
 }
 
 /// An event that may change leaders. The draft already reflects it.
@@ -67,37 +63,37 @@ impl ClusterEvent {
 }
 
 /// Updates every partition that the event affects.
-pub(super) fn settle(event: ClusterEvent, draft: &mut Draft) {
+pub(super) fn update_leaders(event: ClusterEvent, draft: &mut Draft) {
     let image = draft.image().clone();
     for topic in image.topics().iter() {
         for (index, _) in topic.numbered() {
-            settle_one(topic, index, event, draft);
+            update_leader(topic, index, event, draft);
         }
     }
 }
 
 /// Applies an event to these partitions only. Deleted ones are skipped.
-pub(super) fn settle_each(
-    keys: impl IntoIterator<Item = Key>,
+pub(super) fn update_leaders_of(
+    keys: impl IntoIterator<Item = PartitionKey>,
     event: ClusterEvent,
     draft: &mut Draft,
 ) {
     let image = draft.image().clone();
     for (topic, index) in keys {
         if let Some(topic) = image.topics().by_id(topic) {
-            settle_one(topic, index, event, draft);
+            update_leader(topic, index, event, draft);
         }
     }
 }
 
-fn settle_one(topic: &Topic, index: PartitionIndex, event: ClusterEvent, draft: &mut Draft) {
+fn update_leader(topic: &Topic, index: PartitionIndex, event: ClusterEvent, draft: &mut Draft) {
     let Some(partition) = topic.partition(index) else { return };
     let is_concerned = event.broker().is_none_or(|id| partition.replicas.contains(&id));
     if is_concerned {
         if let Some(change) = settled(topic, index, event, draft) {
             draft.add(change.record(topic.id, index, partition));
         }
-        review_successor((topic.id, index), draft);
+        update_successor((topic.id, index), draft);
     }
     // A reassignment may have been waiting for this replica to come back.
     if !partition.reassignment.is_none() {
@@ -107,7 +103,7 @@ fn settle_one(topic: &Topic, index: PartitionIndex, event: ClusterEvent, draft: 
 
 /// Begins a handover if a replica is in a better condition than the leader. Cancels one that has
 /// lost its purpose.
-pub(super) fn review_successor(key: Key, draft: &mut Draft) {
+pub(super) fn update_successor(key: PartitionKey, draft: &mut Draft) {
     let Some((topic, partition)) = draft.partition(key.0, key.1) else { return };
     let mut successor = None;
     if handovers::is_needed(&topic, key, &partition, draft) {
@@ -118,7 +114,7 @@ pub(super) fn review_successor(key: Key, draft: &mut Draft) {
 }
 
 /// Returns the best complete replica, if its condition is better than the leader's.
-fn better_replica(key: Key, partition: &Partition, draft: &Draft) -> Option<NodeId> {
+fn better_replica(key: PartitionKey, partition: &Partition, draft: &Draft) -> Option<NodeId> {
     let own = draft.condition(partition.leader?, key)?;
     if own == Condition::Healthy {
         return None;
@@ -140,7 +136,7 @@ fn better_replica(key: Key, partition: &Partition, draft: &Draft) -> Option<Node
 
 /// The state of a partition after an event.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Settled {
+pub(super) struct LeaderAndIsr {
     pub(super) isr: Arc<[NodeId]>,
     pub(super) leader: Option<NodeId>,
     /// The [eligible](super::eligible) replicas.
@@ -149,7 +145,7 @@ pub(super) struct Settled {
     pub(super) new_leadership: bool,
 }
 
-impl Settled {
+impl LeaderAndIsr {
     /// Returns the state in which `leader` leads with this ISR. It may be the current leader.
     pub(super) fn elected(
         topic: &TopicName,
@@ -161,7 +157,7 @@ impl Settled {
         Self {
             isr: isr.into(),
             leader: Some(leader),
-            eligible: eligible(topic, was, Next::with_isr(was, isr), draft),
+            eligible: eligible(topic, was, NextReplicas::with_isr(was, isr), draft),
             new_leadership: was.leader != Some(leader),
         }
     }
@@ -188,7 +184,7 @@ fn settled(
     index: PartitionIndex,
     event: ClusterEvent,
     draft: &Draft,
-) -> Option<Settled> {
+) -> Option<LeaderAndIsr> {
     let partition = topic.partition(index)?;
     let key = (topic.id, index);
     let concerned = event.broker();
@@ -222,13 +218,13 @@ fn settled(
     let eligible = if *isr == *partition.isr && !concerns_eligible {
         partition.eligible.clone()
     } else {
-        let then = eligible(&topic.name, partition, Next::with_isr(partition, &isr), draft);
+        let then = eligible(&topic.name, partition, NextReplicas::with_isr(partition, &isr), draft);
         without(&then, lost.as_slice()).into()
     };
     let has_restarted = matches!(event, ClusterEvent::Restarted(id) if leader == Some(id));
     let new_leadership = leader != partition.leader || has_restarted;
     let changed = new_leadership || *isr != *partition.isr || eligible != partition.eligible;
-    changed.then(|| Settled { isr: isr.into(), leader, eligible, new_leadership })
+    changed.then(|| LeaderAndIsr { isr: isr.into(), leader, eligible, new_leadership })
 }
 
 /// Returns whether a follower must leave the ISR now, instead of after `replica.lag.time.max.ms`.

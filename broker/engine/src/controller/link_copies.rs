@@ -10,7 +10,7 @@ use protocol::ids::{TopicId, TopicName};
 
 use super::draft::Draft;
 use super::links::{NOT_ENFORCED, NOT_SELECTED, check_unlinked, find_link, stop_topic};
-use super::request::reviewed;
+use super::request::after_config_change;
 use super::{
     ApiError, ConfigChange, Controller, MorePartitions, NewTopic, QuotaChange, StopLinkedTopic,
     acls, quotas,
@@ -129,7 +129,7 @@ impl Controller {
                 }
             }
         }
-        Ok(if copied.reconfigured.is_empty() { copied } else { reviewed(copied, draft) })
+        Ok(if copied.reconfigured.is_empty() { copied } else { after_config_change(copied, draft) })
     }
 
     /// Creates a linked topic. `total` counts the partitions that the whole request adds.

@@ -79,8 +79,8 @@ pub use configs::{AlterConfigs, IncrementalAlterConfigs, KeyValue};
 pub use cordons::BrokerCordoned;
 pub use credentials::{AlterCredentials, UserChange};
 pub use deletions::{
-    DeleteTopics, DeletedTopic, DropCopies, KeepMarkers, PurgeTopics, RedateDeletions,
-    RestoreTopic, SettleTopics, TrashTopics,
+    DeleteTopics, DeletedTopic, DropCopies, FinishUndeletes, KeepMarkers, PurgeTopics,
+    RedateDeletions, RestoreTopic, TrashTopics,
 };
 pub use elections::{ElectLeaders, Election, UncleanElection, UncleanElections};
 pub use failures::{Condition, ReplicaConditions, ReplicasLost};
@@ -100,7 +100,7 @@ pub use reachability::BrokersUnreachable;
 pub use reassignments::{AlterReassignments, BalanceReplicas, Reassign};
 pub use remote::{BeginBackup, ClaimBackups, RemoteProposal, ReportDamage, UpdateRemoteLogs};
 pub use request::{Reply, Request, TypedRequest};
-pub use schemas::{check_not_registry_topic, why_schemas_unfit};
+pub use schemas::{check_not_registry_topic, schemas_topic_problem};
 pub use submit_error::SubmitError;
 pub use tokens::{ChangeToken, TokenChange};
 pub use topics::{CreateTopics, CreatedTopic, NewTopic};
@@ -109,7 +109,7 @@ pub use crate::metadata::TopicRef;
 
 use draft::Draft;
 use duplicates::Duplicates;
-use leaders::{ClusterEvent, settle};
+use leaders::{ClusterEvent, update_leaders};
 use sessions::Sessions;
 
 /// The controller's configuration.
@@ -177,7 +177,7 @@ pub struct Controller {
     cordons: cordons::Reports,
     conditions: failures::Conditions,
     /// Reassignments that complete as soon as one of their new replicas sends a heartbeat.
-    unproven: BTreeSet<(TopicId, PartitionIndex)>,
+    postponed_reassignments: BTreeSet<(TopicId, PartitionIndex)>,
     /// When to balance leaders next.
     balance_at: Option<Instant>,
     /// The brokers to which balancing returns no leaderships, each until this time.
@@ -215,7 +215,7 @@ impl Controller {
             unreachable: reachability::Reports::default(),
             cordons: cordons::Reports::default(),
             conditions: failures::Conditions::default(),
-            unproven: BTreeSet::new(),
+            postponed_reassignments: BTreeSet::new(),
             balance_at: None,
             unbalanced_until: BTreeMap::new(),
         }
@@ -251,7 +251,7 @@ impl Machine for Controller {
         draft.conditions = std::mem::take(&mut self.conditions);
         draft.conditions.unreachable = self.unreachable_brokers(now);
         if self.sessions.begin(now.instant, self.image.brokers()) {
-            settle(ClusterEvent::TakenOver, &mut draft);
+            update_leaders(ClusterEvent::TakenOver, &mut draft);
         }
         let answer = match input {
             Input::Request(ticket, request) => {
@@ -267,8 +267,8 @@ impl Machine for Controller {
         };
         self.schedule_balancing(now.instant, &draft);
         self.conditions = std::mem::take(&mut draft.conditions);
-        let (records, unproven) = draft.into_parts();
-        self.unproven.extend(unproven);
+        let (records, postponed_reassignments) = draft.into_parts();
+        self.postponed_reassignments.extend(postponed_reassignments);
         for record in records {
             out.record(record);
         }

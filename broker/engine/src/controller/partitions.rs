@@ -7,8 +7,8 @@ use protocol::ErrorCode;
 use protocol::ids::{LeaderEpoch, NodeId, PartitionIndex, TopicId, TopicName};
 
 use super::draft::Draft;
-use super::eligible::{Next, eligible};
-use super::leaders::review_successor;
+use super::eligible::{NextReplicas, eligible};
+use super::leaders::update_successor;
 use super::topics;
 use super::{ApiError, Controller, Duplicates, assignment, completion, cordons, placement};
 use crate::metadata::codec::structs;
@@ -149,7 +149,7 @@ impl Controller {
         draft: &mut Draft,
     ) -> Result<Vec<Result<PartitionState, ApiError>>, ApiError> {
         super::brokers::check_epoch(request.broker, request.broker_epoch, draft)?;
-        draft.heard_of(request.broker);
+        draft.mark_live(request.broker);
         let alter = |change| alter_one(request.broker, change, draft);
         Ok(request.partitions.iter().map(alter).collect())
     }
@@ -213,7 +213,7 @@ fn alter_one(
     check_proposal(broker, change, topic, partition)?;
     let change = &without_stalled_followers(broker, change, partition, draft)?;
     check_proposed(change, &topic.name, partition, draft)?;
-    let next = Next::with_isr(partition, &change.isr);
+    let next = NextReplicas::with_isr(partition, &change.isr);
     let record = PartitionChangeRecord {
         isr: Some(change.isr.as_slice().into()),
         eligible: Some(eligible(&topic.name, partition, next, draft)),
@@ -228,9 +228,9 @@ fn alter_one(
     draft.add(record);
     // The joining replicas have just fetched from the leader, so they are alive.
     for (id, _) in change.joining.iter() {
-        draft.heard_of(*id);
+        draft.mark_live(*id);
     }
-    review_successor((change.topic_id, change.partition), draft);
+    update_successor((change.topic_id, change.partition), draft);
     completion::finish(change.topic_id, change.partition, draft);
     Ok(state)
 }

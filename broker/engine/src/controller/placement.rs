@@ -64,7 +64,7 @@ pub(super) fn place(
 }
 
 fn candidate(broker: &Broker, cordoned: &BTreeSet<NodeId>) -> placement::Broker {
-    let state = match (broker.takes_records(), broker.may_lead()) {
+    let state = match (broker.is_writable(), broker.may_lead()) {
         (true, _) if cordoned.contains(&broker.id) => State::Cordoned,
         (true, _) => State::Open,
         (false, true) => State::Full,

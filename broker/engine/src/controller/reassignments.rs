@@ -30,8 +30,8 @@ use protocol::system_topics::SystemTopic;
 
 use super::completion::{finish, is_complete, next_leadership, without};
 use super::draft::Draft;
-use super::eligible::{Next, eligible};
-use super::leaders::review_successor;
+use super::eligible::{NextReplicas, eligible};
+use super::leaders::update_successor;
 use super::topics;
 use super::{ApiError, Controller, Duplicates, assignment, cordons};
 use crate::metadata::codec::structs;
@@ -102,7 +102,7 @@ impl Controller {
         let outdated = |why| Err(ApiError::new(ErrorCode::ReassignmentInProgress, why));
         let image = draft.image().clone();
         let cordoned = self.cordoned(draft);
-        if image.topics().census().has(Anomaly::Reassigning) {
+        if image.topics().state_index().has(Anomaly::Reassigning) {
             return outdated("another reassignment is in progress".to_owned());
         }
         draft.attempt(false, |draft| {
@@ -235,7 +235,7 @@ fn reassign(request: Reassign, draft: &mut Draft) -> Result<(), ApiError> {
     let reassignment = Reassignment { adding: adding.into(), removing: removing.into() };
     let leader = next_leadership(partition, &replicas, isr, draft);
     let has_new_epoch = leader.is_some() && !reassignment.removing.is_empty();
-    let next = Next { isr, replicas: &replicas, adding: reassignment.adding.len() };
+    let next = NextReplicas { isr, replicas: &replicas, adding: reassignment.adding.len() };
     let eligible = Some(eligible(name, partition, next, draft));
     draft.add(PartitionChangeRecord {
         replicas: Some(replicas.into()),
@@ -245,7 +245,7 @@ fn reassign(request: Reassign, draft: &mut Draft) -> Result<(), ApiError> {
         ..partition.next_change(topic, index)
     });
     // The reassignment that a handover was for may be gone.
-    review_successor((topic, index), draft);
+    update_successor((topic, index), draft);
     if has_new_epoch {
         // A leader keeps the locks of share groups through one new epoch, but not through two at
         // once.

@@ -16,8 +16,8 @@ use super::{
     Controller, Draft, completion, deletions, eligible, handovers, link_copies, links, remote,
 };
 use super::{
-    CopiedTopics, CopyItems, CopyTopics, DropCopies, KeepMarkers, PurgeTopics, RedateDeletions,
-    RestoreTopic, SettleTopics, TrashTopics,
+    CopiedTopics, CopyItems, CopyTopics, DropCopies, FinishUndeletes, KeepMarkers, PurgeTopics,
+    RedateDeletions, RestoreTopic, TrashTopics,
 };
 use super::{FinishLink, PutLink, RaiseLeaderEpochs, StopLinkedTopic, SwitchLink};
 use crate::machine::{Now, requests};
@@ -54,7 +54,7 @@ numbered! {
     /// Keeps transaction markers for deleted topics.
     39: KeepMarkers => ();
     /// Ends the waiting of undeleted topics.
-    40: SettleTopics => ();
+    40: FinishUndeletes => ();
     /// Corrects the times of deletions.
     41: RedateDeletions => ();
     /// CreatePartitions: adds partitions to topics.
@@ -141,7 +141,7 @@ impl Request {
             | Self::PurgeTopics(_)
             | Self::DropCopies(_)
             | Self::KeepMarkers(_)
-            | Self::SettleTopics(_)
+            | Self::FinishUndeletes(_)
             | Self::RedateDeletions(_)
             | Self::Bootstrap(_)
             | Self::RegisterBroker(_)
@@ -210,12 +210,12 @@ impl Controller {
             DropCopies(request) => deletions::drop_copies(&request, draft),
             KeepMarkers(request) => deletions::keep_markers(&request, draft),
             RedateDeletions(request) => deletions::redate(&request, draft),
-            SettleTopics(request) => deletions::settle_topics(&request, draft),
+            FinishUndeletes(request) => deletions::finish_undeletes(&request, draft),
             CreatePartitions(request) => self.create_partitions(request, draft),
             AlterPartition(request) => self.alter_partition(&request, draft),
             ElectLeaders(request) => self.elect_leaders(request, draft),
-            AlterConfigs(request) => reviewed(self.alter_configs(request, draft), draft),
-            IncrementalAlterConfigs(request) => reviewed(self.incremental_alter_configs(request, draft), draft),
+            AlterConfigs(request) => after_config_change(self.alter_configs(request, draft), draft),
+            IncrementalAlterConfigs(request) => after_config_change(self.incremental_alter_configs(request, draft), draft),
             RegisterBroker(request) => self.register_broker(now, request, draft),
             UnregisterBroker(request) => self.unregister_broker(request, draft),
             Heartbeat(request) => self.heartbeat(now, request, draft),
@@ -251,8 +251,8 @@ impl Controller {
 }
 
 /// Updates the affected partitions, in case the request has changed `min.insync.replicas`.
-pub(super) fn reviewed<T>(reply: T, draft: &mut Draft) -> T {
-    eligible::review(draft);
+pub(super) fn after_config_change<T>(reply: T, draft: &mut Draft) -> T {
+    eligible::clear_if_isr_suffices(draft);
     completion::finish_all(draft);
     reply
 }

@@ -20,7 +20,7 @@ pub fn check_not_registry_topic(name: &str, action: &str, image: &Image) -> Resu
 }
 
 /// Returns the reason why the brokers cannot write to `_schemas`, with the remedy.
-pub fn why_schemas_unfit(image: &Image) -> Option<String> {
+pub fn schemas_topic_problem(image: &Image) -> Option<String> {
     let name = TopicName::SCHEMAS;
     let Some(topic) = image.topic(name) else {
         return Some(format!("topic {name} does not exist; register a schema to create it"));
@@ -44,7 +44,7 @@ pub fn why_schemas_unfit(image: &Image) -> Option<String> {
 
 /// Refuses to enable the feature for a topic that could not be repaired afterwards.
 pub(super) fn check_takeover(image: &Image) -> Result<(), ApiError> {
-    let Some(why) = why_schemas_unfit(image) else { return Ok(()) };
+    let Some(why) = schemas_topic_problem(image) else { return Ok(()) };
     let message = format!("feature {REGISTRY_VERSION} cannot be enabled: {why}");
     Err(ApiError::new(ErrorCode::InvalidUpdateVersion, message))
 }

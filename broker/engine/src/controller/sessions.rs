@@ -17,8 +17,9 @@ pub struct Sessions {
     /// heartbeat, as a standalone broker sends none.
     local: Option<NodeId>,
     expiry: BTreeMap<NodeId, Instant>,
-    /// The brokers whose session was extended by [`Self::excuse`] since their last heartbeat.
-    excused: BTreeSet<NodeId>,
+    /// The brokers whose session was extended by [`Self::extend_after_pause`] since their last
+    /// heartbeat.
+    extended: BTreeSet<NodeId>,
     begun: bool,
     /// The node of the previous active controller, and when it was last heard from.
     before: Option<(NodeId, Instant)>,
@@ -31,7 +32,7 @@ impl Sessions {
             timeout,
             local,
             expiry: BTreeMap::new(),
-            excused: BTreeSet::new(),
+            extended: BTreeSet::new(),
             begun: false,
             before: None,
         }
@@ -55,7 +56,7 @@ impl Sessions {
             return false;
         }
         for broker in brokers.active() {
-            self.await_first(now, broker.id);
+            self.start_session(now, broker.id);
             if let Some((previous, heard)) = self.before
                 && let Some(expiry) = self.expiry.get_mut(&broker.id)
             {
@@ -68,28 +69,28 @@ impl Sessions {
     }
 
     /// Starts the session of a broker that has not sent a heartbeat yet.
-    pub fn await_first(&mut self, now: Instant, id: NodeId) {
+    pub fn start_session(&mut self, now: Instant, id: NodeId) {
         if self.local != Some(id) {
-            self.heard_of(now, id);
+            self.record_heartbeat(now, id);
         }
     }
 
     /// Extends the session after a heartbeat.
-    pub fn heard_of(&mut self, now: Instant, id: NodeId) {
+    pub fn record_heartbeat(&mut self, now: Instant, id: NodeId) {
         self.expiry.insert(id, now.after(self.timeout));
-        self.excused.remove(&id);
+        self.extended.remove(&id);
     }
 
     /// Notes that the controller was busy, and could not hear heartbeats, from `since` until `now`.
     /// After a long time, each broker gets half a session to send one. It gets that only once, so
     /// that a stream of costly requests cannot keep a dead broker alive.
-    pub fn excuse(&mut self, since: Instant, now: Instant) {
+    pub fn extend_after_pause(&mut self, since: Instant, now: Instant) {
         if now.since(since) < self.timeout / 4 {
             return;
         }
         let until = now.after(self.timeout / 2);
         for (id, expiry) in &mut self.expiry {
-            if *expiry < until && self.excused.insert(*id) {
+            if *expiry < until && self.extended.insert(*id) {
                 *expiry = until;
             }
         }
@@ -98,7 +99,7 @@ impl Sessions {
     /// Ends the session of a broker that is fenced or gone.
     pub fn forget(&mut self, id: NodeId) {
         self.expiry.remove(&id);
-        self.excused.remove(&id);
+        self.extended.remove(&id);
     }
 
     /// Returns whether the broker has a session that has not expired.
@@ -130,12 +131,12 @@ mod tests {
     fn a_busy_controller_fences_only_the_broker_that_stays_silent_afterwards() {
         let at = |seconds| Instant::default().after(Duration::from_secs(seconds));
         let mut sessions = Sessions::new(Duration::from_secs(8), None);
-        sessions.heard_of(at(0), NodeId(1));
-        sessions.heard_of(at(0), NodeId(2));
-        sessions.excuse(at(1), at(20));
+        sessions.record_heartbeat(at(0), NodeId(1));
+        sessions.record_heartbeat(at(0), NodeId(2));
+        sessions.extend_after_pause(at(1), at(20));
         assert!(sessions.expire(at(21)).is_empty());
-        sessions.heard_of(at(21), NodeId(1));
-        sessions.excuse(at(22), at(40));
+        sessions.record_heartbeat(at(21), NodeId(1));
+        sessions.extend_after_pause(at(22), at(40));
         assert_eq!(sessions.expire(at(41)), [NodeId(2)]);
     }
 }

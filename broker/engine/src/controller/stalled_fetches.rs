@@ -15,8 +15,8 @@ use protocol::ids::NodeId;
 use super::Controller;
 use super::completion::without;
 use super::draft::Draft;
-use super::failures::{Condition, Key};
-use super::leaders::{Settled, review_successor};
+use super::failures::{Condition, PartitionKey};
+use super::leaders::{LeaderAndIsr, update_successor};
 use crate::machine::Now;
 use crate::metadata::Partition;
 
@@ -39,11 +39,11 @@ impl Controller {
         for key in affected {
             self.bypass(now, key, &stalled, draft);
             // The successor of a handover may have left the ISR.
-            review_successor(key, draft);
+            update_successor(key, draft);
         }
     }
 
-    fn bypass(&mut self, now: Now, key: Key, stalled: &[NodeId], draft: &mut Draft) {
+    fn bypass(&mut self, now: Now, key: PartitionKey, stalled: &[NodeId], draft: &mut Draft) {
         let Some((topic, partition)) = draft.partition(key.0, key.1) else { return };
         let Some(leader) = partition.leader else { return };
         let required = draft.required_in_sync(&topic, &partition);
@@ -59,11 +59,11 @@ impl Controller {
                 // The link may be broken in both directions. If it is not, the replica rejoins.
                 isr.retain(|id| *id != leader);
             }
-            let elected = Settled::elected(&topic, &partition, next, &isr, draft);
+            let elected = LeaderAndIsr::elected(&topic, &partition, next, &isr, draft);
             draft.add(elected.record(key.0, key.1, &partition));
             self.suspend_balancing_to(leader, now.instant);
         } else if remaining.len() >= required {
-            let shrunk = Settled::elected(&topic, &partition, leader, &remaining, draft);
+            let shrunk = LeaderAndIsr::elected(&topic, &partition, leader, &remaining, draft);
             draft.add(shrunk.record(key.0, key.1, &partition));
         }
     }
@@ -73,7 +73,7 @@ impl Controller {
     fn best_connected(
         &self,
         now: Now,
-        key: Key,
+        key: PartitionKey,
         partition: &Partition,
         wanted: usize,
         draft: &Draft,

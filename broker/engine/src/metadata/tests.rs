@@ -118,8 +118,8 @@ fn the_encoding_of_trash_records_is_stable() {
         dropped: vec![NodeId(5)],
         names: vec![name.clone()],
         epoch: LeaderEpoch(7),
-        settled: LeaderEpoch(6),
-        spares_records: true,
+        finished_epoch: LeaderEpoch(6),
+        is_retention_paused: true,
     };
     let producer = ProducerId(8);
     let partitions = vec![PartitionIndex(1)];

@@ -38,7 +38,7 @@ impl Capacity {
     /// Returns the amount to free, if `expendable` may go. That is nothing unless it lifts the free
     /// amount above a mark that it has fallen below: a deletion that leaves the disk in the same
     /// state would only lose records.
-    pub fn relief(&self, expendable: u64) -> u64 {
+    pub fn amount_to_free(&self, expendable: u64) -> u64 {
         let helps = |least: u64| self.free < least && least - self.free <= expendable;
         let aims = self.marks().into_iter().filter(|(least, _)| helps(*least));
         aims.map(|(_, aim)| (aim - self.free).min(expendable)).max().unwrap_or(0)
@@ -132,7 +132,7 @@ mod tests {
             (9_950, 70, 0),
         ] {
             let capacity = Capacity { used, free: 10_000 - used, reserve: 100, percent_max: 85 };
-            assert_eq!(capacity.relief(expendable), relief, "{expendable} of {used}");
+            assert_eq!(capacity.amount_to_free(expendable), relief, "{expendable} of {used}");
         }
     }
 

@@ -24,8 +24,8 @@ use protocol::ids::{LeaderEpoch, NodeId, Offset, TimestampMs};
 use storage::remote::RemoteLog;
 
 use super::retention::{
-    BrokerFacts, Facts, LogOrigin, Offload, Reason, deletable, next_deletion, next_offload,
-    wanted_local_start,
+    DeletionReason, LogOrigin, OffloadReason, RetentionContext, RetentionInputs, deletable,
+    next_deletion, next_offload, wanted_local_start,
 };
 use super::{Partition, Role, TruncationError, Waiter, WaiterId, Watch};
 use crate::machine::Instant;
@@ -63,18 +63,22 @@ pub struct Offloaded {
 impl<W: Waiter> Partition<W> {
     /// Returns the log start offset that a reason allows, or the error for a client. Blocks if it
     /// needs the ages of segments.
-    pub fn deletable(&self, reason: Reason, broker: &BrokerFacts) -> Result<Offset, ErrorCode> {
+    pub fn deletable(
+        &self,
+        reason: DeletionReason,
+        broker: &RetentionContext,
+    ) -> Result<Offset, ErrorCode> {
         deletable(reason, &self.facts(broker), || self.segment_ages())
     }
 
     /// Returns a time before which retention has nothing to delete, unless the partition or its
     /// settings change. Blocks likewise.
-    pub fn next_deletion(&self, broker: &BrokerFacts) -> Option<TimestampMs> {
+    pub fn next_deletion(&self, broker: &RetentionContext) -> Option<TimestampMs> {
         next_deletion(&self.facts(broker), || self.segment_ages())
     }
 
     /// Returns a time before which local retention has nothing to remove, likewise.
-    pub fn next_offload(&self, broker: &BrokerFacts) -> Option<TimestampMs> {
+    pub fn next_offload(&self, broker: &RetentionContext) -> Option<TimestampMs> {
         broker.policy.local_retention?;
         next_offload((&self.facts(broker), self.log.size_bytes()), || self.log.segment_ages())
     }
@@ -86,12 +90,12 @@ impl<W: Waiter> Partition<W> {
         self.tier().map_or(local_start, |tier| tier.covered_from(local_start))
     }
 
-    fn facts(&self, broker: &BrokerFacts) -> Facts {
+    fn facts(&self, broker: &RetentionContext) -> RetentionInputs {
         let offsets = self.offsets();
-        let has_history = offsets.start < offsets.local_start;
-        Facts {
+        let has_remote_only_records = offsets.start < offsets.local_start;
+        RetentionInputs {
             broker: *broker,
-            standing: match self.leader() {
+            origin: match self.leader() {
                 Ok(_) if self.is_linked() => LogOrigin::Linked,
                 Ok(_) => LogOrigin::Original,
                 Err(code) => LogOrigin::Follower(code),
@@ -100,7 +104,8 @@ impl<W: Waiter> Partition<W> {
             offsets,
             // Only a limit needs the sum over all remote segments.
             bytes: broker.policy.retention_bytes.map_or(0, |_| self.size_bytes()),
-            is_unlisted: has_history && self.tier().is_some_and(|tier| !tier.is_listed()),
+            is_unlisted: has_remote_only_records
+                && self.tier().is_some_and(|tier| !tier.is_listed()),
         }
     }
 
@@ -108,8 +113,8 @@ impl<W: Waiter> Partition<W> {
     /// the log is told to delete them.
     pub fn delete(
         &mut self,
-        reason: Reason,
-        broker: &BrokerFacts,
+        reason: DeletionReason,
+        broker: &RetentionContext,
     ) -> Result<Range<Offset>, ErrorCode> {
         let allowed = self.deletable(reason, broker)?;
         let start = self.decided_start();
@@ -118,7 +123,7 @@ impl<W: Waiter> Partition<W> {
                 Some(tier) => tier.wanted_start = allowed,
                 None => self.advance_local_start(allowed),
             }
-            if matches!(reason, Reason::Pressure(_)) {
+            if matches!(reason, DeletionReason::Pressure(_)) {
                 // Each replica must report again that this was not enough.
                 self.pressures.clear();
             }
@@ -136,8 +141,8 @@ impl<W: Waiter> Partition<W> {
     /// records becomes urgent. Blocks.
     pub fn offload(
         &mut self,
-        reason: Offload,
-        broker: &BrokerFacts,
+        reason: OffloadReason,
+        broker: &RetentionContext,
         confirmed: Offset,
     ) -> Offloaded {
         let local_start = self.log.start_offset();
@@ -171,7 +176,7 @@ impl<W: Waiter> Partition<W> {
         if start > self.log.start_offset() {
             self.log.advance_start(start).expect("it is within the log");
             self.high_watermark = self.high_watermark.max(start);
-            self.settle();
+            self.advance_and_wake();
         }
     }
 
@@ -192,7 +197,7 @@ impl<W: Waiter> Partition<W> {
         }
         let restarted = self.log.truncate_fully_and_start_at(remote.end(), lower_checkpoints);
         self.high_watermark = self.log.start_offset();
-        self.settle_truncation();
+        self.clamp_offsets_to_log();
         Ok(restarted?)
     }
 
@@ -205,7 +210,7 @@ impl<W: Waiter> Partition<W> {
     /// Deletes the records that the original of this copy has deleted. Its log begins at `start`.
     pub(super) fn follow_start(&mut self, start: Offset) {
         if start > self.decided_start() {
-            let deleted = self.delete(Reason::Leader(start), &BrokerFacts::default());
+            let deleted = self.delete(DeletionReason::Leader(start), &RetentionContext::default());
             deleted.expect("only requests fail");
         }
     }
@@ -216,7 +221,7 @@ impl<W: Waiter> Partition<W> {
         start: Offset,
         lower_checkpoints: impl FnOnce(Offset) -> io::Result<()>,
     ) -> Result<Offset, TruncationError> {
-        let allowed = self.deletable(Reason::Leader(start), &BrokerFacts::default());
+        let allowed = self.deletable(DeletionReason::Leader(start), &RetentionContext::default());
         if allowed != Ok(self.log.end_offset()) {
             return Err(TruncationError::NotFollowing(ErrorCode::OffsetOutOfRange));
         }
@@ -226,12 +231,12 @@ impl<W: Waiter> Partition<W> {
         if let Some(tier) = self.used_tier() {
             tier.wanted_start = tier.wanted_start.max(local_start);
         }
-        self.settle();
+        self.advance_and_wake();
         Ok(restarted.map(|()| start)?)
     }
 
     /// Notes that the disk of a replica is under pressure. Returns whether the partition [lacks
-    /// room](BrokerFacts::lacks_headroom).
+    /// room](RetentionContext::lacks_headroom).
     ///
     /// A replica on a full disk leaves the ISR, so records are deleted only if too few others would
     /// remain. A replica that is down counts as one with room, or a restart could cost records,
@@ -298,6 +303,6 @@ impl<W: Waiter> Partition<W> {
     /// Notes that a checkpoint has this log start.
     pub fn start_written(&mut self, start: Offset) {
         self.start_on_disk = start.max(self.start_on_disk);
-        self.settle();
+        self.advance_and_wake();
     }
 }

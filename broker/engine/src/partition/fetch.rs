@@ -142,7 +142,7 @@ impl FetchPass {
     }
 
     /// Notes that the reader also has partitions that the pass does not visit. They can wake it.
-    pub fn record_unvisited(&mut self) {
+    pub fn record_skipped_partitions(&mut self) {
         self.may_wait = true;
     }
 
@@ -153,7 +153,7 @@ impl FetchPass {
     }
 
     /// Visits the next partition, and calls `fetch` to plan the read.
-    pub fn visit(
+    pub fn fetch_partition(
         &mut self,
         wanted: &PartitionRequest,
         fetch: impl FnOnce(&Fetch) -> Result<Fetched, ErrorCode>,

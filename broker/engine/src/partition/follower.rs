@@ -2,7 +2,7 @@
 //! what the leader does not have.
 //!
 //! ```text
-//!  wants() ─► fetch from the leader ─┬─► records        append_copied()
+//!  next_fetch_request() ─► fetch from the leader ─┬─► records        append_copied()
 //!                                    ├─► diverging      truncate_to_leader()   the logs diverge there (KIP-595)
 //!                                    └─► a later start  truncate_to_leader()   the leader's log starts beyond our end
 //! ```
@@ -74,7 +74,7 @@ impl<W: Waiter> Partition<W> {
 
     /// Returns the next fetch to send to the leader, or `None` if this broker is not a follower, or
     /// its log is suspect.
-    pub fn wants(&self, bytes_max: usize) -> Option<PartitionRequest> {
+    pub fn next_fetch_request(&self, bytes_max: usize) -> Option<PartitionRequest> {
         if self.log.suspect_from().is_some() {
             return None;
         }
@@ -118,7 +118,7 @@ impl<W: Waiter> Partition<W> {
         let high_watermark = leader.high_watermark.min(end).max(self.high_watermark);
         self.high_watermark = high_watermark.max(self.log.start_offset());
         self.synced_by_all = leader.synced.min(end);
-        self.settle();
+        self.advance_and_wake();
         Ok(end)
     }
 
@@ -149,11 +149,11 @@ impl<W: Waiter> Partition<W> {
     }
 
     /// Lowers the offsets that a truncation has invalidated. A failed one may have done that too.
-    pub(super) fn settle_truncation(&mut self) {
+    pub(super) fn clamp_offsets_to_log(&mut self) {
         self.high_watermark = self.high_watermark.min(self.log.end_offset());
         self.synced_by_all = self.synced_by_all.min(self.log.end_offset());
         self.start_on_disk = self.start_on_disk();
-        self.settle();
+        self.advance_and_wake();
     }
 
     /// Returns the offset up to which this log matches another one, in which the epoch `theirs`

@@ -27,19 +27,19 @@ pub struct IsrProposal {
     /// progress (KIP-903).
     pub joining: Vec<(NodeId, i64)>,
     /// True if an earlier attempt had no response, and may still take effect.
-    pub is_unverified: bool,
+    pub has_unanswered_attempt: bool,
 }
 
 /// The status of a proposal that the controller has rejected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ProposalStatus {
     /// The proposal has not taken effect and never will. The leader may propose again.
-    Void,
+    Rejected,
     /// The partition has changed since, perhaps as a result of this proposal. The leader waits for
     /// the metadata.
-    Overtaken,
+    Superseded,
     /// It must be sent again.
-    Open,
+    Retry,
 }
 
 impl<W: Waiter> Partition<W> {
@@ -81,7 +81,7 @@ impl<W: Waiter> Partition<W> {
         }
         leader.replicas.set_paused(follower, wanted.bytes_max == 0);
         let may_join = leader.replicas.may_join(follower, &position);
-        self.settle();
+        self.advance_and_wake();
         Ok(may_join)
     }
 
@@ -132,15 +132,21 @@ impl<W: Waiter> Partition<W> {
         leader.replicas.propose(in_sync.clone());
         let partition_epoch = leader.replicas.partition_epoch();
         let epoch = leader.epoch();
-        self.settle();
-        Some(IsrProposal { epoch, partition_epoch, in_sync, joining, is_unverified: false })
+        self.advance_and_wake();
+        Some(IsrProposal {
+            epoch,
+            partition_epoch,
+            in_sync,
+            joining,
+            has_unanswered_attempt: false,
+        })
     }
 
-    /// Returns whether [`Self::propose`] need not be called until the [outline](Self::outline) or a
-    /// broker changes.
-    pub fn rest(&mut self) -> bool {
+    /// Returns whether [`Self::propose`] need not be called until the [fetch
+    /// state](Self::fetch_state) or a broker changes.
+    pub fn try_quiesce(&mut self) -> bool {
         match (self.position(), &mut self.role) {
-            (Some(position), Role::Leader(leader)) => leader.replicas.rest(&position),
+            (Some(position), Role::Leader(leader)) => leader.replicas.try_quiesce(&position),
             _ => true,
         }
     }
@@ -152,23 +158,25 @@ impl<W: Waiter> Partition<W> {
         proposal: &mut IsrProposal,
         code: ErrorCode,
     ) -> ProposalStatus {
-        let is_unverified = proposal.is_unverified;
+        let has_unanswered_attempt = proposal.has_unanswered_attempt;
         match code {
             ErrorCode::InvalidUpdateVersion | ErrorCode::FencedLeaderEpoch => {
-                ProposalStatus::Overtaken
+                ProposalStatus::Superseded
             }
-            ErrorCode::NotController => ProposalStatus::Open,
-            ErrorCode::StaleBrokerEpoch | ErrorCode::OperationNotAttempted if is_unverified => {
-                ProposalStatus::Open
+            ErrorCode::NotController => ProposalStatus::Retry,
+            ErrorCode::StaleBrokerEpoch | ErrorCode::OperationNotAttempted
+                if has_unanswered_attempt =>
+            {
+                ProposalStatus::Retry
             }
-            ErrorCode::IneligibleReplica if is_unverified => {
+            ErrorCode::IneligibleReplica if has_unanswered_attempt => {
                 let joining = std::mem::take(&mut proposal.joining);
                 proposal.in_sync.retain(|id| joining.iter().all(|(other, _)| other != id));
-                ProposalStatus::Open
+                ProposalStatus::Retry
             }
             _ => {
                 self.drop_proposal(proposal);
-                ProposalStatus::Void
+                ProposalStatus::Rejected
             }
         }
     }
@@ -179,7 +187,7 @@ impl<W: Waiter> Partition<W> {
             && leader.replicas.partition_epoch() == proposal.partition_epoch
         {
             leader.replicas.refused();
-            self.settle();
+            self.advance_and_wake();
         }
     }
 }

@@ -22,7 +22,7 @@ pub struct Leadership {
     pub assigned: Vec<NodeId>,
     /// The number of assigned replicas, excluding those that a reassignment is adding. Caps
     /// `min.insync.replicas`.
-    pub settled: usize,
+    pub original_replica_count: usize,
     /// The in-sync replicas, including this broker.
     pub in_sync: Vec<NodeId>,
     /// The replicas outside the ISR that are eligible leaders (KIP-966). Until they have rejoined
@@ -39,7 +39,7 @@ impl Leadership {
             epoch,
             partition_epoch: 0,
             assigned: vec![me],
-            settled: 1,
+            original_replica_count: 1,
             in_sync: vec![me],
             eligible: Vec::new(),
         }
@@ -57,7 +57,7 @@ pub struct Leader {
     /// The log end offset at the start of the epoch. Records before it may come from earlier
     /// leaders.
     epoch_start: Offset,
-    settled: usize,
+    original_replica_count: usize,
     eligible: Vec<NodeId>,
     /// The offset up to which the eligible replicas, if any, are known to have synced their logs.
     eligible_synced: Offset,
@@ -76,8 +76,15 @@ pub struct Leader {
 impl Leader {
     /// Creates a leadership that starts now, with a log that ends at `epoch_start`.
     pub fn new(leadership: Leadership, epoch_start: Offset, now: Instant) -> Self {
-        let Leadership { me, epoch, partition_epoch, assigned, settled, in_sync, eligible } =
-            leadership;
+        let Leadership {
+            me,
+            epoch,
+            partition_epoch,
+            assigned,
+            original_replica_count,
+            in_sync,
+            eligible,
+        } = leadership;
         let replicas = Replicas::new(me, assigned, in_sync, partition_epoch, now);
         let first_epoch = epoch;
         let eligible_synced = Offset::ZERO;
@@ -86,7 +93,7 @@ impl Leader {
             epoch,
             first_epoch,
             epoch_start,
-            settled,
+            original_replica_count,
             eligible,
             eligible_synced,
             eligible_start,
@@ -106,13 +113,15 @@ impl Leader {
 
     /// Updates the replicas. An older partition epoch is ignored.
     pub(super) fn change_replicas(&mut self, leadership: Leadership, now: Instant) {
-        let Leadership { partition_epoch, assigned, settled, in_sync, eligible, .. } = leadership;
+        let Leadership {
+            partition_epoch, assigned, original_replica_count, in_sync, eligible, ..
+        } = leadership;
         if partition_epoch > self.replicas.partition_epoch() {
             // Replicas become eligible by leaving the ISR, so the current minimums still include
             // them.
             self.eligible_synced = self.lowest_synced(Offset(i64::MAX));
             self.eligible_start = self.lowest_start(Offset(i64::MAX));
-            (self.settled, self.eligible) = (settled, eligible);
+            (self.original_replica_count, self.eligible) = (original_replica_count, eligible);
             self.is_sealed = false;
             self.replicas.decided(assigned, in_sync, partition_epoch, now);
         }
@@ -147,30 +156,37 @@ impl Leader {
 
     /// Returns the least size of the ISR for this `min.insync.replicas`.
     pub(super) fn required_in_sync(&self, min_insync_replicas: i32) -> usize {
-        required_in_sync(min_insync_replicas, self.settled)
+        required_in_sync(min_insync_replicas, self.original_replica_count)
     }
 
     /// Returns whether enough replicas are in sync for this `min.insync.replicas`.
     pub fn has_enough_in_sync(&self, min_insync_replicas: i32) -> bool {
-        let required = required_in_sync(min_insync_replicas, self.settled);
+        let required = required_in_sync(min_insync_replicas, self.original_replica_count);
         self.replicas.in_sync().len() >= required && self.eligible.is_empty()
     }
 
     /// Returns the number of replicas that `acks=all` can do without.
     pub(super) fn spare_replicas(&self, min_insync_replicas: i32) -> usize {
-        self.settled.saturating_sub(required_in_sync(min_insync_replicas, self.settled).max(1))
+        self.original_replica_count.saturating_sub(
+            required_in_sync(min_insync_replicas, self.original_replica_count).max(1),
+        )
     }
 
     /// Returns whether records appended now with `acks=all` can be acknowledged without the silent
     /// replicas.
-    pub fn can_acknowledge(&self, min_insync_replicas: i32, silence: &UnreachableNodes) -> bool {
-        let responsive_in_sync = self.replicas.responsive_in_sync(silence);
+    pub fn can_acknowledge(
+        &self,
+        min_insync_replicas: i32,
+        unreachable: &UnreachableNodes,
+    ) -> bool {
+        let responsive_in_sync = self.replicas.responsive_in_sync(unreachable);
         // Without a controller the silent replicas stay in the ISR, and every member of the ISR
         // must have the records.
         let can_shrink =
-            !silence.controllers || responsive_in_sync == self.replicas.in_sync().len();
+            !unreachable.controllers || responsive_in_sync == self.replicas.in_sync().len();
         self.has_enough_in_sync(min_insync_replicas)
-            && responsive_in_sync >= required_in_sync(min_insync_replicas, self.settled)
+            && responsive_in_sync
+                >= required_in_sync(min_insync_replicas, self.original_replica_count)
             && can_shrink
     }
 
@@ -271,7 +287,7 @@ mod tests {
             epoch: LeaderEpoch(epoch),
             partition_epoch: 0,
             assigned: nodes(assigned),
-            settled: assigned as usize,
+            original_replica_count: assigned as usize,
             in_sync: nodes(in_sync),
             eligible: Vec::new(),
         };

@@ -128,7 +128,7 @@ impl<W: Waiter> Partition<W> {
             return Err(CopyError::LaterEpoch(epoch));
         }
         let bytes = self.log.append_follower(records, now).map_err(AppendError::from)?.bytes;
-        self.settle();
+        self.advance_and_wake();
         self.follow_start(source.start);
         Ok(bytes)
     }
@@ -153,7 +153,7 @@ impl<W: Waiter> Partition<W> {
     }
 
     fn is_uploaded(&self, offset: Offset) -> bool {
-        self.tier().is_some_and(|tier| offset < tier.reach())
+        self.tier().is_some_and(|tier| offset < tier.potential_end())
     }
 
     /// Makes the log end at `offset`. A lower offset removes records that the source has lost. A
@@ -178,7 +178,7 @@ impl<W: Waiter> Partition<W> {
         let aligned = self.log.truncate_to(offset, lower_checkpoints);
         // Needed after a partial failure too: the high watermark must stay within the log.
         self.high_watermark = self.high_watermark.min(self.log.end_offset());
-        self.settle();
+        self.advance_and_wake();
         Ok(aligned?)
     }
 }

@@ -28,11 +28,11 @@ pub enum OffsetSpec {
 
 /// The result of a lookup, or the search that yields it.
 #[derive(Debug)]
-pub enum Listing {
+pub enum OffsetLookup {
     /// The result is known.
     Known(ListedOffset),
-    /// The segments have to be searched, after [the history](Partition::history_reaching). Results
-    /// at or beyond `below` are ignored.
+    /// The segments have to be searched, after [the history](Partition::plan_remote_search).
+    /// Results at or beyond `below` are ignored.
     Search {
         /// The search, which may read the disk.
         search: TimestampSearch,
@@ -55,7 +55,7 @@ pub struct ListedOffset {
 impl<W: Waiter> Partition<W> {
     /// Looks up an offset. The start and end are known; a timestamp has to be searched for, without
     /// the partition's lock.
-    pub fn list_offset(&self, spec: OffsetSpec) -> Result<Listing, ErrorCode> {
+    pub fn list_offset(&self, spec: OffsetSpec) -> Result<OffsetLookup, ErrorCode> {
         let leader = self.leader()?;
         let epoch = leader.epoch();
         let offsets = self.offsets();
@@ -69,7 +69,7 @@ impl<W: Waiter> Partition<W> {
             return Err(ErrorCode::OffsetNotAvailable);
         }
         let known = |offset, leader_epoch| {
-            Listing::Known(ListedOffset { timestamp: TimestampMs::NONE, offset, leader_epoch })
+            OffsetLookup::Known(ListedOffset { timestamp: TimestampMs::NONE, offset, leader_epoch })
         };
         let at = |offset: Offset| {
             if offset < offsets.local_start {
@@ -88,11 +88,11 @@ impl<W: Waiter> Partition<W> {
             },
             OffsetSpec::EarliestPendingUpload => at(uploaded.map_or(offsets.start, RemoteLog::end)),
             OffsetSpec::Latest(isolation) => known(self.visible(isolation), epoch),
-            OffsetSpec::MaxTimestamp(isolation) => Listing::Search {
+            OffsetSpec::MaxTimestamp(isolation) => OffsetLookup::Search {
                 search: self.log.max_timestamp_offset(),
                 below: self.visible(isolation),
             },
-            OffsetSpec::AtTime(time, isolation) => Listing::Search {
+            OffsetSpec::AtTime(time, isolation) => OffsetLookup::Search {
                 search: self.log.offset_for_timestamp(time),
                 below: self.visible(isolation),
             },

@@ -17,9 +17,9 @@ mod deferred;
 mod deletion;
 mod durability;
 mod fetch;
+mod fetch_state;
 mod follower;
 mod handover;
-mod history;
 mod in_sync;
 mod leader;
 mod lease;
@@ -27,10 +27,10 @@ mod linked;
 mod listing;
 mod maintenance;
 mod offsets;
-mod outline;
 mod pending;
 mod produce;
 mod recent_markers;
+mod remote_reads;
 mod replicas;
 mod restored;
 mod retention;
@@ -54,21 +54,23 @@ use crate::machine::{Instant, MarkerCursor, Producer};
 
 pub use deletion::{Deletion, Offloaded};
 pub use fetch::{Fetch, FetchLimits, FetchPass, Fetched, PartitionRequest, Reader};
+pub use fetch_state::{FetchState, Interest};
 pub use follower::{Following, LeaderOffsets, Truncation, TruncationError};
-pub use history::RemotePlan;
 pub use in_sync::{IsrProposal, ProposalStatus};
 pub use leader::{Leader, Leadership};
 pub use lease::Lease;
 pub use linked::{CopyError, CopyPosition, SourceRecords};
-pub use listing::{ListedOffset, Listing, OffsetSpec};
+pub use listing::{ListedOffset, OffsetLookup, OffsetSpec};
 pub use maintenance::LogMaintenance;
 pub use offsets::Offsets;
-pub use outline::{Interest, Outline};
 pub use pending::PendingRecords;
-pub use produce::{AllReplicas, Awaited, ProduceError, Produced};
+pub use produce::{AcksAll, AwaitedAck, ProduceError, Produced};
 pub use protocol::Isolation;
+pub use remote_reads::RemotePlan;
 pub use replicas::{LeaderPosition, Progress, Replicas, UnreachableNodes};
-pub use retention::{BrokerFacts, LocalRetention, Offload, Policy, Reason};
+pub use retention::{
+    DeletionReason, LocalRetention, OffloadReason, RetentionContext, RetentionPolicy,
+};
 pub use tier::{Seek, Tier, Upload};
 pub use verification::{Comparison, UnverifiedReason, VerificationStep};
 pub use waiters::{Waiter, WaiterId, Waiters, Watch};
@@ -109,7 +111,7 @@ pub struct Partition<W: Waiter> {
     pressures: Vec<deletion::Pressure>,
     /// The producers that must not write, because a transaction from before an undelete still lacks
     /// its marker.
-    held: Vec<ProducerId>,
+    blocked_producers: Vec<ProducerId>,
     /// The leader epoch with which the partition has last returned from the trash, if it has.
     restored_in: LeaderEpoch,
 }
@@ -167,7 +169,7 @@ impl<W: Waiter> Partition<W> {
             recent_markers: RecentMarkers::default(),
             past: None,
             pressures: Vec::new(),
-            held: Vec::new(),
+            blocked_producers: Vec::new(),
             restored_in: LeaderEpoch::NONE,
         }
     }
@@ -195,8 +197,8 @@ impl<W: Waiter> Partition<W> {
         &self.log
     }
 
-    /// Returns the log for housekeeping: rolls, repairs, configuration. Call [`Partition::settle`]
-    /// afterwards.
+    /// Returns the log for housekeeping: rolls, repairs, configuration. Call
+    /// [`Partition::advance_and_wake`] afterwards.
     pub fn log_mut(&mut self) -> LogMaintenance<'_> {
         LogMaintenance(&mut self.log)
     }
@@ -265,7 +267,7 @@ impl<W: Waiter> Partition<W> {
                 self.change_role(Role::Leader(leader));
             }
         }
-        self.settle();
+        self.advance_and_wake();
     }
 
     /// Takes the partition offline. Parked requests wake up and fail with `code`.
@@ -300,7 +302,7 @@ impl<W: Waiter> Partition<W> {
             }
         }
         let appended = self.log.append_leader(batches, LeaderAppend { epoch, now, origin })?;
-        self.settle();
+        self.advance_and_wake();
         Ok(appended)
     }
 
@@ -374,7 +376,7 @@ impl<W: Waiter> Partition<W> {
     ) -> Result<Offset, TruncateError> {
         assert!(self.leader().is_err(), "a leader never truncates its log");
         let truncated = self.log.truncate_to(offset, lower_checkpoints);
-        self.settle_truncation();
+        self.clamp_offsets_to_log();
         truncated
     }
 
@@ -396,13 +398,13 @@ impl<W: Waiter> Partition<W> {
     }
 
     /// Removes a parked waiter.
-    pub fn leave(&mut self, id: WaiterId) {
-        self.waiters.leave(id);
+    pub fn unpark(&mut self, id: WaiterId) {
+        self.waiters.unpark(id);
     }
 
     /// Advances the high watermark, checks the order of the offsets, and wakes the waiters whose
     /// offset is reached. Must be called after every change of the log.
-    pub fn settle(&mut self) {
+    pub fn advance_and_wake(&mut self) {
         self.advance().iter().for_each(Waiter::wake);
     }
 

@@ -42,19 +42,25 @@ mod tests {
 
     use super::*;
     use crate::partition::tests::led;
-    use crate::partition::{BrokerFacts, LocalRetention, Offload, Policy, Tier};
+    use crate::partition::{
+        LocalRetention, OffloadReason, RetentionContext, RetentionPolicy, Tier,
+    };
 
     #[test]
     fn local_retention_stays_due_while_it_waits_for_an_upload() {
-        let policy = Policy {
+        let policy = RetentionPolicy {
             local_retention: Some(LocalRetention { ms: Some(100), bytes: None }),
-            ..Policy::default()
+            ..RetentionPolicy::default()
         };
-        let at = |ms| BrokerFacts { policy, date: Some(TimestampMs(ms)), ..BrokerFacts::default() };
+        let at = |ms| RetentionContext {
+            policy,
+            date: Some(TimestampMs(ms)),
+            ..RetentionContext::default()
+        };
         let mut partition = led(3);
         assert_eq!(partition.next_offload(&at(50)), Some(TimestampMs(100)));
         assert_eq!(
-            partition.offload(Offload::Retention, &at(200), Offset(i64::MAX)).removed,
+            partition.offload(OffloadReason::Retention, &at(200), Offset(i64::MAX)).removed,
             Offset::ZERO..Offset::ZERO
         );
         assert!(partition.tier().is_some_and(Tier::is_awaited));

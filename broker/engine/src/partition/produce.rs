@@ -12,8 +12,8 @@
 //!
 //! An idempotent producer relies on the order of responses. It treats an acknowledged batch as
 //! proof that all earlier batches are stored, and reports even the failed ones as delivered,
-//! without an offset. So [`Partition::conclude`] never acknowledges a batch that follows a failed
-//! one. It does acknowledge batches that were on all replicas when a leadership ended.
+//! without an offset. So [`Partition::produce_result`] never acknowledges a batch that follows a
+//! failed one. It does acknowledge batches that were on all replicas when a leadership ended.
 //!
 //! | response | when |
 //! |---|---|
@@ -33,11 +33,11 @@ use super::{AppendError, Leader, Offsets, Partition, UnreachableNodes, Waiter, W
 
 /// The conditions of `acks=all`.
 #[derive(Debug)]
-pub struct AllReplicas<W> {
+pub struct AcksAll<W> {
     /// The topic's `min.insync.replicas`.
     pub min_insync_replicas: i32,
     /// The nodes that are currently silent.
-    pub silence: UnreachableNodes,
+    pub unreachable: UnreachableNodes,
     /// Woken when `Partition::outcome` may have a result.
     pub waiter: W,
 }
@@ -48,14 +48,14 @@ pub struct Produced {
     /// The position of the records.
     pub appended: Appended,
     /// The acknowledgement that is still outstanding, if any.
-    pub awaited: Option<Awaited>,
+    pub awaited: Option<AwaitedAck>,
     /// True if the records should be synced soon although no request waits for it.
     pub wants_sync: bool,
 }
 
 /// Records that are still to be acknowledged.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Awaited {
+pub struct AwaitedAck {
     /// False if they only wait for other replicas, because the topic has `write.caching`.
     pub needs_sync: bool,
     /// The leader epoch in which they were appended.
@@ -87,11 +87,15 @@ impl<W: Waiter> Partition<W> {
         batches: Vec<RecordBatch>,
         now: TimestampMs,
         origin: Origin,
-        all: Option<AllReplicas<W>>,
+        all: Option<AcksAll<W>>,
     ) -> Result<Produced, ProduceError> {
         let first = deferred::first(&batches);
         let epoch = self.may_append(all.as_ref()).and_then(|epoch| {
-            if self.is_held(&batches) { Err(ProduceError::NotEnoughReplicas) } else { Ok(epoch) }
+            if self.has_blocked_producer(&batches) {
+                Err(ProduceError::NotEnoughReplicas)
+            } else {
+                Ok(epoch)
+            }
         });
         let epoch = epoch.inspect_err(|_| self.deferred.note(first, self.log.producers(), now))?;
         self.forget_old_batches(&batches);
@@ -118,17 +122,18 @@ impl<W: Waiter> Partition<W> {
             appended => appended?,
         };
         self.deferred.forget(first.map(|(producer, _)| producer));
-        let awaited = all.and_then(|AllReplicas { min_insync_replicas, waiter, .. }| {
+        let awaited = all.and_then(|AcksAll { min_insync_replicas, waiter, .. }| {
             let end = appended.last_offset.next();
             let needs_sync = !self.log.config().write_caching;
-            let awaited = Awaited { needs_sync, epoch, end, first: sequenced, min_insync_replicas };
+            let awaited =
+                AwaitedAck { needs_sync, epoch, end, first: sequenced, min_insync_replicas };
             if self.outcome(&awaited) == Some(Ok(())) {
                 return None;
             }
             self.park_for(&awaited, waiter);
             Some(awaited)
         });
-        if self.has_history() {
+        if self.has_remote_only_records() {
             appended.log_start_offset = self.offsets().start;
         }
         Ok(Produced { appended, awaited, wants_sync: self.log().config().wants_flushes() })
@@ -140,13 +145,13 @@ impl<W: Waiter> Partition<W> {
     }
 
     /// Returns the leader epoch if records may be appended now.
-    fn may_append(&self, all: Option<&AllReplicas<W>>) -> Result<LeaderEpoch, ProduceError> {
+    fn may_append(&self, all: Option<&AcksAll<W>>) -> Result<LeaderEpoch, ProduceError> {
         let leader = self.leader().map_err(AppendError::NotLeader)?;
         if self.is_sealed() {
             return Err(AppendError::NotLeader(ErrorCode::NotLeaderOrFollower).into());
         }
         match all {
-            Some(all) if !leader.can_acknowledge(all.min_insync_replicas, &all.silence) => {
+            Some(all) if !leader.can_acknowledge(all.min_insync_replicas, &all.unreachable) => {
                 Err(ProduceError::NotEnoughReplicas)
             }
             // Consumers could not drain these records, and no trim could delete them.
@@ -156,7 +161,7 @@ impl<W: Waiter> Partition<W> {
     }
 
     /// Parks `waiter` until there may be an outcome, or wakes it at once if there is one.
-    pub fn park_for(&mut self, awaited: &Awaited, waiter: W) {
+    pub fn park_for(&mut self, awaited: &AwaitedAck, waiter: W) {
         match self.outcome(awaited) {
             None => drop(self.park(Watch::Acknowledged, awaited.end, waiter)),
             Some(_) => waiter.wake(),
@@ -165,9 +170,9 @@ impl<W: Waiter> Partition<W> {
 
     /// Returns the result of a produce, or `None` if it is pending. Once the request has timed out,
     /// `late` is the error to return if replicas still lack the records.
-    pub fn conclude(
+    pub fn produce_result(
         &mut self,
-        awaited: &Awaited,
+        awaited: &AwaitedAck,
         late: Option<ErrorCode>,
         now: TimestampMs,
     ) -> Option<Result<(), ErrorCode>> {
@@ -179,7 +184,7 @@ impl<W: Waiter> Partition<W> {
     }
 
     /// Returns the result for appended records, or `None` if it is still pending.
-    fn outcome(&self, awaited: &Awaited) -> Option<Result<(), ErrorCode>> {
+    fn outcome(&self, awaited: &AwaitedAck) -> Option<Result<(), ErrorCode>> {
         let write_caching = self.log().config().write_caching;
         let code = match self.leader() {
             Ok(leader) if leader.has_led_since(awaited.epoch) => {
@@ -202,7 +207,7 @@ impl<W: Waiter> Partition<W> {
 
     /// Returns the result after the timeout. Records that only wait for this broker's own disk stay
     /// pending.
-    fn late_outcome(&self, awaited: &Awaited, late: ErrorCode) -> Option<Result<(), ErrorCode>> {
+    fn late_outcome(&self, awaited: &AwaitedAck, late: ErrorCode) -> Option<Result<(), ErrorCode>> {
         let is_on_replicas = self.leader().is_ok_and(|leader| {
             let copied = self.offsets().high_watermark;
             leader.replicas().lowest_synced(copied) >= awaited.end
@@ -211,7 +216,7 @@ impl<W: Waiter> Partition<W> {
     }
 }
 
-impl Awaited {
+impl AwaitedAck {
     fn outcome(
         &self,
         leader: &Leader,
@@ -241,7 +246,7 @@ mod tests {
     fn leader(epoch: i32, in_sync: i32) -> Leader {
         let leadership = Leadership {
             assigned: (1..=3).map(NodeId).collect(),
-            settled: 3,
+            original_replica_count: 3,
             in_sync: (1..=in_sync).map(NodeId).collect(),
             ..Leadership::alone(NodeId(1), LeaderEpoch(epoch))
         };
@@ -254,7 +259,7 @@ mod tests {
         Offsets { high_watermark, synced, end: Offset(9), ..Offsets::default() }
     }
 
-    const AWAITED: Awaited = Awaited {
+    const AWAITED: AwaitedAck = AwaitedAck {
         needs_sync: true,
         epoch: LeaderEpoch(4),
         end: Offset(9),

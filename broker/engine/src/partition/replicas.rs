@@ -62,7 +62,7 @@ pub struct Replicas {
     /// The number of times that a follower has reported something new.
     reports: u64,
     /// True from a successful [`Self::rest`] until the next [`Self::proposal`].
-    is_resting: bool,
+    is_quiescent: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -101,7 +101,7 @@ impl Replicas {
             proposed: None,
             followers: SmallMap::default(),
             reports: 0,
-            is_resting: false,
+            is_quiescent: false,
         };
         replicas.watch_assigned(now);
         replicas
@@ -136,8 +136,8 @@ impl Replicas {
 
     /// Returns the number of replicas that are expected to stay in sync. Counts the replicas that
     /// are not silent in the current ISR and in the proposed ISR, and returns the smaller count.
-    pub fn responsive_in_sync(&self, silence: &UnreachableNodes) -> usize {
-        let stays = |id: &&NodeId| !self.is_silent(**id, silence);
+    pub fn responsive_in_sync(&self, unreachable: &UnreachableNodes) -> usize {
+        let stays = |id: &&NodeId| !self.is_silent(**id, unreachable);
         let count = |set: &Vec<NodeId>| set.iter().filter(stays).count();
         let decided = count(&self.in_sync);
         self.proposed.as_ref().map_or(decided, |proposed| count(proposed).min(decided))
@@ -145,9 +145,9 @@ impl Replicas {
 
     /// Returns whether a follower has stopped fetching. After a change of leader, followers get
     /// some time to start.
-    fn is_silent(&self, id: NodeId, silence: &UnreachableNodes) -> bool {
+    fn is_silent(&self, id: NodeId, unreachable: &UnreachableNodes) -> bool {
         let caught_up = self.followers.get(&id).map(|follower| follower.caught_up);
-        silence.replicas.contains(&id) && caught_up.is_some_and(|at| at <= silence.began)
+        unreachable.replicas.contains(&id) && caught_up.is_some_and(|at| at <= unreachable.began)
     }
 
     /// Returns the partition epoch of the current ISR.
@@ -265,7 +265,7 @@ impl Replicas {
 
     /// Returns the ISR to propose, or `None` if it would not change or a proposal is pending. Must
     /// be called at least twice per `lag_max`, because only this call notices that a follower is
-    /// still caught up, unless the replicas [rest](Self::rest).
+    /// still caught up, unless the replicas [rest](Self::try_quiesce).
     ///
     /// `serves` returns whether the metadata allows a broker in the ISR, given the broker epoch of
     /// its last fetch, if any. A replica whose broker is gone leaves at once. The controller would
@@ -277,9 +277,10 @@ impl Replicas {
         position: &LeaderPosition,
         serves: impl Fn(NodeId, Option<i64>) -> bool,
     ) -> Option<Vec<NodeId>> {
-        let has_rested = std::mem::take(&mut self.is_resting);
+        let was_quiescent = std::mem::take(&mut self.is_quiescent);
         for (id, follower) in self.followers.iter_mut() {
-            if follower.has_synced_up_to(position.end) || (has_rested && self.in_sync.contains(id))
+            if follower.has_synced_up_to(position.end)
+                || (was_quiescent && self.in_sync.contains(id))
             {
                 follower.caught_up = now;
             }
@@ -305,7 +306,7 @@ impl Replicas {
     ///
     /// If so, [`Self::proposal`] need not be called until the partition or a broker changes. The
     /// members count as caught up until then.
-    pub fn rest(&mut self, position: &LeaderPosition) -> bool {
+    pub fn try_quiesce(&mut self, position: &LeaderPosition) -> bool {
         let is_settled = |(id, follower): (&NodeId, &Follower)| {
             if self.in_sync.contains(id) {
                 follower.has_synced_up_to(position.end)
@@ -313,8 +314,8 @@ impl Replicas {
                 !follower.may_join(position)
             }
         };
-        self.is_resting = self.proposed.is_none() && self.followers.iter().all(is_settled);
-        self.is_resting
+        self.is_quiescent = self.proposed.is_none() && self.followers.iter().all(is_settled);
+        self.is_quiescent
     }
 
     /// Returns the replicas in `proposed` that are not in the ISR yet, each with the broker epoch
@@ -508,9 +509,9 @@ mod tests {
     #[test]
     fn the_lag_of_a_follower_begins_when_the_replicas_stop_resting() {
         let mut replicas = three(&[1, 2]);
-        assert!(!replicas.rest(&position(99, 99)), "2 lacks records");
+        assert!(!replicas.try_quiesce(&position(99, 99)), "2 lacks records");
         replicas.update_progress(NodeId(2), 0, both(99), Offset(99), at(1));
-        assert!(replicas.rest(&position(99, 99)));
+        assert!(replicas.try_quiesce(&position(99, 99)));
         let more = LeaderPosition { end: Offset(100), ..position(99, 99) };
         let proposal = |now| replicas.proposal(at(now), LAG_MAX, &more, ALL);
         assert_eq!([1_000, 1_030, 1_031].map(proposal), [None, None, Some(nodes(&[1]))]);
@@ -520,7 +521,7 @@ mod tests {
     fn the_replicas_do_not_rest_while_one_is_about_to_join() {
         let mut replicas = three(&[1]);
         replicas.update_progress(NodeId(2), 0, both(99), Offset(99), at(1));
-        assert!(!replicas.rest(&position(99, 99)));
+        assert!(!replicas.try_quiesce(&position(99, 99)));
     }
 
     #[test]

@@ -25,7 +25,7 @@ impl<W: Waiter> Partition<W> {
         transaction_outcome: impl Fn(Producer, LeaderEpoch) -> Option<TransactionOutcome>,
         now: TimestampMs,
     ) -> Result<bool, AppendError> {
-        self.held.clear();
+        self.blocked_producers.clear();
         self.restored_in = restored_in;
         if self.local_leader().is_err() {
             return Ok(true);
@@ -34,7 +34,7 @@ impl<W: Waiter> Partition<W> {
         let pending = old.iter().filter(|(_, transaction_outcome)| {
             *transaction_outcome != TransactionOutcome::Continues
         });
-        self.held.extend(pending.map(|(producer, _)| producer.id));
+        self.blocked_producers.extend(pending.map(|(producer, _)| producer.id));
         let mut are_ended = true;
         for (producer, transaction_outcome) in old {
             let TransactionOutcome::Ended(outcome, epoch) = transaction_outcome else {
@@ -46,21 +46,23 @@ impl<W: Waiter> Partition<W> {
             let marker = EndTransactionMarker { outcome, coordinator_epoch };
             let batch = marker.batch(producer.id, epoch, now, LeaderEpoch(0), Offset::ZERO);
             self.append(vec![batch], now, Origin::Markers { transaction_version: 0 })?;
-            self.held.retain(|id| *id != producer.id);
+            self.blocked_producers.retain(|id| *id != producer.id);
         }
         Ok(are_ended)
     }
 
     /// Returns the producers whose old transactions get their markers from the history, not from a
     /// coordinator.
-    pub fn held_producers(&self) -> &[ProducerId] {
-        &self.held
+    pub fn blocked_producers(&self) -> &[ProducerId] {
+        &self.blocked_producers
     }
 
     /// Returns whether these batches must wait for the marker of an old transaction.
-    pub(super) fn is_held(&self, batches: &[RecordBatch]) -> bool {
-        !self.held.is_empty()
-            && batches.iter().any(|batch| self.held.contains(&batch.header().producer_id))
+    pub(super) fn has_blocked_producer(&self, batches: &[RecordBatch]) -> bool {
+        !self.blocked_producers.is_empty()
+            && batches
+                .iter()
+                .any(|batch| self.blocked_producers.contains(&batch.header().producer_id))
     }
 
     /// Forgets the old batches of a producer that takes this partition for a new one, and numbers

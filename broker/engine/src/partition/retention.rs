@@ -14,8 +14,8 @@
 //! Ages are those of the records' timestamps, as in Kafka.
 //!
 //! The remote segments of an uploaded log count like segments, so a deletion that needs ages or
-//! sizes waits until they are listed. An [`Offload`] removes only the local copies of records, and
-//! only of those that the store is known to have.
+//! sizes waits until they are listed. An [`OffloadReason`] removes only the local copies of
+//! records, and only of those that the store is known to have.
 
 use protocol::ErrorCode;
 use protocol::ids::{Offset, TimestampMs};
@@ -25,7 +25,7 @@ use super::Offsets;
 
 /// A reason to delete the oldest records of a log. An offset is the first one to keep.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Reason {
+pub enum DeletionReason {
     /// `retention.ms`.
     Age,
     /// `retention.bytes`.
@@ -42,7 +42,7 @@ pub enum Reason {
 
 /// A reason to remove local records that the store has too.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Offload {
+pub enum OffloadReason {
     /// `local.retention.ms` and `local.retention.bytes`.
     Retention,
     /// The disk of a replica is under pressure, or the records before this offset are damaged.
@@ -60,7 +60,7 @@ pub struct LocalRetention {
 
 /// The choices of a topic's owner. `None` stands for −1.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Policy {
+pub struct RetentionPolicy {
     /// True if `cleanup.policy` contains `delete`.
     pub deletes: bool,
     /// `retention.ms`.
@@ -77,9 +77,9 @@ pub struct Policy {
 
 /// The facts that only the broker knows.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct BrokerFacts {
+pub struct RetentionContext {
     /// The topic's settings.
-    pub policy: Policy,
+    pub policy: RetentionPolicy,
     /// The time; `None` while the clock is not trusted.
     pub date: Option<TimestampMs>,
     /// True if the topic has just left the trash, and its owner has had no chance to raise
@@ -105,9 +105,9 @@ pub(super) enum LogOrigin {
 
 /// All facts that the rule needs, apart from the segments.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Facts {
-    pub(super) broker: BrokerFacts,
-    pub(super) standing: LogOrigin,
+pub(super) struct RetentionInputs {
+    pub(super) broker: RetentionContext,
+    pub(super) origin: LogOrigin,
     /// True if the log is suspect, so that its sizes and timestamps may be wrong.
     pub(super) is_damaged: bool,
     pub(super) offsets: Offsets,
@@ -117,7 +117,7 @@ pub(super) struct Facts {
     pub(super) is_unlisted: bool,
 }
 
-impl Facts {
+impl RetentionInputs {
     /// Returns the size beyond `retention.bytes`, if the log has reached that limit.
     fn excess_bytes(&self) -> Option<u64> {
         self.bytes.checked_sub(self.broker.policy.retention_bytes? as u64)
@@ -132,47 +132,49 @@ impl Facts {
 /// The code for a client, if the reason can never apply to this log, or if a request names an
 /// offset outside of it.
 pub(super) fn deletable<S: Iterator<Item = SegmentAge>>(
-    reason: Reason,
-    facts: &Facts,
+    reason: DeletionReason,
+    facts: &RetentionInputs,
     segments: impl Fn() -> S,
 ) -> Result<Offset, ErrorCode> {
-    let Facts { broker, standing, is_damaged, is_unlisted, offsets, .. } = *facts;
-    let BrokerFacts { policy, date, is_undeleted, is_space_short, lacks_headroom } = broker;
+    let RetentionInputs { broker, origin, is_damaged, is_unlisted, offsets, .. } = *facts;
+    let RetentionContext { policy, date, is_undeleted, is_space_short, lacks_headroom } = broker;
     let Offsets { start, last_stable, high_watermark, end, .. } = offsets;
     let older_than = |ms: i64| end_of_older(segments(), start, date?.get().saturating_sub(ms));
     let keeping_young = |wanted: Offset| match policy.min_ms {
         Some(ms) if ms > 0 && wanted > start => Some(wanted.min(older_than(ms)?)),
         _ => Some(wanted),
     };
-    let allowed = match (reason, standing) {
-        (Reason::Leader(_), LogOrigin::Original) => None,
+    let allowed = match (reason, origin) {
+        (DeletionReason::Leader(_), LogOrigin::Original) => None,
         // A linked leader keeps the records that its followers lack, unless the whole log must
         // start over.
-        (Reason::Leader(theirs), LogOrigin::Linked) if theirs <= end => {
+        (DeletionReason::Leader(theirs), LogOrigin::Linked) if theirs <= end => {
             Some(theirs.min(high_watermark))
         }
-        (Reason::Leader(theirs), _) => return Ok(theirs.clamp(start, end)),
+        (DeletionReason::Leader(theirs), _) => return Ok(theirs.clamp(start, end)),
         (_, LogOrigin::Follower(code)) => return Err(code),
         (_, LogOrigin::Linked) => return Err(ErrorCode::PolicyViolation),
         _ if !policy.deletes => return Err(ErrorCode::PolicyViolation),
-        (Reason::Request(wanted), _) if (Offset::ZERO..=high_watermark).contains(&wanted) => {
+        (DeletionReason::Request(wanted), _)
+            if (Offset::ZERO..=high_watermark).contains(&wanted) =>
+        {
             Some(wanted)
         }
-        (Reason::Request(_), _) => return Err(ErrorCode::OffsetOutOfRange),
+        (DeletionReason::Request(_), _) => return Err(ErrorCode::OffsetOutOfRange),
         _ if is_damaged || is_unlisted => None,
-        (Reason::Age, _) if is_undeleted && !is_space_short => None,
-        (Reason::Age, _) => policy.retention_ms.and_then(older_than),
-        (Reason::Size, _) => {
+        (DeletionReason::Age, _) if is_undeleted && !is_space_short => None,
+        (DeletionReason::Age, _) => policy.retention_ms.and_then(older_than),
+        (DeletionReason::Size, _) => {
             let excess = facts.excess_bytes();
             excess.and_then(|excess| end_within(segments(), excess)).and_then(keeping_young)
         }
-        (Reason::Budget(wanted), _) if policy.budget_bytes.is_some() => {
+        (DeletionReason::Budget(wanted), _) if policy.budget_bytes.is_some() => {
             keeping_young(wanted.min(last_stable))
         }
-        (Reason::Pressure(wanted), _) if policy.min_ms.is_some() && lacks_headroom => {
+        (DeletionReason::Pressure(wanted), _) if policy.min_ms.is_some() && lacks_headroom => {
             keeping_young(wanted.min(last_stable))
         }
-        (Reason::Budget(_) | Reason::Pressure(_), _) => None,
+        (DeletionReason::Budget(_) | DeletionReason::Pressure(_), _) => None,
     };
     Ok(allowed.map_or(start, |allowed| allowed.clamp(start, high_watermark)))
 }
@@ -180,18 +182,18 @@ pub(super) fn deletable<S: Iterator<Item = SegmentAge>>(
 /// Returns the local start that `reason` asks for, whether or not those records are uploaded yet.
 /// `segments` lists the local segments, whose size is `local_bytes`.
 pub(super) fn wanted_local_start<S: Iterator<Item = SegmentAge>>(
-    reason: Offload,
-    (facts, local_bytes): (&Facts, u64),
+    reason: OffloadReason,
+    (facts, local_bytes): (&RetentionInputs, u64),
     segments: impl Fn() -> S,
 ) -> Offset {
-    let Facts { broker, standing, is_damaged, offsets, .. } = *facts;
+    let RetentionInputs { broker, origin, is_damaged, offsets, .. } = *facts;
     let Offsets { local_start, high_watermark, .. } = offsets;
     let local_retention =
-        broker.policy.local_retention.filter(|_| !matches!(standing, LogOrigin::Follower(_)));
+        broker.policy.local_retention.filter(|_| !matches!(origin, LogOrigin::Follower(_)));
     let wanted = local_retention.and_then(|local_retention| match reason {
-        Offload::Before(wanted) => Some(wanted),
-        Offload::Retention if is_damaged => None,
-        Offload::Retention => {
+        OffloadReason::Before(wanted) => Some(wanted),
+        OffloadReason::Retention if is_damaged => None,
+        OffloadReason::Retention => {
             let time =
                 broker.date.zip(local_retention.ms).map(|(date, ms)| date.get().saturating_sub(ms));
             let excess =
@@ -205,13 +207,13 @@ pub(super) fn wanted_local_start<S: Iterator<Item = SegmentAge>>(
 
 /// Returns a time before which local retention asks for no more, like [`next_deletion`].
 pub(super) fn next_offload<S: Iterator<Item = SegmentAge>>(
-    (facts, local_bytes): (&Facts, u64),
+    (facts, local_bytes): (&RetentionInputs, u64),
     segments: impl Fn() -> S,
 ) -> Option<TimestampMs> {
-    let is_leader = !matches!(facts.standing, LogOrigin::Follower(_));
+    let is_leader = !matches!(facts.origin, LogOrigin::Follower(_));
     let local_retention = facts.broker.policy.local_retention.filter(|_| is_leader)?;
     let local_start = facts.offsets.local_start;
-    if wanted_local_start(Offload::Retention, (facts, local_bytes), &segments) > local_start {
+    if wanted_local_start(OffloadReason::Retention, (facts, local_bytes), &segments) > local_start {
         return Some(TimestampMs(0));
     }
     let ms = local_retention.ms?;
@@ -223,14 +225,14 @@ pub(super) fn next_offload<S: Iterator<Item = SegmentAge>>(
 /// settings change. `None` stands for never. A time in the past means that the deletion waits for
 /// something else, such as a trusted clock.
 pub(super) fn next_deletion<S: Iterator<Item = SegmentAge>>(
-    facts: &Facts,
+    facts: &RetentionInputs,
     segments: impl Fn() -> S,
 ) -> Option<TimestampMs> {
     let policy = facts.broker.policy;
     let Offsets { start, end, .. } = facts.offsets;
     let excess = facts.excess_bytes();
     let is_limited = policy.deletes && (policy.retention_ms.is_some() || excess.is_some());
-    if facts.standing != LogOrigin::Original || !is_limited || start == end {
+    if facts.origin != LogOrigin::Original || !is_limited || start == end {
         return None;
     }
     let oldest = segments().find(|it| it.end > start).filter(|_| !facts.is_unlisted);
@@ -270,13 +272,13 @@ mod tests {
     use super::*;
 
     const NOT_LEADER: ErrorCode = ErrorCode::NotLeaderOrFollower;
-    const REASONS: [Reason; 6] = [
-        Reason::Age,
-        Reason::Size,
-        Reason::Budget(Offset(60)),
-        Reason::Pressure(Offset(60)),
-        Reason::Request(Offset(60)),
-        Reason::Leader(Offset(60)),
+    const REASONS: [DeletionReason; 6] = [
+        DeletionReason::Age,
+        DeletionReason::Size,
+        DeletionReason::Budget(Offset(60)),
+        DeletionReason::Pressure(Offset(60)),
+        DeletionReason::Request(Offset(60)),
+        DeletionReason::Leader(Offset(60)),
     ];
 
     /// Ten segments of ten records and ten bytes. The youngest record of each has its end offset as
@@ -291,8 +293,8 @@ mod tests {
     }
 
     /// Returns facts with which each reason of the original deletes up to offset 60.
-    fn willing() -> Facts {
-        let policy = Policy {
+    fn willing() -> RetentionInputs {
+        let policy = RetentionPolicy {
             local_retention: Some(LocalRetention { ms: Some(125), bytes: Some(45) }),
             deletes: true,
             retention_ms: Some(135),
@@ -302,9 +304,14 @@ mod tests {
         };
         let date = Some(TimestampMs(200));
         let [last_stable, high_watermark, end] = [Offset(100); 3];
-        Facts {
-            broker: BrokerFacts { policy, date, lacks_headroom: true, ..BrokerFacts::default() },
-            standing: LogOrigin::Original,
+        RetentionInputs {
+            broker: RetentionContext {
+                policy,
+                date,
+                lacks_headroom: true,
+                ..RetentionContext::default()
+            },
+            origin: LogOrigin::Original,
             is_unlisted: false,
             is_damaged: false,
             offsets: Offsets { last_stable, high_watermark, end, ..Offsets::default() },
@@ -317,14 +324,14 @@ mod tests {
     const ROLE: i64 = -(NOT_LEADER as i64);
     const RANGE: i64 = -(ErrorCode::OffsetOutOfRange as i64);
 
-    type Fact = (&'static str, fn(&mut Facts), [i64; 6]);
+    type Fact = (&'static str, fn(&mut RetentionInputs), [i64; 6]);
 
     /// Each fact, with the new log start for age, size, budget, pressure, a request and the leader.
     #[rustfmt::skip]
     const TABLE: &[Fact] = &[
         ("none", |_| {}, [60, 60, 60, 60, 60, 0]),
-        ("a follower", |it| it.standing = LogOrigin::Follower(NOT_LEADER), [ROLE, ROLE, ROLE, ROLE, ROLE, 60]),
-        ("a link", |it| it.standing = LogOrigin::Linked, [POLICY, POLICY, POLICY, POLICY, POLICY, 60]),
+        ("a follower", |it| it.origin = LogOrigin::Follower(NOT_LEADER), [ROLE, ROLE, ROLE, ROLE, ROLE, 60]),
+        ("a link", |it| it.origin = LogOrigin::Linked, [POLICY, POLICY, POLICY, POLICY, POLICY, 60]),
         ("damage", |it| it.is_damaged = true, [0, 0, 0, 0, 60, 0]),
         ("unlisted remote segments", |it| it.is_unlisted = true, [0, 0, 0, 0, 60, 0]),
         ("a history", |it| it.offsets.local_start = Offset(20), [60, 60, 60, 60, 60, 0]),
@@ -336,12 +343,12 @@ mod tests {
         ("the same without a minimum", |it| (it.broker.date, it.broker.policy.min_ms) = (None, None), [0, 60, 60, 0, 60, 0]),
         ("young records", |it| it.broker.policy.min_ms = Some(165), [60, 30, 30, 30, 60, 0]),
         ("replicas with room", |it| it.broker.lacks_headroom = false, [60, 60, 60, 0, 60, 0]),
-        ("no limits", |it| it.broker.policy = Policy { deletes: true, ..Policy::default() }, [0, 0, 0, 0, 60, 0]),
+        ("no limits", |it| it.broker.policy = RetentionPolicy { deletes: true, ..RetentionPolicy::default() }, [0, 0, 0, 0, 60, 0]),
         ("only compaction", |it| it.broker.policy.deletes = false, [POLICY, POLICY, POLICY, POLICY, POLICY, 0]),
         ("a size of zero", |it| it.broker.policy.retention_bytes = Some(0), [60, 100, 60, 60, 60, 0]),
     ];
 
-    fn decide(reason: Reason, facts: &Facts) -> i64 {
+    fn decide(reason: DeletionReason, facts: &RetentionInputs) -> i64 {
         deletable(reason, facts, segments).map_or_else(|code| -(code as i64), Offset::get)
     }
 
@@ -354,7 +361,7 @@ mod tests {
         }
     }
 
-    type OffloadFact = (&'static str, fn(&mut Facts), [i64; 2]);
+    type OffloadFact = (&'static str, fn(&mut RetentionInputs), [i64; 2]);
 
     /// Each fact, with the local start that local retention asks for, and that of a disk under
     /// pressure.
@@ -362,8 +369,8 @@ mod tests {
     const OFFLOAD_TABLE: &[OffloadFact] = &[
         ("none", |_| {}, [70, 90]),
         ("no tiering", |it| it.broker.policy.local_retention = None, [0, 0]),
-        ("a follower", |it| it.standing = LogOrigin::Follower(NOT_LEADER), [0, 0]),
-        ("a link", |it| it.standing = LogOrigin::Linked, [70, 90]),
+        ("a follower", |it| it.origin = LogOrigin::Follower(NOT_LEADER), [0, 0]),
+        ("a link", |it| it.origin = LogOrigin::Linked, [70, 90]),
         ("damage", |it| it.is_damaged = true, [0, 90]),
         ("a clock in doubt", |it| it.broker.date = None, [50, 90]),
         ("a slow follower", |it| it.offsets.high_watermark = Offset(45), [45, 45]),
@@ -378,7 +385,7 @@ mod tests {
             let mut facts = willing();
             change(&mut facts);
             let wanted = |reason| wanted_local_start(reason, (&facts, 100), segments).get();
-            let reasons = [Offload::Retention, Offload::Before(Offset(90))];
+            let reasons = [OffloadReason::Retention, OffloadReason::Before(Offset(90))];
             assert_eq!(reasons.map(wanted), *expected, "{fact}");
         }
     }
@@ -391,13 +398,13 @@ mod tests {
             for (_, (_, change, _)) in rows {
                 change(&mut facts);
             }
-            let Facts { broker, offsets, .. } = facts;
+            let RetentionInputs { broker, offsets, .. } = facts;
             let [age, size, budget, pressure, ..] = REASONS.map(|reason| decide(reason, &facts));
             let most = age.max(size).max(budget).max(pressure);
             assert!(most <= offsets.high_watermark.get(), "{facts:?}");
             assert!(budget.max(pressure) <= offsets.last_stable.get(), "{facts:?}");
             let is_barred =
-                facts.is_damaged || facts.is_unlisted || facts.standing != LogOrigin::Original;
+                facts.is_damaged || facts.is_unlisted || facts.origin != LogOrigin::Original;
             assert!(most <= 0 || (!is_barred && broker.policy.deletes), "{facts:?}");
             assert!(age.max(pressure) <= 0 || broker.date.is_some(), "{facts:?}");
             let young_from = broker.policy.min_ms.map_or(100, |ms| 200 - ms);
@@ -415,7 +422,8 @@ mod tests {
                 change(&mut facts);
                 for now in 0..next_deletion(&facts, segments).map_or(1000, TimestampMs::get) {
                     facts.broker.date = Some(TimestampMs(now));
-                    let most = decide(Reason::Age, &facts).max(decide(Reason::Size, &facts));
+                    let most = decide(DeletionReason::Age, &facts)
+                        .max(decide(DeletionReason::Size, &facts));
                     assert!(most <= 0, "{fact}, with {retention_bytes:?} at {now}");
                 }
             }
@@ -434,7 +442,7 @@ mod tests {
             };
             let mut facts = willing();
             facts.offsets.start = Offset(start);
-            let allowed = deletable(Reason::Age, &facts, || segments().map(change));
+            let allowed = deletable(DeletionReason::Age, &facts, || segments().map(change));
             assert_eq!(allowed, Ok(Offset(expected)), "{third:?} from {start}");
         }
     }

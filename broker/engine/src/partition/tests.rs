@@ -80,7 +80,8 @@ fn a_reader_gets_its_whole_first_batch_and_nothing_beyond_its_limit() {
     let partition = led(3);
     let mut pass = pass(1, 1);
     let mut bytes = |wanted| {
-        let fetched = pass.visit(&wanted, |fetch| partition.fetch(fetch)).expect("the leader");
+        let fetched =
+            pass.fetch_partition(&wanted, |fetch| partition.fetch(fetch)).expect("the leader");
         fetched.plan.map_or(0, |plan| plan.bytes_len())
     };
     let first = bytes(wanted(0));
@@ -92,7 +93,8 @@ fn a_reader_gets_its_whole_first_batch_and_nothing_beyond_its_limit() {
 fn a_reader_at_the_log_end_waits_for_more_records() {
     let mut partition = led(3);
     let mut at_end = pass(1, 1 << 20);
-    let fetched = at_end.visit(&wanted(3), |fetch| partition.fetch(fetch)).expect("the leader");
+    let fetched =
+        at_end.fetch_partition(&wanted(3), |fetch| partition.fetch(fetch)).expect("the leader");
     assert!(!at_end.is_enough());
     let woken = Woken::default();
     assert!(partition.park_reader(READER, &fetched.offsets, Rc::clone(&woken)).is_some());
@@ -110,7 +112,7 @@ fn a_reader_does_not_wait_if_that_would_not_help() {
     let is_enough = |from, bytes_max| {
         let mut pass = pass(1 << 20, 1 << 20);
         let wanted = PartitionRequest { bytes_max, ..wanted(from) };
-        let _ = pass.visit(&wanted, |fetch| partition.fetch(fetch));
+        let _ = pass.fetch_partition(&wanted, |fetch| partition.fetch(fetch));
         pass.is_enough()
     };
     assert!(!is_enough(0, 1 << 20), "there are too few bytes");
@@ -123,7 +125,8 @@ fn a_reader_does_not_wait_if_that_would_not_help() {
 fn a_reader_does_not_wait_if_the_batch_of_a_later_partition_does_not_fit() {
     let partition = led(1);
     let visit = |pass: &mut FetchPass| {
-        let fetched = pass.visit(&wanted(0), |fetch| partition.fetch(fetch)).expect("the leader");
+        let fetched =
+            pass.fetch_partition(&wanted(0), |fetch| partition.fetch(fetch)).expect("the leader");
         fetched.plan.map_or(0, |plan| plan.bytes_len())
     };
     let batch = visit(&mut pass(1, 1));
@@ -262,13 +265,18 @@ fn after_a_failed_batch_an_idempotent_producer_gets_no_acknowledgement() {
     let mut partition = led(0);
     let replicas = vec![ME, NodeId(2)];
     let alone = Leadership::alone(ME, LeaderEpoch(2));
-    let both = Leadership { assigned: replicas.clone(), settled: 2, in_sync: replicas, ..alone };
+    let both = Leadership {
+        assigned: replicas.clone(),
+        original_replica_count: 2,
+        in_sync: replicas,
+        ..alone
+    };
     partition.become_leader(both, Instant::default());
     let now = TimestampMs(0);
     let produce = |partition: &mut Partition<Woken>, sequence| {
-        let silence = UnreachableNodes::default();
+        let unreachable = UnreachableNodes::default();
         let waiter = Woken::default();
-        let all = AllReplicas { min_insync_replicas: 1, silence, waiter };
+        let all = AcksAll { min_insync_replicas: 1, unreachable, waiter };
         let origin = Origin::Client { verified: false };
         let produced = partition.produce(numbered(sequence), now, origin, Some(all));
         produced.map(|produced| produced.awaited)
@@ -288,9 +296,9 @@ fn after_a_failed_batch_an_idempotent_producer_gets_no_acknowledgement() {
     let [first, second] = [append(0), append(1)];
     let late = Some(ErrorCode::NotLeaderOrFollower);
     let refused = Some(Err(ErrorCode::NotLeaderOrFollower));
-    assert_eq!(partition.conclude(&first, late, now), refused);
+    assert_eq!(partition.produce_result(&first, late, now), refused);
     copied(&mut partition, 2);
-    assert_eq!(partition.conclude(&second, None, now), refused, "the first batch has failed");
+    assert_eq!(partition.produce_result(&second, None, now), refused, "the first batch has failed");
     let behind = produce(&mut partition, 2);
     assert!(matches!(behind, Err(ProduceError::NotEnoughReplicas)), "{behind:?}");
     for sequence in 0..2 {
@@ -303,8 +311,8 @@ fn after_a_failed_batch_an_idempotent_producer_gets_no_acknowledgement() {
     let [third, fourth] = [append(2), append(3)];
     copied(&mut partition, 3);
     partition.follow(NodeId(2), LeaderEpoch(3));
-    assert_eq!(partition.conclude(&third, None, now), Some(Ok(())), "all replicas had it");
-    assert_eq!(partition.conclude(&fourth, None, now), refused);
+    assert_eq!(partition.produce_result(&third, None, now), Some(Ok(())), "all replicas had it");
+    assert_eq!(partition.produce_result(&fourth, None, now), refused);
 }
 
 /// Regression: a stored batch was resent just before this broker became the leader, and rejected.
@@ -335,7 +343,13 @@ fn a_deletion_is_complete_once_all_in_sync_replicas_have_stored_the_new_log_star
     let leadership = |partition_epoch, in_sync: &[NodeId]| {
         let assigned = replicas.clone();
         let in_sync = in_sync.to_vec();
-        Leadership { partition_epoch, assigned, settled: 2, in_sync, ..alone.clone() }
+        Leadership {
+            partition_epoch,
+            assigned,
+            original_replica_count: 2,
+            in_sync,
+            ..alone.clone()
+        }
     };
     partition.become_leader(leadership(1, &replicas), Instant::default());
     let fetch = |partition: &mut Partition<Woken>, start, start_on_disk| {
@@ -377,14 +391,19 @@ fn a_produce_times_out_if_a_follower_does_not_sync_but_not_due_to_the_local_disk
     let mut partition = led(0);
     let replicas = vec![ME, NodeId(2)];
     let alone = Leadership::alone(ME, LeaderEpoch(2));
-    let both = Leadership { assigned: replicas.clone(), settled: 2, in_sync: replicas, ..alone };
+    let both = Leadership {
+        assigned: replicas.clone(),
+        original_replica_count: 2,
+        in_sync: replicas,
+        ..alone
+    };
     partition.become_leader(both, Instant::default());
     let mut batch = BatchBuilder::new(BatchOptions::default());
     batch.append(TimestampMs(0), None, Some(b"x"), &[]);
     let batch = batch.build(Offset::ZERO).expect("a batch");
-    let silence = UnreachableNodes::default();
+    let unreachable = UnreachableNodes::default();
     let waiter = Woken::default();
-    let all = AllReplicas { min_insync_replicas: 1, silence, waiter };
+    let all = AcksAll { min_insync_replicas: 1, unreachable, waiter };
     let origin = Origin::Client { verified: false };
     let produced = partition.produce(vec![batch], TimestampMs(0), origin, Some(all));
     let awaited = produced.expect("appended").awaited.expect("it waits for the replicas");
@@ -395,7 +414,7 @@ fn a_produce_times_out_if_a_follower_does_not_sync_but_not_due_to_the_local_disk
             ..wanted(from)
         };
         partition.update_follower(NodeId(2), 0, &request, Instant::default()).expect("the leader");
-        partition.conclude(&awaited, Some(ErrorCode::RequestTimedOut), TimestampMs(0))
+        partition.produce_result(&awaited, Some(ErrorCode::RequestTimedOut), TimestampMs(0))
     };
     assert_eq!(late_when(0, 0), Some(Err(ErrorCode::RequestTimedOut)));
     assert_eq!(late_when(1, 0), Some(Err(ErrorCode::RequestTimedOut)));
@@ -407,8 +426,8 @@ pub(super) fn trim<W: Waiter>(
     partition: &mut Partition<W>,
     before: i64,
 ) -> Result<Deletion, ErrorCode> {
-    let policy = Policy { deletes: true, ..Policy::default() };
-    let broker = BrokerFacts { policy, ..BrokerFacts::default() };
-    partition.delete(Reason::Request(Offset(before)), &broker)?;
+    let policy = RetentionPolicy { deletes: true, ..RetentionPolicy::default() };
+    let broker = RetentionContext { policy, ..RetentionContext::default() };
+    partition.delete(DeletionReason::Request(Offset(before)), &broker)?;
     partition.deletion(Offset(before))
 }

@@ -116,7 +116,7 @@ impl Tier {
 
     /// Returns the offset at which the remote log may end once all uploads and proposals have
     /// arrived. A log must never be truncated below it.
-    pub fn reach(&self) -> Offset {
+    pub fn potential_end(&self) -> Offset {
         let begun = self
             .next_end
             .or(self.epoch_range.map(|epoch_range| epoch_range.end))
@@ -147,11 +147,10 @@ impl Tier {
     /// Describes the remote segments before the local start like segments. One that reaches beyond
     /// it has no size, so no record counts twice.
     fn history(&self, local_start: Offset) -> impl Iterator<Item = SegmentAge> {
-        let has_history = self.start(local_start) < local_start;
-        let earlier = self
-            .remote_segments
-            .iter()
-            .take_while(move |remote_segment| has_history && remote_segment.first < local_start);
+        let has_remote_only_records = self.start(local_start) < local_start;
+        let earlier = self.remote_segments.iter().take_while(move |remote_segment| {
+            has_remote_only_records && remote_segment.first < local_start
+        });
         earlier.map(move |remote_segment| {
             let bytes =
                 u64::from(if remote_segment.end <= local_start { remote_segment.bytes } else { 0 });
@@ -314,7 +313,7 @@ impl<W: Waiter> Partition<W> {
             tier.follow(remote)
         }
         self.advance_local_start(remote.start);
-        self.settle();
+        self.advance_and_wake();
         true
     }
 
@@ -446,13 +445,20 @@ impl<W: Waiter> Partition<W> {
     /// blocks like [`Log::segment_ages`](storage::log::Log::segment_ages).
     pub fn segment_ages(&self) -> impl Iterator<Item = SegmentAge> {
         let local_start = self.log.start_offset();
-        let has_history = self.offsets().start < local_start;
+        let has_remote_only_records = self.offsets().start < local_start;
         // The remote segments have the records that the oldest segments keep from before the local
         // start.
-        let local = self.log.segment_ages().filter(move |it| !has_history || it.end > local_start);
+        let local = self
+            .log
+            .segment_ages()
+            .filter(move |it| !has_remote_only_records || it.end > local_start);
         // The size of the rest is an estimate, which must not make retention delete more.
         let local = local.map(move |it| {
-            if has_history && it.live_bytes < it.bytes { SegmentAge { bytes: 0, ..it } } else { it }
+            if has_remote_only_records && it.live_bytes < it.bytes {
+                SegmentAge { bytes: 0, ..it }
+            } else {
+                it
+            }
         });
         self.tier().into_iter().flat_map(move |tier| tier.history(local_start)).chain(local)
     }
@@ -473,7 +479,7 @@ impl<W: Waiter> Partition<W> {
     pub(super) fn used_tier(&mut self) -> Option<&mut Tier> {
         self.tier
             .as_deref_mut()
-            .filter(|tier| !tier.log.is_compacted && tier.reach() > Offset::ZERO)
+            .filter(|tier| !tier.log.is_compacted && tier.potential_end() > Offset::ZERO)
     }
 
     /// Returns the tier, which it creates if needed, if this broker leads.

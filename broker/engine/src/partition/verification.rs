@@ -58,7 +58,7 @@ pub enum VerificationStep {
     /// End the verification: the replica is as good as any other.
     Trust,
     /// Drop the evidence of damage, because the peers have deleted those records too.
-    Dismiss,
+    ClearSuspect,
     /// Leave the ISR, and copy the suspect part of the log again.
     Recopy,
 }
@@ -71,7 +71,7 @@ impl Comparison<'_> {
         let answers = || peers.iter().flatten();
         let is_start_suspect = own.end < own.start;
         if is_start_suspect && answers().map(|peer| peer.start).min() >= Some(own.start) {
-            return VerificationStep::Dismiss;
+            return VerificationStep::ClearSuspect;
         }
         if is_suspect && answers().any(|peer| peer.is_trusted) {
             return VerificationStep::Recopy;
@@ -122,7 +122,7 @@ impl<W: Waiter> Partition<W> {
             return Err(TruncationError::NotFollowing(protocol::ErrorCode::NotLeaderOrFollower));
         }
         let discarded = self.log.discard_suspect(lower_checkpoints);
-        self.settle_truncation();
+        self.clamp_offsets_to_log();
         Ok(discarded?)
     }
 }
@@ -130,7 +130,7 @@ impl<W: Waiter> Partition<W> {
 #[cfg(test)]
 mod tests {
     use super::UnverifiedReason::{Crash, Damage, Unsynced};
-    use super::VerificationStep::{Dismiss, Recopy, Trust, Wait};
+    use super::VerificationStep::{ClearSuspect, Recopy, Trust, Wait};
     use super::*;
 
     fn range(start: i64, end: i64, is_trusted: bool) -> IntactRange {
@@ -155,7 +155,7 @@ mod tests {
             (Damage, own, [same, None], false, Trust),
             (Damage, own, [trusted, None], false, Recopy),
             (Damage, without_head, [trusted, trimmed], false, Recopy),
-            (Damage, without_head, [trimmed, None], false, Dismiss),
+            (Damage, without_head, [trimmed, None], false, ClearSuspect),
         ] {
             let is_suspect = unverified_reason == Damage;
             let is_complete = true;

@@ -72,7 +72,7 @@ impl<W: Waiter> Waiters<W> {
     }
 
     /// Removes a waiter. Does nothing if it was released already.
-    pub fn leave(&mut self, id: WaiterId) {
+    pub fn unpark(&mut self, id: WaiterId) {
         self.parked.remove(&id);
     }
 
@@ -150,7 +150,7 @@ mod tests {
 
         wake(&waiters.release(Watch::Acknowledged, Offset(8)));
         assert_eq!(*woken.borrow(), ["produce to 5"]);
-        waiters.leave(fetch);
+        waiters.unpark(fetch);
         wake(&waiters.release(Watch::Visible, Offset(3)));
         assert_eq!(*woken.borrow(), ["produce to 5", "another fetch from 2"]);
         waiters.release_all();

@@ -165,7 +165,7 @@ impl Planner<'_> {
                     epoch,
                     partition_epoch,
                     assigned: wanted.replicas.to_vec(),
-                    settled: wanted.settled_replicas(),
+                    original_replica_count: wanted.original_replica_count(),
                     in_sync: wanted.isr.to_vec(),
                     eligible: wanted.eligible.to_vec(),
                 };

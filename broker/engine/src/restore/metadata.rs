@@ -103,7 +103,7 @@ impl Restored {
     }
 
     /// Makes the new cluster independent of the store, because its disks get all records.
-    pub fn leave_store(&mut self) {
+    pub fn detach_from_store(&mut self) {
         let before = self.image.clone();
         for (&(topic_id, partition), _) in before.remote().logs() {
             self.image.fold(&RemoteLogRecord { topic_id, partition, update: None }.into());

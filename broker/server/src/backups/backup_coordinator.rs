@@ -205,7 +205,7 @@ impl BackupCoordinator {
         }
         let (backup_generation, assembly) = self.assemble(series).await?;
         let kind = assembly.kind();
-        let flaw = assembly.flaw().map(str::to_owned);
+        let flaw = assembly.inconsistency().map(str::to_owned);
         let previous = if assembly.has_gaps() { self.previous(listing).await? } else { None };
         let finish = move || assembly.finish(&previous.unwrap_or_default());
         let mut backup = compute(&broker, finish).await?;
@@ -230,7 +230,7 @@ impl BackupCoordinator {
             let backup_generation = series.next_generation(broker).await?;
             let assembly = attempt.assemble(&backup_generation).await?;
             attempts += 1;
-            if assembly.flaw().is_none() || attempts == ATTEMPTS {
+            if assembly.inconsistency().is_none() || attempts == ATTEMPTS {
                 return Ok((backup_generation, assembly));
             }
             sleep(ATTEMPT_PAUSE.min(broker.config().remote.backup_interval)).await;

@@ -185,7 +185,7 @@ fn note(broker: &Broker, mut snapshot: ConsistentSnapshot, step: Step) -> Consis
         Step::Offsets => snapshot.report.coordinators = broker.back_up_coordinators(),
         Step::Ends => snapshot.logs = broker.partitions.snapshot_logs(|topic| !is_schemas(topic)),
         _ => {
-            snapshot.report.quiet =
+            snapshot.report.idle_txn_coordinators =
                 snapshot.hold.take().map(CommitHold::release).unwrap_or_default();
             snapshot.logs.extend(broker.partitions.snapshot_logs(is_schemas));
         }
@@ -207,7 +207,7 @@ async fn report(
     let image = timeout(Step::Hold.limit(), fresh_image(broker, request))
         .await
         .unwrap_or_else(|_| broker.image());
-    report.held = logs.iter().flat_map(LogSnapshot::held).collect();
+    report.awaiting_markers = logs.iter().flat_map(LogSnapshot::held).collect();
     let mut incremental_segments = broker.backups.snapshots.incremental_segments.lock().await;
     (report.logs, report.incremental_segments) =
         incremental_segments.write(&broker.partitions, request.series, logs).await;

@@ -4,7 +4,7 @@ use std::future::Future;
 use std::sync::Arc;
 
 use engine::group::GroupId;
-use engine::partition::Reason;
+use engine::partition::DeletionReason;
 use engine::share::{self, Input, Key, Output, Reply, Request};
 use protocol::ErrorCode;
 use protocol::ids::{Offset, PartitionIndex};
@@ -78,7 +78,7 @@ impl Broker {
         if partition.compactable() < end || partition.leader()?.epoch() != coordinator.epoch {
             return Err(ErrorCode::NotEnoughReplicas);
         }
-        let reason = Reason::Request(obsolete);
+        let reason = DeletionReason::Request(obsolete);
         self.partitions
             .delete_records((hosted, &mut partition), reason, &circumstances)
             .map(|_| end)

@@ -122,7 +122,7 @@ impl Broker {
         let partition = self.partitions.observe(hosted).filter(|held| held.leader().is_ok())?;
         let Offsets { start, local_start, last_stable, high_watermark, .. } = partition.offsets();
         let unread = if from.max(start) < local_start {
-            let unread = partition.unread_in_history(from.max(start))?;
+            let unread = partition.unread_in_remote_log(from.max(start))?;
             drop(partition);
             Some(unread)
         } else {

@@ -119,7 +119,7 @@ fn may_hasten_maintenance(old: &TopicConfig, new: &TopicConfig) -> bool {
 /// because the old one has waited.
 fn is_just_undeleted(image: &Image, name: &TopicName) -> bool {
     let history = image.topic(name).and_then(|topic| image.trash().history(topic.id));
-    history.is_some_and(|it| it.state.is_settling())
+    history.is_some_and(|it| it.state.is_undelete_unfinished())
 }
 
 /// Returns whether any setting differs, other than the limits of retention that topics inherit.

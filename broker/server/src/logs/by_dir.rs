@@ -63,7 +63,7 @@ mod tests {
             changed.len()
         };
         assert_eq!([visits(), visits()], [1, 0], "a new partition is visited once");
-        hosted.lock().expect("in service").settle();
+        hosted.lock().expect("in service").advance_and_wake();
         assert_eq!(visits(), 0);
         for _ in 0..3 {
             let mut batch = BatchBuilder::new(BatchOptions::default());

@@ -54,7 +54,7 @@ impl Search<'_> {
     /// While the store fails, a result within the local log is enough if an older record precedes
     /// it there. It is wrong only if the history has a later timestamp than that record.
     pub(crate) async fn first_at(&self, time: TimestampMs) -> Found {
-        if !self.as_leader(Partition::has_history)? {
+        if !self.as_leader(Partition::has_remote_only_records)? {
             return Box::pin(self.first_in_whole_log(time)).await;
         }
         let mut exact = Box::pin(self.first_in_whole_log(time));
@@ -79,7 +79,7 @@ impl Search<'_> {
         let mut from = Offset::ZERO;
         loop {
             let place =
-                self.as_leader(|partition| match partition.history_reaching(time, from) {
+                self.as_leader(|partition| match partition.plan_remote_search(time, from) {
                     Some(plan) => Place::Run(plan),
                     None => Place::Segments(partition.log().offset_for_timestamp(time)),
                 })?;
@@ -100,7 +100,7 @@ impl Search<'_> {
             return Ok(Some(found));
         }
         let (local, bound) =
-            self.as_leader(|it| (it.log().max_timestamp_offset(), it.youngest_in_history()))?;
+            self.as_leader(|it| (it.log().max_timestamp_offset(), it.max_remote_timestamp()))?;
         let mut best = self.in_segments(local).await?;
         let mut low = best.map_or(0, |it| it.timestamp.get());
         let mut high = bound.map_or(-1, TimestampMs::get);

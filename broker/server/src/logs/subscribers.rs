@@ -2,7 +2,7 @@
 //! at it again until it changes.
 //!
 //! No code that changes a partition has to report that. The partition's guard compares the
-//! [`Outline`] whenever it has been borrowed mutably. A partition that is retired, poisoned or
+//! [`FetchState`] whenever it has been borrowed mutably. A partition that is retired, poisoned or
 //! stuck on its disk cannot be compared, and releases all subscribers.
 //!
 //! A subscription ends with the first change, so an unused session costs a busy partition only one
@@ -14,7 +14,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::task::Waker;
 
-use engine::partition::{Interest, Outline};
+use engine::partition::{FetchState, Interest};
 use parking_lot::Mutex;
 
 use super::hosted::Partition;
@@ -26,8 +26,8 @@ pub(crate) struct Subscribers(Mutex<State>);
 
 #[derive(Debug, Default)]
 struct State {
-    /// The outline that the subscribers know. It is outdated while there are none.
-    outline: Option<Outline>,
+    /// The fetch state that the subscribers know. It is outdated while there are none.
+    fetch_state: Option<FetchState>,
     lists: BTreeMap<Ticket, Arc<ReadyList>>,
     /// Woken by any change.
     alarm: Option<Waker>,
@@ -91,9 +91,11 @@ impl Subscribers {
 
 impl State {
     fn publish(&mut self, locked: &Partition) {
-        let outline = locked.outline();
-        if let Some(before) = self.outline.replace(outline).filter(|before| *before != outline) {
-            self.release(|interest| outline.has_changed(&before, interest));
+        let fetch_state = locked.fetch_state();
+        if let Some(before) =
+            self.fetch_state.replace(fetch_state).filter(|before| *before != fetch_state)
+        {
+            self.release(|interest| fetch_state.has_changed(&before, interest));
         }
     }
 
@@ -219,7 +221,8 @@ mod tests {
 
     #[test]
     fn a_list_hears_nothing_without_a_change_or_after_it_has_unsubscribed() {
-        let unchanged = after(|hosted, _| hosted.lock().expect("the lock is free").settle());
+        let unchanged =
+            after(|hosted, _| hosted.lock().expect("the lock is free").advance_and_wake());
         assert_eq!(unchanged, (vec![], 0));
         let unsubscribed = after(|hosted, list| {
             list.unsubscribe(7, &Arc::downgrade(hosted));

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use config::OffsetReset;
-use engine::partition::{Listing, OffsetSpec};
+use engine::partition::{OffsetLookup, OffsetSpec};
 use engine::share::{Reply, Request, Window};
 use protocol::fields::text;
 use protocol::ids::TimestampMs;
@@ -117,10 +117,10 @@ async fn first_offset(broker: &Arc<Broker>, share: &SharePartition) -> Result<i6
         .hosted
         .lock_briefly()?
         .list_offset(OffsetSpec::AtTime(since, Isolation::ReadUncommitted))?;
-    let has_history = share.hosted.lock_briefly()?.has_history();
+    let has_history = share.hosted.lock_briefly()?.has_remote_only_records();
     let found = match listing {
-        Listing::Known(listed) => Some(listed.offset).filter(|offset| offset.get() >= 0),
-        Listing::Search { search, .. } if has_history => {
+        OffsetLookup::Known(listed) => Some(listed.offset).filter(|offset| offset.get() >= 0),
+        OffsetLookup::Search { search, .. } if has_history => {
             drop(search);
             let memory_pool = share.memory_pool();
             let partitions = &broker.partitions;
@@ -136,7 +136,7 @@ async fn first_offset(broker: &Arc<Broker>, share: &SharePartition) -> Result<i6
             let found = timeout(limit, Box::pin(search.first_at(since))).await;
             found.unwrap_or(Err(ErrorCode::RequestTimedOut))?.map(|found| found.offset)
         }
-        Listing::Search { search, .. } => {
+        OffsetLookup::Search { search, .. } => {
             let found = broker.blocking(move |_| search.run()).await.ok().and_then(Result::ok);
             found.ok_or(ErrorCode::KafkaStorageError)?.map(|found| found.offset)
         }

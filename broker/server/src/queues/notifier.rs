@@ -38,7 +38,7 @@ impl LogWatch {
             && let Ok(mut partition) = self.hosted.lock_briefly()
         {
             if let Some(id) = self.parked.take() {
-                partition.leave(id);
+                partition.unpark(id);
             }
             let reader = Reader::Consumer(Isolation::ReadUncommitted);
             let waker = Waker::from(Arc::clone(&self.notifier));

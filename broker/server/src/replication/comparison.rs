@@ -114,7 +114,7 @@ impl ReplicaVerifier {
                     error!(partition = %hosted.id, "no other replica is known to have the records that this one may lack; serving the rest");
                     self.clear_suspect(hosted, None).await;
                 }
-                Some((VerificationStep::Dismiss, _)) => {
+                Some((VerificationStep::ClearSuspect, _)) => {
                     let config = broker.partitions.resolve_topic(&image, &hosted.id.topic);
                     let unverified_reason = if config.write_caching {
                         UnverifiedReason::Unsynced

@@ -75,7 +75,7 @@ pub(super) async fn run(broker: Arc<Broker>) {
                 let proposal = held.propose(now, lag_max, serves);
                 // Only the periodic check lets it rest, or each record of a busy partition would
                 // wake this task.
-                if !(is_periodic && held.rest()) {
+                if !(is_periodic && held.try_quiesce()) {
                     active.insert(hosted.key(), Arc::downgrade(&hosted));
                 } else if held.has_others_in_sync() {
                     let alarm = broker.replication.candidates.alarm(&hosted);
@@ -123,10 +123,10 @@ impl Retries {
             .lock_briefly()
             .map(|mut held| held.proposal_rejected(&mut one.proposal, code));
         match status {
-            Ok(ProposalStatus::Void) => self.refused.push(one.hosted),
-            Ok(ProposalStatus::Open) => self.open.push(one),
+            Ok(ProposalStatus::Rejected) => self.refused.push(one.hosted),
+            Ok(ProposalStatus::Retry) => self.open.push(one),
             Err(_) if is_blocked(&one.hosted) => self.open.push(one),
-            Ok(ProposalStatus::Overtaken) | Err(_) => {}
+            Ok(ProposalStatus::Superseded) | Err(_) => {}
         }
     }
 }
@@ -156,7 +156,7 @@ async fn submit(broker: &Broker, mut proposed: Vec<Proposed>) -> Retries {
         Err(error) => {
             debug!(%error, "the controller did not respond to ISR changes");
             for one in proposed.iter_mut() {
-                one.proposal.is_unverified = true;
+                one.proposal.has_unanswered_attempt = true;
             }
             return Retries { open: proposed, refused: Vec::new() };
         }

@@ -30,7 +30,7 @@ const VERSION: i16 = 4;
 
 /// Returns the partitions that have no leader.
 pub(crate) fn leaderless(image: &Image) -> impl Iterator<Item = TopicPartition> {
-    let unled = image.topics().census().with(Anomaly::Leaderless);
+    let unled = image.topics().state_index().with(Anomaly::Leaderless);
     unled.map(|(topic, partition)| TopicPartition { topic: topic.clone(), partition })
 }
 

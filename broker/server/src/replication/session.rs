@@ -209,7 +209,7 @@ impl Session {
                 is_squeezed && broker.partitions.is_adding_replica(&hosted.id, broker.node.id);
             let bytes_max =
                 if broker.partitions.may_copy(hosted) && !is_paused { bytes_max } else { 0 };
-            hosted.lock_blocking().ok().and_then(|held| held.wants(bytes_max))
+            hosted.lock_blocking().ok().and_then(|held| held.next_fetch_request(bytes_max))
         };
         // A partition that was paused and has already resumed stays in the session.
         let mut changes: BTreeMap<Key, Option<PartitionRequest>> =

@@ -123,7 +123,7 @@ pub fn metadata(source: &Source, config: &BrokerConfig, request: &Request) -> Re
         restored.keep_retention(old, retention_defaults(config));
     }
     if request.downloads {
-        restored.leave_store();
+        restored.detach_from_store();
     }
     restored
 }

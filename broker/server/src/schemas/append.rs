@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use engine::controller::ApiError;
-use engine::partition::{AllReplicas, Awaited, ProduceError};
+use engine::partition::{AcksAll, AwaitedAck, ProduceError};
 use protocol::ErrorCode;
 use protocol::batch::validate::{Rules, produced};
 use protocol::batch::{RecordBatch, TimestampType};
@@ -69,9 +69,9 @@ async fn append(
     let config = broker.partitions.resolve_topic(&broker.image(), &hosted.id.topic);
     let signal = Signal::after(1);
     let bytes = batch.size_in_bytes();
-    let all = AllReplicas {
+    let all = AcksAll {
         min_insync_replicas: config.min_insync_replicas,
-        silence: broker.node.peers.lease.silence(),
+        unreachable: broker.node.peers.lease.silence(),
         waiter: signal.waker(),
     };
     let produced = {
@@ -98,13 +98,13 @@ async fn append(
 async fn outcome(
     broker: &Broker,
     hosted: &HostedPartition,
-    awaited: &Awaited,
+    awaited: &AwaitedAck,
     mut signal: Arc<Signal>,
 ) -> Result<(), ErrorCode> {
     loop {
         signal.fired().await;
         let mut partition = hosted.lock()?;
-        if let Some(outcome) = partition.conclude(awaited, None, broker.date()) {
+        if let Some(outcome) = partition.produce_result(awaited, None, broker.date()) {
             return outcome;
         }
         signal = Signal::after(1);

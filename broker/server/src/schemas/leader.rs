@@ -112,7 +112,7 @@ struct Parked<'a> {
 impl Drop for Parked<'_> {
     fn drop(&mut self) {
         if let Some(mut partition) = self.hosted.try_lock() {
-            partition.leave(self.id);
+            partition.unpark(self.id);
         }
     }
 }

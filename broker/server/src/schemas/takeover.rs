@@ -2,7 +2,7 @@
 //! keeps other writers out.
 
 use engine::controller::{
-    ApiError, CreateTopics, FeatureUpdate, UpdateFeatures, why_schemas_unfit,
+    ApiError, CreateTopics, FeatureUpdate, UpdateFeatures, schemas_topic_problem,
 };
 use engine::group::DescribeGroup;
 use engine::metadata::{Image, REGISTRY_VERSION};
@@ -32,7 +32,7 @@ pub(super) async fn ensure(broker: &Broker) -> Result<(), SchemaLogError> {
         create_topic(broker).await?;
     }
     let image = broker.image();
-    if let Some(why) = why_schemas_unfit(&image) {
+    if let Some(why) = schemas_topic_problem(&image) {
         return Err(ReadOnly(why));
     }
     if !image.is_registry_topic(TopicName::SCHEMAS) {

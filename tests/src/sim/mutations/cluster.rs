@@ -21,7 +21,7 @@ pub(super) const MUTATIONS: &[Mutation] = &[
         description: "a leader commits records alone although other replicas are eligible (KIP-966)",
         by: By::Cluster,
         file: "broker/engine/src/partition/leader.rs",
-        place: "(self.settled, self.eligible) = (settled, «eligible»);",
+        place: "(self.original_replica_count, self.eligible) = (original_replica_count, «eligible»);",
         wrong: "Vec::new()",
     },
     Mutation {
@@ -42,7 +42,7 @@ pub(super) const MUTATIONS: &[Mutation] = &[
         description: "replicas stay eligible although enough others are in sync",
         by: By::Cluster,
         file: "broker/engine/src/controller/eligible.rs",
-        place: "if isr.len() >= settled || «is_enough()» {",
+        place: "if isr.len() >= original_replica_count || «is_enough()» {",
         wrong: "false",
     },
     Mutation {
@@ -112,7 +112,7 @@ pub(super) const MUTATIONS: &[Mutation] = &[
         description: "an unregistered broker stays the leader",
         by: By::Cluster,
         file: "broker/engine/src/controller/brokers.rs",
-        place: "draft.add(RemoveBrokerRecord { id });\n        «settle(ClusterEvent::StatusChanged(id), draft);»",
+        place: "draft.add(RemoveBrokerRecord { id });\n        «update_leaders(ClusterEvent::StatusChanged(id), draft);»",
         wrong: "",
     },
     Mutation {
@@ -154,7 +154,7 @@ pub(super) const MUTATIONS: &[Mutation] = &[
         description: "a leader assumes that an unanswered ISR proposal failed when a later one is rejected (was a real bug)",
         by: By::Replicas,
         file: "broker/engine/src/partition/in_sync.rs",
-        place: "let is_unverified = «proposal.is_unverified»;",
+        place: "let has_unanswered_attempt = «proposal.has_unanswered_attempt»;",
         wrong: "false",
     },
     Mutation {
@@ -250,7 +250,7 @@ pub(super) const MUTATIONS: &[Mutation] = &[
                 let is_old = |at: protocol::ids::TimestampMs| now - at.get() > config.retention_ms; \
                 let old = partition.log().segment_ages().take_while(|it| it.youngest.is_some_and(is_old)); \
                 let end = old.last().filter(|_| config.cleanup_policy.delete && config.retention_ms >= 0); \
-                end.is_some_and(|it| partition.delete(Reason::Leader(it.end), &circumstances).is_ok())",
+                end.is_some_and(|it| partition.delete(DeletionReason::Leader(it.end), &circumstances).is_ok())",
     },
     Mutation {
         description: "a follower compacts its log with records that the leader has not synced (found by a seed)",

@@ -15,7 +15,7 @@ pub(super) const MUTATIONS: &[Mutation] = &[
         by: By::Budgets,
         file: "broker/server/src/logs/space/deletion.rs",
         place: "lacks_headroom, ..«self.circumstances(hosted, config)» }",
-        wrong: "BrokerFacts { date: Some(self.node.platform.clock.wall()), ..self.circumstances(hosted, config) }",
+        wrong: "RetentionContext { date: Some(self.node.platform.clock.wall()), ..self.circumstances(hosted, config) }",
     },
     Mutation {
         description: "a budget deletes the segment that the topic needs to fill it",

@@ -21,7 +21,7 @@ pub(super) const MUTATIONS: &[Mutation] = &[
         description: "pruning deletes the snapshots of share groups",
         by: By::Broker,
         file: "broker/server/src/coordinators/share_states.rs",
-        place: "Reason::Request(«obsolete»)",
+        place: "DeletionReason::Request(«obsolete»)",
         wrong: "end",
     },
     Mutation {

@@ -210,7 +210,7 @@ impl World {
         let number = self.next_serial();
         let (process, replica) = self.node(id).serving().filter(|(one, _)| one.fetch.is_none())?;
         let leader = replica.following()?.leader;
-        let wanted = replica.wants(FETCH_BYTES)?;
+        let wanted = replica.next_fetch_request(FETCH_BYTES)?;
         process.fetch = Some(number);
         let fetch = Content::Fetch { leader, broker_epoch: process.broker_epoch, wanted };
         self.send((id, number), fetch);
@@ -246,7 +246,9 @@ impl World {
         let process = self.node(id).process.as_mut()?;
         process.fetch = None;
         let unanswered = std::mem::take(&mut process.sent).into_values();
-        process.open.extend(unanswered.map(|one| IsrProposal { is_unverified: true, ..one }));
+        process
+            .open
+            .extend(unanswered.map(|one| IsrProposal { has_unanswered_attempt: true, ..one }));
         Some(format!("broker {id}"))
     }
 }
@@ -354,7 +356,7 @@ impl World {
     ) -> Option<()> {
         let (process, replica) = self.node(id).serving()?;
         let mut proposal = process.sent.remove(&number)?;
-        if replica.proposal_rejected(&mut proposal, decision.err()?) == ProposalStatus::Open {
+        if replica.proposal_rejected(&mut proposal, decision.err()?) == ProposalStatus::Retry {
             process.open.push(proposal);
         }
         Some(())

@@ -12,9 +12,10 @@ pub(super) const ITEMS_MAX: usize = 10_000;
 pub(super) fn count(request: &Request, controller: &Controller) -> usize {
     let all_partitions = controller.image.topics().partition_count();
     // A change of settings may affect these partitions.
-    let reviewed = || {
-        let census = controller.image.topics().census();
-        let all = census.with(Anomaly::HasEligible).chain(census.with(Anomaly::Reassigning));
+    let after_config_change = || {
+        let state_index = controller.image.topics().state_index();
+        let all =
+            state_index.with(Anomaly::HasEligible).chain(state_index.with(Anomaly::Reassigning));
         all.take(ITEMS_MAX).count()
     };
     match request {
@@ -29,13 +30,13 @@ pub(super) fn count(request: &Request, controller: &Controller) -> usize {
         Request::DeleteTopics(it) => it.topics.len(),
         Request::TrashTopics(it) => it.topics.len(),
         Request::AlterConfigs(it) => {
-            sum(&it.resources, |(_, keys)| keys.len()).saturating_add(reviewed())
+            sum(&it.resources, |(_, keys)| keys.len()).saturating_add(after_config_change())
         }
         Request::IncrementalAlterConfigs(it) => {
-            sum(&it.resources, |(_, keys)| keys.len()).saturating_add(reviewed())
+            sum(&it.resources, |(_, keys)| keys.len()).saturating_add(after_config_change())
         }
         Request::RestoreTopic(it) => {
-            controller.image.partition_count(it.id).unwrap_or(1) + reviewed()
+            controller.image.partition_count(it.id).unwrap_or(1) + after_config_change()
         }
         Request::UpdateRemoteLogs(it) => it.proposals.len(),
         Request::CompleteHandovers(it) => it.partitions.len(),

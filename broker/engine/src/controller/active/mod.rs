@@ -120,7 +120,9 @@ impl<T> ActiveController<T> {
     /// Accepts a request.
     pub fn submit(&mut self, now: Now, submission: Submission<T>) {
         let heard = match &submission.request {
-            Request::Heartbeat(heartbeat) => self.controller.hear(now, heartbeat, &self.committed),
+            Request::Heartbeat(heartbeat) => {
+                self.controller.try_answer_heartbeat(now, heartbeat, &self.committed)
+            }
             _ => None,
         };
         match heard {
@@ -172,7 +174,7 @@ impl<T> ActiveController<T> {
     /// Notes that [`Self::propose`] has run from `since` until `now`. Clients choose that work, so
     /// it must not make a broker look dead.
     pub fn was_busy(&mut self, since: Instant, now: Instant) {
-        self.controller.sessions.excuse(since, now);
+        self.controller.sessions.extend_after_pause(since, now);
     }
 
     /// Releases the replies, now that the proposal is committed or this node is confirmed as the

@@ -249,7 +249,7 @@ fn a_broker_stops_leading_while_a_majority_of_the_others_cannot_reach_it() {
             read_only,
         };
         stage.call(beat).expect("a current epoch");
-        stage.controller.image().brokers().get(id).expect("it is registered").takes_records()
+        stage.controller.image().brokers().get(id).expect("it is registered").is_writable()
     };
     assert!(leads_after(&mut stage, &[(2, 1)]), "broker 2 may be at fault");
     assert!(leads_after(&mut stage, &[(3, 0), (9, 1)]), "an old epoch, and an unknown broker");

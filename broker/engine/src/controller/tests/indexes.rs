@@ -21,14 +21,17 @@ fn the_census_follows_a_failover_and_a_deletion() {
 
     harness.call(BrokerGone { id: NodeId(1), epoch: 1 }).expect("fenced");
     harness.leaders_react();
-    assert!(!harness.controller.image().topics().census().leads_any(NodeId(1)));
+    assert!(!harness.controller.image().topics().state_index().leads_any(NodeId(1)));
     let kinds = [Anomaly::Leaderless, Anomaly::NotPreferred, Anomaly::UnderReplicated];
     assert_eq!(kinds.map(|it| anomalous(&harness, it)), [1, 3, 6]);
 
     let topics = ["wide", "single"].map(|name| TopicRef::Name(name.into())).to_vec();
     harness.call(DeleteTopics { topics });
     assert_eq!(kinds.map(|it| anomalous(&harness, it)), [0, 0, 0]);
-    assert_eq!(harness.controller.image().topics().census().hosts().count(), 0);
+    assert_eq!(
+        harness.controller.image().topics().state_index().brokers_with_replicas().count(),
+        0
+    );
 }
 
 #[test]

@@ -403,7 +403,7 @@ fn old_replicas_are_removed_once_all_new_ones_are_in_sync() {
     assert_eq!(reassign(&mut harness, Some(&[2, 3])), Ok(()));
     let partition = harness.partition("logs", 0);
     assert_eq!((&*partition.replicas, &*partition.isr), (&nodes(&[2, 3, 1])[..], &nodes(&[1])[..]));
-    assert_eq!((partition.leader, partition.settled_replicas()), (Some(NodeId(1)), 1));
+    assert_eq!((partition.leader, partition.original_replica_count()), (Some(NodeId(1)), 1));
     let widen = proposal(&harness, &[1, 2]);
     propose(&mut harness, 1, widen).expect("2 has caught up");
     assert_eq!(harness.partition("logs", 0).replicas.len(), 3, "3 has not");

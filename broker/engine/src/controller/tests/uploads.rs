@@ -23,8 +23,8 @@ use super::remote::{KEY, begin_epoch, epoch, submit, with_topic};
 use crate::controller::RemoteProposal;
 use crate::machine::Instant;
 use crate::partition::{
-    BrokerFacts, LeaderOffsets, Leadership, LocalRetention, Offload, Partition, Policy, Reason,
-    Truncation,
+    DeletionReason, LeaderOffsets, Leadership, LocalRetention, OffloadReason, Partition,
+    RetentionContext, RetentionPolicy, Truncation,
 };
 
 const NOW: TimestampMs = TimestampMs(0);
@@ -268,11 +268,11 @@ impl World {
     }
 
     fn offload(&mut self, who: usize, before: Offset) {
-        self.replicas[who].offload(Offload::Before(before), &tiered(), Offset(i64::MAX));
+        self.replicas[who].offload(OffloadReason::Before(before), &tiered(), Offset(i64::MAX));
     }
 
     fn delete(&mut self, who: usize, before: Offset) {
-        if self.replicas[who].delete(Reason::Request(before), &tiered()).is_ok() {
+        if self.replicas[who].delete(DeletionReason::Request(before), &tiered()).is_ok() {
             self.deleted = self.deleted.max(before);
         }
     }
@@ -357,13 +357,13 @@ impl World {
     }
 }
 
-fn tiered() -> BrokerFacts {
-    let policy = Policy {
+fn tiered() -> RetentionContext {
+    let policy = RetentionPolicy {
         deletes: true,
         local_retention: Some(LocalRetention::default()),
-        ..Policy::default()
+        ..RetentionPolicy::default()
     };
-    BrokerFacts { policy, ..BrokerFacts::default() }
+    RetentionContext { policy, ..RetentionContext::default() }
 }
 
 fn each(offsets: Range<Offset>) -> impl Iterator<Item = Offset> {

@@ -21,16 +21,16 @@ pub struct BrokerReport {
     pub coordinators: Vec<CoordinatorBackup>,
     /// The partitions and the epochs of its transaction coordinators in which no commit was under
     /// way meanwhile.
-    pub quiet: Vec<(PartitionIndex, LeaderEpoch)>,
+    pub idle_txn_coordinators: Vec<(PartitionIndex, LeaderEpoch)>,
     /// The transactions that were open in its undeleted partitions, and whose markers no
     /// coordinator waits for.
-    pub held: Vec<(Key, ProducerId)>,
+    pub awaiting_markers: Vec<(Key, ProducerId)>,
     /// All incremental segments that it has written in this incremental series.
     pub incremental_segments: Vec<IncrementalSegmentName>,
 }
 
 structs! {
-    BrokerReport { logs, coordinators, quiet, held, incremental_segments }
+    BrokerReport { logs, coordinators, idle_txn_coordinators, awaiting_markers, incremental_segments }
 }
 
 /// A backup that may lack partitions and coordinators.
@@ -40,7 +40,7 @@ pub struct Assembly {
     /// The partitions without a report, as far as their remote segments go.
     missing_logs: Vec<LogBackup>,
     missing_coordinators: BTreeSet<(TopicName, PartitionIndex)>,
-    flaw: Option<String>,
+    inconsistency: Option<String>,
 }
 
 impl Assembly {
@@ -54,15 +54,22 @@ impl Assembly {
     ) -> Self {
         let mut this = Self::default();
         let mut reported = Reported::default();
-        for BrokerReport { logs, coordinators, quiet, held, incremental_segments } in reports {
-            this.check_missed_markers(image, &held);
+        for BrokerReport {
+            logs,
+            coordinators,
+            idle_txn_coordinators,
+            awaiting_markers,
+            incremental_segments,
+        } in reports
+        {
+            this.check_missed_markers(image, &awaiting_markers);
             reported
                 .logs
                 .extend(logs.into_iter().map(|log| ((log.partition, log.leader_epoch), log)));
             for it in coordinators {
                 reported.coordinators.insert((it.topic.clone(), it.partition, it.leader_epoch), it);
             }
-            reported.quiet.extend(quiet);
+            reported.idle_txn_coordinators.extend(idle_txn_coordinators);
             this.backup.incremental_segments.extend(incremental_segments);
         }
         for topic in image.topics().iter() {
@@ -86,13 +93,13 @@ impl Assembly {
     }
 
     /// Returns a reason why the backup is inconsistent, if it is.
-    pub fn flaw(&self) -> Option<&str> {
-        self.flaw.as_deref()
+    pub fn inconsistency(&self) -> Option<&str> {
+        self.inconsistency.as_deref()
     }
 
     /// Returns the kind of the backup.
     pub fn kind(&self) -> BackupKind {
-        if self.flaw.is_some() { BackupKind::Inconsistent } else { BackupKind::Consistent }
+        if self.inconsistency.is_some() { BackupKind::Inconsistent } else { BackupKind::Consistent }
     }
 
     /// Returns whether the previous backup can add something.
@@ -129,20 +136,24 @@ impl Assembly {
 
     fn check_commits(&mut self, topic: &Topic, reported: &Reported) {
         for (index, partition) in topic.numbered() {
-            if !reported.quiet.contains(&(index, partition.leader_epoch)) {
-                self.record_flaw(topic, index, "has committed a transaction, or has not reported");
+            if !reported.idle_txn_coordinators.contains(&(index, partition.leader_epoch)) {
+                self.record_inconsistency(
+                    topic,
+                    index,
+                    "has committed a transaction, or has not reported",
+                );
             }
         }
     }
 
     /// A commit is complete once the history of an undeleted topic has its marker. The leader
     /// writes that marker later.
-    fn check_missed_markers(&mut self, image: &Image, held: &[(Key, ProducerId)]) {
-        for &((id, index), producer) in held {
+    fn check_missed_markers(&mut self, image: &Image, awaiting_markers: &[(Key, ProducerId)]) {
+        for &((id, index), producer) in awaiting_markers {
             let lacks_commit =
                 image.trash().history(id).is_some_and(|it| it.has_commit(producer, index));
             if let Some(topic) = image.topics().by_id(id).filter(|_| lacks_commit) {
-                self.record_flaw(
+                self.record_inconsistency(
                     topic,
                     index,
                     "has yet to write a commit that it missed in the trash",
@@ -158,7 +169,7 @@ impl Assembly {
                 self.backup.coordinators.push(coordinator);
             } else {
                 self.missing_coordinators.insert((place.0, index));
-                self.record_flaw(topic, index, "has not reported its offsets");
+                self.record_inconsistency(topic, index, "has not reported its offsets");
             }
         }
     }
@@ -175,7 +186,11 @@ impl Assembly {
                 Some(log) => self.backup.logs.push(log),
                 None if is_backed_up(&topic.name) => {
                     self.add_missing_log(image, place, Coverage::Behind);
-                    self.record_flaw(topic, index, "has no leader, or its uploads are behind");
+                    self.record_inconsistency(
+                        topic,
+                        index,
+                        "has no leader, or its uploads are behind",
+                    );
                 }
                 None => self.add_missing_log(image, place, Coverage::Excluded),
             }
@@ -192,8 +207,8 @@ impl Assembly {
         ));
     }
 
-    fn record_flaw(&mut self, topic: &Topic, index: PartitionIndex, what: &str) {
-        self.flaw.get_or_insert_with(|| format!("{}-{index} {what}", topic.name));
+    fn record_inconsistency(&mut self, topic: &Topic, index: PartitionIndex, what: &str) {
+        self.inconsistency.get_or_insert_with(|| format!("{}-{index} {what}", topic.name));
     }
 }
 
@@ -202,7 +217,7 @@ impl Assembly {
 struct Reported {
     logs: BTreeMap<(Key, LeaderEpoch), LogBackup>,
     coordinators: BTreeMap<(TopicName, PartitionIndex, LeaderEpoch), CoordinatorBackup>,
-    quiet: BTreeSet<(PartitionIndex, LeaderEpoch)>,
+    idle_txn_coordinators: BTreeSet<(PartitionIndex, LeaderEpoch)>,
 }
 
 /// Returns the state of a partition in the previous backup if that reaches further than its remote

@@ -76,8 +76,8 @@ fn report() -> BrokerReport {
     BrokerReport {
         logs: vec![log],
         coordinators: vec![coordinator],
-        quiet: vec![(PartitionIndex(0), EPOCH)],
-        held: Vec::new(),
+        idle_txn_coordinators: vec![(PartitionIndex(0), EPOCH)],
+        awaiting_markers: Vec::new(),
         incremental_segments: vec![IncrementalSegmentName {
             series: SERIES,
             node: NODE,
@@ -138,14 +138,14 @@ fn a_backup_is_consistent_only_if_every_leader_has_reported_in_its_epoch() {
     let flaws: [fn(&mut BrokerReport); 6] = [
         |it| it.logs.clear(),
         |it| it.coordinators.clear(),
-        |it| it.quiet.clear(),
+        |it| it.idle_txn_coordinators.clear(),
         |it| it.logs[0].leader_epoch = LeaderEpoch(-1),
         |it| it.coordinators[0].leader_epoch = LeaderEpoch(-1),
-        |it| it.quiet[0].1 = LeaderEpoch(-1),
+        |it| it.idle_txn_coordinators[0].1 = LeaderEpoch(-1),
     ];
-    for (number, flaw) in flaws.into_iter().enumerate() {
+    for (number, inconsistency) in flaws.into_iter().enumerate() {
         let mut report = report();
-        flaw(&mut report);
+        inconsistency(&mut report);
         assert_eq!(kind(report), BackupKind::Inconsistent, "{number}");
     }
 }
@@ -161,8 +161,8 @@ fn an_old_transaction_of_an_undeleted_topic_is_a_flaw_only_once_it_has_committed
         let marker = MissedMarker { producer, epoch: 0, bumps_epoch: false, commits, partitions };
         undeleted.apply(&[MissedMarkerRecord { id, epoch: LeaderEpoch(1), marker }.into()])
     };
-    let kind = |image: &Image, held| {
-        Assembly::new(image, vec![BrokerReport { held, ..report() }], |_| true).kind()
+    let kind = |image: &Image, awaiting_markers| {
+        Assembly::new(image, vec![BrokerReport { awaiting_markers, ..report() }], |_| true).kind()
     };
     assert_eq!(kind(&undeleted, vec![(LOGS, producer)]), BackupKind::Consistent);
     assert_eq!(kind(&ended(false), vec![(LOGS, producer)]), BackupKind::Consistent);

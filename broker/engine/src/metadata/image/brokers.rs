@@ -176,7 +176,7 @@ impl Broker {
     }
 
     /// Returns whether it may become a leader and is not read-only.
-    pub fn takes_records(&self) -> bool {
+    pub fn is_writable(&self) -> bool {
         self.may_lead() && !self.read_only
     }
 

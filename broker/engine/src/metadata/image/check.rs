@@ -17,7 +17,7 @@ impl Image {
     /// - No broker epoch is higher than the last one that was assigned.
     /// - A remote log belongs to a partition that exists or is in the trash. Its epoch ranges
     ///   ascend, and end after its start.
-    /// - The census, and the partitions that count toward quotas, agree with a scan.
+    /// - The state index, and the partitions that count toward quotas, agree with a scan.
     pub fn check(&self) -> Result<(), String> {
         self.check_indexes()?;
         self.check_remote_logs()?;
@@ -30,14 +30,14 @@ impl Image {
     }
 
     fn check_indexes(&self) -> Result<(), String> {
-        let mut census = PartitionStateIndex::default();
+        let mut state_index = PartitionStateIndex::default();
         for topic in self.topics.iter() {
             for (index, it) in topic.numbered() {
-                census.add(&topic.name, index, it);
+                state_index.add(&topic.name, index, it);
             }
         }
-        if census != *self.topics.census() {
-            return Err("the census differs from the partitions".into());
+        if state_index != *self.topics.state_index() {
+            return Err("the state index differs from the partitions".into());
         }
         match self.quotas.miscounted(&self.topics) {
             Some(prefix) => Err(format!("the partitions of the prefix {prefix:?} are miscounted")),

@@ -50,16 +50,16 @@ pub struct TrashState {
     pub epoch: LeaderEpoch,
     /// The epoch of the last deletion that has settled: every transaction that was open then has
     /// timed out by now.
-    pub settled: LeaderEpoch,
+    pub finished_epoch: LeaderEpoch,
     /// True if the topic has returned, and `retention.ms` waits so that its owner can raise it.
-    pub spares_records: bool,
+    pub is_retention_paused: bool,
 }
 
 impl TrashState {
     /// Returns whether a topic that has returned still waits for its old transactions, or for its
     /// owner.
-    pub fn is_settling(&self) -> bool {
-        self.settled < self.epoch || self.spares_records
+    pub fn is_undelete_unfinished(&self) -> bool {
+        self.finished_epoch < self.epoch || self.is_retention_paused
     }
 }
 
@@ -80,7 +80,7 @@ pub struct MissedMarker {
 
 structs! {
     MissedMarker { producer, epoch, bumps_epoch, commits, partitions }
-    TrashState { deleted_by, redated, dropped, names, epoch, settled, spares_records }
+    TrashState { deleted_by, redated, dropped, names, epoch, finished_epoch, is_retention_paused }
 }
 
 impl History {
@@ -108,7 +108,7 @@ impl History {
                 let outcome = if it.commits { Outcome::Commit } else { Outcome::Abort };
                 TransactionOutcome::Ended(outcome, ProducerEpoch(it.epoch))
             }
-            None if began >= self.state.settled && self.markers.len() < MARKERS_MAX => {
+            None if began >= self.state.finished_epoch && self.markers.len() < MARKERS_MAX => {
                 if self.is_renamed(&of.topic) {
                     TransactionOutcome::Awaited
                 } else {
@@ -141,7 +141,7 @@ impl History {
     pub(super) fn set_state(&mut self, state: TrashState) {
         if state.epoch != self.state.epoch {
             let keys = self.markers.iter().map(|(key, _)| *key);
-            for key in Vec::from_iter(keys.filter(|(_, epoch)| *epoch <= state.settled)) {
+            for key in Vec::from_iter(keys.filter(|(_, epoch)| *epoch <= state.finished_epoch)) {
                 self.markers.remove(&key);
             }
         }

@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use protocol::ids::{LeaderEpoch, NodeId, PartitionIndex, TopicId, TopicName};
 
-use super::census::{Anomaly, PartitionStateIndex};
+use super::state_index::{Anomaly, PartitionStateIndex};
 use crate::metadata::Reassignment;
 use crate::metadata::TopicRef;
 use crate::metadata::map::{Change, ChunkedMap};
@@ -29,7 +29,7 @@ pub struct Topics {
     /// The topics with a dot in their names, by their names in metrics.
     dotted: ChunkedMap<(Arc<str>, TopicId), ()>,
     partitions: usize,
-    census: PartitionStateIndex,
+    state_index: PartitionStateIndex,
 }
 
 impl Topics {
@@ -103,8 +103,8 @@ impl Topics {
     }
 
     /// Returns the index over all partitions.
-    pub fn census(&self) -> &PartitionStateIndex {
-        &self.census
+    pub fn state_index(&self) -> &PartitionStateIndex {
+        &self.state_index
     }
 
     /// Returns the partitions with an anomaly, sorted by topic and index. It visits no others.
@@ -112,7 +112,7 @@ impl Topics {
         &self,
         anomaly: Anomaly,
     ) -> impl Iterator<Item = (&Topic, PartitionIndex, &Partition)> {
-        self.census.with(anomaly).filter_map(|(name, index)| {
+        self.state_index.with(anomaly).filter_map(|(name, index)| {
             let topic = self.by_name(name)?;
             Some((&**topic, index, &**topic.partition(index)?))
         })
@@ -140,13 +140,13 @@ impl Topics {
         self.dotted.remove(&(name_in_metrics(name.as_str()), id));
         self.partitions -= topic.partitions.len();
         for (index, partition) in topic.numbered() {
-            self.census.remove(&name, index, partition);
+            self.state_index.remove(&name, index, partition);
         }
         topic
     }
 
     pub(super) fn add_partition(&mut self, record: &PartitionRecord) {
-        let (topic, census) = self.topic_mut(record.topic_id);
+        let (topic, state_index) = self.topic_mut(record.topic_id);
         assert_eq!(
             record.partition.get() as usize,
             topic.partitions.len(),
@@ -154,7 +154,7 @@ impl Topics {
             topic.name
         );
         let partition = Partition::new(record);
-        census.add(&topic.name, record.partition, &partition);
+        state_index.add(&topic.name, record.partition, &partition);
         topic.partitions.push(Arc::new(partition));
         self.partitions += 1;
     }
@@ -171,12 +171,12 @@ impl Topics {
     }
 
     fn update(&mut self, id: TopicId, index: PartitionIndex, change: impl FnOnce(&mut Partition)) {
-        let (topic, census) = self.topic_mut(id);
+        let (topic, state_index) = self.topic_mut(id);
         let name = topic.name.clone();
         let partition = topic.partition_mut(index);
-        census.remove(&name, index, partition);
+        state_index.remove(&name, index, partition);
         change(partition);
-        census.add(&name, index, partition);
+        state_index.add(&name, index, partition);
     }
 
     pub(super) fn list(&self, records: &mut Vec<Record>) {
@@ -185,11 +185,11 @@ impl Topics {
         }
     }
 
-    /// Returns a topic, and the census that must follow its changes.
+    /// Returns a topic, and the state index that must follow its changes.
     fn topic_mut(&mut self, id: TopicId) -> (&mut Topic, &mut PartitionStateIndex) {
         let name = self.names.get(&id).expect("records refer to existing topics");
         let topic = self.by_name.get_mut(name.as_str()).expect("every topic id maps to a topic");
-        (Arc::make_mut(topic), &mut self.census)
+        (Arc::make_mut(topic), &mut self.state_index)
     }
 }
 
@@ -273,7 +273,7 @@ impl Partition {
     /// Returns the number of replicas without those that are being added. It caps
     /// `min.insync.replicas`: otherwise a partition that gets more replicas could not be written to
     /// until they have caught up.
-    pub fn settled_replicas(&self) -> usize {
+    pub fn original_replica_count(&self) -> usize {
         self.replicas.len().saturating_sub(self.reassignment.adding.len())
     }
 

@@ -6,7 +6,8 @@ use storage::remote::{RemoteLog, RemoteSegment};
 use crate::machine::Instant;
 use crate::partition::tests::{Woken, led, trim};
 use crate::partition::{
-    BrokerFacts, Leadership, LocalRetention, Offload, Offloaded, Partition, Policy, Reason,
+    DeletionReason, Leadership, LocalRetention, OffloadReason, Offloaded, Partition,
+    RetentionContext, RetentionPolicy,
 };
 
 /// The size of a batch in [`led`].
@@ -43,18 +44,18 @@ fn commit(partition: &mut Partition<Woken>) -> RemoteLog {
     log
 }
 
-fn tiered() -> BrokerFacts {
-    let policy = Policy {
+fn tiered() -> RetentionContext {
+    let policy = RetentionPolicy {
         deletes: true,
         local_retention: Some(LocalRetention::default()),
-        ..Policy::default()
+        ..RetentionPolicy::default()
     };
-    BrokerFacts { policy, ..BrokerFacts::default() }
+    RetentionContext { policy, ..RetentionContext::default() }
 }
 
 /// Returns the new local start.
 fn offload(partition: &mut Partition<Woken>, before: i64) -> i64 {
-    partition.offload(Offload::Before(Offset(before)), &tiered(), Offset(i64::MAX));
+    partition.offload(OffloadReason::Before(Offset(before)), &tiered(), Offset(i64::MAX));
     partition.offsets().local_start.get()
 }
 
@@ -99,8 +100,9 @@ fn records_stay_on_the_disk_until_their_remote_segments_are_confirmed() {
     upload(&mut partition, 4);
     upload(&mut partition, 8);
     commit(&mut partition);
-    let mut offload =
-        |confirmed| partition.offload(Offload::Before(Offset(6)), &tiered(), Offset(confirmed));
+    let mut offload = |confirmed| {
+        partition.offload(OffloadReason::Before(Offset(6)), &tiered(), Offset(confirmed))
+    };
     assert_eq!(
         offload(4),
         Offloaded { removed: Offset(0)..Offset(0), unconfirmed: Offset(0)..Offset(6) }
@@ -140,9 +142,9 @@ fn retention_counts_each_record_once_and_waits_for_the_listing() {
     let mut broker = tiered();
     broker.policy.retention_bytes = Some(5 * BATCH_BYTES as i64);
     lead(&mut partition, 2, &remote);
-    assert_eq!(partition.deletable(Reason::Size, &broker), Ok(Offset(0)));
+    assert_eq!(partition.deletable(DeletionReason::Size, &broker), Ok(Offset(0)));
     list(&mut partition, LeaderEpoch(2), remote.end(), remote_segments);
-    assert_eq!(partition.deletable(Reason::Size, &broker), Ok(Offset(2)));
+    assert_eq!(partition.deletable(DeletionReason::Size, &broker), Ok(Offset(2)));
 }
 
 #[test]
@@ -151,7 +153,7 @@ fn a_deletion_takes_effect_once_the_metadata_has_it() {
     upload(&mut partition, 4);
     let deletion = trim(&mut partition, 6).expect("allowed");
     assert_eq!(partition.offsets().start, Offset(0));
-    assert_eq!(partition.tier().map(|tier| tier.reach()), Some(Offset(6)));
+    assert_eq!(partition.tier().map(|tier| tier.potential_end()), Some(Offset(6)));
     assert_eq!(partition.deletion_outcome(&deletion), None);
     commit(&mut partition);
     partition.start_written(Offset(6));

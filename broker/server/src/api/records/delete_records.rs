@@ -12,7 +12,7 @@ use std::sync::Arc;
 
 use engine::controller::Condition;
 use engine::metadata::TopicRef;
-use engine::partition::{Deletion, Reason, WaiterId};
+use engine::partition::{Deletion, DeletionReason, WaiterId};
 use protocol::ids::{Offset, PartitionIndex, TopicName};
 use protocol::messages::delete_records_response::{
     DeleteRecordsPartitionResult, DeleteRecordsTopicResult,
@@ -81,7 +81,7 @@ impl Pending {
             Err(code) => return Some(Err(code)),
         };
         if let Some(parked) = self.parked.take() {
-            partition.leave(parked);
+            partition.unpark(parked);
         }
         let outcome = partition.deletion_outcome(&self.deletion);
         if outcome.is_none() {
@@ -96,7 +96,7 @@ impl Drop for Pending {
         if let Some(parked) = self.parked
             && let Ok(mut partition) = self.hosted.lock()
         {
-            partition.leave(parked);
+            partition.unpark(parked);
         }
     }
 }
@@ -168,7 +168,7 @@ fn delete(
     let mut partition = hosted.lock()?;
     partition.leader_under(&broker.node.peers.lease.current())?;
     let before = if before == Offset(-1) { partition.offsets().high_watermark } else { before };
-    let reason = Reason::Request(before);
+    let reason = DeletionReason::Request(before);
     let Range { start: from, end: to } =
         broker.partitions.delete_records((hosted, &mut partition), reason, &circumstances)?;
     let deletion = partition.deletion(before)?;

@@ -15,7 +15,7 @@ use std::io::ErrorKind;
 use std::sync::Arc;
 
 use engine::metadata::TopicRef;
-use engine::partition::{Isolation, ListedOffset, Listing, OffsetSpec};
+use engine::partition::{Isolation, ListedOffset, OffsetLookup, OffsetSpec};
 use futures::{StreamExt, stream};
 use protocol::codec::offsets_max;
 use protocol::ids::{LeaderEpoch, Offset, PartitionIndex, TimestampMs};
@@ -108,7 +108,8 @@ async fn search_histories(
             let index = PartitionIndex(wanted.partition_index);
             let time = wanted.timestamp;
             let found = partitions.find(&topics, TopicRef::Name(topic.name.as_str()), index).ok();
-            let found = found.filter(|it| it.lock_briefly().is_ok_and(|it| it.has_history()));
+            let found =
+                found.filter(|it| it.lock_briefly().is_ok_and(|it| it.has_remote_only_records()));
             let Some(hosted) = found.cloned() else { continue };
             searches.push(async move {
                 let tenant = &memory_pool.tenant;
@@ -198,11 +199,11 @@ fn listed(
     leader.check_epoch(LeaderEpoch(wanted.current_leader_epoch))?;
     let Some(sought) = sought(wanted.timestamp, isolation, is_tiered)? else { return Ok(NOTHING) };
     let listing = partition.list_offset(sought)?;
-    let has_history = partition.has_history();
+    let has_history = partition.has_remote_only_records();
     drop(partition);
     let (search, below) = match listing {
-        Listing::Known(listed) => return Ok(listed),
-        Listing::Search { search, below } => (search, below),
+        OffsetLookup::Known(listed) => return Ok(listed),
+        OffsetLookup::Search { search, below } => (search, below),
     };
     let found = match searched.get(&hosted.key()).copied() {
         Some(found) => Ok(found?),

@@ -70,7 +70,7 @@ fn end_of(
     if is_follower {
         return Ok(partition.end_of_epoch(epoch));
     }
-    let end = partition.end_of_epoch_in_history(epoch);
+    let end = partition.end_of_epoch_with_remote(epoch);
     drop(partition);
     end.map_err(|seek| {
         if let Some(remote) = &broker.partitions.remote {

@@ -209,8 +209,9 @@ fn record_missing(
 /// `SUSPICION` has elapsed.
 async fn await_successors(broker: &Broker, suspected: &[NodeId]) {
     let mut images = broker.node.controller.subscribe();
-    let is_settled =
-        |image: &Arc<Image>| !suspected.iter().any(|id| image.topics().census().leads_any(*id));
+    let is_settled = |image: &Arc<Image>| {
+        !suspected.iter().any(|id| image.topics().state_index().leads_any(*id))
+    };
     drop(timeout(SUSPICION, images.wait_for(is_settled)).await);
 }
 

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use engine::group::EndStaged;
 use engine::metadata::TopicRef;
-use engine::partition::{AllReplicas, ProduceError};
+use engine::partition::{AcksAll, ProduceError};
 use protocol::acl::CLUSTER_NAME;
 use protocol::control::{EndTransactionMarker, Outcome};
 use protocol::ids::{LeaderEpoch, Offset, PartitionIndex, TopicName};
@@ -140,7 +140,7 @@ fn append(
     let now = broker.date();
     let batch = end(marker).batch(producer.id, producer.epoch, now, LeaderEpoch(0), Offset::ZERO);
     let silence = broker.node.peers.lease.silence();
-    let all = AllReplicas { min_insync_replicas, silence, waiter: pending.waker() };
+    let all = AcksAll { min_insync_replicas, unreachable: silence, waiter: pending.waker() };
     let origin = Origin::Markers { transaction_version: marker.transaction_version.into() };
     let mut partition = hosted.lock()?;
     partition.leader_under(&broker.node.peers.lease.current())?;

@@ -247,7 +247,7 @@ impl Job {
         let path = to.partition_path(&hosted.id);
         let relocated = partition.log_mut().relocate(&mut self.copy, &path, rename);
         // The log was flushed, so requests may be ready for their acknowledgement.
-        partition.settle();
+        partition.advance_and_wake();
         // If the target dir failed during the switch, this partition was not in it yet, and so was
         // not taken offline with it.
         let has_failed = partitions.dirs[hosted.log_dir()].has_failed();

@@ -33,7 +33,7 @@ impl Fixture {
     }
 
     fn change(&self) {
-        self.hosted.lock().expect("the lock").settle();
+        self.hosted.lock().expect("the lock").advance_and_wake();
     }
 }
 
@@ -41,7 +41,7 @@ impl Fixture {
 fn many_changes_cause_one_visit_and_a_look_causes_none() {
     let fixture = Fixture::new(MaintenanceTask::Retention);
     fixture.hosted.lock().expect("the lock").offsets();
-    fixture.hosted.lock().expect("the lock").unnoticed().settle();
+    fixture.hosted.lock().expect("the lock").unnoticed().advance_and_wake();
     assert!(!fixture.is_due(i64::MAX));
     for _ in 0..3 {
         fixture.change();

@@ -10,7 +10,7 @@ use std::sync::Arc;
 
 use config::TopicConfig;
 use engine::metadata::REMOTE_VERSION;
-use engine::partition::{BrokerFacts, Offload, Policy, Reason};
+use engine::partition::{DeletionReason, OffloadReason, RetentionContext, RetentionPolicy};
 use protocol::ErrorCode;
 use protocol::extension::{FreeSpace, NewStart, PartitionSegments, SegmentSize, TrimToBudget};
 use protocol::ids::{NodeId, Offset, PartitionIndex, TopicId, TopicName};
@@ -34,14 +34,14 @@ const DESCRIBED_MAX: usize = 1_000;
 impl Partitions {
     /// Returns what a topic allows to be deleted. The broker's own topics and the audit log lose no
     /// record early.
-    pub fn policy(&self, name: &TopicName, config: &TopicConfig) -> Policy {
+    pub fn policy(&self, name: &TopicName, config: &TopicConfig) -> RetentionPolicy {
         let deletes = config.cleanup_policy.delete;
         let set = |value: i64| (deletes && value >= 0).then_some(value);
         let is_own = || {
             SystemTopic::named(name).is_some()
                 || name.as_str() == self.config().audit.audit_log_topic
         };
-        Policy {
+        RetentionPolicy {
             deletes,
             retention_ms: set(config.retention_ms),
             retention_bytes: set(config.retention_bytes),
@@ -53,13 +53,17 @@ impl Partitions {
 
     /// Returns the circumstances of a partition whose topic has this configuration. Only
     /// [`Self::free_space`] knows if it lacks room.
-    pub fn circumstances(&self, hosted: &HostedPartition, config: &TopicConfig) -> BrokerFacts {
+    pub fn circumstances(
+        &self,
+        hosted: &HostedPartition,
+        config: &TopicConfig,
+    ) -> RetentionContext {
         let image = self.image();
         let history = image.trash().history(hosted.topic_id);
-        BrokerFacts {
+        RetentionContext {
             policy: self.policy(&hosted.id.topic, config),
             date: self.node.peers.trusted_date(),
-            is_undeleted: history.is_some_and(|it| it.state.spares_records),
+            is_undeleted: history.is_some_and(|it| it.state.is_retention_paused),
             is_space_short: self.dirs[hosted.log_dir()].space.is_nearly_full()
                 || image.brokers().active().any(|other| other.read_only),
             lacks_headroom: false,
@@ -71,13 +75,13 @@ impl Partitions {
     pub(crate) fn delete_records(
         &self,
         (hosted, partition): (&HostedPartition, &mut Partition),
-        reason: Reason,
-        circumstances: &BrokerFacts,
+        reason: DeletionReason,
+        circumstances: &RetentionContext,
     ) -> Result<Range<Offset>, ErrorCode> {
         let deleted = partition.delete(reason, circumstances)?;
         if !deleted.is_empty() && partition.tier().is_some() {
             self.proposals.want(hosted.key());
-            if matches!(reason, Reason::Request(_)) {
+            if matches!(reason, DeletionReason::Request(_)) {
                 self.proposals.hurry();
             }
         }
@@ -87,11 +91,11 @@ impl Partitions {
         let limit = match reason {
             _ if deleted.is_empty() => return Ok(deleted),
             // The caller knows who has asked, and waits for the checkpoint itself.
-            Reason::Request(_) | Reason::Leader(_) => return Ok(deleted),
-            Reason::Age => "retention.ms",
-            Reason::Size => "retention.bytes",
-            Reason::Budget(_) => "retention.topic.bytes",
-            Reason::Pressure(_) => "log.dir.usage.max.percent",
+            DeletionReason::Request(_) | DeletionReason::Leader(_) => return Ok(deleted),
+            DeletionReason::Age => "retention.ms",
+            DeletionReason::Size => "retention.bytes",
+            DeletionReason::Budget(_) => "retention.topic.bytes",
+            DeletionReason::Pressure(_) => "log.dir.usage.max.percent",
         };
         info!(partition = %id, %from, %to, limit, "deleted the oldest records");
         self.dirs[hosted.log_dir()].want_checkpoints();
@@ -103,8 +107,8 @@ impl Partitions {
     pub(super) fn offload(
         &self,
         (hosted, partition): (&HostedPartition, &mut Partition),
-        reason: Offload,
-        circumstances: &BrokerFacts,
+        reason: OffloadReason,
+        circumstances: &RetentionContext,
     ) {
         // Without the feature, the controller would refuse each new log start of a partition that
         // waits for uploads.
@@ -137,7 +141,7 @@ impl Partitions {
     /// topic's configuration.
     pub(crate) fn partitions_with(
         &self,
-        is_wanted: impl Fn(Policy) -> bool,
+        is_wanted: impl Fn(RetentionPolicy) -> bool,
     ) -> Vec<(Arc<HostedPartition>, Arc<TopicConfig>)> {
         let topics = self.registry.topics();
         let image = self.image();
@@ -157,8 +161,9 @@ impl Partitions {
         let describe = |(hosted, config): (Arc<HostedPartition>, Arc<TopicConfig>)| {
             let partition = hosted.lock_briefly().ok()?;
             let circumstances = self.circumstances(&hosted, &config);
-            let limit =
-                partition.deletable(Reason::Budget(Offset(i64::MAX)), &circumstances).ok()?;
+            let limit = partition
+                .deletable(DeletionReason::Budget(Offset(i64::MAX)), &circumstances)
+                .ok()?;
             let all = Vec::from_iter(partition.segment_ages());
             let deletable = all.iter().take_while(|it| it.end <= limit);
             Some(PartitionSegments {
@@ -179,7 +184,7 @@ impl Partitions {
             self.with_leader(wanted, |hosted, partition, config| {
                 let circumstances = self.circumstances(hosted, config);
                 circumstances.policy.budget_bytes.filter(|budget| *budget == request.budget)?;
-                let reason = Reason::Budget(Offset(wanted.start));
+                let reason = DeletionReason::Budget(Offset(wanted.start));
                 self.delete_records((hosted, partition), reason, &circumstances).ok()
             });
         }
@@ -213,14 +218,15 @@ impl Partitions {
                     partition.record_pressure(replica, config.min_insync_replicas, now)
                         && !awaits_upload;
                 let circumstances =
-                    BrokerFacts { lacks_headroom, ..self.circumstances(hosted, config) };
-                let reason = Reason::Pressure(Offset(wanted.start));
+                    RetentionContext { lacks_headroom, ..self.circumstances(hosted, config) };
+                let reason = DeletionReason::Pressure(Offset(wanted.start));
                 let deleted =
                     self.delete_records((hosted, partition), reason, &circumstances).ok()?;
                 if !deleted.is_empty() {
                     self.report_early_deletion(hosted, deleted, replica);
                 }
-                let limit = partition.deletable(Reason::Pressure(Offset(i64::MAX)), &circumstances);
+                let limit =
+                    partition.deletable(DeletionReason::Pressure(Offset(i64::MAX)), &circumstances);
                 Some(NewStart { start: limit.ok()?.get(), ..*wanted })
             })
         };
@@ -231,7 +237,7 @@ impl Partitions {
     fn offload_before(&self, wanted: &NewStart) -> Option<NewStart> {
         self.with_leader(wanted, |hosted, partition, config| {
             let circumstances = self.circumstances(hosted, config);
-            let reason = Offload::Before(Offset(wanted.start));
+            let reason = OffloadReason::Before(Offset(wanted.start));
             self.offload((hosted, &mut *partition), reason, &circumstances);
             let limit = self.offload_limit((hosted, &*partition), config, &circumstances);
             Some(NewStart { start: limit.get(), ..*wanted })

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use config::TopicConfig;
 use engine::metadata::{ConfigValues, Configs, Image, Topic};
-use engine::partition::Policy;
+use engine::partition::RetentionPolicy;
 use protocol::ids::TopicName;
 
 use crate::logs::Partitions;
@@ -17,7 +17,7 @@ use crate::logs::topic::local_retention;
 pub(in crate::logs) struct Expendable {
     /// The overrides that `topics` reflects.
     configs: Configs,
-    topics: BTreeMap<TopicName, Policy>,
+    topics: BTreeMap<TopicName, RetentionPolicy>,
 }
 
 impl Expendable {
@@ -25,7 +25,7 @@ impl Expendable {
     fn follow(&mut self, configs: &Configs, resolve: impl Fn(&ConfigValues) -> TopicConfig) {
         for name in configs.topics_changed_since(&self.configs) {
             let limits = configs.of_topic(&name).map(|values| early_limits(&resolve(values)));
-            let is_limited = |it: &Policy| {
+            let is_limited = |it: &RetentionPolicy| {
                 it.budget_bytes.or(it.min_ms).is_some() || it.local_retention.is_some()
             };
             match limits.filter(is_limited) {
@@ -43,7 +43,7 @@ impl Partitions {
     pub(super) fn expendable_topics<'a>(
         &self,
         image: &'a Image,
-        is_wanted: impl Fn(Policy) -> bool,
+        is_wanted: impl Fn(RetentionPolicy) -> bool,
     ) -> Vec<&'a Arc<Topic>> {
         let settings = self.node.settings.load_full();
         if is_wanted(early_limits(&settings.topic(&ConfigValues::new()))) {
@@ -58,9 +58,9 @@ impl Partitions {
 
 /// Returns the limits that delete records early, as if the topic's name and cleanup policy allowed
 /// them.
-fn early_limits(config: &TopicConfig) -> Policy {
+fn early_limits(config: &TopicConfig) -> RetentionPolicy {
     let set = |value: i64| (value >= 0).then_some(value);
-    Policy {
+    RetentionPolicy {
         deletes: true,
         retention_ms: None,
         retention_bytes: None,

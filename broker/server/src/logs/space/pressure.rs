@@ -12,7 +12,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use engine::metadata::eviction;
-use engine::partition::Policy;
+use engine::partition::RetentionPolicy;
 use engine::partition::budget::{Capacity, Excess, oldest_segments};
 use futures::future::join_all;
 use protocol::extension::{FreeSpace, NewStart, SegmentSize};
@@ -94,7 +94,7 @@ async fn free_inodes(partitions: &Partitions, inodes: Capacity, remains: &Delete
     let image = partitions.image();
     let mut trash_usages = remains.trash_usages(&image, |headroom| headroom.inodes);
     trash_usages.sort_by_key(|(it, inodes)| remains.of(it.topic.id).written / inodes);
-    let excess = inodes.relief(trash_usages.iter().map(|(_, inodes)| inodes).sum());
+    let excess = inodes.amount_to_free(trash_usages.iter().map(|(_, inodes)| inodes).sum());
     let why = format!("a disk of broker {} is short of inodes", partitions.node.id);
     trash::drop_copies(partitions, &eviction::choose(&image, &trash_usages, excess), &why).await;
 }
@@ -113,7 +113,7 @@ async fn free_bytes(
     let image = partitions.image();
     let trash_usages = remains.trash_usages(&image, |headroom| headroom.bytes);
     let in_trash: u64 = trash_usages.iter().map(|(_, bytes)| bytes).sum();
-    let excess = bytes.relief(in_trash + size_of_all(&logs));
+    let excess = bytes.amount_to_free(in_trash + size_of_all(&logs));
     let why = format!("a disk of broker {} is under pressure", partitions.node.id);
     trash::drop_copies(partitions, &eviction::choose(&image, &trash_usages, excess), &why).await;
 
@@ -139,7 +139,7 @@ async fn offload(
     let uploaded =
         partitions.blocking(|it| it.expendable_segments(limits, &Offloaded::new())).await;
     let (limits, logs) = uploaded.unwrap_or_default();
-    let excess = bytes.relief(u64::MAX);
+    let excess = bytes.amount_to_free(u64::MAX);
     let in_store = size_of_all(&logs);
     let mut wanted = oldest_starts(limits.clone(), &logs, excess);
     let offloaded: Offloaded = wanted.iter().map(|(_, it)| (key_of(it), it.start)).collect();
@@ -224,7 +224,7 @@ impl Partitions {
 
     /// Returns the partitions in a log dir whose topics have a policy of this kind, each with the
     /// start 0.
-    fn opted_in(&self, log_dir: LogDirId, is_wanted: fn(Policy) -> bool) -> Starts {
+    fn opted_in(&self, log_dir: LogDirId, is_wanted: fn(RetentionPolicy) -> bool) -> Starts {
         let image = self.image();
         let all = self.partitions_with(is_wanted);
         let here = all.into_iter().filter(|(hosted, _)| hosted.log_dir() == log_dir);

@@ -108,7 +108,8 @@ mod tests {
     fn nothing_more_is_purged_while_purged_logs_will_free_enough() {
         let nearly_full = Capacity { used: 39_000, free: 1_000, reserve: 64, percent_max: 85 };
         let headroom = DiskUsage { bytes: 400, inodes: 400, written: 400 };
-        let relief = |it: &DeletedLogs| it.after_erasure([nearly_full; 2]).map(|it| it.relief(400));
+        let relief =
+            |it: &DeletedLogs| it.after_erasure([nearly_full; 2]).map(|it| it.amount_to_free(400));
         let mut remains = DeletedLogs::default();
         remains.add(TopicId::ZERO, headroom, true);
         assert_eq!(relief(&remains), [400; 2]);

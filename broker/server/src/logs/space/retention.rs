@@ -6,7 +6,7 @@
 use std::sync::Arc;
 
 use config::TopicConfig;
-use engine::partition::{Offload, Reason};
+use engine::partition::{DeletionReason, OffloadReason};
 use protocol::ids::TimestampMs;
 use storage::log::{AppendError, Removal};
 use tracing::{info, warn};
@@ -123,7 +123,7 @@ impl Partitions {
         config: &TopicConfig,
     ) -> Result<Option<TimestampMs>, AppendError> {
         let circumstances = self.circumstances(hosted, config);
-        for reason in [Reason::Age, Reason::Size] {
+        for reason in [DeletionReason::Age, DeletionReason::Size] {
             // A copy refuses both.
             _ = self.delete_records((hosted, &mut *partition), reason, &circumstances);
         }
@@ -135,12 +135,14 @@ impl Partitions {
         // The store has an intact copy of records that no replica can repair.
         let damaged = partition.log().unavailable().map(|lost| lost.up_to);
         let replaced = damaged.filter(|end| *end <= partition.offloadable());
-        for reason in replaced.map(Offload::Before).into_iter().chain([Offload::Retention]) {
+        for reason in
+            replaced.map(OffloadReason::Before).into_iter().chain([OffloadReason::Retention])
+        {
             self.offload((hosted, &mut *partition), reason, &circumstances);
         }
         partition.log_mut().roll_if_due(self.node.platform.clock.wall())?;
         let retained = partition.log_mut().delete_before_start()?;
-        partition.settle();
+        partition.advance_and_wake();
         if partition.has_unwritten_start() {
             self.dirs[hosted.log_dir()].want_checkpoints();
         }

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
-use engine::controller::{DeletedTopic, DropCopies, PurgeTopics, RedateDeletions, SettleTopics};
+use engine::controller::{DeletedTopic, DropCopies, FinishUndeletes, PurgeTopics, RedateDeletions};
 use engine::machine::Instant;
 use engine::metadata::eviction::{self, TrashUsage};
 use engine::metadata::{Image, QuotaEntity, QuotaKey};
@@ -161,7 +161,7 @@ fn deletions(image: &Image) -> Vec<DatedDeletion> {
 }
 
 fn unsettled(image: &Image) -> impl Iterator<Item = Deletion> {
-    let waits = |id| image.trash().history(id).is_some_and(|it| it.state.is_settling());
+    let waits = |id| image.trash().history(id).is_some_and(|it| it.state.is_undelete_unfinished());
     let restored = image.trash().all_restored().filter(move |(id, _)| waits(*id));
     restored.map(|(id, it)| (id, it.deleted_at))
 }
@@ -201,7 +201,7 @@ pub(super) async fn run(partitions: Arc<Partitions>, stored: StoredBytes) {
                 info!(topic = %name, %id, "purged a deleted topic, because topic.delete.delay.ms has passed");
             }
             if !settled.is_empty() {
-                let request = SettleTopics { topics: settled };
+                let request = FinishUndeletes { topics: settled };
                 drop(controller.submit_within(request, CONTROLLER_WAIT).await);
             }
             must_limit = must_limit && limit_partitions(partitions).await;

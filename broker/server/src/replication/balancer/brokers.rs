@@ -78,7 +78,7 @@ impl BrokerBalancer {
             return;
         }
         self.supervised_at = now;
-        let is_gone = |id| image.brokers().get(id).is_none_or(|one| !one.takes_records());
+        let is_gone = |id| image.brokers().get(id).is_none_or(|one| !one.is_writable());
         let mut partitions = Vec::new();
         for one in &self.started {
             let id = &one.partition.id;
@@ -197,7 +197,7 @@ async fn survey(broker: &Broker, image: &Image) -> Option<Survey> {
     let each = live(image).map(async |id| {
         let mut surveyed = super::survey(broker, id).await?;
         // A broker that cannot write would never bring a new replica into sync.
-        if !image.brokers().get(id)?.takes_records() {
+        if !image.brokers().get(id)?.is_writable() {
             surveyed.reserve = u64::MAX;
         }
         Some((id, surveyed))

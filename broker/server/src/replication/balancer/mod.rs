@@ -54,10 +54,10 @@ pub(super) async fn run(broker: Arc<Broker>) {
 
 /// Returns whether all replicas are in sync on live brokers, and no reassignment is in progress.
 fn is_settled(image: &Image) -> bool {
-    let census = image.topics().census();
-    !census.has(Anomaly::Reassigning)
-        && !census.has(Anomaly::UnderReplicated)
-        && census.hosts().all(|id| image.brokers().may_lead(id))
+    let state_index = image.topics().state_index();
+    !state_index.has(Anomaly::Reassigning)
+        && !state_index.has(Anomaly::UnderReplicated)
+        && state_index.brokers_with_replicas().all(|id| image.brokers().may_lead(id))
 }
 
 /// Asks a broker for its log dirs. This broker's reserve stands in for that of the other.

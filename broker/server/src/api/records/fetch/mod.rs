@@ -276,7 +276,7 @@ impl FetchContext {
                 let has_headroom = visits.pass.has_headroom();
                 let mut session = session.lock();
                 if session.partitions() > 0 {
-                    visits.pass.record_unvisited();
+                    visits.pass.record_skipped_partitions();
                 }
                 session.pass(parameters, has_headroom, |key, wanted, subscription| {
                     self.visit(&mut visits, (key.clone(), wanted), Some(subscription));
@@ -386,7 +386,7 @@ impl FetchContext {
         let throttled_follower =
             hosted.ok().and_then(|hosted| self.throttled_follower(topics, hosted));
         let now = || self.broker.node.platform.clock.instant();
-        let fetched = pass.visit(wanted, |fetch| {
+        let fetched = pass.fetch_partition(wanted, |fetch| {
             let mut partition = hosted?.lock_briefly()?;
             if let Reader::Replica { id, broker_epoch } = fetch.reader
                 && partition.following().is_none()

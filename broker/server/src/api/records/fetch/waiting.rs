@@ -86,7 +86,7 @@ impl Drop for Parked {
     fn drop(&mut self) {
         for (hosted, id) in self.0.drain(..) {
             if let Ok(mut partition) = hosted.lock_briefly() {
-                partition.leave(id);
+                partition.unpark(id);
             }
         }
     }

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use config::MinAcks;
-use engine::partition::{AllReplicas, ProduceError, Produced};
+use engine::partition::{AcksAll, ProduceError, Produced};
 use protocol::batch::RecordBatch;
 use protocol::batch::message_set::PRODUCE_BATCHES_SINCE;
 use protocol::ids::{ProducerId, TopicName};
@@ -128,7 +128,7 @@ impl ProduceContext {
         let new_producer = self.admit_producer(&hosted, &partition, &batch)?;
         let all = self.awaited_replicas(durability, &partition).map(|min_insync_replicas| {
             let silence = self.silence.get_or_init(|| broker.node.peers.lease.silence()).clone();
-            AllReplicas { min_insync_replicas, silence, waiter: pending.waker() }
+            AcksAll { min_insync_replicas, unreachable: silence, waiter: pending.waker() }
         });
         let produced = hosted.write(|| partition.produce(vec![batch], now, origin, all));
         if let Some(producer) = new_producer.filter(|_| produced.is_ok()) {

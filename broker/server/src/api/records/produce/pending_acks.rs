@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::task::Waker;
 use std::time::Duration;
 
-use engine::partition::{Awaited, Lease};
+use engine::partition::{AwaitedAck, Lease};
 use protocol::ErrorCode;
 use protocol::ids::TimestampMs;
 use protocol::messages::ProduceResponse;
@@ -35,7 +35,7 @@ pub(in crate::api) struct PendingAcks {
 
 struct PendingAck {
     hosted: Arc<HostedPartition>,
-    awaited: Awaited,
+    awaited: AwaitedAck,
     /// The position of its result in the response: topic, partition.
     place: (usize, usize),
 }
@@ -57,7 +57,7 @@ impl PendingAck {
         if partition.has_lost_lease(lease) {
             late = Some(ErrorCode::NotLeaderOrFollower);
         }
-        partition.conclude(&self.awaited, late, now)
+        partition.produce_result(&self.awaited, late, now)
     }
 
     fn has_lost_lease(&self, lease: &Lease) -> bool {
@@ -92,7 +92,7 @@ impl PendingAcks {
     pub(in crate::api) fn push(
         &mut self,
         hosted: Arc<HostedPartition>,
-        awaited: Awaited,
+        awaited: AwaitedAck,
         place: (usize, usize),
     ) {
         self.acks.push(PendingAck { hosted, awaited, place });

@@ -118,7 +118,7 @@ impl Partitions {
             },
             incremental_segment: excerpt.map(|excerpt| (Arc::clone(hosted), excerpt)),
             last_stable,
-            held: partition.held_producers().to_vec(),
+            held: partition.blocked_producers().to_vec(),
         })
     }
 }

@@ -3,7 +3,7 @@
 use std::ops::Range;
 
 use config::TopicConfig;
-use engine::partition::{BrokerFacts, Offload};
+use engine::partition::{OffloadReason, RetentionContext};
 use protocol::ids::Offset;
 
 use super::is_uploaded;
@@ -16,8 +16,8 @@ impl Partitions {
     pub(in crate::logs) fn offload_confirmed(
         &self,
         (hosted, partition): (&HostedPartition, &mut Partition),
-        reason: Offload,
-        circumstances: &BrokerFacts,
+        reason: OffloadReason,
+        circumstances: &RetentionContext,
     ) -> Range<Offset> {
         let epoch = partition.leader().map(|leader| leader.epoch());
         let confirmed = epoch.map_or(Offset::ZERO, |epoch| hosted.upload.confirmed_end(epoch));
@@ -35,7 +35,7 @@ impl Partitions {
         &self,
         (hosted, partition): (&HostedPartition, &Partition),
         config: &TopicConfig,
-        circumstances: &BrokerFacts,
+        circumstances: &RetentionContext,
     ) -> Offset {
         let local_start = partition.offsets().local_start;
         let Some(remote) = &self.remote else { return local_start };

@@ -41,7 +41,7 @@ impl Partitions {
         let image = self.image();
         let mut hosted = image.remote().logs().filter_map(|(key, _)| self.hosted_with_config(*key));
         hosted.any(|(hosted, _)| {
-            self.observe(&hosted).is_some_and(|partition| partition.has_history())
+            self.observe(&hosted).is_some_and(|partition| partition.has_remote_only_records())
         })
     }
 
@@ -60,7 +60,7 @@ impl Partitions {
             Some(tier) if tier.is_listed() || tier.log().is_compacted => tier.stored_bytes(),
             // A leader never lists the remote segments of a log that is all local. They have about
             // the records that do not wait.
-            Some(_) if is_backed_up && !partition.has_history() => {
+            Some(_) if is_backed_up && !partition.has_remote_only_records() => {
                 Some(local_bytes.saturating_sub(lag_bytes))
             }
             Some(_) => None,

@@ -1,5 +1,5 @@
-//! The census of an image: the partitions that need attention, and the number of partitions on each
-//! broker.
+//! The state index of an image: the partitions that need attention, and the number of partitions on
+//! each broker.
 //!
 //! [`Topics`](super::Topics) updates it with every change of a partition, and
 //! [`Image::check`](super::Image::check) compares it with a scan.
@@ -36,7 +36,7 @@ impl PartitionStateIndex {
     }
 
     /// Returns the brokers that have replicas, whether or not they are registered.
-    pub fn hosts(&self) -> impl Iterator<Item = NodeId> {
+    pub fn brokers_with_replicas(&self) -> impl Iterator<Item = NodeId> {
         self.replicas.keys().copied()
     }
 

@@ -41,8 +41,8 @@ impl RemotePlan {
 
 impl<W: Waiter> Partition<W> {
     /// Returns whether the log starts before the local start.
-    pub fn has_history(&self) -> bool {
-        self.tier_with_history().is_some()
+    pub fn has_remote_only_records(&self) -> bool {
+        self.tier_with_remote_only_records().is_some()
     }
 
     /// Plans a read of one batch at an offset, if that is in the history.
@@ -67,8 +67,8 @@ impl<W: Waiter> Partition<W> {
 
     /// Plans a read at the first place of the history, from `from` on, that may have a record with
     /// at least this timestamp. An unknown remote segment may have any.
-    pub fn history_reaching(&self, time: TimestampMs, from: Offset) -> Option<RemotePlan> {
-        let tier = self.tier_with_history()?;
+    pub fn plan_remote_search(&self, time: TimestampMs, from: Offset) -> Option<RemotePlan> {
+        let tier = self.tier_with_remote_only_records()?;
         let mut from = from.max(self.offsets().start);
         for remote_segment in tier.remote_segments.range(
             tier.remote_segments.partition_point(|remote_segment| remote_segment.end <= from)..,
@@ -82,8 +82,8 @@ impl<W: Waiter> Partition<W> {
     }
 
     /// Returns an upper bound for the timestamps in the known remote segments of the history.
-    pub fn youngest_in_history(&self) -> Option<TimestampMs> {
-        let remote_segments = self.tier_with_history()?.remote_segments.iter();
+    pub fn max_remote_timestamp(&self) -> Option<TimestampMs> {
+        let remote_segments = self.tier_with_remote_only_records()?.remote_segments.iter();
         remote_segments
             .take_while(|remote_segment| remote_segment.first < self.log.start_offset())
             .map(|remote_segment| remote_segment.youngest)
@@ -92,8 +92,8 @@ impl<W: Waiter> Partition<W> {
 
     /// Describes an unread record of the history by the names of the remote segments alone. Its
     /// time lies between those of two remote segments.
-    pub fn unread_in_history(&self, offset: Offset) -> Option<Unread> {
-        let tier = self.tier_with_history()?;
+    pub fn unread_in_remote_log(&self, offset: Offset) -> Option<Unread> {
+        let tier = self.tier_with_remote_only_records()?;
         let at = tier.position_of(offset)?;
         let remote_segments = &tier.remote_segments;
         let KnownSegment { first, end, youngest, .. } = remote_segments[at];
@@ -115,12 +115,13 @@ impl<W: Waiter> Partition<W> {
     /// Like [`Self::end_of_epoch`], but for a consumer, who may be in the history (KIP-320). The
     /// names of the remote segments tell where an epoch ends, because no remote segment has records
     /// of two epochs. Fails if those remote segments are not listed yet.
-    pub fn end_of_epoch_in_history(
+    pub fn end_of_epoch_with_remote(
         &self,
         epoch: LeaderEpoch,
     ) -> Result<Option<(LeaderEpoch, Offset)>, Seek> {
         let is_local = self.log.epochs().earliest().is_some_and(|first| first.epoch <= epoch);
-        let tier = self.tier_with_history().filter(|tier| epoch < tier.log().last_epoch);
+        let tier =
+            self.tier_with_remote_only_records().filter(|tier| epoch < tier.log().last_epoch);
         let Some(tier) = tier.filter(|_| epoch != LeaderEpoch::NONE && !is_local) else {
             return Ok(self.end_of_epoch(epoch));
         };
@@ -139,7 +140,7 @@ impl<W: Waiter> Partition<W> {
         Ok(Some((before.map_or(epoch, |at| tier.remote_segments[at].last_epoch), end)))
     }
 
-    fn tier_with_history(&self) -> Option<&Tier> {
+    fn tier_with_remote_only_records(&self) -> Option<&Tier> {
         let local_start = self.log.start_offset();
         self.tier().filter(|tier| tier.start(local_start) < local_start)
     }
@@ -153,7 +154,7 @@ mod tests {
 
     use super::*;
     use crate::partition::tests::{READER, Woken, led, wanted};
-    use crate::partition::{Fetch, Fetched, Listing, OffsetSpec};
+    use crate::partition::{Fetch, Fetched, OffsetLookup, OffsetSpec};
 
     const EPOCH: LeaderEpoch = LeaderEpoch(1);
     const EPOCH_RANGE: EpochRangeId = EpochRangeId { epoch: EPOCH, number: 7 };
@@ -231,7 +232,7 @@ mod tests {
     #[test]
     fn a_search_by_time_skips_older_runs_but_no_unknown_one() {
         let first = |firsts: &[i64], time| {
-            let plan = listed(firsts).history_reaching(TimestampMs(time), Offset::ZERO);
+            let plan = listed(firsts).plan_remote_search(TimestampMs(time), Offset::ZERO);
             plan.map(|plan| plan.from.get())
         };
         let all = [0, 1_001, 2_001, 3_001].map(|time| first(&[0, 10, 20, 30], time));
@@ -244,7 +245,7 @@ mod tests {
         use OffsetSpec::{Earliest, EarliestLocal, EarliestPendingUpload, LatestTiered};
         let partition = tiered();
         let offset = |spec| match partition.list_offset(spec) {
-            Ok(Listing::Known(listed)) => listed.offset.get(),
+            Ok(OffsetLookup::Known(listed)) => listed.offset.get(),
             other => panic!("{other:?}"),
         };
         let all = [Earliest, EarliestLocal, LatestTiered, EarliestPendingUpload].map(offset);
@@ -254,7 +255,8 @@ mod tests {
 
     #[test]
     fn the_time_of_an_unread_record_comes_from_the_names_of_the_remote_segments() {
-        let unread = listed(&[0, 10, 20, 30]).unread_in_history(Offset(15)).expect("it is listed");
+        let unread =
+            listed(&[0, 10, 20, 30]).unread_in_remote_log(Offset(15)).expect("it is listed");
         assert_eq!((unread.timestamp, unread.youngest), (TimestampMs(1_500), TimestampMs(2_000)));
     }
 }

@@ -1,7 +1,7 @@
-//! The outline of a partition: the state that decides what a fetch finds in it.
+//! The fetch state of a partition: the state that decides what a fetch finds in it.
 //!
-//! A reader that has all records, and repeats its request, gets the same result until the outline
-//! changes.
+//! A reader that has all records, and repeats its request, gets the same result until the fetch
+//! state changes.
 
 use protocol::ErrorCode;
 use protocol::ids::{LeaderEpoch, Offset};
@@ -10,7 +10,7 @@ use super::{Offsets, Partition, Role, Waiter};
 
 /// The state of a partition that its readers depend on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Outline {
+pub struct FetchState {
     service: Service,
     start: Offset,
     local_start: Offset,
@@ -30,7 +30,7 @@ enum Service {
     Offline(ErrorCode),
 }
 
-/// A kind of change to an outline. Each kind includes the changes of the role and of the ISR.
+/// A kind of change to an fetch state. Each kind includes the changes of the role and of the ISR.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Interest {
     /// A change that consumers can see.
@@ -46,7 +46,7 @@ impl Interest {
     pub const ALL: [Self; 3] = [Self::Visible, Self::Appended, Self::Any];
 }
 
-impl Outline {
+impl FetchState {
     /// Returns whether a change of this kind has happened since `before`.
     pub fn has_changed(&self, before: &Self, interest: Interest) -> bool {
         let visible = |it: &Self| (it.start, it.last_stable, it.high_watermark);
@@ -61,8 +61,8 @@ impl Outline {
 }
 
 impl<W: Waiter> Partition<W> {
-    /// Returns the current outline.
-    pub fn outline(&self) -> Outline {
+    /// Returns the current fetch state.
+    pub fn fetch_state(&self) -> FetchState {
         let Offsets { start, local_start, last_stable, high_watermark, end, synced, .. } =
             self.offsets();
         let service = match &self.role {
@@ -75,6 +75,15 @@ impl<W: Waiter> Partition<W> {
             Role::Offline(code) => Service::Offline(*code),
         };
         let reports = self.leader().map_or(0, |leader| leader.replicas().reports());
-        Outline { service, start, local_start, last_stable, high_watermark, end, synced, reports }
+        FetchState {
+            service,
+            start,
+            local_start,
+            last_stable,
+            high_watermark,
+            end,
+            synced,
+            reports,
+        }
     }
 }
