@@ -6,7 +6,7 @@
 
 pub mod access;
 pub mod api;
-mod backups;
+pub mod backups;
 mod broker;
 pub mod context;
 pub mod coordinators;
@@ -17,7 +17,6 @@ pub mod net;
 pub mod peers;
 mod queues;
 mod replication;
-pub mod restore;
 pub mod scheduling;
 pub mod schemas;
 pub mod telemetry;

@@ -11,7 +11,7 @@ use cli::Failure;
 use config::BrokerConfig;
 use futures::future::join_all;
 use raft::StoppedLog;
-use server::lifecycle::metadata_dir;
+use server::logs::dirs::metadata_dir;
 use storage::dir::{self, DirectoryId, Identity};
 use storage::disk::AnyDisk;
 use tokio::net::TcpStream;

@@ -12,7 +12,7 @@ use config::BrokerConfig;
 use engine::metadata::Image;
 use protocol::ids::NodeId;
 use raft::{Adopted, StoppedLog};
-use server::lifecycle::metadata_dir;
+use server::logs::dirs::metadata_dir;
 use storage::compact::swap;
 use storage::dir::{
     self, ClusterId, DirectoryId, Folder, KEPT_METADATA_DIR, KafkaDir, METADATA_DIR, Owner, Stage,

@@ -34,7 +34,6 @@ const LAYERS: &[(&str, &[&str])] = &[
             "api",
             "net",
             "lifecycle",
-            "restore",
         ],
     ),
 ];

@@ -24,9 +24,11 @@ mod backup_generation;
 pub(crate) mod bootstrap_check;
 mod confirmation;
 mod garbage_collection;
+mod incremental_segments;
 mod listing;
 mod needs;
 pub(crate) mod probe;
+pub mod restore;
 pub(crate) mod snapshot;
 mod state;
 mod watch;
@@ -118,7 +120,7 @@ fn require_bucket(broker: &Broker) -> Result<&Bucket, ApiError> {
 }
 
 /// Returns the settings that decide what a topic without its own keeps.
-pub(crate) fn retention_defaults(config: &BrokerConfig) -> RetentionDefaults {
+fn retention_defaults(config: &BrokerConfig) -> RetentionDefaults {
     let log = &config.log;
     RetentionDefaults {
         ms: log.retention_ms(),

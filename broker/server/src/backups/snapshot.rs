@@ -20,12 +20,13 @@ use protocol::extension::TakeBackup;
 use protocol::ids::{LeaderEpoch, Offset, TopicName};
 use tokio::time::{Instant, timeout};
 
+use super::incremental_segments::IncrementalSegments;
 use super::{compute, confirmation, panicked, require_bucket};
 use crate::Broker;
 use crate::coordinators::commit_hold::CommitHold;
 use crate::logs::hosted::Topics;
 use crate::logs::remote::bucket::Bucket;
-use crate::logs::remote::incremental_segments::{IncrementalSegments, LogSnapshot};
+use crate::logs::remote::log_snapshot::LogSnapshot;
 use crate::logs::remote::upload::is_uploaded;
 
 /// The time after which the snapshot of a silent backup coordinator is dropped, with the segments

@@ -14,6 +14,7 @@ use storage::disk::{AnyDisk, Disk, read_file, write_file};
 
 use super::bootstrap::BootstrapMetadata;
 use super::error::StartError;
+use crate::logs::dirs::metadata_dir::{is_same, path};
 use crate::logs::dirs::{LogDirs, LogsError};
 
 #[derive(Debug)]
@@ -111,16 +112,6 @@ impl MetadataDir {
     }
 }
 
-/// Returns `metadata.log.dir`. The default is the entry of `log.dirs` that holds the metadata log,
-/// or else the first entry.
-pub fn path(disk: &AnyDisk, config: &BrokerConfig) -> PathBuf {
-    let found = match config.controller.metadata_log_dir {
-        Some(_) => None,
-        None => config.cluster.log_dirs.iter().find(|path| raft::has_log(disk, path)),
-    };
-    found.unwrap_or(&config.cluster.metadata_log_dir).clone()
-}
-
 /// The file in which `kafka-storage.sh format` stores the initial controllers.
 const INITIAL_CONTROLLERS: &str = "sapwood-initial-controllers";
 
@@ -144,10 +135,4 @@ fn initial_controllers(
     };
     let first = InitialControllers::parse(&String::from_utf8_lossy(&text));
     first.map(Some).map_err(|why| failed(io::Error::new(io::ErrorKind::InvalidData, why)))
-}
-
-/// Returns whether two paths name the same directory.
-pub fn is_same(one: &Path, other: &Path) -> bool {
-    let real = |path: &Path| path.canonicalize().unwrap_or_else(|_| path.into());
-    real(one) == real(other)
 }

@@ -15,7 +15,7 @@ mod heartbeats;
 mod leaderships;
 pub mod listeners;
 mod lost_replicas;
-pub mod metadata_dir;
+mod metadata_dir;
 mod node;
 mod open_logs;
 mod parts;

@@ -69,6 +69,7 @@ const MODULES: &[(&str, &str)] = &[
     ("sapwood_server::lifecycle", "broker::server"),
     ("sapwood_server::access::auth", "broker::auth"),
     ("sapwood_server::access", "broker::node"),
+    ("sapwood_server::backups::restore", "broker::restore"),
     ("sapwood_server::coordinators", "broker::node"),
     ("sapwood_server::logs::damage", "broker::housekeeping"),
     ("sapwood_server::logs::space", "broker::housekeeping"),

@@ -10,7 +10,7 @@ use cli::output::size;
 use config::{BrokerConfig, Problem};
 use rustix::fs::{Access, access};
 use rustix::process::geteuid;
-use server::lifecycle::metadata_dir::{self, is_same};
+use server::logs::dirs::metadata_dir::{self, is_same};
 use storage::dir::{
     self, ClusterId, DirectoryId, KEPT_METADATA_DIR, KafkaDir, LOCK_FILE_NAME, METADATA_DIR,
     OpenError, Owner, Stage,

@@ -9,7 +9,7 @@ use engine::metadata::backup::{BackupKind, BackupName};
 use engine::restore::Destination;
 use jiff::SignedDuration;
 use protocol::ids::TimestampMs;
-use server::restore::{Depth, RestoreError, Source, Verified, foresee};
+use server::backups::restore::{Depth, RestoreError, Source, Verified, foresee};
 
 use super::{Node, list};
 

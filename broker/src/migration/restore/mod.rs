@@ -2,7 +2,7 @@
 //! store.
 //!
 //! The command chooses the backup ([`choice`]) and the new cluster ([`destination`]), and reports
-//! on both. [`server::restore`] writes the files.
+//! on both. [`server::backups::restore`] writes the files.
 
 mod choice;
 mod destination;
@@ -19,8 +19,8 @@ use config::BrokerConfig;
 use engine::metadata::backup::BackupName;
 use platform::{Platform, Store};
 use protocol::ids::TimestampMs;
-use server::lifecycle::metadata_dir;
-use server::restore::{self, Outcome, Progress, Request, RestoreError};
+use server::backups::restore::{self, Outcome, Progress, Request, RestoreError};
+use server::logs::dirs::metadata_dir;
 use storage::dir::cluster_of;
 
 use self::choice::{Choice, ChoiceArgs};

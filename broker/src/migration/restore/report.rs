@@ -9,7 +9,7 @@ use engine::metadata::Image;
 use engine::metadata::backup::{BackupKind, BackupName, Coverage};
 use protocol::ids::TimestampMs;
 use serde_json::{Value, json};
-use server::restore::{self, Outcome, Request, Source};
+use server::backups::restore::{self, Outcome, Request, Source};
 
 use super::choice::{Choice, Cluster, age, age_ms};
 use super::destination::broker_list;

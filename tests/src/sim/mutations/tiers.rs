@@ -102,7 +102,7 @@ pub(super) const MUTATIONS: &[Mutation] = &[
     Mutation {
         description: "a backup ends at the high watermarks",
         by: By::Backups,
-        file: "broker/server/src/logs/remote/incremental_segments/snapshot.rs",
+        file: "broker/server/src/logs/remote/log_snapshot.rs",
         place: "let end = «offsets.end»;",
         wrong: "offsets.high_watermark.max(remote.end())",
     },
@@ -152,7 +152,7 @@ pub(super) const MUTATIONS: &[Mutation] = &[
     Mutation {
         description: "a restore checks its backup before its announcement has arrived",
         by: By::Backups,
-        file: "broker/server/src/restore/mod.rs",
+        file: "broker/server/src/backups/restore/mod.rs",
         place: "«requests::put(store, &announcement.key(), Backup::default().encode()).await?»;",
         wrong: "let (store, key) = (platform.store.clone().ok_or(RestoreError::NoStore)?, announcement.key()); \
                 tokio::spawn(async move { store.put(&key, vec![Backup::default().encode()]).await });",

@@ -18,7 +18,7 @@ use protocol::batch::{BatchBuilder, BatchOptions};
 use protocol::ids::{
     LeaderEpoch, NodeId, Offset, PartitionIndex, TimestampMs, TopicId, TopicPartition,
 };
-use server::restore::Request;
+use server::backups::restore::Request;
 use storage::remote::{
     EpochRange, EpochRangeId, RemoteLog, RemoteSegment, RemoteSegmentIndex, RemoteSegmentName,
 };

@@ -19,7 +19,7 @@ use protocol::extension::ListBackups;
 use protocol::ids::{NodeId, Offset, TopicPartition};
 use rand::RngExt;
 use rand::seq::{IndexedRandom, SliceRandom};
-use server::restore::{Depth, Request, Source};
+use server::backups::restore::{Depth, Request, Source};
 use storage::disk::MemDisk;
 use storage::remote::{INCREMENTAL_SEGMENTS_PREFIX, REMOTE_SEGMENTS_PREFIX, RemoteSegmentName};
 use tokio::time::{Instant, sleep};

@@ -6,6 +6,7 @@ mod growth;
 mod journals;
 mod log_dir;
 mod losses;
+pub mod metadata_dir;
 pub(crate) mod monitor;
 mod move_requests;
 pub(super) mod mover;

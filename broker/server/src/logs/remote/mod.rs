@@ -7,7 +7,7 @@ pub(crate) mod bucket;
 pub(crate) mod cache;
 
 pub(crate) mod damage;
-pub(crate) mod incremental_segments;
+pub(crate) mod log_snapshot;
 pub(super) mod proposals;
 mod takeover;
 pub(crate) mod upload;

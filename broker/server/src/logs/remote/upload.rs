@@ -40,7 +40,7 @@ use self::progress::UploadDecision;
 pub(in crate::logs) use self::progress::UploadProgress;
 use self::queue::Queue;
 use self::repairs::Repairs;
-pub(super) use self::transfer::{CHUNK_BYTES, TENANT, check_chunk};
+pub(crate) use self::transfer::{CHUNK_BYTES, TENANT, check_chunk};
 use super::Remote;
 use super::damage::{Integrity, ObjectName};
 use crate::logs::Partitions;
@@ -72,8 +72,8 @@ pub(crate) struct Uploads {
 
 /// The state of the tasks that write records to the store.
 #[derive(Clone, Debug)]
-pub(super) struct Uploader {
-    pub(super) partitions: Arc<Partitions>,
+pub(crate) struct Uploader {
+    pub(crate) partitions: Arc<Partitions>,
     remote: Arc<Remote>,
 }
 
@@ -164,12 +164,12 @@ impl Remote {
 
 impl Uploader {
     /// Returns `None` without a store.
-    pub(super) fn of(partitions: &Arc<Partitions>) -> Option<Self> {
+    pub(crate) fn of(partitions: &Arc<Partitions>) -> Option<Self> {
         Some(Self { remote: partitions.remote.clone()?, partitions: Arc::clone(partitions) })
     }
 
     /// Waits until an object of this size may be read and written. Returns its share of the memory.
-    pub(super) async fn reserve(&self, bytes: u64) -> SemaphorePermit<'_> {
+    pub(crate) async fn reserve(&self, bytes: u64) -> SemaphorePermit<'_> {
         let uploads = &self.remote.uploads;
         let reserved = uploads.budget.reserve(&self.partitions, bytes).await;
         // Another upload may have failed while this one waited.
@@ -178,7 +178,7 @@ impl Uploader {
     }
 
     /// Makes one attempt to write an object. A failure pauses all uploads.
-    pub(super) async fn put(&self, key: &str, parts: Vec<Bytes>) -> Result<(), StoreError> {
+    pub(crate) async fn put(&self, key: &str, parts: Vec<Bytes>) -> Result<(), StoreError> {
         let result = self.remote.bucket.put(key, parts).await;
         let backoff = &self.remote.uploads.backoff;
         match &result {
@@ -197,7 +197,7 @@ impl Uploader {
     }
 
     /// Waits until the bucket takes no uploads, or failures have paused them for long.
-    pub(super) async fn await_outage(&self) {
+    pub(crate) async fn await_outage(&self) {
         let bucket = &self.remote.bucket;
         let backoff = &self.remote.uploads.backoff;
         while bucket.takes_uploads() && backoff.rest(Instant::now()) <= SHORT_PAUSE {

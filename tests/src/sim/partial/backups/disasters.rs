@@ -5,7 +5,7 @@ use std::time::Duration;
 use anyhow::{Context, Result, ensure};
 use futures::future::join;
 use rand::RngExt;
-use server::restore::Source;
+use server::backups::restore::Source;
 use storage::remote::REMOTE_SEGMENTS_PREFIX;
 use tokio::time::{Instant, sleep};
 

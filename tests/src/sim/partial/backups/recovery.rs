@@ -16,7 +16,7 @@ use parking_lot::Mutex;
 use platform::Workers;
 use protocol::extension::ClaimBackups;
 use rand::RngExt;
-use server::restore::{self, Depth, Request, Source};
+use server::backups::restore::{self, Depth, Request, Source};
 use storage::disk::MemDisk;
 use tokio::time::{Instant, sleep};
 

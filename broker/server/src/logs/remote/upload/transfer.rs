@@ -30,10 +30,10 @@ use crate::scheduling::Tenant;
 const WORKERS: usize = 16;
 
 /// The size of one read. Consumers of old records get their turns in between.
-pub(in crate::logs::remote) const CHUNK_BYTES: u64 = 1 << 20;
+pub(crate) const CHUNK_BYTES: u64 = 1 << 20;
 
 /// The tenant as which uploads take turns at a disk.
-pub(in crate::logs::remote) const TENANT: &str = "(uploads)";
+pub(crate) const TENANT: &str = "(uploads)";
 
 /// Checked batches of a log.
 #[derive(Debug, Default)]
@@ -186,7 +186,7 @@ fn is_gap(hosted: &HostedPartition, from: Offset, limits: ReadLimits) -> bool {
 
 /// Checks a copy of the batches from an offset on: the upload may become the only one. Damage
 /// alerts the scrubber.
-pub(in crate::logs::remote) fn check_chunk(
+pub(crate) fn check_chunk(
     partitions: &Partitions,
     hosted: &Arc<HostedPartition>,
     from: Offset,

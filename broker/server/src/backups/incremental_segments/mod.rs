@@ -8,7 +8,6 @@
 //! All partitions of a broker share the objects, and an incremental series writes each batch once.
 
 mod sent;
-mod snapshot;
 mod unsent;
 mod writer;
 
@@ -22,11 +21,11 @@ use tokio::time::timeout;
 use uuid::Uuid;
 
 use self::sent::Sent;
-pub(crate) use self::snapshot::LogSnapshot;
 use self::unsent::Unsent;
-use super::upload::Uploader;
 use crate::logs::Partitions;
 use crate::logs::hosted::Key;
+use crate::logs::remote::log_snapshot::LogSnapshot;
+use crate::logs::remote::upload::Uploader;
 
 /// The time after which the unfinished partitions are behind. The backup coordinator waits longer,
 /// so that it hears of the others.
@@ -37,7 +36,7 @@ const LONG_PLAN: usize = 1_000;
 
 /// The incremental segments that this process has written for the current incremental series.
 #[derive(Debug, Default)]
-pub(crate) struct IncrementalSegments {
+pub(super) struct IncrementalSegments {
     series: Uuid,
     names: Vec<IncrementalSegmentName>,
     /// The slice sequence of the partitions that had records after their remote segments in the
@@ -49,7 +48,7 @@ impl IncrementalSegments {
     /// Writes the batches of these snapshots that the incremental series lacks. Returns the
     /// partitions that the store then has completely, and all incremental segments of the
     /// incremental series. It is safe to cancel: the objects that were written still count.
-    pub(crate) async fn write(
+    pub(super) async fn write(
         &mut self,
         partitions: &Arc<Partitions>,
         series: Uuid,

@@ -17,7 +17,7 @@ use storage::disk::{AnyDisk, Disk};
 
 use super::RestoreError;
 use super::replica::{SharedState, Written};
-use crate::lifecycle::metadata_dir::{self, is_same};
+use crate::logs::dirs::metadata_dir::{self, is_same};
 
 /// Locked dirs whose content may be deleted.
 #[derive(Debug)]

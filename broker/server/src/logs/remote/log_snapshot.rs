@@ -17,11 +17,11 @@ use crate::logs::remote::upload::is_uploaded;
 #[derive(Debug)]
 pub(crate) struct LogSnapshot {
     /// Its entry in a backup, still without a slice sequence.
-    pub(super) log: LogBackup,
+    pub(crate) log: LogBackup,
     /// Its records after the remote segments, if it has any.
-    pub(super) incremental_segment: Option<(Arc<HostedPartition>, Excerpt)>,
+    pub(crate) incremental_segment: Option<(Arc<HostedPartition>, Excerpt)>,
     /// No remote segment can pass this offset.
-    pub(super) last_stable: Offset,
+    pub(crate) last_stable: Offset,
     held: Vec<ProducerId>,
 }
 
