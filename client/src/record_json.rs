@@ -14,9 +14,9 @@ use crate::consumer::Record;
 use crate::producer;
 use crate::untrusted::printable_json;
 
-/// The number of a field's bytes in one piece. It is a multiple of three, so that Base64 pads only
-/// the last piece.
-const PIECE_BYTES: usize = 3 << 12;
+/// The number of a field's bytes in one chunk. It is a multiple of three, so that Base64 pads only
+/// the last chunk.
+const CHUNK_BYTES: usize = 3 << 12;
 
 /// Prints a record on one line, from which [`parse`] restores every byte. If `decoded` has JSON in
 /// place of the key or the value, that goes into the extra field `key_decoded` or `value_decoded`.
@@ -46,26 +46,26 @@ pub fn print_pretty(record: &Record, out: &mut (dyn Write + Send)) -> io::Result
     writeln!(out, "{}", printable_json(format!("{:#}", document(record, opened))))
 }
 
-/// Returns the line that [`print`] writes, in pieces of at most 72 KiB. The whole line can be six
+/// Returns the line that [`print`] writes, in chunks of at most 72 KiB. The whole line can be six
 /// times as large as the record.
-pub fn pieces(record: Record) -> impl Iterator<Item = String> + Send {
+pub fn chunks(record: Record) -> impl Iterator<Item = String> + Send {
     let mut start = position(&record).to_string();
     start.pop();
     let headers = record.headers.into_iter().enumerate().flat_map(|(index, header)| {
         let before = if index == 0 { "{" } else { ",{" };
-        field_pieces(before, "key", Some(header.key))
-            .chain(field_pieces(",", "value", header.value))
+        field_chunks(before, "key", Some(header.key))
+            .chain(field_chunks(",", "value", header.value))
             .chain(once("}".to_owned()))
     });
     once(start)
-        .chain(field_pieces(",", "key", record.key))
-        .chain(field_pieces(",", "value", record.value))
+        .chain(field_chunks(",", "key", record.key))
+        .chain(field_chunks(",", "value", record.value))
         .chain(once(",\"headers\":[".to_owned()))
         .chain(headers)
         .chain(once("]}\n".to_owned()))
 }
 
-fn field_pieces(
+fn field_chunks(
     before: &'static str,
     name: &'static str,
     bytes: Option<Bytes>,
@@ -77,13 +77,13 @@ fn field_pieces(
         Some(_) => ("\"", format!("\",\"{name}_encoding\":\"base64\"")),
     };
     let mut rest = bytes.unwrap_or_default();
-    let content = from_fn(move || (!rest.is_empty()).then(|| take_piece(&mut rest, is_text)));
+    let content = from_fn(move || (!rest.is_empty()).then(|| take_chunk(&mut rest, is_text)));
     once(format!("{before}\"{name}\":{open}")).chain(content).chain(once(close))
 }
 
 /// Takes the next bytes of a field, and returns them as a part of a JSON string.
-fn take_piece(rest: &mut Bytes, is_text: bool) -> String {
-    let most = rest.len().min(PIECE_BYTES);
+fn take_chunk(rest: &mut Bytes, is_text: bool) -> String {
+    let most = rest.len().min(CHUNK_BYTES);
     if !is_text {
         return BASE64_STANDARD.encode(rest.split_to(most));
     }
@@ -178,7 +178,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_pieces_of_a_record_are_small_and_form_its_line() {
+    fn the_chunks_of_a_record_are_small_and_form_its_line() {
         let text = Bytes::from("\u{1}\"ä€".repeat(20_000));
         for value in [None, Some(Bytes::new()), Some(text), Some(vec![0xff; 100_000].into())] {
             let topic = TopicName::new("t").expect("a valid name");
@@ -194,8 +194,8 @@ mod tests {
             };
             let mut line = Vec::new();
             print(&record, None, &mut line).expect("a vector grows");
-            let all = Vec::from_iter(pieces(record));
-            assert!(all.iter().all(|piece| piece.len() <= 72 << 10));
+            let all = Vec::from_iter(chunks(record));
+            assert!(all.iter().all(|chunk| chunk.len() <= 72 << 10));
             assert_eq!(all.concat().into_bytes(), line);
         }
     }

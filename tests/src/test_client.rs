@@ -1,7 +1,7 @@
 //! Our own client, connected to the broker of a test, with the few operations that most tests need.
 
 use anyhow::{Context, Result, ensure};
-use client::admin::{Admin, Extent, NewTopic};
+use client::admin::{Admin, NewTopic, OffsetBounds};
 use client::consumer::{Consumer, ConsumerOptions, Record};
 use client::offsets::{Isolation, OffsetAt};
 use client::producer::{self, Delivered, Producer, ProducerOptions};
@@ -88,9 +88,11 @@ impl TestClient {
 
     /// The start offset and end offset of a partition.
     pub async fn extent(&self, of: &TopicPartition) -> Result<(i64, i64)> {
-        let extents = self.admin().extents([of]).await?;
+        let extents = self.admin().offset_bounds([of]).await?;
         match extents.get(of) {
-            Some(Extent { start: Some(start), end: Some(end) }) => Ok((start.get(), end.get())),
+            Some(OffsetBounds { start: Some(start), end: Some(end) }) => {
+                Ok((start.get(), end.get()))
+            }
             other => anyhow::bail!("no offsets of {of} were returned: {other:?}"),
         }
     }

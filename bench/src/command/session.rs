@@ -4,7 +4,7 @@ use std::io::Write;
 use std::time::Duration;
 
 use cli::{BrokerArgs, Failure, Signals};
-use client::cluster::{Broker, Lane, TopicSelection};
+use client::cluster::{Broker, ConnectionType, TopicSelection};
 use client::{Address, Cluster, ClusterOptions};
 use futures::future::join_all;
 use rand::RngExt;
@@ -37,7 +37,7 @@ impl Session {
         cluster.any().await?;
         let view = cluster.retrying(|| cluster.refresh(TopicSelection::Brokers)).await?;
         let reach = async |broker: &Broker| {
-            let connection = cluster.node(broker.id, Lane::Ordinary);
+            let connection = cluster.node(broker.id, ConnectionType::Ordinary);
             tokio::time::timeout(GREETING_TIMEOUT, connection).await.ok()?.ok()?;
             Some(broker.address.clone())
         };

@@ -5,7 +5,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use client::Error;
-use client::producer::{Note, Producer, Record};
+use client::producer::{Producer, Record, UserData};
 use protocol::ids::TimestampMs;
 use tokio::runtime::Handle;
 
@@ -172,7 +172,7 @@ impl Driver {
 
     /// Waits for room in the producer's buffer, and hands over the record. Returns `false` if the
     /// run ended first.
-    fn wait_for_room(&self, slot: &ProducerSlot, note: Note) -> Result<bool, Error> {
+    fn wait_for_room(&self, slot: &ProducerSlot, note: UserData) -> Result<bool, Error> {
         let posted = self.runtime.block_on(async {
             tokio::select! {
                 posted = slot.producer.post(&slot.record, note) => Some(posted),
@@ -197,7 +197,7 @@ impl Driver {
 impl ProducerSlot {
     /// Creates the next record, which was due at `due`, and its note: the data that the producer
     /// returns with the record's outcome.
-    fn make(&mut self, start: Start, due: Duration, now: Duration) -> Note {
+    fn make(&mut self, start: Start, due: Duration, now: Duration) -> UserData {
         let made = self.source.make();
         let (sequence, is_aborted) = match &self.transactions {
             Some(transactions) => (transactions.sequence(), transactions.is_aborted()),
@@ -215,7 +215,7 @@ impl ProducerSlot {
         self.record.timestamp = Some(TimestampMs(start.wall_ms(now)));
         let bytes = u32::try_from(bytes).unwrap_or(u32::MAX);
         let delay = now.saturating_sub(due);
-        RecordContext { due, delay, bytes, sequence }.note()
+        RecordContext { due, delay, bytes, sequence }.to_user_data()
     }
 
     /// Withdraws the last record, which was not accepted.

@@ -5,7 +5,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use client::Error;
-use client::producer::{Note, Settled, Watcher};
+use client::producer::{BatchListener, CompletedBatch, UserData};
 use parking_lot::Mutex;
 
 use super::control::{Recorder, RunControl};
@@ -27,13 +27,13 @@ pub(super) struct RecordContext {
 }
 
 impl RecordContext {
-    pub(super) fn note(self) -> Note {
+    pub(super) fn to_user_data(self) -> UserData {
         let due = u64::try_from(self.due.as_nanos()).unwrap_or(u64::MAX);
         let delay = u32::try_from(self.delay.as_micros()).unwrap_or(u32::MAX);
         [due, (u64::from(delay) << 32) | u64::from(self.bytes), self.sequence]
     }
 
-    fn read([due, delay_and_bytes, sequence]: Note) -> Self {
+    fn from_user_data([due, delay_and_bytes, sequence]: UserData) -> Self {
         Self {
             due: Duration::from_nanos(due),
             delay: Duration::from_micros(delay_and_bytes >> 32),
@@ -63,26 +63,27 @@ impl DeliveryTracker {
     }
 }
 
-impl Watcher for DeliveryTracker {
+impl BatchListener for DeliveryTracker {
     /// Says once why brokers refuse records. A producer would otherwise retry in silence until its
     /// timeout.
-    fn retrying(&self, error: &Error) {
-        static NOTED: std::sync::Once = std::sync::Once::new();
+    fn on_retry(&self, error: &Error) {
+        static PRINTED: std::sync::Once = std::sync::Once::new();
         if matches!(
             error.code(),
             Some(protocol::ErrorCode::KafkaStorageError | protocol::ErrorCode::NotEnoughReplicas)
         ) {
-            NOTED.call_once(|| eprintln!("note: retrying: {error}"));
+            PRINTED.call_once(|| eprintln!("note: retrying: {error}"));
         }
     }
 
-    fn settled(&self, settled: Settled<'_>) {
+    fn on_completion(&self, batch: CompletedBatch<'_>) {
         let now = self.control.elapsed();
-        self.recorder.settled.fetch_add(settled.notes.len() as u64, Ordering::Relaxed);
-        let contexts = settled.notes.iter().copied().map(RecordContext::read);
-        match settled.outcome {
+        self.recorder.settled.fetch_add(batch.user_data.len() as u64, Ordering::Relaxed);
+        let contexts = batch.user_data.iter().copied().map(RecordContext::from_user_data);
+        match batch.outcome {
             Err(error) => {
-                self.recorder.note(|stats| stats.failed(&name(error), settled.notes.len() as u64));
+                self.recorder
+                    .note(|stats| stats.failed(&name(error), batch.user_data.len() as u64));
                 return;
             }
             Ok(_) if self.is_open => self.recorder.note(|stats| {
@@ -131,7 +132,7 @@ mod tests {
             let due = Duration::from_nanos(due);
             let delay = Duration::from_micros(delay.into());
             let context = RecordContext { due, delay, bytes, sequence };
-            prop_assert_eq!(RecordContext::read(context.note()), context);
+            prop_assert_eq!(RecordContext::from_user_data(context.to_user_data()), context);
         }
     }
 }

@@ -15,7 +15,7 @@ use std::thread::{Builder, JoinHandle};
 use std::time::Duration;
 
 use cli::Failure;
-use client::cluster::Lane;
+use client::cluster::ConnectionType;
 use client::producer::{Producer, ProducerOptions, Record};
 use client::{Cluster, ClusterOptions, Error};
 use parking_lot::Mutex;
@@ -191,7 +191,7 @@ impl WritingLane {
                 in_transaction: length.map(|_| Mutex::default()),
             });
             let options = self.options(share.producer);
-            let producer = Producer::watched(cluster, options, Arc::clone(&tracker) as _)?;
+            let producer = Producer::with_listener(cluster, options, Arc::clone(&tracker) as _)?;
             if length.is_some() {
                 producer.init_transactions().await?;
             }
@@ -233,7 +233,7 @@ async fn connect(cluster: &Cluster, topic: &TopicName) -> Result<(), Error> {
         partitions.unwrap_or_default().into_iter().filter_map(|partition| partition.leader);
     let leaders: std::collections::BTreeSet<_> = leaders.collect();
     for leader in leaders {
-        cluster.node(leader, Lane::Ordinary).await?;
+        cluster.node(leader, ConnectionType::Ordinary).await?;
     }
     Ok(())
 }

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use client::admin::{Extent, GroupDescription, Isolation, ListedGroup, ShareOffset};
+use client::admin::{GroupDescription, Isolation, ListedGroup, OffsetBounds, ShareOffset};
 use client::cluster::TopicSelection;
 use client::{Error, health};
 use futures::future::join;
@@ -46,7 +46,7 @@ impl Position {
     /// Returns the number of records after the committed offset.
     pub(crate) fn lag(&self) -> Option<i64> {
         let (start, end) = self.extent.unzip();
-        health::lag(Some(self.committed), self.unfinished, Extent { start, end })
+        health::lag(Some(self.committed), self.unfinished, OffsetBounds { start, end })
     }
 }
 

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use client::admin::{Admin, Isolation, OffsetAt};
-use client::cluster::{Lane, Topic, TopicSelection};
+use client::cluster::{ConnectionType, Topic, TopicSelection};
 use client::error::Kind;
 use client::{Cluster, Error};
 use engine::metadata::Image;
@@ -290,7 +290,8 @@ pub(crate) async fn require_topic(cluster: &Cluster, name: &str) -> Result<Arc<T
 
 async fn probe(cluster: &Cluster, id: NodeId) -> Result<(), Error> {
     let request = MetadataRequest::default().with_topics(Some(Vec::new()));
-    let call = async { cluster.node(id, Lane::Ordinary).await?.call(&request).await.map(drop) };
+    let call =
+        async { cluster.node(id, ConnectionType::Ordinary).await?.call(&request).await.map(drop) };
     timeout(PROBE_TIME, call).await.unwrap_or_else(|_| Err(timed_out(PROBE_TIME)))
 }
 

@@ -9,7 +9,7 @@ use aws_lc_rs::hmac;
 use aws_lc_rs::rand::SystemRandom;
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use client::moment::Moment;
+use client::time_spec::TimeSpec;
 use http_server::Allowance;
 use parking_lot::Mutex;
 use protocol::ids::TimestampMs;
@@ -181,13 +181,13 @@ impl Fields {
         self.get(name).map(parse).transpose()
     }
 
-    /// Parses a field that holds a [`Moment`] or nothing.
+    /// Parses a field that holds a [`TimeSpec`] or nothing.
     pub(crate) fn time(
         &self,
         name: &str,
         now: TimestampMs,
     ) -> Result<Option<TimestampMs>, client::Error> {
-        let moment = self.get(name).map(str::parse::<Moment>).transpose();
+        let moment = self.get(name).map(str::parse::<TimeSpec>).transpose();
         Ok(moment.map_err(client::Error::Invalid)?.map(|moment| moment.timestamp(now)))
     }
 

@@ -75,7 +75,7 @@ impl ControllerConnections {
     async fn exchange(&self, to: Address, lane: Lane, message: Vec<u8>) -> io::Result<Vec<u8>> {
         let key = (to, lane);
         let known = self.open.lock().get(&key).map(|open| open.connection.clone());
-        let connection = match known.filter(|connection| !connection.is_spent()) {
+        let connection = match known.filter(|connection| !connection.needs_replacement()) {
             Some(connection) => connection,
             None => self.connect(&key).await?,
         };

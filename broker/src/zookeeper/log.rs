@@ -99,7 +99,7 @@ async fn load(service: &Service, consumer: &mut Consumer) -> Result<Store, Error
 async fn extent(service: &Service) -> Result<(Offset, Offset), Error> {
     let partitions = vec![service.log.clone()];
     loop {
-        let extents = service.admin.extents(&partitions).await?;
+        let extents = service.admin.offset_bounds(&partitions).await?;
         if let Some(extent) = extents.get(&service.log).and_then(|one| one.start.zip(one.end)) {
             return Ok(extent);
         }

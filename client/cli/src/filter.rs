@@ -3,7 +3,7 @@
 use clap::Args;
 use client::consumer::Record;
 use client::filter::{Conditions, Filter, Text, TimeRange};
-use client::moment::Moment;
+use client::time_spec::TimeSpec;
 use protocol::ids::TimestampMs;
 use regex::bytes::Regex;
 use schemas::Part;
@@ -84,5 +84,5 @@ impl FilterArgs {
 }
 
 fn time(text: &str) -> Result<TimestampMs, String> {
-    text.parse::<Moment>().map(|moment| moment.timestamp(clock::now()))
+    text.parse::<TimeSpec>().map(|time_spec| time_spec.timestamp(clock::now()))
 }

@@ -6,7 +6,7 @@ use protocol::messages::{ApiKey, DescribeClusterRequest};
 use super::Admin;
 use crate::address::Address;
 use crate::boxed;
-use crate::cluster::{Lane, TopicSelection};
+use crate::cluster::{ConnectionType, TopicSelection};
 use crate::connection::handshake::Versions;
 use crate::error::Error;
 
@@ -98,6 +98,6 @@ impl Admin {
     /// Returns the API versions of one broker. Connects to the address that it advertises.
     #[boxed]
     pub async fn api_versions(&self, broker: NodeId) -> Result<Versions, Error> {
-        Ok(self.cluster.node(broker, Lane::Ordinary).await?.versions().clone())
+        Ok(self.cluster.node(broker, ConnectionType::Ordinary).await?.versions().clone())
     }
 }

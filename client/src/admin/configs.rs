@@ -11,9 +11,9 @@ use protocol::messages::incremental_alter_configs_request::{
 };
 use protocol::messages::{DescribeConfigsRequest, IncrementalAlterConfigsRequest};
 
-use super::{Admin, Each, text};
+use super::{Admin, ItemResults, text};
 use crate::boxed;
-use crate::cluster::Lane;
+use crate::cluster::ConnectionType;
 use crate::connection::Connection;
 use crate::error::Error;
 pub use protocol::ConfigSource;
@@ -133,7 +133,7 @@ impl Admin {
     pub async fn describe_configs(
         &self,
         resources: &[Resource],
-    ) -> Result<Each<Resource, Vec<ConfigEntry>>, Error> {
+    ) -> Result<ItemResults<Resource, Vec<ConfigEntry>>, Error> {
         let mut each = Vec::with_capacity(resources.len());
         let is_broker = |resource: &&Resource| {
             matches!(resource, Resource::Broker(Some(_)) | Resource::BrokerLogger(_))
@@ -249,7 +249,7 @@ impl Admin {
         if !self.cluster.view().brokers.contains_key(id) {
             self.cluster.refresh(crate::cluster::TopicSelection::Brokers).await?;
         }
-        self.cluster.node(*id, Lane::Ordinary).await
+        self.cluster.node(*id, ConnectionType::Ordinary).await
     }
 }
 
@@ -257,7 +257,7 @@ async fn describe(
     connection: &Connection,
     resources: &[&Resource],
     synonyms: bool,
-) -> Result<Each<Resource, Vec<ConfigEntry>>, Error> {
+) -> Result<ItemResults<Resource, Vec<ConfigEntry>>, Error> {
     let wire = resources.iter().map(|resource| {
         DescribeConfigsResource::default()
             .with_resource_type(resource.kind().code())

@@ -9,7 +9,7 @@ use protocol::messages::describe_topic_partitions_response::{
 };
 use protocol::messages::{ApiKey, BrokerId, DescribeTopicPartitionsRequest};
 
-use super::{Admin, Each, text};
+use super::{Admin, ItemResults, text};
 use crate::boxed;
 use crate::cluster::{Topic, TopicSelection};
 use crate::error::Error;
@@ -96,9 +96,9 @@ impl Admin {
         &self,
         topics: &[TopicName],
         partitions_max: i32,
-    ) -> Result<Each<TopicName, TopicDescription>, Error> {
+    ) -> Result<ItemResults<TopicName, TopicDescription>, Error> {
         if topics.is_empty() {
-            return Ok(Each::new());
+            return Ok(ItemResults::new());
         }
         let connection = self.cluster.any().await?;
         let api = ApiKey::DescribeTopicPartitions;
@@ -109,7 +109,7 @@ impl Admin {
         let mut request = DescribeTopicPartitionsRequest::default()
             .with_topics(wanted.collect())
             .with_response_partition_limit(partitions_max);
-        let mut each: Each<TopicName, TopicDescription> = Vec::with_capacity(topics.len());
+        let mut each: ItemResults<TopicName, TopicDescription> = Vec::with_capacity(topics.len());
         loop {
             let response = connection.call(&request).await?;
             for topic in response.topics.iter() {
@@ -127,7 +127,7 @@ impl Admin {
     async fn describe_topics_from_metadata(
         &self,
         topics: &[TopicName],
-    ) -> Result<Each<TopicName, TopicDescription>, Error> {
+    ) -> Result<ItemResults<TopicName, TopicDescription>, Error> {
         let view = self.cluster.refresh(TopicSelection::Topics(topics.to_vec())).await?;
         let unknown = protocol::ErrorCode::UnknownTopicOrPartition;
         let describe = |name: &TopicName| {
@@ -140,7 +140,7 @@ impl Admin {
 }
 
 /// Merges a topic from one response into the topics of earlier responses.
-fn gather(each: &mut Each<TopicName, TopicDescription>, topic: &WireTopic) {
+fn gather(each: &mut ItemResults<TopicName, TopicDescription>, topic: &WireTopic) {
     let name = topic.name.as_ref().map_or("", |name| name.as_str());
     let Ok(name) = TopicName::new(name) else { return };
     let checked = Error::check(topic.error_code, None, || format!("describe topic \"{name}\""));

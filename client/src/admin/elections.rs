@@ -9,7 +9,7 @@ use protocol::messages::ElectLeadersRequest;
 use protocol::messages::elect_leaders_request::TopicPartitions;
 
 use super::reassignments::named;
-use super::{Admin, Each, text};
+use super::{Admin, ItemResults, text};
 use crate::boxed;
 use crate::error::Error;
 use crate::wire::millis;
@@ -51,7 +51,7 @@ impl Admin {
         &self,
         election: Election,
         partitions: Option<&[TopicPartition]>,
-    ) -> Result<Each<TopicPartition, ()>, Error> {
+    ) -> Result<ItemResults<TopicPartition, ()>, Error> {
         let wait = PENDING_WAIT.min(self.cluster.options().connection.request_timeout / 2);
         let request = &ElectLeadersRequest::default()
             .with_election_type(election.code())

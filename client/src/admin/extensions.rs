@@ -15,7 +15,7 @@ use protocol::{ApiKey, ErrorCode};
 
 use super::{Admin, PartialList};
 use crate::boxed;
-use crate::cluster::{Lane, TopicSelection};
+use crate::cluster::{ConnectionType, TopicSelection};
 use crate::connection::Connection;
 use crate::error::Error;
 
@@ -27,7 +27,8 @@ impl Admin {
         request: &E,
         doing: &str,
     ) -> Result<E::Response, Error> {
-        call_extension(&self.cluster.node(broker, Lane::Ordinary).await?, request, doing).await
+        call_extension(&self.cluster.node(broker, ConnectionType::Ordinary).await?, request, doing)
+            .await
     }
 
     /// Sends an extension to any broker.

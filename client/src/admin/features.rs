@@ -8,7 +8,7 @@ use protocol::messages::update_features_request::FeatureUpdateKey;
 
 use super::{Admin, text};
 use crate::boxed;
-use crate::cluster::Lane;
+use crate::cluster::ConnectionType;
 use crate::connection::api_versions_request;
 use crate::error::Error;
 
@@ -57,7 +57,7 @@ impl Admin {
     #[boxed]
     pub async fn features(&self, node: Option<NodeId>) -> Result<Features, Error> {
         let connection = match node {
-            Some(node) => self.cluster.node(node, Lane::Ordinary).await?,
+            Some(node) => self.cluster.node(node, ConnectionType::Ordinary).await?,
             None => self.cluster.any().await?,
         };
         let response = connection.call(&api_versions_request()).await?;

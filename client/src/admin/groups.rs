@@ -9,9 +9,9 @@ use protocol::messages::{
 };
 use protocol::{ErrorCode, StrBytes};
 
-use super::{Admin, Each, share_groups, streams_groups, text};
+use super::{Admin, ItemResults, share_groups, streams_groups, text};
 use crate::boxed;
-use crate::cluster::{CoordinatorType, Lane};
+use crate::cluster::{ConnectionType, CoordinatorType};
 use crate::connection::Connection;
 use crate::error::Error;
 
@@ -125,7 +125,7 @@ impl Admin {
     pub async fn list_groups_of(&self, id: NodeId) -> Result<Vec<ListedGroup>, Error> {
         self.cluster
             .retrying(|| async {
-                let connection = self.cluster.node(id, Lane::Ordinary).await?;
+                let connection = self.cluster.node(id, ConnectionType::Ordinary).await?;
                 let response = connection.call(&ListGroupsRequest::default()).await?;
                 let doing = || format!("list the groups of broker {id}");
                 Error::check(response.error_code, None, doing)?;
@@ -148,8 +148,8 @@ impl Admin {
     pub async fn describe_groups(
         &self,
         groups: &[&str],
-    ) -> Result<Each<String, GroupDescription>, Error> {
-        let mut each = Each::new();
+    ) -> Result<ItemResults<String, GroupDescription>, Error> {
+        let mut each = ItemResults::new();
         for group in groups {
             let described = self
                 .cluster
@@ -195,8 +195,8 @@ impl Admin {
 
     /// Deletes groups and their offsets. A group with members is refused (NON_EMPTY_GROUP).
     #[boxed]
-    pub async fn delete_groups(&self, groups: &[&str]) -> Result<Each<String, ()>, Error> {
-        let mut each = Each::new();
+    pub async fn delete_groups(&self, groups: &[&str]) -> Result<ItemResults<String, ()>, Error> {
+        let mut each = ItemResults::new();
         for group in groups {
             let request =
                 &DeleteGroupsRequest::default().with_groups_names(vec![text(group).into()]);

@@ -14,7 +14,7 @@ use protocol::link::{
 use super::Admin;
 use super::extensions::call_if_known;
 use crate::boxed;
-use crate::cluster::{Lane, TopicSelection};
+use crate::cluster::{ConnectionType, TopicSelection};
 use crate::connection::Connection;
 use crate::error::Error;
 
@@ -92,7 +92,7 @@ impl Admin {
         broker: NodeId,
         request: &DescribeLinks,
     ) -> Result<Vec<LinkDescription>, Error> {
-        let connection = self.cluster.node(broker, Lane::Ordinary).await?;
+        let connection = self.cluster.node(broker, ConnectionType::Ordinary).await?;
         call(&connection, request, "describe links", Duration::ZERO).await
     }
 

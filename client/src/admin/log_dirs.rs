@@ -21,9 +21,9 @@ use protocol::messages::{
 };
 use protocol::traffic::Traffic;
 
-use super::{Admin, Each};
+use super::{Admin, ItemResults};
 use crate::boxed;
-use crate::cluster::{Lane, TopicSelection};
+use crate::cluster::{ConnectionType, TopicSelection};
 use crate::error::Error;
 use crate::wire::by_topic;
 
@@ -70,16 +70,18 @@ impl Admin {
     /// Describes the log directories of every live broker. A failed directory appears in the list
     /// as a KAFKA_STORAGE_ERROR.
     #[boxed]
-    pub async fn log_dirs(&self) -> Result<Each<NodeId, Vec<Result<LogDir, Error>>>, Error> {
+    pub async fn log_dirs(&self) -> Result<ItemResults<NodeId, Vec<Result<LogDir, Error>>>, Error> {
         let each = self.log_dirs_by_path().await?.into_iter();
         let without_paths =
-            |dirs: Each<String, LogDir>| dirs.into_iter().map(|(_, dir)| dir).collect();
+            |dirs: ItemResults<String, LogDir>| dirs.into_iter().map(|(_, dir)| dir).collect();
         Ok(each.map(|(id, dirs)| (id, dirs.map(without_paths))).collect())
     }
 
     /// Like [`Admin::log_dirs`], but also returns the path of each directory, even if it failed.
     #[boxed]
-    pub async fn log_dirs_by_path(&self) -> Result<Each<NodeId, Each<String, LogDir>>, Error> {
+    pub async fn log_dirs_by_path(
+        &self,
+    ) -> Result<ItemResults<NodeId, ItemResults<String, LogDir>>, Error> {
         let view = self.cluster.refresh(TopicSelection::Brokers).await?;
         let each = view.brokers.keys().map(async |id| (*id, self.described(*id, None).await));
         Ok(join_all(each).await)
@@ -87,7 +89,7 @@ impl Admin {
 
     /// Describes one broker's log directories by path, with all their partitions.
     #[boxed]
-    pub async fn log_dirs_on(&self, broker: NodeId) -> Result<Each<String, LogDir>, Error> {
+    pub async fn log_dirs_on(&self, broker: NodeId) -> Result<ItemResults<String, LogDir>, Error> {
         self.described(broker, None).await
     }
 
@@ -111,7 +113,7 @@ impl Admin {
         &self,
         broker: NodeId,
         partitions: &[TopicPartition],
-    ) -> Result<Each<String, LogDir>, Error> {
+    ) -> Result<ItemResults<String, LogDir>, Error> {
         let indexes = partitions.iter().map(|of| (of, of.partition.get()));
         let topics = by_topic(indexes, |name, partitions| {
             DescribableLogDirTopic::default().with_topic(name).with_partitions(partitions)
@@ -124,7 +126,7 @@ impl Admin {
         &self,
         id: NodeId,
         topics: Option<Vec<DescribableLogDirTopic>>,
-    ) -> Result<Each<String, LogDir>, Error> {
+    ) -> Result<ItemResults<String, LogDir>, Error> {
         let response = self.describe_log_dirs(id, topics).await?;
         let results = response.results.iter();
         Ok(results.map(|result| (result.log_dir.to_string(), log_dir(id, result))).collect())
@@ -138,7 +140,7 @@ impl Admin {
         &self,
         broker: NodeId,
         targets: &BTreeMap<TopicPartition, String>,
-    ) -> Result<Each<TopicPartition, ()>, Error> {
+    ) -> Result<ItemResults<TopicPartition, ()>, Error> {
         let paths: BTreeSet<&String> = targets.values().collect();
         let dirs = paths.into_iter().map(|path| {
             let moving = targets.iter().filter(|(_, target)| *target == path);
@@ -149,7 +151,8 @@ impl Admin {
             AlterReplicaLogDir::default().with_path(text(path)).with_topics(topics)
         });
         let request = AlterReplicaLogDirsRequest::default().with_dirs(dirs.collect());
-        let response = self.cluster.node(broker, Lane::Ordinary).await?.call(&request).await?;
+        let response =
+            self.cluster.node(broker, ConnectionType::Ordinary).await?.call(&request).await?;
         let each = response.results.iter().flat_map(|topic| {
             topic.partitions.iter().filter_map(|result| {
                 let topic = TopicName::new(&topic.topic_name).ok()?;
@@ -176,7 +179,7 @@ impl Admin {
         id: NodeId,
         topics: Option<Vec<DescribableLogDirTopic>>,
     ) -> Result<DescribeLogDirsResponse, Error> {
-        let connection = self.cluster.node(id, Lane::Ordinary).await?;
+        let connection = self.cluster.node(id, ConnectionType::Ordinary).await?;
         let request = DescribeLogDirsRequest::default().with_topics(topics);
         let response = connection.call(&request).await?;
         let doing = || format!("describe the log directories of broker {id}");

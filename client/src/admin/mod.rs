@@ -14,6 +14,7 @@ mod features;
 mod groups;
 mod hanging;
 mod hanging_search;
+mod inventory;
 mod links;
 mod log_dirs;
 mod offsets;
@@ -26,7 +27,6 @@ mod reassignments;
 mod records;
 mod share_groups;
 mod streams_groups;
-mod survey;
 mod tokens;
 mod topics;
 mod transactions;
@@ -40,7 +40,7 @@ use protocol::fields::text;
 use protocol::ids::NodeId;
 use protocol::messages::BrokerId;
 
-use crate::cluster::{Cluster, Lane, TopicSelection};
+use crate::cluster::{Cluster, ConnectionType, TopicSelection};
 use crate::connection::Connection;
 use crate::error::Error;
 use crate::wire::millis;
@@ -58,8 +58,9 @@ pub use extensions::{call_extension, merge_clients, merge_topics};
 pub use features::{Feature, FeatureChange, Features, UpgradeType};
 pub use groups::{GroupDescription, GroupMember, GroupType, ListedGroup};
 pub use hanging::{OpenTransaction, open_transactions};
+pub use inventory::{BrokerInventory, ClusterInventory};
 pub use log_dirs::{LogDir, LogDirPartition};
-pub use offsets::Extent;
+pub use offsets::OffsetBounds;
 pub use partial::PartialList;
 pub use producers::{ActiveProducer, ProducersByPartition, TransactionInPartition};
 pub use protocol::link::{
@@ -71,14 +72,13 @@ pub use quorum::{Quorum, QuorumReplica, RaftVoter};
 pub use quotas::{QuotaEntity, QuotaValues};
 pub use reassignments::{Reassignment, ReplicationFactor, Target};
 pub use share_groups::ShareOffset;
-pub use survey::{Survey, SurveyedBroker};
 pub use tokens::DelegationToken;
 pub use topics::{CreatedTopic, NewTopic};
 pub use transactions::{ListedTransaction, TransactionDescription, TransactionFilter};
 pub use users::{CredentialChange, Credentials};
 
 /// An outcome for each of several items, in the order of the response.
-pub type Each<K, V> = Vec<(K, Result<V, Error>)>;
+pub type ItemResults<K, V> = Vec<(K, Result<V, Error>)>;
 
 /// A handle for admin requests. Clones share the cluster.
 #[derive(Clone, Debug)]
@@ -125,7 +125,7 @@ impl Admin {
                 let missing =
                     || Error::refused("find the controller", ErrorCode::NotController, None);
                 let controller = view.controller.ok_or_else(missing)?;
-                change(self.cluster.node(controller, Lane::Ordinary).await?).await
+                change(self.cluster.node(controller, ConnectionType::Ordinary).await?).await
             })
             .await
     }

@@ -10,7 +10,7 @@ use protocol::messages::offset_delete_request::{
 };
 use protocol::messages::{OffsetCommitRequest, OffsetDeleteRequest};
 
-use super::{Admin, Each, text};
+use super::{Admin, ItemResults, text};
 use crate::boxed;
 use crate::cluster::CoordinatorType;
 use crate::error::Error;
@@ -24,7 +24,7 @@ const RETENTION_UNTIL: i16 = 4;
 
 /// The range of offsets in a partition. A field is `None` if the leader does not answer.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Extent {
+pub struct OffsetBounds {
     /// The first offset that still exists.
     pub start: Option<Offset>,
     /// The offset of the next record.
@@ -43,18 +43,18 @@ impl Admin {
     }
 
     /// Returns the start and end offsets of each partition.
-    pub async fn extents(
+    pub async fn offset_bounds(
         &self,
         partitions: impl IntoIterator<Item = &TopicPartition>,
-    ) -> Result<BTreeMap<TopicPartition, Extent>, Error> {
-        self.list_extents(partitions.into_iter().cloned().collect()).await
+    ) -> Result<BTreeMap<TopicPartition, OffsetBounds>, Error> {
+        self.list_offset_bounds(partitions.into_iter().cloned().collect()).await
     }
 
     #[boxed]
-    async fn list_extents(
+    async fn list_offset_bounds(
         &self,
         partitions: Vec<TopicPartition>,
-    ) -> Result<BTreeMap<TopicPartition, Extent>, Error> {
+    ) -> Result<BTreeMap<TopicPartition, OffsetBounds>, Error> {
         let starts: BTreeMap<TopicPartition, OffsetAt> =
             partitions.into_iter().map(|of| (of, OffsetAt::Start)).collect();
         let ends = starts.keys().map(|of| (of.clone(), OffsetAt::End)).collect();
@@ -68,11 +68,11 @@ impl Admin {
             return Err(error.clone());
         }
         let offset = |listed: Option<&Result<ListedOffset, Error>>| listed?.as_ref().ok()?.offset;
-        let extent = |(of, start): (TopicPartition, Result<ListedOffset, Error>)| {
+        let bounds = |(of, start): (TopicPartition, Result<ListedOffset, Error>)| {
             let end = offset(ends.get(&of));
-            (of, Extent { start: offset(Some(&start)), end })
+            (of, OffsetBounds { start: offset(Some(&start)), end })
         };
-        Ok(starts.into_iter().map(extent).collect())
+        Ok(starts.into_iter().map(bounds).collect())
     }
 
     /// Returns all committed offsets of a group. A group that does not exist has none.
@@ -172,7 +172,7 @@ impl Admin {
         &self,
         group: &str,
         partitions: &[TopicPartition],
-    ) -> Result<Each<TopicPartition, ()>, Error> {
+    ) -> Result<ItemResults<TopicPartition, ()>, Error> {
         let partitions = partitions.iter().map(|of| {
             (of, OffsetDeleteRequestPartition::default().with_partition_index(of.partition.get()))
         });
@@ -186,7 +186,7 @@ impl Admin {
                 let response = connection.call(request).await?;
                 let doing = || format!("delete offsets of group \"{group}\"");
                 Error::check(response.error_code, None, doing)?;
-                let mut each = Each::new();
+                let mut each = ItemResults::new();
                 for topic in &response.topics {
                     let Ok(name) = TopicName::new(&topic.name) else { continue };
                     each.extend(topic.partitions.iter().map(|partition| {

@@ -13,7 +13,7 @@ use protocol::messages::{self, DescribeProducersRequest, WriteTxnMarkersRequest}
 
 use super::{Admin, text};
 use crate::boxed;
-use crate::cluster::Lane;
+use crate::cluster::ConnectionType;
 use crate::cluster::leaders::{Answers, call_leaders_with_retries};
 use crate::error::Error;
 use crate::wire::by_topic;
@@ -104,7 +104,7 @@ impl Admin {
         broker: NodeId,
         partitions: &[TopicPartition],
     ) -> Result<Answers<Vec<ActiveProducer>>, Error> {
-        let connection = self.cluster.node(broker, Lane::Ordinary).await?;
+        let connection = self.cluster.node(broker, ConnectionType::Ordinary).await?;
         let mut answers = Answers::new();
         for some in partitions.chunks(PARTITIONS_MAX) {
             let response = connection.call(&request(some)).await?;
@@ -161,7 +161,8 @@ impl Admin {
             ..WritableTxnMarker::default()
         };
         let request = WriteTxnMarkersRequest::default().with_markers(vec![marker]);
-        let response = self.cluster.node(leader, Lane::Ordinary).await?.call(&request).await?;
+        let response =
+            self.cluster.node(leader, ConnectionType::Ordinary).await?.call(&request).await?;
         let topics = response.markers.iter().flat_map(|marker| &marker.topics);
         for partition in topics.flat_map(|topic| &topic.partitions) {
             Error::check(partition.error_code, None, || {

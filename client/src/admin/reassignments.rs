@@ -11,7 +11,7 @@ use protocol::messages::{
     AlterPartitionReassignmentsRequest, BrokerId, ListPartitionReassignmentsRequest,
 };
 
-use super::{Admin, Each, broker_id, text};
+use super::{Admin, ItemResults, broker_id, text};
 use crate::boxed;
 use crate::error::Error;
 
@@ -63,7 +63,7 @@ impl Admin {
         &self,
         targets: &[(TopicPartition, Target)],
         factor: ReplicationFactor,
-    ) -> Result<Each<TopicPartition, ()>, Error> {
+    ) -> Result<ItemResults<TopicPartition, ()>, Error> {
         let mut each = Vec::with_capacity(targets.len());
         for targets in targets.chunks(PARTITIONS_MAX) {
             each.extend(self.reassign_some(targets, factor).await?);
@@ -75,7 +75,7 @@ impl Admin {
         &self,
         targets: &[(TopicPartition, Target)],
         factor: ReplicationFactor,
-    ) -> Result<Each<TopicPartition, ()>, Error> {
+    ) -> Result<ItemResults<TopicPartition, ()>, Error> {
         let mut topics: IndexMap<&TopicName, Vec<ReassignablePartition>> = IndexMap::new();
         for (id, target) in targets {
             let ids = |target: &Vec<NodeId>| target.iter().copied().map(broker_id).collect();

@@ -6,9 +6,9 @@ use protocol::ids::{NodeId, Offset, PartitionIndex, TopicName, TopicPartition};
 use protocol::messages::DeleteRecordsRequest;
 use protocol::messages::delete_records_request::{DeleteRecordsPartition, DeleteRecordsTopic};
 
-use super::{Admin, Each};
+use super::{Admin, ItemResults};
 use crate::boxed;
-use crate::cluster::Lane;
+use crate::cluster::ConnectionType;
 use crate::error::Error;
 use crate::wire::by_topic;
 
@@ -19,7 +19,7 @@ impl Admin {
     pub async fn delete_records(
         &self,
         before: &BTreeMap<TopicPartition, Option<Offset>>,
-    ) -> Result<Each<TopicPartition, Offset>, Error> {
+    ) -> Result<ItemResults<TopicPartition, Offset>, Error> {
         let topics: Vec<TopicName> = before.keys().map(|of| of.topic.clone()).collect();
         self.cluster.require(&topics).await?;
         let mut by_leader: BTreeMap<NodeId, Vec<(&TopicPartition, Offset)>> = BTreeMap::new();
@@ -39,7 +39,7 @@ impl Admin {
         &self,
         leader: NodeId,
         partitions: &[(&TopicPartition, Offset)],
-    ) -> Result<Each<TopicPartition, Offset>, Error> {
+    ) -> Result<ItemResults<TopicPartition, Offset>, Error> {
         let partitions = partitions.iter().map(|(of, offset)| {
             let partition = DeleteRecordsPartition::default().with_offset(offset.get());
             (*of, partition.with_partition_index(of.partition.get()))
@@ -50,8 +50,9 @@ impl Admin {
         let request = DeleteRecordsRequest::default()
             .with_topics(topics)
             .with_timeout_ms(self.change_timeout_ms());
-        let response = self.cluster.node(leader, Lane::Ordinary).await?.call(&request).await?;
-        let mut each = Each::new();
+        let response =
+            self.cluster.node(leader, ConnectionType::Ordinary).await?.call(&request).await?;
+        let mut each = ItemResults::new();
         for topic in &response.topics {
             let Ok(name) = TopicName::new(&topic.name) else { continue };
             each.extend(topic.partitions.iter().map(|partition| {

@@ -10,7 +10,7 @@ use protocol::messages::share::{
 };
 
 use super::groups::{not_found, partitions_of};
-use super::{Admin, Each, GroupDescription, GroupMember, GroupType, PartialList, text};
+use super::{Admin, GroupDescription, GroupMember, GroupType, ItemResults, PartialList, text};
 use crate::boxed;
 use crate::cluster::CoordinatorType;
 use crate::connection::Connection;
@@ -34,8 +34,8 @@ impl Admin {
     pub async fn describe_share_groups(
         &self,
         groups: &[&str],
-    ) -> Result<Each<String, GroupDescription>, Error> {
-        let mut each = Each::new();
+    ) -> Result<ItemResults<String, GroupDescription>, Error> {
+        let mut each = ItemResults::new();
         for group in groups {
             let described =
                 self.cluster.on_coordinator(
@@ -99,7 +99,7 @@ impl Admin {
         &self,
         group: &str,
         offsets: &BTreeMap<TopicPartition, Offset>,
-    ) -> Result<Each<TopicPartition, ()>, Error> {
+    ) -> Result<ItemResults<TopicPartition, ()>, Error> {
         let partitions = offsets.iter().map(|(of, start)| {
             (of, AlterPartition { partition_index: of.partition.get(), start_offset: start.get() })
         });
@@ -111,7 +111,7 @@ impl Admin {
             .on_coordinator(CoordinatorType::Group, group, |_, connection| async move {
                 let response = connection.call(request).await?;
                 Error::check(response.error_code, response.error_message.as_deref(), doing)?;
-                let mut each = Each::new();
+                let mut each = ItemResults::new();
                 for topic in &response.responses {
                     let Ok(name) = TopicName::new(&topic.topic_name) else { continue };
                     each.extend(topic.partitions.iter().map(|it| {
@@ -134,7 +134,7 @@ impl Admin {
         &self,
         group: &str,
         topics: &[&str],
-    ) -> Result<Each<String, ()>, Error> {
+    ) -> Result<ItemResults<String, ()>, Error> {
         let topics = topics.iter().map(|name| DeleteTopic { topic_name: text(name) }).collect();
         let request = &DeleteShareGroupOffsetsRequest { group_id: text(group), topics };
         let doing = || format!("delete offsets of share group \"{group}\"");

@@ -8,7 +8,7 @@ use protocol::messages::streams::{
 };
 
 use super::groups::{not_found, partitions_of};
-use super::{Admin, Each, GroupDescription, GroupMember, GroupType, text};
+use super::{Admin, GroupDescription, GroupMember, GroupType, ItemResults, text};
 use crate::boxed;
 use crate::cluster::CoordinatorType;
 use crate::connection::Connection;
@@ -20,8 +20,8 @@ impl Admin {
     pub async fn describe_streams_groups(
         &self,
         groups: &[&str],
-    ) -> Result<Each<String, GroupDescription>, Error> {
-        let mut each = Each::new();
+    ) -> Result<ItemResults<String, GroupDescription>, Error> {
+        let mut each = ItemResults::new();
         for group in groups {
             let described =
                 self.cluster.on_coordinator(

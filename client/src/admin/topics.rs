@@ -14,7 +14,7 @@ use protocol::messages::{
 };
 use protocol::{ErrorCode, messages};
 
-use super::{Admin, Each, broker_id, text};
+use super::{Admin, ItemResults, broker_id, text};
 use crate::boxed;
 use crate::error::Error;
 
@@ -100,7 +100,7 @@ impl Admin {
         &self,
         topics: &[NewTopic],
         validate_only: bool,
-    ) -> Result<Each<String, CreatedTopic>, Error> {
+    ) -> Result<ItemResults<String, CreatedTopic>, Error> {
         let request = CreateTopicsRequest::default()
             .with_topics(topics.iter().map(NewTopic::to_wire).collect())
             .with_timeout_ms(self.change_timeout_ms())
@@ -116,7 +116,10 @@ impl Admin {
 
     /// Deletes topics and all their records.
     #[boxed]
-    pub async fn delete_topics(&self, topics: &[TopicName]) -> Result<Each<String, ()>, Error> {
+    pub async fn delete_topics(
+        &self,
+        topics: &[TopicName],
+    ) -> Result<ItemResults<String, ()>, Error> {
         let each = self.delete_and_identify_topics(topics).await?;
         Ok(each.into_iter().map(|(name, done)| (name, done.map(drop))).collect())
     }
@@ -127,7 +130,7 @@ impl Admin {
     pub async fn delete_and_identify_topics(
         &self,
         topics: &[TopicName],
-    ) -> Result<Each<String, TopicId>, Error> {
+    ) -> Result<ItemResults<String, TopicId>, Error> {
         let name = |name: &TopicName| messages::TopicName::from(text(name));
         let state = |topic| DeleteTopicState::default().with_name(Some(name(topic)));
         let names = &|| topics.iter().map(name).collect::<Vec<_>>();

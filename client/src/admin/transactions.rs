@@ -12,9 +12,9 @@ use protocol::messages::{
 };
 use protocol::{ErrorCode, messages};
 
-use super::{Admin, Each, text};
+use super::{Admin, ItemResults, text};
 use crate::boxed;
-use crate::cluster::{CoordinatorType, Lane};
+use crate::cluster::{ConnectionType, CoordinatorType};
 use crate::error::Error;
 
 /// The first version that can filter by a pattern (KIP-1152).
@@ -86,7 +86,7 @@ impl Admin {
     ) -> Result<Vec<ListedTransaction>, Error> {
         self.cluster
             .retrying(|| async {
-                let connection = self.cluster.node(id, Lane::Ordinary).await?;
+                let connection = self.cluster.node(id, ConnectionType::Ordinary).await?;
                 let version =
                     connection.versions().pick(ApiKey::ListTransactions, connection.address())?;
                 if filter.pattern.is_some() && version < WITH_PATTERN {
@@ -112,7 +112,7 @@ impl Admin {
     pub async fn describe_transactions(
         &self,
         ids: &[&str],
-    ) -> Each<String, TransactionDescription> {
+    ) -> ItemResults<String, TransactionDescription> {
         let describing = ids.iter().map(|id| async {
             let described = self.describe_transaction(id).await;
             ((*id).to_owned(), described)

@@ -11,7 +11,7 @@ use protocol::messages::alter_user_scram_credentials_request::{
 use protocol::messages::describe_user_scram_credentials_request::UserName;
 use protocol::messages::{AlterUserScramCredentialsRequest, DescribeUserScramCredentialsRequest};
 
-use super::{Admin, Each, text};
+use super::{Admin, ItemResults, text};
 use crate::boxed;
 use crate::error::Error;
 use crate::sasl::scram::ScramHash;
@@ -47,7 +47,10 @@ pub type Credentials = Vec<(ScramHash, u32)>;
 impl Admin {
     /// Returns the credentials of these users, or of all users that have any if `users` is empty.
     #[boxed]
-    pub async fn describe_users(&self, users: &[&str]) -> Result<Each<String, Credentials>, Error> {
+    pub async fn describe_users(
+        &self,
+        users: &[&str],
+    ) -> Result<ItemResults<String, Credentials>, Error> {
         let names = users.iter().map(|name| UserName::default().with_name(text(name)));
         let names = (!users.is_empty()).then(|| names.collect());
         let request = DescribeUserScramCredentialsRequest::default().with_users(names);

@@ -4,11 +4,11 @@
 //! to one of the bootstrap addresses, discovers the brokers, and connects to each when it is first
 //! needed. A closed connection is replaced by the next call that needs it.
 //!
-//! The client opens one connection per broker and [`Lane`] (kind of request). A broker answers a
-//! connection's requests in order, and a fetch that waits for records must not block a heartbeat.
-//! For the same reason each consumer has its own lanes for requests that may wait
-//! ([`Cluster::with_own_lanes`]): a JoinGroup that waits for another member must not block that
-//! member's heartbeat.
+//! The client opens one connection per broker and [`ConnectionType`] (kind of request). A broker
+//! answers a connection's requests in order, and a fetch that waits for records must not block a
+//! heartbeat. For the same reason each consumer has its own lanes for requests that may wait
+//! ([`Cluster::with_dedicated_connections`]): a JoinGroup that waits for another member must not
+//! block that member's heartbeat.
 
 mod controllers;
 pub(crate) mod leaders;
@@ -34,7 +34,7 @@ use crate::retry::{Attempts, Backoff};
 use nodes::Nodes;
 
 pub use metadata::TopicSelection;
-pub use nodes::Lane;
+pub use nodes::ConnectionType;
 pub use route::CoordinatorType;
 pub use view::{Broker, ClusterView, Partition, Topic};
 
@@ -130,7 +130,7 @@ impl Cluster {
 
     /// Returns a handle with its own connections for requests that may wait at the broker. It
     /// shares the view and the ordinary connections.
-    pub fn with_own_lanes(&self) -> Self {
+    pub fn with_dedicated_connections(&self) -> Self {
         Self { shared: Arc::clone(&self.shared), waiting: Arc::default() }
     }
 
@@ -201,8 +201,12 @@ impl Cluster {
     }
 
     /// Returns a connection to one broker. Fetches the brokers' addresses if none is known yet.
-    pub async fn node(&self, id: NodeId, lane: Lane) -> Result<Connection, Error> {
-        if let Some(connection) = self.nodes(lane).lock().get(id, lane) {
+    pub async fn node(
+        &self,
+        id: NodeId,
+        connection_type: ConnectionType,
+    ) -> Result<Connection, Error> {
+        if let Some(connection) = self.nodes(connection_type).lock().get(id, connection_type) {
             return Ok(connection);
         }
         let cluster = self.clone();
@@ -211,10 +215,11 @@ impl Cluster {
             if cluster.view().brokers.is_empty() {
                 cluster.refresh(TopicSelection::Brokers).await?;
             }
-            if let Some(connection) = cluster.nodes(lane).lock().get(id, lane) {
+            if let Some(connection) = cluster.nodes(connection_type).lock().get(id, connection_type)
+            {
                 return Ok(connection);
             }
-            cluster.open(id, lane).await
+            cluster.open(id, connection_type).await
         })
         .await
     }
@@ -224,16 +229,16 @@ impl Cluster {
     }
 
     /// The connections of a lane.
-    fn nodes(&self, lane: Lane) -> &Mutex<Nodes> {
-        match lane {
-            Lane::Ordinary => &self.shared.nodes,
-            Lane::Fetch | Lane::Group => &self.waiting,
+    fn nodes(&self, connection_type: ConnectionType) -> &Mutex<Nodes> {
+        match connection_type {
+            ConnectionType::Ordinary => &self.shared.nodes,
+            ConnectionType::Fetch | ConnectionType::Group => &self.waiting,
         }
     }
 
     /// Opens a connection to one broker, at its advertised address.
     #[boxed]
-    async fn open(&self, id: NodeId, lane: Lane) -> Result<Connection, Error> {
+    async fn open(&self, id: NodeId, connection_type: ConnectionType) -> Result<Connection, Error> {
         let view = self.view();
         let Some(broker) = view.brokers.get(&id) else {
             let cause = format!("broker {id} is not among the cluster's live brokers");
@@ -242,7 +247,7 @@ impl Cluster {
         match self.connection_to(&broker.address).await {
             Ok(connection) => {
                 self.shared.nodes.lock().record_reached(&broker.address);
-                self.nodes(lane).lock().keep(id, lane, connection.clone());
+                self.nodes(connection_type).lock().keep(id, connection_type, connection.clone());
                 Ok(connection)
             }
             Err(error) => Err(self.advertised(id, &broker.address, error)),

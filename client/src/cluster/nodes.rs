@@ -11,7 +11,7 @@ use crate::connection::Connection;
 /// The purpose of a connection. Requests wait for earlier ones in the same lane, but not in other
 /// lanes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum Lane {
+pub enum ConnectionType {
     /// Metadata, admin requests, offsets, and Produce.
     Ordinary,
     /// Long polls: Fetch.
@@ -23,7 +23,7 @@ pub enum Lane {
 /// The open connections.
 #[derive(Debug, Default)]
 pub(super) struct Nodes {
-    open: BTreeMap<(NodeId, Lane), Connection>,
+    open: BTreeMap<(NodeId, ConnectionType), Connection>,
     /// The connection to a bootstrap address, until its broker id is known.
     bootstrap: Option<Connection>,
     /// The bootstrap address that answered last, for error messages about other addresses.
@@ -37,10 +37,14 @@ pub(super) struct Nodes {
 
 impl Nodes {
     /// Returns the connection to a broker if it is open.
-    pub(super) fn get(&mut self, id: NodeId, lane: Lane) -> Option<Connection> {
-        let connection = self.open.get(&(id, lane))?;
-        if connection.is_spent() {
-            self.open.remove(&(id, lane));
+    pub(super) fn get(
+        &mut self,
+        id: NodeId,
+        connection_type: ConnectionType,
+    ) -> Option<Connection> {
+        let connection = self.open.get(&(id, connection_type))?;
+        if connection.needs_replacement() {
+            self.open.remove(&(id, connection_type));
             return None;
         }
         Some(connection.clone())
@@ -48,9 +52,12 @@ impl Nodes {
 
     /// Returns an ordinary connection to any broker.
     pub(super) fn any(&mut self) -> Option<Connection> {
-        self.open.retain(|_, connection| !connection.is_spent());
-        self.bootstrap.take_if(|connection| connection.is_spent());
-        let ordinary = self.open.iter().filter(|((_, lane), _)| *lane == Lane::Ordinary);
+        self.open.retain(|_, connection| !connection.needs_replacement());
+        self.bootstrap.take_if(|connection| connection.needs_replacement());
+        let ordinary = self
+            .open
+            .iter()
+            .filter(|((_, connection_type), _)| *connection_type == ConnectionType::Ordinary);
         // The caller may have chosen its bootstrap broker because another one is cut off, and has
         // outdated metadata.
         let is_other =
@@ -67,8 +74,13 @@ impl Nodes {
         self.reached.contains(advertised)
     }
 
-    pub(super) fn keep(&mut self, id: NodeId, lane: Lane, connection: Connection) {
-        self.open.insert((id, lane), connection);
+    pub(super) fn keep(
+        &mut self,
+        id: NodeId,
+        connection_type: ConnectionType,
+        connection: Connection,
+    ) {
+        self.open.insert((id, connection_type), connection);
     }
 
     pub(super) fn keep_bootstrap(&mut self, connection: Connection) {
@@ -102,7 +114,7 @@ impl Nodes {
             (known, self.bootstrap.take_if(|_| known.is_some()))
         {
             self.reached.insert(broker.address.clone());
-            self.open.entry((broker.id, Lane::Ordinary)).or_insert(connection);
+            self.open.entry((broker.id, ConnectionType::Ordinary)).or_insert(connection);
         }
     }
 }

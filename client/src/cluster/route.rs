@@ -5,7 +5,7 @@ use protocol::fields::text;
 use protocol::ids::NodeId;
 use protocol::messages::{ApiKey, FindCoordinatorRequest};
 
-use super::{Cluster, Lane, TopicSelection};
+use super::{Cluster, ConnectionType, TopicSelection};
 use crate::boxed;
 use crate::connection::Connection;
 use crate::error::Error;
@@ -87,7 +87,7 @@ impl Cluster {
     {
         self.retrying(|| async {
             let coordinator = self.coordinator_of(of, id).await?;
-            send(coordinator, self.node(coordinator, Lane::Ordinary).await?).await
+            send(coordinator, self.node(coordinator, ConnectionType::Ordinary).await?).await
         })
         .await
     }

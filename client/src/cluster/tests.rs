@@ -162,7 +162,8 @@ fn partition() -> TopicPartition {
 async fn a_broker_at_its_advertised_address_needs_one_connection() {
     let (cluster, connections) = cluster(honest());
     let leader = cluster.leader_of(&partition()).await.expect("the partition has a leader");
-    let node = cluster.node(leader, Lane::Ordinary).await.expect("the connection that is open");
+    let node =
+        cluster.node(leader, ConnectionType::Ordinary).await.expect("the connection that is open");
     let any = cluster.any().await.expect("the connection that is open");
     assert_eq!(node.address(), any.address());
     assert_eq!(connections.load(Ordering::SeqCst), 1);
@@ -171,7 +172,8 @@ async fn a_broker_at_its_advertised_address_needs_one_connection() {
 #[tokio::test(start_paused = true)]
 async fn the_first_request_may_be_for_a_specific_broker() {
     let (cluster, connections) = cluster(honest());
-    let node = cluster.node(NodeId(1), Lane::Ordinary).await.expect("the address is looked up");
+    let node =
+        cluster.node(NodeId(1), ConnectionType::Ordinary).await.expect("the address is looked up");
     assert_eq!(node.address(), &here());
     assert_eq!(connections.load(Ordering::SeqCst), 1);
 }
@@ -182,15 +184,15 @@ async fn separate_group_connections_do_not_block_each_other() {
     // heartbeat of the other until the request timed out.
     let (cluster, connections) = cluster(honest());
     let leader = cluster.leader_of(&partition()).await.expect("the partition has a leader");
-    let one = cluster.with_own_lanes();
-    let other = cluster.with_own_lanes();
-    let mut lanes = Vec::new();
+    let one = cluster.with_dedicated_connections();
+    let other = cluster.with_dedicated_connections();
+    let mut connection_types = Vec::new();
     for member in [&one, &other, &one.clone()] {
-        lanes.push(member.node(leader, Lane::Group).await.expect("a lane"));
-        member.node(leader, Lane::Ordinary).await.expect("the shared connection");
+        connection_types.push(member.node(leader, ConnectionType::Group).await.expect("a lane"));
+        member.node(leader, ConnectionType::Ordinary).await.expect("the shared connection");
     }
     assert_eq!(connections.load(Ordering::SeqCst), 3, "a shared one, and one for each member");
-    assert!(lanes.iter().all(|lane| lane.ended().is_none()));
+    assert!(connection_types.iter().all(|connection_type| connection_type.ended().is_none()));
 }
 
 #[tokio::test(start_paused = true)]
@@ -199,9 +201,10 @@ async fn a_caller_that_stops_polling_while_connecting_blocks_no_other() {
     // which held the lock for connecting but was not polled.
     let (cluster, _) = cluster(honest());
     let leader = cluster.leader_of(&partition()).await.expect("the partition has a leader");
-    let mut kept = std::pin::pin!(cluster.node(leader, Lane::Fetch));
+    let mut kept = std::pin::pin!(cluster.node(leader, ConnectionType::Fetch));
     assert!(futures::poll!(&mut kept).is_pending(), "it is connecting");
-    let other = tokio::time::timeout(Duration::from_secs(20), cluster.node(leader, Lane::Group));
+    let other =
+        tokio::time::timeout(Duration::from_secs(20), cluster.node(leader, ConnectionType::Group));
     assert!(other.await.expect("the other caller is not blocked").is_ok());
     assert!(kept.await.is_ok());
 }
@@ -210,7 +213,8 @@ async fn a_caller_that_stops_polling_while_connecting_blocks_no_other() {
 async fn a_broker_that_advertises_a_dead_address_is_explained() {
     let (cluster, _) = cluster(Behaviour { advertised: nowhere(), ..honest() });
     let leader = cluster.leader_of(&partition()).await.expect("the partition has a leader");
-    let error = cluster.node(leader, Lane::Ordinary).await.expect_err("nothing listens there");
+    let error =
+        cluster.node(leader, ConnectionType::Ordinary).await.expect_err("nothing listens there");
     let expected = (here(), nowhere(), NodeId(1));
     match &error {
         Error::Advertised { bootstrap, advertised, node, .. } => {

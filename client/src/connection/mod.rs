@@ -236,7 +236,7 @@ impl Connection {
 
     /// Returns whether the connection must be replaced for new requests, because it has ended or
     /// its SASL session expires soon. Pending requests continue.
-    pub fn is_spent(&self) -> bool {
+    pub fn needs_replacement(&self) -> bool {
         self.replace_at.is_some_and(|until| until <= Instant::now()) || self.ended().is_some()
     }
 

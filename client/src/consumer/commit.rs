@@ -9,7 +9,7 @@ use tokio::time::Instant;
 
 use super::Consumer;
 use crate::boxed;
-use crate::cluster::{Cluster, CoordinatorType, Lane};
+use crate::cluster::{Cluster, ConnectionType, CoordinatorType};
 use crate::connection::Connection;
 use crate::error::Error;
 use crate::offsets::{self, Committed, Isolation};
@@ -149,9 +149,9 @@ fn is_generation_over(error: &Error) -> bool {
     )
 }
 
-/// Returns an ordinary connection to the coordinator. On the [`Lane::Group`] connection, a
-/// JoinGroup could block a commit.
+/// Returns an ordinary connection to the coordinator. On the [`ConnectionType::Group`] connection,
+/// a JoinGroup could block a commit.
 async fn coordinator(cluster: &Cluster, group: &StrBytes) -> Result<Connection, Error> {
     let node = cluster.coordinator_of(CoordinatorType::Group, group).await?;
-    cluster.node(node, Lane::Ordinary).await
+    cluster.node(node, ConnectionType::Ordinary).await
 }

@@ -37,11 +37,11 @@ pub(super) struct CompletedFetch {
     /// The epoch of the leader that returned this fetch.
     pub(super) leader: LeaderEpoch,
     /// The maximum size of a batch after decompression.
-    pub(super) unpacked_bytes_max: usize,
+    pub(super) decompressed_bytes_max: usize,
     /// The number of headers after which those of a record are ignored.
     pub(super) headers_max: usize,
-    /// A lower limit than `unpacked_bytes_max`. The records end before a larger batch, until this
-    /// is `None`.
+    /// A lower limit than `decompressed_bytes_max`. The records end before a larger batch, until
+    /// this is `None`.
     pub(super) pause_above: Option<usize>,
     /// That larger batch.
     pub(super) paused: Option<Box<RecordBatch>>,
@@ -81,7 +81,7 @@ impl CompletedFetch {
             next,
             epoch: LeaderEpoch::NONE,
             leader: LeaderEpoch::NONE,
-            unpacked_bytes_max: RecordBatch::DECOMPRESSED_LEN_MAX,
+            decompressed_bytes_max: RecordBatch::DECOMPRESSED_LEN_MAX,
             headers_max: usize::MAX,
             pause_above: None,
             paused: None,
@@ -151,7 +151,7 @@ impl CompletedFetch {
             self.next = end;
             return Ok(());
         }
-        let records = batch.records_within(self.pause_above.unwrap_or(self.unpacked_bytes_max));
+        let records = batch.records_within(self.pause_above.unwrap_or(self.decompressed_bytes_max));
         if self.pause_above.is_some()
             && matches!(records, Err(BatchError::Compression(CompressionError::TooLarge { .. })))
         {

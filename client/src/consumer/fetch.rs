@@ -27,7 +27,7 @@ use super::completed_fetch::{Aborted, CompletedFetch};
 use super::options::ConsumerOptions;
 use super::positions::{Position, Positions};
 use super::record::Record;
-use crate::cluster::{Cluster, ClusterView, Lane};
+use crate::cluster::{Cluster, ClusterView, ConnectionType};
 use crate::error::Error;
 use crate::wire::millis;
 
@@ -341,7 +341,7 @@ async fn fetch(
     version_max: i16,
     wait: Duration,
 ) -> Result<FetchResponse, Error> {
-    let connection = cluster.node(leader, Lane::Fetch).await?;
+    let connection = cluster.node(leader, ConnectionType::Fetch).await?;
     let address = connection.address();
     let version = connection.versions().pick_up_to(ApiKey::Fetch, version_max, address)?;
     connection.send(request, version, wait).await?.await

@@ -35,7 +35,7 @@ use tokio::time::Instant;
 use super::assignors::{Assignor, Member};
 pub(super) use super::messages::{Command, Event, Identity};
 use super::options::ConsumerOptions;
-use crate::cluster::{Cluster, CoordinatorType, Lane, TopicSelection};
+use crate::cluster::{Cluster, ConnectionType, CoordinatorType, TopicSelection};
 use crate::connection::Connection;
 use crate::error::Error;
 use crate::wire::millis;
@@ -351,7 +351,7 @@ impl Task {
         }
         // Avoid the group's own lane, where an unanswered JoinGroup may block the request.
         let Some(coordinator) = self.coordinator else { return self.forget() };
-        let connection = self.cluster.node(coordinator, Lane::Ordinary).await;
+        let connection = self.cluster.node(coordinator, ConnectionType::Ordinary).await;
         let Ok(connection) = connection else { return self.forget() };
         let versions = connection.versions();
         let version = versions.pick(ApiKey::LeaveGroup, connection.address()).unwrap_or(0);
@@ -388,7 +388,7 @@ impl Task {
     async fn connection(&mut self) -> Result<Connection, Error> {
         let coordinator = self.cluster.coordinator_of(CoordinatorType::Group, &self.group).await?;
         self.coordinator = Some(coordinator);
-        self.cluster.node(coordinator, Lane::Group).await
+        self.cluster.node(coordinator, ConnectionType::Group).await
     }
 
     fn instance(&self) -> Option<StrBytes> {

@@ -90,7 +90,7 @@ impl Consumer {
     )]
     pub fn new(cluster: Cluster, options: ConsumerOptions) -> Self {
         // Its fetches and its JoinGroup wait at the broker, and must not block other requests.
-        let cluster = cluster.with_own_lanes();
+        let cluster = cluster.with_dedicated_connections();
         let fetcher = Fetcher::new(cluster.clone(), options.clone());
         let now = Instant::now();
         Self {

@@ -14,7 +14,7 @@ use super::completed_fetch::{Aborted, CompletedFetch};
 use super::fetch::BY_NAME_MAX;
 use super::record::Record;
 use crate::boxed;
-use crate::cluster::{Cluster, Lane};
+use crate::cluster::{Cluster, ConnectionType};
 use crate::error::Error;
 use crate::wire::by_topic;
 
@@ -34,7 +34,7 @@ pub struct Peek {
 
 impl Peek {
     /// The maximum size of a batch after decompression.
-    pub const UNPACKED_BYTES_MAX: usize = 16 << 20;
+    pub const DECOMPRESSED_BYTES_MAX: usize = 16 << 20;
     /// The maximum number of headers that are returned with a record. Each takes 64 bytes, however
     /// short it is.
     pub const HEADERS_MAX: usize = 1 << 16;
@@ -63,7 +63,7 @@ impl Peek {
         let last = batches(records.clone()).map_while(Result::ok).last();
         let end = last.map_or(from, |batch| batch.header().last_offset().next());
         let mut fetched = CompletedFetch::new(of.clone(), from, records, aborted.collect(), true);
-        fetched.unpacked_bytes_max = Self::UNPACKED_BYTES_MAX;
+        fetched.decompressed_bytes_max = Self::DECOMPRESSED_BYTES_MAX;
         fetched.headers_max = Self::HEADERS_MAX;
         Ok(Self { fetched, bytes, end, high_watermark: Offset(data.high_watermark), throttle })
     }
@@ -93,8 +93,8 @@ impl Peek {
 
     /// Makes the iteration pause before a batch that decompresses to more than this many bytes, so
     /// that the caller can make room for it. `None` resumes it.
-    pub fn pause_above(&mut self, unpacked_bytes: Option<usize>) {
-        self.fetched.pause_above = unpacked_bytes;
+    pub fn pause_above(&mut self, decompressed_bytes: Option<usize>) {
+        self.fetched.pause_above = decompressed_bytes;
     }
 
     /// Returns whether the iteration has ended only because of [`Self::pause_above`].
@@ -165,7 +165,7 @@ async fn fetch(
         .with_max_bytes(bytes_max)
         .with_isolation_level(isolation.code())
         .with_topics(topics);
-    let connection = cluster.node(cluster.leader_of(of).await?, Lane::Fetch).await?;
+    let connection = cluster.node(cluster.leader_of(of).await?, ConnectionType::Fetch).await?;
     let version =
         connection.versions().pick_up_to(ApiKey::Fetch, BY_NAME_MAX, connection.address())?;
     let response = connection.send(&request, version, wait).await?.await?;

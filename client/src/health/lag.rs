@@ -2,17 +2,21 @@
 
 use protocol::ids::Offset;
 
-use crate::admin::Extent;
+use crate::admin::OffsetBounds;
 
 /// Returns the lag at a committed offset. A share group passes the number of its `unfinished`
 /// records too, and needs no offset. The lag is `None` if the end of the partition is unknown, or
 /// if it has records and the group has no position in it.
-pub fn lag(committed: Option<Offset>, unfinished: Option<i64>, extent: Extent) -> Option<i64> {
-    let end = extent.end?;
-    if extent.start == Some(end) {
+pub fn lag(
+    committed: Option<Offset>,
+    unfinished: Option<i64>,
+    bounds: OffsetBounds,
+) -> Option<i64> {
+    let end = bounds.end?;
+    if bounds.start == Some(end) {
         return Some(0);
     }
-    let start = extent.start.unwrap_or(Offset::ZERO);
+    let start = bounds.start.unwrap_or(Offset::ZERO);
     let from = committed.or(unfinished.and(Some(start)))?;
     Some(unread(from, (start, end)).min(unfinished.unwrap_or(i64::MAX)))
 }
@@ -38,8 +42,8 @@ mod tests {
             (Some(3), Some(4), 0, Some(4), "finished records do not count"),
             (None, Some(4), 8, Some(2), "deleted records are not unfinished"),
         ] {
-            let extent = Extent { start: Some(Offset(start)), end: Some(Offset(10)) };
-            assert_eq!(lag(committed.map(Offset), unfinished, extent), expected, "{claim}");
+            let bounds = OffsetBounds { start: Some(Offset(start)), end: Some(Offset(10)) };
+            assert_eq!(lag(committed.map(Offset), unfinished, bounds), expected, "{claim}");
         }
     }
 }

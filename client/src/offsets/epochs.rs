@@ -10,7 +10,7 @@ use protocol::messages::{BrokerId, OffsetForLeaderEpochRequest};
 
 use crate::boxed;
 use crate::cluster::leaders::{Answers, call_leaders};
-use crate::cluster::{Cluster, Lane};
+use crate::cluster::{Cluster, ConnectionType};
 use crate::error::Error;
 use crate::wire::by_topic;
 
@@ -69,7 +69,7 @@ async fn fetch_epoch_ends(
     });
     let request =
         OffsetForLeaderEpochRequest::default().with_replica_id(BrokerId(-1)).with_topics(topics);
-    let response = cluster.node(leader, Lane::Ordinary).await?.call(&request).await?;
+    let response = cluster.node(leader, ConnectionType::Ordinary).await?.call(&request).await?;
     let each = response.topics.iter().flat_map(|topic| {
         let name = TopicName::new(&topic.topic).ok();
         topic.partitions.iter().filter_map(move |response| {

@@ -11,7 +11,7 @@ use protocol::messages::list_offsets_response::ListOffsetsPartitionResponse;
 use protocol::messages::{BrokerId, ListOffsetsRequest};
 
 use crate::cluster::leaders::{Answers, call_leaders_with_retries};
-use crate::cluster::{Cluster, Lane};
+use crate::cluster::{Cluster, ConnectionType};
 use crate::error::Error;
 use crate::wire::by_topic;
 
@@ -87,7 +87,7 @@ async fn fetch_offsets(
         .with_isolation_level(isolation.code())
         .with_timeout_ms(30_000)
         .with_topics(topics);
-    let response = cluster.node(leader, Lane::Ordinary).await?.call(&request).await?;
+    let response = cluster.node(leader, ConnectionType::Ordinary).await?.call(&request).await?;
     let each = response.topics.iter().flat_map(|topic| {
         let name = TopicName::new(&topic.name).ok();
         topic.partitions.iter().filter_map(move |partition| {

@@ -7,8 +7,8 @@ use tokio::sync::oneshot;
 use tokio::time::Instant;
 
 use super::delivery::{Delivery, Outcome, SharedOutcome};
+use super::listener::UserData;
 use super::record::Record;
-use super::watch::Note;
 use crate::error::Error;
 
 /// The identity of a producer: its id and epoch. Brokers use it to detect duplicate batches
@@ -58,8 +58,8 @@ pub(super) struct Batch {
     pub(super) may_be_written: bool,
     body: Body,
     count: i32,
-    /// The user data attached to each record, if the application has registered a `Watcher`.
-    notes: Vec<Note>,
+    /// The user data attached to each record, if the application has registered a `BatchListener`.
+    user_data: Vec<UserData>,
     outcome: oneshot::Sender<Outcome>,
     share: SharedOutcome,
 }
@@ -83,7 +83,7 @@ impl Batch {
             may_be_written: false,
             body: Body::Open(BatchBuilder::with_capacity(BatchOptions::default(), expected)),
             count: 0,
-            notes: Vec::new(),
+            user_data: Vec::new(),
             outcome,
             share: futures::FutureExt::shared(receiver),
         }
@@ -97,14 +97,19 @@ impl Batch {
     }
 
     /// Adds a record.
-    pub(super) fn push(&mut self, record: &Record, timestamp: TimestampMs, note: Option<Note>) {
+    pub(super) fn push(
+        &mut self,
+        record: &Record,
+        timestamp: TimestampMs,
+        user_data: Option<UserData>,
+    ) {
         let Body::Open(builder) = &mut self.body else {
             unreachable!("a closed batch accepts no records")
         };
         self.bytes += record.size_in_bytes();
         builder.append(timestamp, record.key.as_deref(), record.value.as_deref(), &record.headers);
         self.count = self.count.checked_add(1).expect("a batch has fewer than 2^31 records");
-        self.notes.extend(note);
+        self.user_data.extend(user_data);
     }
 
     /// Returns the [`Delivery`] future for the last record.
@@ -154,8 +159,8 @@ impl Batch {
     }
 
     /// The user data attached to each record.
-    pub(super) fn notes(&self) -> &[Note] {
-        &self.notes
+    pub(super) fn user_data(&self) -> &[UserData] {
+        &self.user_data
     }
 
     /// Returns a future of its outcome.

@@ -11,9 +11,9 @@ use tokio::time::Instant;
 
 use super::batch::{Batch, Identity};
 use super::delivery::SharedOutcome;
+use super::listener::UserData;
 use super::queue::{Appended, Limits, Queue};
 use super::record::Record;
-use super::watch::Note;
 use crate::error::Error;
 
 /// The next actions of the sender.
@@ -74,11 +74,11 @@ impl Batches {
         timestamp: TimestampMs,
         partition: &TopicPartition,
         record: &Record,
-        note: Option<Note>,
+        user_data: Option<UserData>,
     ) -> Appended {
         let place = self.place(partition);
         let (_, queue) = self.queues.get_index_mut(place).expect("the partition has a queue");
-        queue.append(now, timestamp, record, note, &self.limits)
+        queue.append(now, timestamp, record, user_data, &self.limits)
     }
 
     /// Returns the index of the partition's queue, which is created for its first record. Records

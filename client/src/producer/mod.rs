@@ -18,6 +18,7 @@ mod batch;
 mod batches;
 mod delivery;
 mod identity;
+mod listener;
 mod options;
 mod partitioner;
 mod queue;
@@ -25,7 +26,6 @@ mod record;
 mod request;
 mod sender;
 mod txn;
-mod watch;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -50,10 +50,10 @@ use txn::Transaction;
 
 pub use batch::Identity;
 pub use delivery::{Delivered, Delivery};
+pub use listener::{BatchListener, CompletedBatch, UserData};
 pub use options::{Acks, ProducerOptions};
 pub use protocol::batch::{Compression, Header};
 pub use record::Record;
-pub use watch::{Note, Settled, Watcher};
 
 /// The number of recent batches per partition that brokers check for duplicates (KIP-98).
 const IDEMPOTENT_IN_FLIGHT_MAX: usize = 5;
@@ -82,7 +82,7 @@ struct Shared {
     /// the write lock.
     offsets: RwLock<()>,
     closed: AtomicBool,
-    watcher: Option<Arc<dyn Watcher>>,
+    listener: Option<Arc<dyn BatchListener>>,
 }
 
 /// The state that the lock protects.
@@ -102,20 +102,20 @@ impl Producer {
     }
 
     /// Creates a producer with a watcher, which is notified of every batch.
-    pub fn watched(
+    pub fn with_listener(
         cluster: Cluster,
         options: ProducerOptions,
-        watcher: Arc<dyn Watcher>,
+        listener: Arc<dyn BatchListener>,
     ) -> Result<Self, Error> {
-        Self::with(cluster, options, Some(watcher))
+        Self::with(cluster, options, Some(listener))
     }
 
     fn with(
         cluster: Cluster,
         options: ProducerOptions,
-        watcher: Option<Arc<dyn Watcher>>,
+        listener: Option<Arc<dyn BatchListener>>,
     ) -> Result<Self, Error> {
-        let shared = Arc::new(Shared::new(cluster, options, watcher)?);
+        let shared = Arc::new(Shared::new(cluster, options, listener)?);
         let sender = tokio::spawn(sender::Sender::new(Arc::clone(&shared)).run());
         Ok(Self { shared, sender })
     }
@@ -127,32 +127,41 @@ impl Producer {
     /// a topic or partition that does not exist, [`Error::Closed`] after [`Producer::close`].
     pub async fn send(&self, record: Record) -> Result<Delivery, Error> {
         let delivery = self.take(&record, None).await?;
-        Ok(delivery.expect("there is a delivery for a record without a note"))
+        Ok(delivery.expect("there is a delivery for a record without user data"))
     }
 
     /// Like [`Producer::send`], but notifies the watcher instead of returning a future.
-    pub async fn post(&self, record: &Record, note: Note) -> Result<(), Error> {
-        self.take(record, Some(note)).await.map(drop)
+    pub async fn post(&self, record: &Record, user_data: UserData) -> Result<(), Error> {
+        self.take(record, Some(user_data)).await.map(drop)
     }
 
     /// Like [`Producer::post`], but never waits: if it would have to, it returns `false` and does
     /// not accept the record. Can be called from any thread. `now` is an argument so that callers
     /// that send millions of records need not read the clock twice.
-    pub fn try_post(&self, record: &Record, note: Note, now: Instant) -> Result<bool, Error> {
+    pub fn try_post(
+        &self,
+        record: &Record,
+        user_data: UserData,
+        now: Instant,
+    ) -> Result<bool, Error> {
         let view = self.shared.cluster.view();
         let Some(topic) = view.topics.get(&record.topic) else { return Ok(false) };
         let bytes = record.size_in_bytes();
         let permits = self.permits(bytes)?;
         let Ok(room) = self.shared.room.try_acquire_many(permits) else { return Ok(false) };
         room.forget();
-        self.append_or_release(topic, record, bytes, Some(note), now).map(|_| true)
+        self.append_or_release(topic, record, bytes, Some(user_data), now).map(|_| true)
     }
 
-    async fn take(&self, record: &Record, note: Option<Note>) -> Result<Option<Delivery>, Error> {
+    async fn take(
+        &self,
+        record: &Record,
+        user_data: Option<UserData>,
+    ) -> Result<Option<Delivery>, Error> {
         let topic = self.topic(&record.topic).await?;
         let bytes = record.size_in_bytes();
         self.room_for(bytes).await?;
-        self.append_or_release(&topic, record, bytes, note, Instant::now())
+        self.append_or_release(&topic, record, bytes, user_data, Instant::now())
     }
 
     fn append_or_release(
@@ -160,10 +169,10 @@ impl Producer {
         topic: &Topic,
         record: &Record,
         bytes: usize,
-        note: Option<Note>,
+        user_data: Option<UserData>,
         now: Instant,
     ) -> Result<Option<Delivery>, Error> {
-        let result = self.append(topic, record, bytes, note, now);
+        let result = self.append(topic, record, bytes, user_data, now);
         if result.is_err() {
             self.shared.room.add_permits(bytes);
         }
@@ -251,7 +260,7 @@ impl Producer {
         topic: &Topic,
         record: &Record,
         bytes: usize,
-        note: Option<Note>,
+        user_data: Option<UserData>,
         now: Instant,
     ) -> Result<Option<Delivery>, Error> {
         let platform = &self.shared.cluster.options().platform;
@@ -263,7 +272,7 @@ impl Producer {
         state.transaction.as_ref().map_or(Ok(()), Transaction::takes_records)?;
         let index = state.partition_for(topic, record, bytes, &platform.random)?;
         let partition = TopicPartition { topic: topic.name.clone(), partition: index };
-        let appended = state.batches.append(now, timestamp, &partition, record, note);
+        let appended = state.batches.append(now, timestamp, &partition, record, user_data);
         drop(state);
         if appended.wake {
             self.shared.wake.notify_one();
@@ -282,7 +291,7 @@ impl Shared {
     fn new(
         cluster: Cluster,
         mut options: ProducerOptions,
-        watcher: Option<Arc<dyn Watcher>>,
+        listener: Option<Arc<dyn BatchListener>>,
     ) -> Result<Self, Error> {
         if options.idempotent && options.acks != Acks::All {
             let what = "an idempotent producer requires acks=all";
@@ -312,7 +321,7 @@ impl Shared {
             wake: Notify::new(),
             offsets: RwLock::new(()),
             closed: AtomicBool::new(false),
-            watcher,
+            listener,
             cluster,
             options,
         })
@@ -329,11 +338,11 @@ impl Shared {
     /// Notifies the callers that wait for a batch, and releases its space. A failure has already
     /// been reported to the transaction: see [`State::fail_batch`].
     fn settle(&self, batch: Batch, outcome: Outcome) {
-        if let Some(watcher) = &self.watcher {
+        if let Some(listener) = &self.listener {
             let outcome = outcome.as_ref().map(|acked| acked.base_offset);
             let partition = &batch.partition;
-            let notes = batch.notes();
-            watcher.settled(Settled { partition, notes, outcome });
+            let user_data = batch.user_data();
+            listener.on_completion(CompletedBatch { partition, user_data, outcome });
         }
         let bytes = batch.settle(outcome);
         self.room.add_permits(bytes);

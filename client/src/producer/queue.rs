@@ -47,8 +47,8 @@ use tokio::time::Instant;
 
 use super::batch::{Batch, Identity, Stamp};
 use super::delivery::{Delivery, SharedOutcome};
+use super::listener::UserData;
 use super::record::Record;
-use super::watch::Note;
 use crate::error::Error;
 use crate::retry::Backoff;
 
@@ -131,7 +131,7 @@ impl Queue {
         now: Instant,
         timestamp: TimestampMs,
         record: &Record,
-        note: Option<Note>,
+        user_data: Option<UserData>,
         limits: &Limits,
     ) -> Appended {
         let bytes = record.size_in_bytes();
@@ -145,8 +145,8 @@ impl Queue {
         }
         let batch = self.waiting.back_mut().expect("a batch was just added");
         let was_full = batch.bytes >= limits.batch_bytes;
-        batch.push(record, timestamp, note);
-        let delivery = note.is_none().then(|| batch.delivery_of_last(timestamp));
+        batch.push(record, timestamp, user_data);
+        let delivery = user_data.is_none().then(|| batch.delivery_of_last(timestamp));
         let is_full = batch.bytes >= limits.batch_bytes;
         Appended { delivery, wake: !fits || (is_full && !was_full) }
     }

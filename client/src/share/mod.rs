@@ -128,7 +128,7 @@ impl fmt::Debug for ShareConsumer {
 impl ShareConsumer {
     /// Joins the group in the background, and subscribes to these topics.
     pub fn new(cluster: &Cluster, options: ShareOptions, topics: Vec<TopicName>) -> Self {
-        let cluster = cluster.with_own_lanes();
+        let cluster = cluster.with_dedicated_connections();
         let member = text(&cluster.options().platform.random.text());
         let (sender, assignments) = mpsc::unbounded_channel();
         let mut heartbeats = JoinSet::new();

@@ -11,7 +11,7 @@ use protocol::{ApiKey, ErrorCode, StrBytes};
 use tokio::time::Instant;
 
 use super::{AcknowledgeType, Delivery, Outcome, Place, ShareOptions, records};
-use crate::cluster::{Cluster, Lane};
+use crate::cluster::{Cluster, ConnectionType};
 use crate::error::Error;
 use crate::wire::millis;
 
@@ -256,7 +256,7 @@ async fn call(
     if !fetches && request.share_session_epoch == OPEN {
         return Err(Error::refused(doing(), ErrorCode::ShareSessionNotFound, None));
     }
-    let connection = cluster.node(leader, Lane::Fetch).await?;
+    let connection = cluster.node(leader, ConnectionType::Fetch).await?;
     if fetches {
         let version = connection.versions().pick(ApiKey::ShareFetch, connection.address())?;
         let wait = std::time::Duration::from_millis(request.max_wait_ms.unsigned_abs().into());

@@ -10,7 +10,7 @@ use cli::Failure;
 use cli::output::size;
 use client::Cluster;
 use client::admin::{Admin, LogDir};
-use client::cluster::{Lane, TopicSelection};
+use client::cluster::{ConnectionType, TopicSelection};
 use futures::future::join_all;
 use protocol::extension::ListClients;
 use protocol::ids::NodeId;
@@ -120,7 +120,11 @@ impl Survey {
 
 /// Returns the broker if it accepts a connection.
 async fn connected(cluster: &Cluster, broker: NodeId) -> Option<NodeId> {
-    timeout(ANSWER_TIMEOUT, cluster.node(broker, Lane::Ordinary)).await.ok()?.ok().map(|_| broker)
+    timeout(ANSWER_TIMEOUT, cluster.node(broker, ConnectionType::Ordinary))
+        .await
+        .ok()?
+        .ok()
+        .map(|_| broker)
 }
 
 /// Describes a broker's log directories, without their partitions.

@@ -3,7 +3,9 @@
 
 use axum::extract::Path;
 use client::Error;
-use client::admin::{Acl, AclFilter, Credentials, Each, PatternFilter, QuotaEntity, QuotaValues};
+use client::admin::{
+    Acl, AclFilter, Credentials, ItemResults, PatternFilter, QuotaEntity, QuotaValues,
+};
 use client::untrusted::shell_word;
 use futures::future::join3;
 use maud::{Markup, html};
@@ -101,7 +103,7 @@ fn table(label: &str, columns: &[&str], rows: &[Markup]) -> Markup {
     }
 }
 
-fn users(mut users: Each<String, Credentials>, part: &str) -> Markup {
+fn users(mut users: ItemResults<String, Credentials>, part: &str) -> Markup {
     users.retain(|(name, _)| name.contains(part.trim_start_matches("User:")));
     let row = |(name, credentials): &(String, Result<Credentials, Error>)| {
         html! {

@@ -113,7 +113,7 @@ impl Download {
                 let mut page = Box::pin(self.read_page(stretch)).await?;
                 self.stretches.append(&mut page.remaining);
                 let records = std::mem::take(&mut page.records);
-                let pieces = Box::new(records.into_iter().flat_map(client::record_json::pieces));
+                let pieces = Box::new(records.into_iter().flat_map(client::record_json::chunks));
                 Unprinted { pieces, _page: page }
             }
         };

@@ -250,7 +250,7 @@ impl Window {
                     self.take(record);
                 }
                 Some(Err(error)) => {
-                    self.tally.bytes += Peek::UNPACKED_BYTES_MAX;
+                    self.tally.bytes += Peek::DECOMPRESSED_BYTES_MAX;
                     self.skipped.get_or_insert((peek.batch_offset().get(), error));
                 }
                 Some(Ok(_)) => break false,

@@ -56,6 +56,6 @@ impl Workspace {
     }
 
     fn batch_bytes(&self) -> usize {
-        if self.large.is_some() { Peek::UNPACKED_BYTES_MAX } else { BATCH_BYTES }
+        if self.large.is_some() { Peek::DECOMPRESSED_BYTES_MAX } else { BATCH_BYTES }
     }
 }

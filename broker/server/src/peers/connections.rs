@@ -34,7 +34,7 @@ pub(super) struct Connections(Mutex<BTreeMap<Key, Arc<Connection>>>);
 impl Connections {
     /// Returns a connection, unless it has to be opened.
     pub(super) fn get(&self, key: &Key) -> Option<Arc<Connection>> {
-        self.0.lock().get(key).filter(|known| !known.is_spent()).cloned()
+        self.0.lock().get(key).filter(|known| !known.needs_replacement()).cloned()
     }
 
     /// Adds a connection, and closes those that are no longer worth keeping.
@@ -44,7 +44,7 @@ impl Connections {
         all.retain(|(.., lane), known| {
             *lane == Lane::Shared
                 || Arc::strong_count(known) > 1
-                || (has_headroom && !known.is_spent())
+                || (has_headroom && !known.needs_replacement())
         });
         all.insert(key, connection);
     }

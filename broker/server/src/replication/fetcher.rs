@@ -146,7 +146,7 @@ impl Fetcher {
         (*is_logged, *backoff) = (false, BACKOFF_MIN);
         self.broker.node.peers.recently_failed.found(self.source.leader);
         session.enqueue(&self.broker, &self.source, FetchKind::Long).await?;
-        while !self.source.is_empty() && !session.is_spent() && self.does_disk_work() {
+        while !self.source.is_empty() && !session.needs_replacement() && self.does_disk_work() {
             let resume_at = session.next_resumes_at();
             self.source.begin_wait();
             tokio::select! {

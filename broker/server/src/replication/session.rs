@@ -78,8 +78,8 @@ pub(super) struct Session {
 
 impl Session {
     /// Returns whether the connection should be replaced by a new one.
-    pub(super) fn is_spent(&self) -> bool {
-        self.connection.is_spent()
+    pub(super) fn needs_replacement(&self) -> bool {
+        self.connection.needs_replacement()
     }
 
     /// Creates a session. Its first fetch ends the session with the id `previous`, which the leader

@@ -200,6 +200,6 @@ async fn end_offsets(admin: &Admin, name: &str) -> Result<BTreeMap<TopicPartitio
     let view = admin.cluster().require_or_create(&topic(name)).await?;
     let found = view.topics.get(&topic(name));
     let partitions = Vec::from_iter(found.iter().flat_map(|topic| topic.topic_partitions()));
-    let extents = admin.extents(&partitions).await?;
+    let extents = admin.offset_bounds(&partitions).await?;
     Ok(extents.into_iter().filter_map(|(of, extent)| Some((of, extent.end?))).collect())
 }

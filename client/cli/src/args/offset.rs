@@ -2,7 +2,7 @@
 
 use std::str::FromStr;
 
-use client::moment::Moment;
+use client::time_spec::TimeSpec;
 use protocol::ids::{Offset, TimestampMs};
 
 use crate::clock;
@@ -22,7 +22,7 @@ pub(crate) enum OffsetArg {
     /// This many records after the start of each partition.
     AfterStart(i64),
     /// The first record with this timestamp or a later one.
-    Time(Moment),
+    Time(TimeSpec),
 }
 
 impl OffsetArg {
@@ -86,9 +86,9 @@ mod tests {
         assert_eq!(parse("42"), Ok(OffsetArg::At(Offset(42))));
         assert_eq!(parse("-10"), Ok(OffsetArg::BeforeEnd(10)));
         assert_eq!(parse("+10"), Ok(OffsetArg::AfterStart(10)));
-        let at = Moment::At(TimestampMs(1_700_000_000_000));
+        let at = TimeSpec::At(TimestampMs(1_700_000_000_000));
         assert_eq!(parse("@1700000000000"), Ok(OffsetArg::Time(at)));
-        assert_eq!(parse("@-1h"), Ok(OffsetArg::Time(Moment::Ago(3_600_000))));
+        assert_eq!(parse("@-1h"), Ok(OffsetArg::Time(TimeSpec::Ago(3_600_000))));
         for invalid in ["", "-", "--1", "@", "@-", "1x", "stop"] {
             assert!(parse(invalid).is_err(), "{invalid}");
         }

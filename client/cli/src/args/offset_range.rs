@@ -2,7 +2,7 @@
 
 use std::str::FromStr;
 
-use client::moment::Moment;
+use client::time_spec::TimeSpec;
 use protocol::ids::Offset;
 
 use super::OffsetArg;
@@ -25,7 +25,7 @@ pub(crate) enum RangeEnd {
     /// This offset, or the end of the partition if that is lower.
     At(Offset),
     /// The first record with this timestamp or a later one.
-    Time(Moment),
+    Time(TimeSpec),
 }
 
 impl FromStr for OffsetRange {
@@ -75,11 +75,11 @@ mod tests {
             range(Some(OffsetArg::At(Offset(5))), Some(RangeEnd::At(Offset(20))))
         );
         assert_eq!(parse(":end"), range(None, Some(RangeEnd::End)));
-        let hour = Moment::Ago(3_600_000);
+        let hour = TimeSpec::Ago(3_600_000);
         assert_eq!(parse("@-1h:end"), range(Some(OffsetArg::Time(hour)), Some(RangeEnd::End)));
         let first = 1_704_067_200_000;
         let second = 1_704_153_600_000;
-        let at = |ms| Moment::At(TimestampMs(ms));
+        let at = |ms| TimeSpec::At(TimestampMs(ms));
         for text in [
             "@2024-01-01T00:00:2024-01-02T00:00",
             "@2024-01-01:@2024-01-02",

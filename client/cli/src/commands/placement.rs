@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use client::Error;
-use client::admin::{Admin, Resource, Survey, SurveyedBroker};
+use client::admin::{Admin, BrokerInventory, ClusterInventory, Resource};
 use client::cluster::{ClusterView, TopicSelection};
 use protocol::ids::{NodeId, TopicPartition};
 use protocol::placement::{Broker, Move, Partition, State};
@@ -16,13 +16,13 @@ use crate::terminal;
 const RESERVE: &str = "storage.min.free.bytes";
 
 /// Returns everything that the planners need, and warns about brokers that do not respond.
-pub(crate) async fn survey(admin: &Admin) -> Result<Survey, Error> {
+pub(crate) async fn inventory(admin: &Admin) -> Result<ClusterInventory, Error> {
     let ongoing = admin.reassignments().await?;
     let view = admin.cluster().refresh(TopicSelection::All).await?;
     let mut responding = log_dirs(admin).await?;
     let mut brokers = BTreeMap::new();
     for Broker { id, rack, .. } in self::brokers(&view) {
-        let mut broker = SurveyedBroker { rack, ..responding.remove(&id).unwrap_or_default() };
+        let mut broker = BrokerInventory { rack, ..responding.remove(&id).unwrap_or_default() };
         if broker.dirs.is_empty() {
             terminal::note(format!(
                 "warning: broker {id} gets no replicas, because it has not reported a working log directory"
@@ -33,12 +33,12 @@ pub(crate) async fn survey(admin: &Admin) -> Result<Survey, Error> {
         brokers.insert(id, broker);
     }
     let replicas = partitions(&view).into_iter().map(|one| (one.id, one.replicas)).collect();
-    Ok(Survey { brokers, replicas, ongoing })
+    Ok(ClusterInventory { brokers, replicas, ongoing })
 }
 
 /// Returns the brokers that respond, with only their working log directories filled in. Fails if
 /// none responds.
-pub(crate) async fn log_dirs(admin: &Admin) -> Result<BTreeMap<NodeId, SurveyedBroker>, Error> {
+pub(crate) async fn log_dirs(admin: &Admin) -> Result<BTreeMap<NodeId, BrokerInventory>, Error> {
     let each = admin.log_dirs().await?;
     let is_any_known = each.iter().any(|(_, dirs)| dirs.is_ok());
     let mut known = BTreeMap::new();
@@ -48,7 +48,7 @@ pub(crate) async fn log_dirs(admin: &Admin) -> Result<BTreeMap<NodeId, SurveyedB
             Err(_) if is_any_known => continue,
             Err(error) => return Err(error),
         };
-        known.insert(id, SurveyedBroker { dirs, ..SurveyedBroker::default() });
+        known.insert(id, BrokerInventory { dirs, ..BrokerInventory::default() });
     }
     Ok(known)
 }

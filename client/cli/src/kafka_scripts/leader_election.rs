@@ -1,6 +1,6 @@
 //! `kafka-leader-election`: elects preferred leaders, or any live replica.
 
-use client::admin::{Each, Election};
+use client::admin::{Election, ItemResults};
 use client::error::Error;
 use protocol::ErrorCode;
 use protocol::ids::{PartitionIndex, TopicPartition};
@@ -205,7 +205,7 @@ fn unanswered(exception: JavaException, output: &mut Output) -> JavaException {
 
 fn print_results(
     election: Election,
-    each: Each<TopicPartition, ()>,
+    each: ItemResults<TopicPartition, ()>,
     output: &mut Output,
 ) -> Result<(), JavaException> {
     let kind = match election {

@@ -1,6 +1,6 @@
 //! `kafka-log-dirs`: shows the replicas in the log directories of brokers, as JSON.
 
-use client::admin::{Each, LogDir, LogDirPartition};
+use client::admin::{ItemResults, LogDir, LogDirPartition};
 use client::cluster::TopicSelection;
 use client::error::Error;
 use protocol::ids::NodeId;
@@ -105,7 +105,7 @@ fn ids(ids: &[NodeId]) -> String {
     broker_ids::joined(&broker_ids::set_order(ids.to_vec()))
 }
 
-fn of_broker(id: NodeId, dirs: Each<String, LogDir>, topics: &[String]) -> Value {
+fn of_broker(id: NodeId, dirs: ItemResults<String, LogDir>, topics: &[String]) -> Value {
     let dirs = dirs.into_iter().map(|dir| of_dir(dir, topics)).collect();
     object([("broker", json!(id.get())), ("logDirs", Value::Array(dirs))])
 }

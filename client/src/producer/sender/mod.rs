@@ -29,7 +29,7 @@ use super::options::Acks;
 use super::request::{self, Outcomes};
 use super::txn::Transaction;
 use super::{Shared, State};
-use crate::cluster::{ClusterView, Lane};
+use crate::cluster::{ClusterView, ConnectionType};
 use crate::connection::Connection;
 use crate::error::Error;
 use registration::IdState;
@@ -147,9 +147,10 @@ impl Sender {
             // Do not replace a connection while it has batches in flight, so that later batches
             // cannot overtake them.
             Some(Peer { connection: Some(connection), in_flight, .. })
-                if !connection.is_spent() || *in_flight > 0 && connection.ended().is_none() =>
+                if !connection.needs_replacement()
+                    || *in_flight > 0 && connection.ended().is_none() =>
             {
-                *in_flight < self.shared.options.in_flight_max && !connection.is_spent()
+                *in_flight < self.shared.options.in_flight_max && !connection.needs_replacement()
             }
             _ => {
                 missing.borrow_mut().insert(node);
@@ -317,8 +318,8 @@ impl Sender {
         if !is_over && (sequence_error || error.is_retriable()) {
             let sequence = batch.stamp.map(|stamp| stamp.sequence);
             tracing::debug!(partition = %batch.partition, ?sequence, %error, "retrying a batch");
-            for watcher in self.shared.watcher.iter() {
-                watcher.retrying(&error);
+            for listener in self.shared.listener.iter() {
+                listener.on_retry(&error);
             }
             queue.requeue(now, batch, error, lost_track, &limits);
         } else {
@@ -335,7 +336,7 @@ impl Sender {
         }
         let cluster = self.shared.cluster.clone();
         self.events.push(Box::pin(async move {
-            let result = cluster.node(node, Lane::Ordinary).await;
+            let result = cluster.node(node, ConnectionType::Ordinary).await;
             if result.as_ref().is_err_and(Error::is_retriable) {
                 tokio::time::sleep(cluster.options().backoff.initial).await;
             }

@@ -264,7 +264,8 @@ impl Operator {
 
     /// Checks that deleted records stay deleted after every election.
     async fn check_trimmed(&self) {
-        for (of, extent) in self.admin.extents(self.trimmed.keys()).await.unwrap_or_default() {
+        for (of, extent) in self.admin.offset_bounds(self.trimmed.keys()).await.unwrap_or_default()
+        {
             if self.world.durability.has_restarted(&of) {
                 continue;
             }

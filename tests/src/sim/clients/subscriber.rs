@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use client::Error;
-use client::cluster::{Cluster, CoordinatorType, Lane};
+use client::cluster::{Cluster, ConnectionType, CoordinatorType};
 use client::connection::Connection;
 use client::consumer::{Consumer, ConsumerOptions};
 use client::offsets::OffsetAt;
@@ -218,7 +218,7 @@ async fn send_commit(cluster: &Cluster, request: &OffsetCommitRequest) -> Result
 
 async fn coordinator(cluster: &Cluster) -> Result<Connection, Error> {
     let node = cluster.coordinator_of(CoordinatorType::Group, SUBSCRIBERS).await?;
-    cluster.node(node, Lane::Group).await
+    cluster.node(node, ConnectionType::Group).await
 }
 
 fn group() -> StrBytes {

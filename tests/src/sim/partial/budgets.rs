@@ -158,7 +158,7 @@ async fn write(producer: &Producer, index: i32, sent: &mut Sent, limit: Duration
 
 /// Returns the records that have not been deleted.
 async fn kept(harness: &Harness, sent: &Sent) -> Result<Sent> {
-    let extents = harness.admin().extents(sent.keys()).await?;
+    let extents = harness.admin().offset_bounds(sent.keys()).await?;
     let from_start = |(of, records): (&TopicPartition, &BTreeMap<Offset, Instant>)| {
         let start = extents.get(of).and_then(|extent| extent.start).unwrap_or_default();
         (of.clone(), records.clone().split_off(&start))

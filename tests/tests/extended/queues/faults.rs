@@ -33,7 +33,7 @@ async fn verdicts_and_delivery_counts_survive_pruning_and_a_crash() {
         let states = Vec::from_iter(
             (0..4).map(|index| partition(&name(TopicName::SHARE_GROUP_STATE), index)),
         );
-        let extents = queue.client().admin().extents(&states).await.expect("the offsets");
+        let extents = queue.client().admin().offset_bounds(&states).await.expect("the offsets");
         extents.values().any(|extent| {
             extent.start > Some(Offset::ZERO) && extent.start.map(Offset::next) == extent.end
         })

@@ -122,7 +122,7 @@ async fn pairs(scope: &Scope, view: &ClusterView) -> Result<Vec<Pair>, Error> {
 /// Finds the copies that have records which the source lacks.
 async fn diverged(scope: &Scope, pairs: &[Pair]) -> Result<Option<FailedPrecondition>, Error> {
     let ours = scope.here.cluster();
-    let theirs = scope.there.cluster().with_own_lanes();
+    let theirs = scope.there.cluster().with_dedicated_connections();
     let mut diverged = Vec::new();
     for pairs in pairs.chunks(CONCURRENT_MAX) {
         let comparing = Vec::from_iter(pairs.iter().map(|pair| pair.has_diverged(ours, &theirs)));

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use bytes::Bytes;
-use client::cluster::Lane;
+use client::cluster::ConnectionType;
 use engine::partition::{CopyError, SourceRecords};
 use protocol::batch::message_set::fetched_to_batches;
 use protocol::batch::{BatchHeader, batches};
@@ -76,7 +76,7 @@ impl Copier {
         partitions: &[Work],
         wait: Duration,
     ) -> Result<FetchResponse, client::Error> {
-        let connection = self.cluster.node(self.leader, Lane::Fetch).await?;
+        let connection = self.cluster.node(self.leader, ConnectionType::Fetch).await?;
         let has_ids = partitions.iter().all(|(one, _)| one.source_id != TopicId::ZERO);
         let limit = if has_ids { i16::MAX } else { BY_NAME_MAX };
         let version =

@@ -100,7 +100,7 @@ impl Copier {
         Self {
             broker: Arc::clone(broker),
             source: Arc::clone(source),
-            cluster: source.cluster.with_own_lanes(),
+            cluster: source.cluster.with_dedicated_connections(),
             leader,
             is_stale: Arc::clone(is_stale),
             states: BTreeMap::new(),

@@ -7,7 +7,7 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
-use client::admin::Survey;
+use client::admin::ClusterInventory;
 use engine::controller::{AlterReassignments, BalanceReplicas, ElectLeaders, Reassign};
 use engine::machine::Instant;
 use engine::metadata::Image;
@@ -193,7 +193,7 @@ fn live(image: &Image) -> impl Iterator<Item = NodeId> {
 
 /// Surveys the live brokers, without the partitions. Returns `None` if one of them does not
 /// respond.
-async fn survey(broker: &Broker, image: &Image) -> Option<Survey> {
+async fn survey(broker: &Broker, image: &Image) -> Option<ClusterInventory> {
     let each = live(image).map(async |id| {
         let mut surveyed = super::survey(broker, id).await?;
         // A broker that cannot write would never bring a new replica into sync.
@@ -203,11 +203,11 @@ async fn survey(broker: &Broker, image: &Image) -> Option<Survey> {
         Some((id, surveyed))
     });
     let brokers = join_all(each).await.into_iter().collect::<Option<_>>()?;
-    Some(Survey { brokers, ..Survey::default() })
+    Some(ClusterInventory { brokers, ..ClusterInventory::default() })
 }
 
 /// Returns the brokers that accept new replicas, with their room.
-fn open(survey: &Survey) -> BTreeMap<NodeId, u64> {
+fn open(survey: &ClusterInventory) -> BTreeMap<NodeId, u64> {
     let brokers = survey.brokers.iter().map(|(id, surveyed)| surveyed.broker(*id));
     let open = brokers.filter(|broker| broker.state == State::Open);
     open.map(|broker| (broker.id, broker.headroom.unwrap_or(u64::MAX))).collect()

@@ -12,7 +12,7 @@ mod pace;
 use std::sync::Arc;
 use std::time::Duration;
 
-use client::admin::SurveyedBroker;
+use client::admin::BrokerInventory;
 use config::BalanceMode;
 use engine::metadata::{Anomaly, Image};
 use protocol::ids::NodeId;
@@ -61,13 +61,13 @@ fn is_settled(image: &Image) -> bool {
 }
 
 /// Asks a broker for its log dirs. This broker's reserve stands in for that of the other.
-async fn survey(broker: &Broker, id: NodeId) -> Option<SurveyedBroker> {
+async fn survey(broker: &Broker, id: NodeId) -> Option<BrokerInventory> {
     let request = DescribeLogDirsRequest::default().with_topics(None);
     let error = match broker.node.peers.call(id, &request, VERSION).await {
         Ok(response) if response.error_code == 0 => {
             let rack = broker.image().brokers().get(id)?.rack.clone();
-            let dirs = SurveyedBroker::dirs_in(id, &response);
-            return Some(SurveyedBroker {
+            let dirs = BrokerInventory::dirs_in(id, &response);
+            return Some(BrokerInventory {
                 rack,
                 dirs,
                 reserve: broker.partitions.free_bytes_min(),

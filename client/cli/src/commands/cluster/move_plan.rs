@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Write};
 
-use client::admin::{Admin, Survey};
+use client::admin::{Admin, ClusterInventory};
 use jiff::SignedDuration;
 use protocol::ids::{NodeId, TopicPartition};
 use protocol::placement::{DiskMove, Load, Move, Planner, balance_disks};
@@ -42,7 +42,7 @@ const DISK_COLUMNS: &[Column] = &[
 
 /// The planned moves between brokers, and between the log directories of each broker.
 pub(super) struct Plan<'a> {
-    pub(super) survey: &'a Survey,
+    pub(super) inventory: &'a ClusterInventory,
     pub(super) planner: Planner,
     before: BTreeMap<NodeId, Load>,
     /// The moves between log directories, for each broker that has any.
@@ -51,9 +51,9 @@ pub(super) struct Plan<'a> {
 
 impl<'a> Plan<'a> {
     /// Starts with no moves.
-    pub(super) fn new(survey: &'a Survey) -> Self {
-        let planner = survey.planner();
-        Self { survey, before: planner.loads(), planner, disks: BTreeMap::new() }
+    pub(super) fn new(inventory: &'a ClusterInventory) -> Self {
+        let planner = inventory.planner();
+        Self { inventory, before: planner.loads(), planner, disks: BTreeMap::new() }
     }
 
     /// Balances the brokers, and then the replicas that stay on each broker over its log
@@ -61,11 +61,12 @@ impl<'a> Plan<'a> {
     pub(super) fn balance(&mut self) {
         self.planner.balance();
         let moves = self.planner.moves();
-        for (id, broker) in self.survey.brokers.iter().filter(|(_, broker)| !broker.is_moving()) {
+        for (id, broker) in self.inventory.brokers.iter().filter(|(_, broker)| !broker.is_moving())
+        {
             let leaving = moves.iter().filter(|one| !one.replicas.contains(id));
             let leaving: BTreeSet<_> = leaving.map(|one| &one.partition.id).collect();
             let disks = broker
-                .disks(|one| !leaving.contains(one) && !self.survey.ongoing.contains_key(one));
+                .disks(|one| !leaving.contains(one) && !self.inventory.ongoing.contains_key(one));
             self.disks.insert(*id, balance_disks(&disks));
         }
         self.disks.retain(|_, moves| !moves.is_empty());
@@ -78,7 +79,7 @@ impl<'a> Plan<'a> {
         id: NodeId,
         leaves: impl Fn(&str) -> bool,
     ) -> Result<(), TopicPartition> {
-        let moves = self.survey.brokers.get(&id).map(|broker| broker.drain_disks(leaves));
+        let moves = self.inventory.brokers.get(&id).map(|broker| broker.drain_disks(leaves));
         self.disks
             .extend(moves.transpose()?.filter(|moves| !moves.is_empty()).map(|moves| (id, moves)));
         Ok(())
@@ -131,7 +132,7 @@ impl<'a> Plan<'a> {
                 ]);
             }
         }
-        let has_traffic = self.survey.traffic().is_some();
+        let has_traffic = self.inventory.traffic().is_some();
         let loads = loads_listing(&self.before, &self.planner.loads(), has_traffic);
         for listing in [moves_listing(&self.planner.moves()), disks, loads] {
             if !listing.is_empty() {

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
 use client::Error;
-use client::admin::{Admin, Survey};
+use client::admin::{Admin, ClusterInventory};
 use jiff::SignedDuration;
 use protocol::ids::{NodeId, TopicPartition};
 use tokio::time::Instant;
@@ -47,26 +47,26 @@ impl Moving {
     /// Lists all moves in progress.
     pub(super) async fn all(admin: &Admin) -> Result<Vec<Self>, Error> {
         let ongoing = admin.reassignments().await?;
-        Ok(Self::among(&Survey {
+        Ok(Self::among(&ClusterInventory {
             ongoing,
             brokers: placement::log_dirs(admin).await?,
-            ..Survey::default()
+            ..ClusterInventory::default()
         }))
     }
 
     /// Lists the moves in a survey.
-    pub(super) fn among(survey: &Survey) -> Vec<Self> {
-        let sizes = survey.sizes();
+    pub(super) fn among(inventory: &ClusterInventory) -> Vec<Self> {
+        let sizes = inventory.sizes();
         let mut replicas = BTreeMap::new();
         for (id, dir) in
-            survey.brokers.iter().flat_map(|(id, one)| one.dirs.iter().map(|dir| (*id, dir)))
+            inventory.brokers.iter().flat_map(|(id, one)| one.dirs.iter().map(|dir| (*id, dir)))
         {
             for one in &dir.partitions {
                 let bytes = u64::try_from(one.size_bytes).unwrap_or(0);
                 replicas.insert((&one.partition, id, one.is_future), (&dir.path, bytes));
             }
         }
-        let between_brokers = survey.ongoing.iter().map(|(partition, one)| {
+        let between_brokers = inventory.ongoing.iter().map(|(partition, one)| {
             let without = |those: &[NodeId]| {
                 one.replicas.iter().copied().filter(|id| !those.contains(id)).collect()
             };

@@ -92,8 +92,8 @@ impl Drain {
             [id] => (format!("broker {id}"), "has"),
             _ => (format!("brokers {}", ids.join(", ")), "have"),
         };
-        let survey = placement::survey(&admin).await?;
-        let mut plan = Plan::new(&survey);
+        let inventory = placement::inventory(&admin).await?;
+        let mut plan = Plan::new(&inventory);
         if !self.log_dirs.is_empty() {
             return self.drain_log_dirs(&admin, plan, out).await;
         }
@@ -138,7 +138,7 @@ impl Drain {
         let id = NodeId(id);
         let what = format!("{} on broker {id}", self.log_dirs.join(", "));
         let refused = || Failure::usage(format!("{what} cannot be drained"));
-        let Some(broker) = plan.survey.brokers.get(&id) else {
+        let Some(broker) = plan.inventory.brokers.get(&id) else {
             return Err(refused().because("the broker is down").advise("start it first"));
         };
         let cordoned = cordon::changed_list(admin, id, &self.log_dirs, true).await?;
@@ -208,10 +208,10 @@ async fn close(
 impl Balance {
     pub(super) async fn run(self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
         let admin = self.moving.brokers.admin()?;
-        let survey = placement::survey(&admin).await?;
-        let mut plan = Plan::new(&survey);
+        let inventory = placement::inventory(&admin).await?;
+        let mut plan = Plan::new(&inventory);
         plan.balance();
-        if survey.traffic().is_none() {
+        if inventory.traffic().is_none() {
             terminal::note(
                 "note: the plan ignores traffic, because a leader has just changed or a broker does not report it",
             );
@@ -247,7 +247,7 @@ impl MoveArgs {
     ) -> Result<bool, Failure> {
         let cordon = cordoned.map(|what| format!("cordon {what}"));
         let Some(action) = plan.action() else {
-            match Moving::among(plan.survey).len() {
+            match Moving::among(plan.inventory).len() {
                 0 => writeln!(out, "{nothing}; there is nothing to move")?,
                 count => writeln!(
                     out,
@@ -310,7 +310,7 @@ impl MoveArgs {
                 "note: some leaders change when share groups have finished the records that they hold",
             );
         }
-        if self.wait && (plan.action().is_some() || !Moving::among(plan.survey).is_empty()) {
+        if self.wait && (plan.action().is_some() || !Moving::among(plan.inventory).is_empty()) {
             writeln!(out, "all moves have finished")?;
         }
         Ok(true)

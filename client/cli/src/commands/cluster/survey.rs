@@ -10,7 +10,9 @@ use std::time::Duration;
 
 use client::address::Address;
 use client::admin::{Admin, Quorum, QuorumReplica, RegisteredBroker, call_extension};
-use client::cluster::{Broker, Cluster, ClusterOptions, ClusterView, Lane, TopicSelection};
+use client::cluster::{
+    Broker, Cluster, ClusterOptions, ClusterView, ConnectionType, TopicSelection,
+};
 use client::connection::Connection;
 use client::error::Error;
 use client::health::{NodeFacts, Replicas, UnavailableBroker, Voter, no_broker_reaches_controller};
@@ -181,7 +183,7 @@ pub(super) async fn unreachable(
     view: &ClusterView,
 ) -> BTreeMap<NodeId, Unreachable> {
     let probe = async |(id, broker): (&NodeId, &Broker)| {
-        let connecting = admin.cluster().node(*id, Lane::Ordinary);
+        let connecting = admin.cluster().node(*id, ConnectionType::Ordinary);
         let error = match timeout(CONNECT_TIMEOUT, connecting).await {
             Ok(Ok(_)) => return None,
             Ok(Err(error)) => Some(error),

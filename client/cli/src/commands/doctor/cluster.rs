@@ -1,6 +1,6 @@
 //! Checks the advertised addresses of the brokers and the health of the cluster.
 
-use client::cluster::{Broker, Cluster, Lane};
+use client::cluster::{Broker, Cluster, ConnectionType};
 use client::error::Kind;
 use client::health::Severity;
 use protocol::messages::ApiKey;
@@ -105,7 +105,7 @@ async fn advertised(cluster: &Cluster, survey: &Survey, broker: &Broker) -> Find
     if let Some(Unreachable { detail, advice, .. }) = survey.unreachable.get(&broker.id) {
         return Finding::error(check, detail, advice.clone());
     }
-    let connection = match cluster.node(broker.id, Lane::Ordinary).await {
+    let connection = match cluster.node(broker.id, ConnectionType::Ordinary).await {
         Ok(connection) => connection,
         Err(error) => return Finding::failed(&check, &error),
     };

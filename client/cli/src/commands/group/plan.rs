@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use client::admin::{Admin, Extent, GroupOffsets, Isolation, OffsetAt};
+use client::admin::{Admin, GroupOffsets, Isolation, OffsetAt, OffsetBounds};
 use protocol::ids::{Offset, PartitionIndex, TopicName, TopicPartition};
 
 use crate::args::OffsetArg;
@@ -41,10 +41,10 @@ pub(super) async fn plan(
     prior: &GroupOffsets,
     target: &Target,
 ) -> Result<Vec<Move>, Failure> {
-    let extents = admin.extents(wanted).await?;
+    let offset_bounds = admin.offset_bounds(wanted).await?;
     let times = match target {
-        Target::To(OffsetArg::Time(moment)) => {
-            let at = OffsetAt::Timestamp(moment.timestamp(clock::now()));
+        Target::To(OffsetArg::Time(time_spec)) => {
+            let at = OffsetAt::Timestamp(time_spec.timestamp(clock::now()));
             let wanted = wanted.iter().map(|of| (of.clone(), at)).collect();
             admin.list_offsets(&wanted, Isolation::ReadUncommitted).await?
         }
@@ -52,8 +52,8 @@ pub(super) async fn plan(
     };
     let mut moves = Vec::with_capacity(wanted.len());
     for of in wanted {
-        let extent = extents.get(of).copied().unwrap_or_default();
-        let Extent { start: Some(start), end: Some(end) } = extent else {
+        let bounds = offset_bounds.get(of).copied().unwrap_or_default();
+        let OffsetBounds { start: Some(start), end: Some(end) } = bounds else {
             return Err(Failure::failed(format!("cannot get the start and end offsets of {of}"))
                 .because("it does not exist, or has no leader at the moment"));
         };

@@ -4,7 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use protocol::ids::TopicPartition;
 
-use client::admin::{Admin, CommittedOffset, Extent, GroupDescription, GroupMember, GroupOffsets};
+use client::admin::{
+    Admin, CommittedOffset, GroupDescription, GroupMember, GroupOffsets, OffsetBounds,
+};
 use client::cluster::TopicSelection;
 use client::error::Error;
 use client::health;
@@ -21,7 +23,7 @@ pub(crate) struct Progress<'a> {
     /// The lag of a share group, which has no committed offset.
     unfinished: Option<i64>,
     /// The start and end of the partition.
-    pub(crate) extent: Extent,
+    pub(crate) bounds: OffsetBounds,
     /// The member that the partition is assigned to.
     pub(crate) member: Option<&'a GroupMember>,
 }
@@ -49,11 +51,11 @@ impl<'a> Progress<'a> {
         let is_online =
             |of: &&TopicPartition| view.partition(of).is_none_or(|known| known.leader.is_some());
         let online: Vec<&TopicPartition> = partitions.iter().copied().filter(is_online).collect();
-        let extents = admin.extents(online).await?;
+        let offset_bounds = admin.offset_bounds(online).await?;
         let line = |partition: &TopicPartition| Self {
             committed: committed.get(partition).cloned().flatten(),
             unfinished: shared.get(partition).and_then(|offset| offset.lag),
-            extent: extents.get(partition).copied().unwrap_or_default(),
+            bounds: offset_bounds.get(partition).copied().unwrap_or_default(),
             member: readers.get(partition).copied(),
             partition: partition.clone(),
         };
@@ -62,7 +64,7 @@ impl<'a> Progress<'a> {
 
     /// Returns the lag in records, if it is known.
     pub(crate) fn lag(&self) -> Option<i64> {
-        health::lag(self.committed.as_ref().map(|it| it.offset), self.unfinished, self.extent)
+        health::lag(self.committed.as_ref().map(|it| it.offset), self.unfinished, self.bounds)
     }
 
     /// The metadata of the committed offset.
@@ -79,7 +81,7 @@ pub(crate) fn total_lag(progress: &[Progress<'_>]) -> Option<i64> {
 /// Returns a failure if the end of a partition is unknown, unless it is deleted or hidden by ACLs.
 pub(super) fn unanswered(admin: &Admin, lines: &[Progress<'_>]) -> Option<Failure> {
     let view = admin.cluster().view();
-    let unknown = lines.iter().filter(|line| line.extent.end.is_none());
+    let unknown = lines.iter().filter(|line| line.bounds.end.is_none());
     let of = unknown.map(|line| &line.partition).find(|of| view.partition(of).is_some());
     of.map(Failure::unknown_end)
 }

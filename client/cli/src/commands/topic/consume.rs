@@ -6,11 +6,11 @@ use std::pin::pin;
 use std::time::Duration;
 
 use clap::Args;
-use client::admin::Extent;
+use client::admin::OffsetBounds;
 use client::consumer::{Consumer, ConsumerOptions, Isolation, Record};
-use client::moment::Moment;
 use client::offsets::OffsetAt;
 use client::record_json;
+use client::time_spec::TimeSpec;
 use client::untrusted::command_line;
 use protocol::ids::{Offset, TopicPartition};
 
@@ -86,8 +86,8 @@ impl Consume {
         let admin = self.brokers.admin()?;
         let view = require(admin.cluster(), &topics).await?;
         let wanted = BTreeSet::from_iter(chosen(&view, &topics, &self.partitions)?);
-        let extents = if self.stop().is_some() || self.is_relative() {
-            admin.extents(&wanted).await?
+        let offset_bounds = if self.stop().is_some() || self.is_relative() {
+            admin.offset_bounds(&wanted).await?
         } else {
             BTreeMap::new()
         };
@@ -97,7 +97,7 @@ impl Consume {
             Ok(listed.filter_map(|(of, found)| Some((of, found.ok()?.offset?))).collect())
         };
         let ends = match self.stop() {
-            Some(stop) => Some(ends(stop, &extents, options.isolation, list).await?),
+            Some(stop) => Some(ends(stop, &offset_bounds, options.isolation, list).await?),
             None => None,
         };
         let group = self.group.clone().map(|name| Group::new(admin.clone(), name));
@@ -109,7 +109,7 @@ impl Consume {
             consumer.subscribe(topics)?;
         } else {
             consumer.assign(wanted.iter().cloned());
-            self.seek(&mut consumer, &wanted, &extents);
+            self.seek(&mut consumer, &wanted, &offset_bounds);
         }
         let mut decoding = if self.raw {
             Decoding::default()
@@ -269,7 +269,7 @@ impl Consume {
         // A group resumes from its committed offsets, so `--from` only filters its records.
         let from = self.filter.from.filter(|_| self.group.is_none());
         let given = self.offset.and_then(|range| range.begin);
-        given.or(from.map(|from| OffsetArg::Time(Moment::At(from))))
+        given.or(from.map(|from| OffsetArg::Time(TimeSpec::At(from))))
     }
 
     fn stop(&self) -> Option<RangeEnd> {
@@ -289,13 +289,13 @@ impl Consume {
         &self,
         consumer: &mut Consumer,
         wanted: &BTreeSet<TopicPartition>,
-        extents: &BTreeMap<TopicPartition, Extent>,
+        offset_bounds: &BTreeMap<TopicPartition, OffsetBounds>,
     ) {
         let start = self.begin().unwrap_or(OffsetArg::Start);
         let time = start.timestamp();
         for of in wanted {
-            let extent = extents.get(of).copied().unwrap_or_default();
-            match (start, time, extent.start, extent.end) {
+            let bounds = offset_bounds.get(of).copied().unwrap_or_default();
+            match (start, time, bounds.start, bounds.end) {
                 (_, Some(time), ..) => consumer.seek_to(of, OffsetAt::Timestamp(time)),
                 (OffsetArg::At(offset), _, Some(first), Some(end)) => {
                     let within = Offset(offset.get().clamp(first.get(), end.get()));

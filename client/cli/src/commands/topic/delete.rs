@@ -123,7 +123,7 @@ pub(crate) async fn losses(admin: &Admin, topics: &[TopicName]) -> Result<Vec<St
     let view = require(admin.cluster(), topics).await?;
     let topics =
         Vec::from_iter(topics.iter().filter_map(|name| view.topics.get(name)).map(Arc::as_ref));
-    let extents = facts::extents(admin, &topics).await?;
+    let offset_bounds = facts::offset_bounds(admin, &topics).await?;
     let sizes = facts::sizes_on_leaders(admin, &topics).await;
     let mut readers = BTreeMap::<_, Vec<_>>::new();
     for (group, of, _) in facts::committed(admin).await {
@@ -134,8 +134,8 @@ pub(crate) async fn losses(admin: &Admin, topics: &[TopicName]) -> Result<Vec<St
         let partitions = counted(topic.partitions.len(), "partition");
         // The number of offsets is at least the number of records.
         let offsets = topic.topic_partitions().filter_map(|of| {
-            let extent = extents.get(&of)?;
-            Some(extent.end?.get() - extent.start?.get())
+            let bounds = offset_bounds.get(&of)?;
+            Some(bounds.end?.get() - bounds.start?.get())
         });
         let records = counted(usize::try_from(offsets.sum::<i64>()).unwrap_or(0), "record");
         let bytes = topic.topic_partitions().filter_map(|of| sizes.get(&of).copied());

@@ -4,7 +4,9 @@ use std::collections::BTreeMap;
 use std::io::Write;
 
 use clap::Args;
-use client::admin::{Admin, ConfigEntry, ConfigSource, Extent, Isolation, OffsetAt, Resource};
+use client::admin::{
+    Admin, ConfigEntry, ConfigSource, Isolation, OffsetAt, OffsetBounds, Resource,
+};
 use client::cluster::Topic;
 use client::health::Replicas;
 use protocol::extension::DescribePipelines;
@@ -164,22 +166,23 @@ impl Describe {
         let columns = self.columns();
         let topics = [topic];
         let measured = if columns.len() > PARTITIONS.len() { &topics[..] } else { &[] };
-        let (extents, on_leaders) =
-            tokio::join!(facts::extents(admin, &topics), facts::on_leaders(admin, measured));
-        let extents = extents?;
-        let is_unknown = |of: &TopicPartition| extents.get(of).is_none_or(|it| it.end.is_none());
+        let (offset_bounds, on_leaders) =
+            tokio::join!(facts::offset_bounds(admin, &topics), facts::on_leaders(admin, measured));
+        let offset_bounds = offset_bounds?;
+        let is_unknown =
+            |of: &TopicPartition| offset_bounds.get(of).is_none_or(|it| it.end.is_none());
         if let Some(of) = topic.topic_partitions().find(is_unknown) {
             outcome.failed(Failure::unknown_end(&of));
         }
         let stable = match self.output.format {
             OutputFormat::Table => BTreeMap::new(),
-            _ => last_stable(admin, extents.keys()).await?,
+            _ => last_stable(admin, offset_bounds.keys()).await?,
         };
         let written = on_leaders.values().filter_map(|leader| Some(leader.traffic?.bytes_in)).sum();
         let mut listing = Listing::new(columns);
         for partition in &topic.partitions {
             let of = TopicPartition { topic: topic.name.clone(), partition: partition.index };
-            let Extent { start, end } = extents.get(&of).copied().unwrap_or_default();
+            let OffsetBounds { start, end } = offset_bounds.get(&of).copied().unwrap_or_default();
             let on_leader = on_leaders.get(&of);
             let traffic = on_leader.and_then(|it| it.traffic);
             let is_hot =

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use client::admin::{Admin, ConfigEntry, Extent, LogDirPartition, Reassignment, Resource};
+use client::admin::{Admin, ConfigEntry, LogDirPartition, OffsetBounds, Reassignment, Resource};
 use client::cluster::{Partition, Topic};
 use client::error::Error;
 use client::health::Replicas;
@@ -61,11 +61,11 @@ impl TopicConfigs {
 }
 
 /// Returns the start and end of each partition that has a leader.
-pub(crate) async fn extents(
+pub(crate) async fn offset_bounds(
     admin: &Admin,
     topics: &[&Topic],
-) -> Result<BTreeMap<TopicPartition, Extent>, Error> {
-    admin.extents(by_leader(topics).values().flatten()).await
+) -> Result<BTreeMap<TopicPartition, OffsetBounds>, Error> {
+    admin.offset_bounds(by_leader(topics).values().flatten()).await
 }
 
 fn by_leader(topics: &[&Topic]) -> BTreeMap<NodeId, Vec<TopicPartition>> {

@@ -6,7 +6,7 @@ use std::io::Write;
 use clap::Args;
 use client::admin::{Admin, Isolation, ListedOffset, OffsetAt};
 use client::error::Error;
-use client::moment::Moment;
+use client::time_spec::TimeSpec;
 use protocol::ids::{Offset, TopicPartition};
 
 use super::selection::chosen;
@@ -41,7 +41,7 @@ enum When {
     Earliest,
     Latest,
     MaxTimestamp,
-    At(Moment),
+    At(TimeSpec),
 }
 
 impl std::str::FromStr for When {
@@ -63,12 +63,12 @@ impl When {
             Self::Earliest => OffsetAt::Start,
             Self::Latest => OffsetAt::End,
             Self::MaxTimestamp => OffsetAt::MaxTimestamp,
-            Self::At(moment) => OffsetAt::Timestamp(moment.timestamp(clock::now())),
+            Self::At(time_spec) => OffsetAt::Timestamp(time_spec.timestamp(clock::now())),
         }
     }
 }
 
-const EXTENTS: &[Column] = &[
+const BOUNDS: &[Column] = &[
     Column::text("topic"),
     Column::number("partition").essential(),
     Column::number("start_offset"),
@@ -138,7 +138,7 @@ impl Offsets {
     ) -> Result<Listing, Failure> {
         let starts = self.list_offsets(admin, partitions, OffsetAt::Start).await?;
         let mut ends = self.list_offsets(admin, partitions, OffsetAt::End).await?;
-        let mut listing = Listing::new(EXTENTS);
+        let mut listing = Listing::new(BOUNDS);
         for (of, start) in starts {
             let end = ends.remove(&of);
             // If one offset is missing because of an error, the other is probably missing for the

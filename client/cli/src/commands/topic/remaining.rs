@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use client::admin::{Admin, Extent};
+use client::admin::{Admin, OffsetBounds};
 use client::consumer::{Consumer, Isolation, RebalanceListener, Record};
 use client::offsets::OffsetAt;
 use protocol::ids::{Offset, TopicPartition};
@@ -107,14 +107,15 @@ impl RebalanceListener for Group {
 /// `list` fetches offsets with this `isolation`.
 pub(super) async fn ends(
     stop: RangeEnd,
-    extents: &BTreeMap<TopicPartition, Extent>,
+    offset_bounds: &BTreeMap<TopicPartition, OffsetBounds>,
     isolation: Isolation,
     list: impl AsyncFn(OffsetAt) -> Result<Ends, Failure>,
 ) -> Result<Ends, Failure> {
     let mut ends: Ends = match isolation {
-        Isolation::ReadUncommitted => {
-            extents.iter().filter_map(|(of, extent)| Some((of.clone(), extent.end?))).collect()
-        }
+        Isolation::ReadUncommitted => offset_bounds
+            .iter()
+            .filter_map(|(of, bounds)| Some((of.clone(), bounds.end?)))
+            .collect(),
         // A read_committed consumer stops at the first open transaction, so use the last stable
         // offset as the end.
         Isolation::ReadCommitted => list(OffsetAt::End).await?,
@@ -144,8 +145,8 @@ mod tests {
         // included its records.
         let topic = TopicName::new("t").expect("a valid name");
         let of = TopicPartition { topic, partition: PartitionIndex(0) };
-        let extent = Extent { start: Some(Offset(0)), end: Some(Offset(10)) };
-        let extents = BTreeMap::from([(of.clone(), extent)]);
+        let bounds = OffsetBounds { start: Some(Offset(0)), end: Some(Offset(10)) };
+        let offset_bounds = BTreeMap::from([(of.clone(), bounds)]);
         let list = async |at: OffsetAt| -> Result<Ends, Failure> {
             assert_eq!(at, OffsetAt::End);
             Ok(Ends::from([(of.clone(), Offset(7))]))
@@ -156,7 +157,7 @@ mod tests {
             (RangeEnd::End, Isolation::ReadUncommitted, 10),
             (RangeEnd::At(Offset(9)), Isolation::ReadUncommitted, 9),
         ] {
-            let ends = ends(stop, &extents, isolation, &list).await;
+            let ends = ends(stop, &offset_bounds, isolation, &list).await;
             assert_eq!(ends, Ok(Ends::from([(of.clone(), Offset(end))])), "{stop:?} {isolation:?}");
         }
     }

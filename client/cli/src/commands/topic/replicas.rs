@@ -23,7 +23,7 @@ pub(crate) async fn replicate(
     out: &mut (dyn Write + Send),
 ) -> Result<(), Failure> {
     let view = admin.cluster().refresh(TopicSelection::All).await?;
-    let mut planner = placement::survey(admin).await?.planner();
+    let mut planner = placement::inventory(admin).await?.planner();
     for name in names {
         if !view.topics.contains_key(name) {
             return Err(Failure::usage(format!("topic \"{name}\" was deleted in the meantime")));

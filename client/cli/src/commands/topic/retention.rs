@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::io::Write;
 
 use client::admin::{
-    Admin, ConfigChange, ConfigEntry, ConfigSource, Extent, Isolation, OffsetAt, Resource,
+    Admin, ConfigChange, ConfigEntry, ConfigSource, Isolation, OffsetAt, OffsetBounds, Resource,
 };
 use client::cluster::{Topic, TopicSelection};
 use protocol::ids::{Offset, PartitionIndex, TimestampMs, TopicName, TopicPartition};
@@ -152,11 +152,11 @@ async fn cuts_of(
     let ends_tiering =
         is_true(before, "remote.storage.enable") && !is_true(after, "remote.storage.enable");
     if ends_tiering && is_true(after, "remote.log.delete.on.disable") {
-        let extents = admin.extents(&Vec::from_iter(topic.topic_partitions())).await?;
+        let offset_bounds = admin.offset_bounds(&Vec::from_iter(topic.topic_partitions())).await?;
         for state in uploads::of_topics(admin, &[topic]).await {
             let partition = PartitionIndex(state.partition);
             let of = TopicPartition { topic: topic.name.clone(), partition };
-            let Some(end) = extents.get(&of).and_then(|extent| extent.end) else { continue };
+            let Some(end) = offset_bounds.get(&of).and_then(|bounds| bounds.end) else { continue };
             if state.start < state.local_start {
                 cuts.push((
                     of,
@@ -196,23 +196,23 @@ async fn cuts_in(
     if age_ms.is_none() && bytes.is_none() {
         return Ok(Vec::new());
     }
-    let mut extents = admin.extents(&Vec::from_iter(topic.topic_partitions())).await?;
-    extents.retain(|_, extent| extent.start < extent.end);
+    let mut offset_bounds = admin.offset_bounds(&Vec::from_iter(topic.topic_partitions())).await?;
+    offset_bounds.retain(|_, bounds| bounds.start < bounds.end);
     let mut first_kept = BTreeMap::new();
     if let Some(age_ms) = age_ms {
         let time =
             OffsetAt::Timestamp(TimestampMs(clock::now().get().saturating_sub(age_ms).max(0)));
         first_kept = admin
             .list_offsets(
-                &extents.keys().map(|of| (of.clone(), time)).collect(),
+                &offset_bounds.keys().map(|of| (of.clone(), time)).collect(),
                 Isolation::ReadUncommitted,
             )
             .await?;
     }
     let sizes = facts::sizes_with_history(admin, &[topic]).await;
     let mut cuts = Vec::new();
-    for (of, extent) in extents {
-        let Extent { start: Some(from), end: Some(end) } = extent else { continue };
+    for (of, bounds) in offset_bounds {
+        let OffsetBounds { start: Some(from), end: Some(end) } = bounds else { continue };
         // If the search fails, any record may be affected.
         let mut to = first_kept
             .remove(&of)

@@ -5,7 +5,7 @@ use std::io::Write;
 use std::sync::Arc;
 
 use clap::Args;
-use client::admin::{Admin, Extent, Isolation, OffsetAt};
+use client::admin::{Admin, Isolation, OffsetAt, OffsetBounds};
 use client::cluster::ClusterView;
 use protocol::ids::{Offset, TopicPartition};
 
@@ -98,7 +98,7 @@ impl Trim {
         admin: &Admin,
         wanted: &[TopicPartition],
     ) -> Result<BTreeMap<TopicPartition, Cut>, Failure> {
-        let extents = admin.extents(wanted).await?;
+        let offset_bounds = admin.offset_bounds(wanted).await?;
         let times = match self.offset.timestamp() {
             Some(time) => {
                 let at = wanted.iter().map(|of| (of.clone(), OffsetAt::Timestamp(time))).collect();
@@ -107,8 +107,8 @@ impl Trim {
             None => BTreeMap::new(),
         };
         let mut cuts = BTreeMap::new();
-        for (of, extent) in extents {
-            let Extent { start: Some(from), end: Some(end) } = extent else {
+        for (of, bounds) in offset_bounds {
+            let OffsetBounds { start: Some(from), end: Some(end) } = bounds else {
                 return Err(Failure::failed(format!("cannot trim {of}"))
                     .because("it has no leader at the moment")
                     .advise("`sapwood cluster health` shows what is wrong"));

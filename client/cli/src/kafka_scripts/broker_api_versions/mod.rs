@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
-use client::cluster::{Broker, Lane, TopicSelection};
+use client::cluster::{Broker, ConnectionType, TopicSelection};
 use client::connection::Versions;
 use client::error::Error;
 
@@ -75,7 +75,7 @@ pub(super) async fn of_each(client: &LazyAdmin) -> Result<Vec<String>, Error> {
     let view = cluster.refresh(TopicSelection::Brokers).await?;
     let mut lines = Vec::new();
     for broker in view.brokers.values() {
-        let text = match cluster.node(broker.id, Lane::Ordinary).await {
+        let text = match cluster.node(broker.id, ConnectionType::Ordinary).await {
             Ok(connection) => versions(connection.versions()),
             Err(error) => format!("ERROR: {}", JavaException::from(error).message()),
         };

@@ -133,7 +133,8 @@ impl Run {
     async fn commit(&mut self, side: Side, topic: &'static str) {
         let admin = self.site(side).admin();
         let of = partition(topic);
-        let Some(end) = admin.extents([&of]).await.ok().and_then(|all| all.get(&of)?.end) else {
+        let Some(end) = admin.offset_bounds([&of]).await.ok().and_then(|all| all.get(&of)?.end)
+        else {
             return;
         };
         let is_guaranteed = topic == LOCAL || side == self.coordinator();

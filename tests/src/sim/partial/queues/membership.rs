@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use anyhow::Result;
 use client::Cluster;
-use client::cluster::{CoordinatorType, Lane};
+use client::cluster::{ConnectionType, CoordinatorType};
 use protocol::StrBytes;
 use protocol::fields::text;
 use protocol::messages::{ShareGroupHeartbeatRequest, ShareGroupHeartbeatResponse};
@@ -58,6 +58,6 @@ impl Membership {
             subscribed_topic_names: (member_epoch == JOIN).then(names),
         };
         let coordinator = self.cluster.coordinator_of(CoordinatorType::Group, GROUP).await?;
-        Ok(self.cluster.node(coordinator, Lane::Ordinary).await?.call(&request).await?)
+        Ok(self.cluster.node(coordinator, ConnectionType::Ordinary).await?.call(&request).await?)
     }
 }

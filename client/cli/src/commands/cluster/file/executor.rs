@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::io;
 
 use client::admin::{
-    Acl, AclFilter, Admin, ConfigChange, CredentialChange, Each, PatternFilter, Resource,
+    Acl, AclFilter, Admin, ConfigChange, CredentialChange, ItemResults, PatternFilter, Resource,
 };
 use client::cluster::TopicSelection;
 use client::error::Error;
@@ -215,7 +215,7 @@ fn read_password(source: Option<&Password>) -> Result<String, Failure> {
     }
 }
 
-fn all<T>(each: Each<String, T>) -> Result<(), Error> {
+fn all<T>(each: ItemResults<String, T>) -> Result<(), Error> {
     each.into_iter().try_for_each(|(_, done)| done.map(drop))
 }
 

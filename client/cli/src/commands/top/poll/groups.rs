@@ -176,7 +176,7 @@ async fn count(admin: &Admin, name: &str) -> Result<(Count, Vec<Position>), Erro
     let positions = progress.iter().map(|it| Position {
         partition: it.partition.clone(),
         committed: it.committed.as_ref().map(|committed| committed.offset.get()),
-        end: it.extent.end.map(|end| end.get()),
+        end: it.bounds.end.map(|end| end.get()),
         lag: it.lag(),
         member: it.member.map(|member| member.client_id.clone()),
     });

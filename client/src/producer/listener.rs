@@ -12,25 +12,25 @@ use protocol::ids::{Offset, TopicPartition};
 use crate::error::Error;
 
 /// The user data attached to a record, such as the time at which it was due.
-pub type Note = [u64; 3];
+pub type UserData = [u64; 3];
 
 /// The records of one batch, which has been written or has failed.
 #[derive(Clone, Copy, Debug)]
-pub struct Settled<'a> {
+pub struct CompletedBatch<'a> {
     /// The partition that they were sent to.
     pub partition: &'a TopicPartition,
     /// The user data of the records that have any, in order.
-    pub notes: &'a [Note],
+    pub user_data: &'a [UserData],
     /// The offset of the first record, if the broker reported it, or the error.
     pub outcome: Result<Option<Offset>, &'a Error>,
 }
 
 /// Receives the outcomes of batches.
-pub trait Watcher: fmt::Debug + Send + Sync {
+pub trait BatchListener: fmt::Debug + Send + Sync {
     /// Called by the producer's sender for each batch. It must return quickly, since it blocks the
     /// sender.
-    fn settled(&self, settled: Settled<'_>);
+    fn on_completion(&self, batch: CompletedBatch<'_>);
 
     /// Called when a batch has failed, and will be sent again.
-    fn retrying(&self, _error: &Error) {}
+    fn on_retry(&self, _error: &Error) {}
 }

@@ -14,9 +14,9 @@ use super::{LogDir, Reassignment};
 
 /// The brokers of a cluster with their log directories, and its partitions.
 #[derive(Clone, Debug, Default)]
-pub struct Survey {
+pub struct ClusterInventory {
     /// The live brokers.
-    pub brokers: BTreeMap<NodeId, SurveyedBroker>,
+    pub brokers: BTreeMap<NodeId, BrokerInventory>,
     /// The replicas of each partition, the preferred leader first.
     pub replicas: BTreeMap<TopicPartition, Vec<NodeId>>,
     /// The reassignments in progress.
@@ -25,7 +25,7 @@ pub struct Survey {
 
 /// A live broker.
 #[derive(Clone, Debug, Default)]
-pub struct SurveyedBroker {
+pub struct BrokerInventory {
     /// `broker.rack`.
     pub rack: Option<Arc<str>>,
     /// Its working log directories. A broker that did not respond has none, and so gets no
@@ -35,7 +35,7 @@ pub struct SurveyedBroker {
     pub reserve: u64,
 }
 
-impl Survey {
+impl ClusterInventory {
     /// Returns a planner for the cluster as it will be when the reassignments in progress have
     /// ended.
     pub fn planner(&self) -> Planner {
@@ -87,7 +87,7 @@ impl Survey {
     }
 }
 
-impl SurveyedBroker {
+impl BrokerInventory {
     /// Returns the working log directories in a response of broker `id`.
     pub fn dirs_in(id: NodeId, response: &DescribeLogDirsResponse) -> Vec<LogDir> {
         response.results.iter().filter_map(|result| log_dir(id, result).ok()).collect()

@@ -13,7 +13,7 @@ use crate::quantity::milliseconds;
 /// digits) or `-1h` (an hour ago). The default time zone is UTC, so that a command does not depend
 /// on the machine that it runs on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Moment {
+pub enum TimeSpec {
     /// This time.
     At(TimestampMs),
     /// This many milliseconds ago.
@@ -27,7 +27,7 @@ const SECONDS_DIGITS_MAX: usize = 10;
 /// early 1970s, which is rarely intended.
 const DATE_DIGITS: usize = 8;
 
-impl Moment {
+impl TimeSpec {
     /// Returns the timestamp. It is never negative, because ListOffsets gives negative ones other
     /// meanings.
     pub fn timestamp(self, now: TimestampMs) -> TimestampMs {
@@ -39,7 +39,7 @@ impl Moment {
     }
 }
 
-impl FromStr for Moment {
+impl FromStr for TimeSpec {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
@@ -94,15 +94,15 @@ mod tests {
 
     #[test]
     fn times_parse_in_utc_unless_a_zone_is_given() {
-        let ms = |text: &str| text.parse::<Moment>();
-        let at = |ms| Ok(Moment::At(TimestampMs(ms)));
+        let ms = |text: &str| text.parse::<TimeSpec>();
+        let at = |ms| Ok(TimeSpec::At(TimestampMs(ms)));
         assert_eq!(ms("2024-01-01"), at(1_704_067_200_000));
         assert_eq!(ms("2024-01-01T00:00"), at(1_704_067_200_000));
         assert_eq!(ms("2024-01-01T00:00:00Z"), at(1_704_067_200_000));
         assert_eq!(ms("2024-01-01T02:00+02:00"), at(1_704_067_200_000));
         assert_eq!(ms("1704067200000"), at(1_704_067_200_000));
         assert_eq!(ms("1704067200"), at(1_704_067_200_000));
-        assert_eq!(ms("-90m"), Ok(Moment::Ago(5_400_000)));
+        assert_eq!(ms("-90m"), Ok(TimeSpec::Ago(5_400_000)));
         for invalid in ["", "-", "yesterday", "2024-13-01", "2024-01-01T25:00", "1h"] {
             assert!(ms(invalid).is_err(), "{invalid}");
         }
@@ -110,8 +110,8 @@ mod tests {
 
     #[test]
     fn a_date_without_dashes_is_not_read_as_seconds() {
-        let ms = |text: &str| text.parse::<Moment>();
-        let at = |ms| Ok(Moment::At(TimestampMs(ms)));
+        let ms = |text: &str| text.parse::<TimeSpec>();
+        let at = |ms| Ok(TimeSpec::At(TimestampMs(ms)));
         assert_eq!(ms("20240101"), at(1_704_067_200_000), "not a day in August 1970");
         assert_eq!(ms("20241301"), at(20_241_301_000), "there is no thirteenth month");
     }
@@ -119,9 +119,13 @@ mod tests {
     #[test]
     fn a_named_time_zone_without_an_offset_is_rejected() {
         for invalid in ["2024-01-01T12:00[Europe/Berlin]", "2024-01-01[Europe/Berlin]"] {
-            assert!(invalid.parse::<Moment>().is_err(), "{invalid}");
+            assert!(invalid.parse::<TimeSpec>().is_err(), "{invalid}");
         }
         let parsed = "2024-01-01T01:00+01:00[Europe/Berlin]".parse();
-        assert_eq!(parsed, Ok(Moment::At(TimestampMs(1_704_067_200_000))), "the offset is enough");
+        assert_eq!(
+            parsed,
+            Ok(TimeSpec::At(TimestampMs(1_704_067_200_000))),
+            "the offset is enough"
+        );
     }
 }
