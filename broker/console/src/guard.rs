@@ -162,7 +162,7 @@ async fn log_in(
     let header = headers.get(header::AUTHORIZATION).ok_or_else(ask_for_login)?;
     let login = Login { broker, from, listener: "HTTP" };
     match login.with_password(header).await {
-        Ok(principal) => Ok(Permissions::new(broker, || from.client(principal))),
+        Ok(principal) => Ok(Permissions::new(broker.access(), || from.client(principal))),
         Err(Rejection::Wrong) => Err(ask_for_login()),
         Err(Rejection::Throttled) => {
             Err((StatusCode::TOO_MANY_REQUESTS, LoginThrottle::TOO_MANY).into_response())

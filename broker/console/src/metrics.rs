@@ -56,8 +56,10 @@ pub(crate) async fn text(console: &Console, compat: &[Compat]) -> Result<String,
         observe::process(console, &mut page);
         return Ok(page.finish(&DROPPED_SERIES));
     };
-    let (groups, facts) =
-        tokio::join!(broker.groups_with_lag(ANSWER_WAIT), facts_to_report(console, broker));
+    let (groups, facts) = tokio::join!(
+        broker.coordinators().groups_with_lag(ANSWER_WAIT),
+        facts_to_report(console, broker)
+    );
     let transactions = transactions::coordinated(broker).await;
     let broker = broker.clone();
     let compat = compat.to_vec();
@@ -122,7 +124,7 @@ fn problems(facts: &PipelineFacts, page: &mut Page) {
 
 /// Adds the use of quotas.
 fn quotas(broker: &Broker, page: &mut Page) {
-    for it in broker.quota_usage() {
+    for it in broker.access().quota_usage() {
         let labels = [&it.key, &it.user, &it.client_id, &it.address, &it.topic].map(String::as_str);
         let (limit, used) = it.limit_and_use();
         page.sample(&QUOTA_LIMIT, &labels, limit);

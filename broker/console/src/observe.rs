@@ -68,9 +68,9 @@ fn log_dirs(broker: &Broker, page: &mut Page) {
 
 /// Adds the unfinished records of share groups in the partitions that this broker leads.
 fn queues(broker: &Broker, page: &mut Page) {
-    page.sample(&SHARE_SESSIONS, &[], broker.share_sessions() as f64);
+    page.sample(&SHARE_SESSIONS, &[], broker.queues().session_count() as f64);
     let mut sums = BTreeMap::<_, [i64; 4]>::new();
-    for (group, it) in broker.queues(None) {
+    for (group, it) in broker.queues().describe(None) {
         let sum = sums.entry((group, it.topic)).or_default();
         *sum = [sum[0] + it.held, sum[1] + it.waiting, sum[2] + it.blocked, sum[3] + it.archiving];
     }

@@ -164,7 +164,7 @@ impl ConsoleHandler for Observer {
                 Question::Lag => {
                     let broker = Arc::clone(broker);
                     let measure = move || async move {
-                        Some(lag::report(broker.groups_with_lag(EXTENTS_WAIT).await))
+                        Some(lag::report(broker.coordinators().groups_with_lag(EXTENTS_WAIT).await))
                     };
                     encode(&self.lag.get(MEASURE_WAIT, measure).await?)
                 }

@@ -188,7 +188,7 @@ impl Replica {
         let topics = broker.registry().topics();
         let min_isr = topics.by_id(hosted.topic_id).map_or(1, |it| it.config().min_insync_replicas);
         let adding = known.map_or(&[][..], |known| &known.reassignment.adding);
-        let write_rate = broker.write_rate(hosted);
+        let write_rate = broker.partitions().write_rate(hosted);
         let partition = broker.partitions().observe(hosted)?;
         let offsets = partition.offsets();
         let log = partition.log();

@@ -194,7 +194,7 @@ impl Usage {
         let hosted = broker.registry().topics();
         let mut topics = BTreeMap::new();
         for topic in image.topics().iter() {
-            let unloaded = broker.unloaded_coordinators(&topic.name);
+            let unloaded = broker.coordinators().unloaded_partitions(&topic.name);
             let here = topic.numbered().filter(|(_, one)| one.replicas.contains(&broker.node_id()));
             for (index, partition) in here {
                 let usage: &mut TopicUsage = topics.entry(topic.name.to_string()).or_default();

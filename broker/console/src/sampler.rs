@@ -38,7 +38,7 @@ pub(crate) async fn run_for_lag(broker: &Arc<Broker>, observer: &Observer) {
     loop {
         samples.tick().await;
         drop(broker.blocking(|broker| broker.review_writers()).await);
-        let groups = Box::pin(sampler.tick(broker, ANSWER_WAIT)).await;
+        let groups = Box::pin(sampler.tick(broker.coordinators(), ANSWER_WAIT)).await;
         let complete = groups.iter().filter(|group| group.is_complete());
         let lags = complete.map(|group| (group.id.to_string(), group.lag())).collect();
         observer.lag_history.lock().add(broker.date(), lags);

@@ -96,7 +96,7 @@ fn connect(
     retry_time: Duration,
     response_time: Duration,
 ) -> Cluster {
-    let mut options = broker.client_options(CLIENT_ID);
+    let mut options = broker.node().client_options(CLIENT_ID);
     options.operation_timeout = retry_time;
     options.connection.request_timeout = response_time;
     options.connection.impersonation = broker.authorizer().map(|_| user.clone());

@@ -14,6 +14,7 @@ use crate::access::Access;
 use crate::access::auth::Authorizer;
 use crate::access::requesters::Requesters;
 use crate::api::RecordResources;
+use crate::auto_creation::TopicCreator;
 use crate::backups::Backups;
 use crate::context::NodeContext;
 use crate::coordinators::Coordinators;
@@ -21,12 +22,12 @@ use crate::coordinators::groups::Groups;
 use crate::coordinators::transactions::Transactions;
 use crate::link::sources::LinkSources;
 use crate::logs::Partitions;
-use crate::logs::hosted::{HostedPartition, Registry};
+use crate::logs::hosted::Registry;
 use crate::logs::notices::Notices;
 use crate::net::permit::ConnectionCounts;
 use crate::peers::Peers;
 use crate::peers::clock_check::ClockCheck;
-use crate::queues::Shares;
+use crate::queues::Queues;
 use crate::replication::Replication;
 use crate::scheduling::{FairScheduler, MemoryPools};
 use crate::telemetry::Metrics;
@@ -46,10 +47,10 @@ pub struct Broker {
     pub(crate) scheduler: Arc<FairScheduler>,
     pub(crate) partitions: Arc<Partitions>,
     pub(crate) access: Arc<Access>,
-    pub(crate) coordinators: Coordinators,
+    pub(crate) coordinators: Arc<Coordinators>,
     pub(crate) backups: Backups,
-    pub(crate) replication: Replication,
-    pub(crate) shares: Shares,
+    pub(crate) replication: Arc<Replication>,
+    pub(crate) queues: Arc<Queues>,
     pub(crate) links: LinkSources,
     pub(crate) records: RecordResources,
 }
@@ -93,6 +94,10 @@ impl Broker {
     /// Returns a group's configuration, according to the image and this broker's settings.
     pub fn resolve_group(&self, image: &Image, group: &str) -> GroupSettings {
         self.node.resolve_group(image, group)
+    }
+
+    pub(crate) fn topic_creator(&self) -> TopicCreator<'_> {
+        TopicCreator::new(&self.node, &self.partitions)
     }
 
     /// Applies dynamic configuration on top of this broker's own settings. Returns the values that
@@ -210,15 +215,19 @@ impl Broker {
         &self.partitions.registry
     }
 
-    /// Returns the recent rate at which producers write to a partition that this broker leads, in
-    /// bytes per second.
-    pub fn write_rate(&self, hosted: &HostedPartition) -> u64 {
-        hosted.traffic.rates(self.node.platform.clock.instant()).map_or(0, |rates| rates.bytes_in)
-    }
-
     /// Returns the state of the partitions and their disks.
     pub fn partitions(&self) -> &Partitions {
         &self.partitions
+    }
+
+    /// Returns the coordinators of all kinds.
+    pub fn coordinators(&self) -> &Arc<Coordinators> {
+        &self.coordinators
+    }
+
+    /// Returns the delivery of records to share groups.
+    pub fn queues(&self) -> &Queues {
+        &self.queues
     }
 
     /// Returns the group coordinators.
@@ -257,7 +266,7 @@ impl Broker {
     }
 
     /// Returns the record of logins and decisions.
-    pub fn access(&self) -> &Access {
+    pub fn access(&self) -> &Arc<Access> {
         &self.access
     }
 }

@@ -1,5 +1,7 @@
 //! The node-wide handles that nearly every module needs.
 
+mod client_options;
+
 use std::sync::Arc;
 
 use arc_swap::ArcSwap;

@@ -6,6 +6,7 @@
 
 pub mod access;
 pub mod api;
+mod auto_creation;
 pub mod backups;
 mod broker;
 pub mod context;

@@ -48,7 +48,7 @@ impl Peer {
 
     /// Returns the peer's current permissions.
     pub(super) fn rights(&self, broker: &Broker) -> Permissions {
-        Permissions::new(broker, || {
+        Permissions::new(broker.access(), || {
             Client::new(ANONYMOUS.into(), self.address, "", Interface::ZooKeeper)
         })
     }

@@ -194,7 +194,7 @@ fn log_settings() -> Vec<(String, String)> {
 
 /// Returns the options for the service's connections to the brokers.
 pub(super) fn client_options(broker: &Broker) -> ClusterOptions {
-    let mut options = broker.client_options(CLIENT_ID);
+    let mut options = broker.node().client_options(CLIENT_ID);
     options.operation_timeout = REQUEST_TIME;
     options.connection.request_timeout = REQUEST_TIME;
     options

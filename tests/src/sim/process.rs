@@ -17,6 +17,7 @@ use registry::SchemaRegistry;
 use server::Broker;
 use server::api::ExtensionHandlers;
 use server::backups::restore::{self, Outcome, Progress, Request, RestoreError};
+use server::context::NodeContext;
 use server::lifecycle::{Node, OpenedNode, StartError, StreamListener};
 use storage::disk::{FolderCopy, MemDisk};
 use tokio::task::JoinHandle;
@@ -65,8 +66,8 @@ pub(super) struct Process {
     running: Option<Node>,
     incarnations: u64,
     /// The remains of earlier processes. Their tasks end by themselves, and must then have freed
-    /// their memory.
-    remains: Vec<(JoinHandle<()>, Weak<Broker>)>,
+    /// their memory. Every part of a broker holds the context, so it is freed last.
+    remains: Vec<(JoinHandle<()>, Weak<NodeContext>)>,
 }
 
 impl Process {
@@ -287,7 +288,7 @@ impl Process {
     /// Shuts the node down.
     pub(super) async fn stop(&mut self) {
         let Some(node) = self.running.take() else { return };
-        let broker = Arc::downgrade(node.broker());
+        let context = Arc::downgrade(node.broker().node());
         let end = async {
             node.hand_over().await;
             for listener in self.world.network.refuse(&self.host) {
@@ -301,7 +302,7 @@ impl Process {
         // The end of a process releases its file locks.
         self.disk.kill();
         self.world.network.disconnect(&self.host);
-        self.remains.push((tokio::spawn(async {}), broker));
+        self.remains.push((tokio::spawn(async {}), context));
     }
 
     /// Ends the process at once.
@@ -315,7 +316,7 @@ impl Process {
             }
         }
         let Some(node) = self.running.take() else { return };
-        let broker = Arc::downgrade(node.broker());
+        let context = Arc::downgrade(node.broker().node());
         // The tasks of a real process would be gone. Here they run until they notice that their
         // disk and network no longer work.
         let end = tokio::spawn(async move {
@@ -324,7 +325,7 @@ impl Process {
             }
             node.stop().await;
         });
-        self.remains.push((end, broker));
+        self.remains.push((end, context));
     }
 
     /// Waits while the machine is down. If `is_silent`, the other nodes notice the outage only when
@@ -338,11 +339,11 @@ impl Process {
 
     /// Waits for the end of earlier processes, and checks that they have freed their memory.
     pub(super) async fn reap(&mut self) {
-        for (number, (end, broker)) in std::mem::take(&mut self.remains).into_iter().enumerate() {
+        for (number, (end, context)) in std::mem::take(&mut self.remains).into_iter().enumerate() {
             let incarnation = number + 1;
             // Tasks that still wait for a response or for a disk end after their own timeouts.
             let forgotten = async {
-                while broker.upgrade().is_some() {
+                while context.upgrade().is_some() {
                     sleep(RESTART_DELAY).await;
                 }
             };

@@ -11,7 +11,8 @@ use tokio::fs::OpenOptions;
 use tokio::io::AsyncWriteExt;
 use tracing::{error, warn};
 
-use crate::Broker;
+use super::Access;
+use crate::context::NodeContext;
 
 /// The client id with which a broker writes its audit log to a topic.
 pub(crate) const CLIENT_ID: &str = "audit";
@@ -20,13 +21,13 @@ pub(crate) const CLIENT_ID: &str = "audit";
 const LINES_MAX: usize = 1_000;
 
 /// Writes all entries until the broker stops.
-pub(super) async fn run(broker: Arc<Broker>) {
-    let Some(audit) = &broker.access.audit else { return };
+pub(super) async fn run(access: Arc<Access>) {
+    let Some(audit) = &access.audit else { return };
     let Some(mut waiting) = audit.take_waiting() else { return };
-    let config = broker.config();
+    let config = access.node.config();
     let file = &config.audit.audit_log_file;
     let topic = &config.audit.audit_log_topic;
-    let topic = (!topic.is_empty()).then(|| producer(&broker, topic)).flatten();
+    let topic = (!topic.is_empty()).then(|| producer(&access.node, topic)).flatten();
     let mut lines = Vec::new();
     let mut has_failed = false;
     while waiting.recv_many(&mut lines, LINES_MAX).await > 0 {
@@ -75,14 +76,14 @@ async fn append(file: &str, text: &str) -> std::io::Result<()> {
 
 /// Creates the producer for the topic. It authenticates with this broker's inter-broker
 /// credentials.
-fn producer(broker: &Broker, topic: &str) -> Option<(Producer, TopicName)> {
-    let config = broker.config();
-    let image = broker.image();
-    let own = image.brokers().get(broker.node.id)?;
+fn producer(node: &NodeContext, topic: &str) -> Option<(Producer, TopicName)> {
+    let config = node.config();
+    let image = node.image();
+    let own = image.brokers().get(node.id)?;
     let endpoint = own.endpoint(config.cluster.inter_broker.as_str())?;
     let mut options = ClusterOptions::new(vec![Address::new(&*endpoint.host, endpoint.port)]);
     options.platform =
-        Platform { connector: Arc::clone(&broker.node.platform.connector), ..Platform::system() };
+        Platform { connector: Arc::clone(&node.platform.connector), ..Platform::system() };
     options.connection.login = config.cluster.own_login().cloned();
     options.connection.client_id = StrBytes::from_static_str(CLIENT_ID);
     let producer = Producer::new(Cluster::lazily(options), ProducerOptions::default());

@@ -30,7 +30,7 @@ use std::time::Duration;
 use config::BrokerConfig;
 use engine::machine::Instant;
 use parking_lot::Mutex;
-use platform::{Clock, Tasks};
+use platform::Tasks;
 use protocol::acl::{Operation, ResourceType};
 use tracing::info;
 
@@ -44,7 +44,8 @@ pub use self::login_throttle::LoginThrottle;
 use self::refusals::Refusals;
 use self::requesters::Requesters;
 use self::writers::Writers;
-use crate::Broker;
+use crate::context::NodeContext;
+use crate::logs::Partitions;
 use crate::scheduling::Tenant;
 
 /// The time after which the same failure is logged again.
@@ -73,21 +74,23 @@ pub struct Access {
     pub(crate) tokens: Mutex<TokenIndex>,
     /// The principals that recently asked for changes.
     pub(crate) requesters: Requesters,
-    clock: Clock,
+    node: Arc<NodeContext>,
     reported: Mutex<Reported>,
 }
 
 /// Starts the writer of the audit log, and the measuring of storage quotas.
-pub(crate) fn start(broker: &Arc<Broker>, tasks: &Tasks) {
-    if broker.access.audit.is_some() {
+pub(crate) fn start(access: &Arc<Access>, partitions: &Arc<Partitions>, tasks: &Tasks) {
+    if access.audit.is_some() {
         // A broker must not serve clients that it cannot audit.
-        tasks.spawn_critical("the writer of the audit log", audit_writer::run(Arc::clone(broker)));
+        tasks.spawn_critical("the writer of the audit log", audit_writer::run(Arc::clone(access)));
     }
-    tasks.spawn_restartable("the measuring of storage quotas", broker, quota_usage::run);
+    let partitions = Arc::clone(partitions);
+    let measure = move |access| quota_usage::run(access, Arc::clone(&partitions));
+    tasks.spawn_restartable("the measuring of storage quotas", access, measure);
 }
 
 impl Access {
-    pub(crate) fn new(config: &BrokerConfig, clock: Clock) -> Self {
+    pub(crate) fn new(config: &BrokerConfig, node: Arc<NodeContext>) -> Self {
         Self {
             authorizer: Authorizer::of(&config.authorization),
             audit: Audit::of(&config.audit),
@@ -98,7 +101,7 @@ impl Access {
             logins: LoginThrottle::new(config),
             tokens: Mutex::default(),
             requesters: Requesters::default(),
-            clock,
+            node,
             reported: Mutex::new(Reported::new()),
         }
     }
@@ -112,9 +115,19 @@ impl Access {
         is_allowed: bool,
     ) {
         if is_allowed {
-            self.requesters.note(|| self.clock.instant(), client, operation, (resource, name));
+            self.requesters.note(
+                || self.node.platform.clock.instant(),
+                client,
+                operation,
+                (resource, name),
+            );
         } else {
-            self.refusals.record_denial(client, operation, (resource, name), self.clock.instant());
+            self.refusals.record_denial(
+                client,
+                operation,
+                (resource, name),
+                self.node.platform.clock.instant(),
+            );
         }
         let operation = operation.name();
         let resource = resource.name();
@@ -208,7 +221,7 @@ impl Access {
 
     fn audit(&self, event: Event<'_>) {
         if let Some(audit) = &self.audit {
-            audit.note(self.clock.now(), event);
+            audit.note(self.node.platform.clock.now(), event);
         }
     }
 
@@ -221,7 +234,7 @@ impl Access {
     pub(crate) fn should_log(&self, tenant: Tenant, failure: impl Hash) -> bool {
         let mut hasher = DefaultHasher::new();
         failure.hash(&mut hasher);
-        self.reported.lock().insert(tenant, hasher.finish(), self.clock.instant())
+        self.reported.lock().insert(tenant, hasher.finish(), self.node.platform.clock.instant())
     }
 }
 

@@ -16,7 +16,6 @@ use uuid::Uuid;
 use super::Access;
 use super::audit::Client;
 use super::auth::{Authorizer, Requester};
-use crate::Broker;
 
 /// The permissions of a client at the time of its request. `None` if there is neither an authorizer
 /// nor an audit log.
@@ -45,12 +44,11 @@ pub enum Denial {
 
 impl Permissions {
     /// Returns the permissions of a client. `client` is only called if they are checked.
-    pub fn new(broker: &Broker, client: impl FnOnce() -> Client) -> Self {
-        let access = &broker.access;
+    pub fn new(access: &Arc<Access>, client: impl FnOnce() -> Client) -> Self {
         let are_checked = access.authorizer.is_some() || access.audit.is_some();
         let checker = || Checker {
             access: Arc::clone(access),
-            image: broker.image(),
+            image: access.node.image(),
             client: client(),
             missing: OnceLock::new(),
         };

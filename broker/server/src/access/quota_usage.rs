@@ -7,8 +7,8 @@ use std::time::Duration;
 use engine::metadata::{EntityName, Quota, QuotaEntity, QuotaKey, Quotas};
 use protocol::extension::QuotaUsage;
 
-use crate::Broker;
-use crate::logs::StorageLedger;
+use super::Access;
+use crate::logs::{Partitions, StorageLedger};
 
 /// The maximum number of quotas that are reported. A default quota applies to as many entities as
 /// clients invent.
@@ -18,17 +18,20 @@ const REPORTED_MAX: usize = 500;
 const STORAGE_CHECK: Duration = Duration::from_millis(500);
 
 /// Measures the topics that have a storage quota, until it is aborted.
-pub(super) async fn run(broker: Arc<Broker>) {
-    let mut images = broker.node.controller.subscribe();
+pub(super) async fn run(access: Arc<Access>, partitions: Arc<Partitions>) {
+    let workers = &access.node.platform.workers;
+    let mut images = access.node.controller.subscribe();
     while images.wait_for(|image| image.quotas().has_any(QuotaKey::Storage)).await.is_ok() {
         let mut next = Some(StorageLedger::default());
         while let Some(mut ledger) = next {
             tokio::time::sleep(STORAGE_CHECK).await;
-            let measure = move |broker: &Arc<Broker>| {
-                broker.partitions.check_storage_quotas(&mut ledger, &broker.access.quotas.stored);
+            let access = Arc::clone(&access);
+            let partitions = Arc::clone(&partitions);
+            let measure = move || {
+                partitions.check_storage_quotas(&mut ledger, &access.quotas.stored);
                 ledger.has_quotas().then_some(ledger)
             };
-            next = broker.blocking(measure).await.unwrap_or_else(|failure| {
+            next = workers.run(measure).await.unwrap_or_else(|failure| {
                 platform::propagate_panic(failure);
                 None
             });
@@ -36,11 +39,11 @@ pub(super) async fn run(broker: Arc<Broker>) {
     }
 }
 
-impl Broker {
+impl Access {
     /// Returns the use of the quotas on this broker, starting with those that are closest to their
     /// limits.
     pub fn quota_usage(&self) -> Vec<QuotaUsage> {
-        let image = self.image();
+        let image = self.node.image();
         let now = self.node.platform.clock.instant();
         let mut partitions = BTreeMap::<QuotaEntity, u64>::new();
         let is_limited = image.quotas().has_any(QuotaKey::Partitions);
@@ -49,12 +52,12 @@ impl Broker {
                 *partitions.entry(entity).or_default() += topic.partitions.len() as u64;
             }
         }
-        let stored = self.access.quotas.stored.all();
+        let stored = self.quotas.stored.all();
         let amounts = [(QuotaKey::Storage, stored), (QuotaKey::Partitions, partitions)].into_iter();
         let amounts = amounts.flat_map(|(key, used)| {
             used.into_iter().map(move |(entity, used)| (key, entity, used as f64, 0))
         });
-        let rates = self.access.quotas.usage().into_iter().map(|(key, entity, usage)| {
+        let rates = self.quotas.usage().into_iter().map(|(key, entity, usage)| {
             // Time is charged in microseconds, and limited in percent.
             let unit = if key == QuotaKey::RequestTime { 10_000.0 } else { 1.0 };
             (key, entity, usage.rate.per_second(usage.since, now) / unit, usage.pauses.total_ms())

@@ -25,6 +25,7 @@ mod operations;
 mod pattern;
 mod peer;
 mod pipeline;
+mod pipeline_facts;
 mod records;
 mod security;
 mod shape;

@@ -263,7 +263,7 @@ impl ClientConnection {
         let client = || self.client("", Interface::Api(ApiKey::Fetch));
         self.claims_node
             && *self.listener == *broker.config().cluster.inter_broker.as_str()
-            && Permissions::new(broker, client).may_act_as_node()
+            && Permissions::new(&broker.access, client).may_act_as_node()
     }
 
     /// Audits the login of a client that its certificate identifies. Only the first call has an

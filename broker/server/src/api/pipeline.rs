@@ -139,8 +139,9 @@ impl Dispatcher {
         if row.key == ApiKey::ApiVersions && client_id.starts_with(CLIENT_ID_PREFIX) {
             peer.claim_node(&self.broker);
         }
-        let permissions =
-            Permissions::new(&self.broker, || peer.client(client_id, Interface::Api(row.key)));
+        let permissions = Permissions::new(&self.broker.access, || {
+            peer.client(client_id, Interface::Api(row.key))
+        });
         let call =
             Call { broker: &self.broker, handlers: &self.handlers, peer, head: &head, permissions };
         let meter = Meter::of(&call).filter(|_| row.key != ApiKey::Heartbeat);

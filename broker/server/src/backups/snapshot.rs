@@ -167,7 +167,7 @@ async fn begin(broker: &Arc<Broker>, request: &TakeBackup) -> ConsistentSnapshot
         attempt: request.attempt,
         began: Instant::now(),
         step: Step::Hold,
-        hold: Some(broker.hold_commits().await),
+        hold: Some(broker.coordinators.hold_commits().await),
         earlier,
         hosted: Topics::default(),
         logs: Vec::new(),
@@ -183,7 +183,7 @@ fn note(broker: &Broker, mut snapshot: ConsistentSnapshot, step: Step) -> Consis
         snapshot.hosted = Topics::clone(&broker.partitions.registry.topics());
     }
     match step {
-        Step::Offsets => snapshot.report.coordinators = broker.back_up_coordinators(),
+        Step::Offsets => snapshot.report.coordinators = broker.coordinators.back_up_coordinators(),
         Step::Ends => snapshot.logs = broker.partitions.snapshot_logs(|topic| !is_schemas(topic)),
         _ => {
             snapshot.report.idle_txn_coordinators =

@@ -12,9 +12,9 @@ use futures::future::BoxFuture;
 use protocol::extension::{Backlog, LagTrend};
 use protocol::ids::{Offset, PartitionIndex, TopicName};
 
+use super::Coordinators;
 use super::positions::{self, Group, Position};
 use super::unread_records;
-use crate::Broker;
 
 /// The time that the leaders may take to respond when a client asks for backlogs.
 const LEADERS_WAIT: Duration = Duration::from_secs(2);
@@ -30,7 +30,7 @@ const BRIEF_MS: i64 = 45_000;
 /// The time for which a group counts as active after it was seen to have members, or to commit.
 const ACTIVE_MS: i64 = 600_000;
 
-impl Broker {
+impl Coordinators {
     /// Returns the groups that this broker coordinates, with their lag in each partition whose
     /// leader responds within `wait`. Each call is a sample for the trend of the groups, and reports
     /// the records that they have lost since the last one.
@@ -45,29 +45,34 @@ impl Broker {
     /// Lists the groups that this broker coordinates, and begins to forget all others.
     pub(super) async fn list_sampled_groups(&self) -> Vec<ListedGroup> {
         let listed = positions::list(self).await;
-        self.coordinators.backlogs.lock().keep_only(&listed, self.date().get());
+        self.backlogs.lock().keep_only(&listed, self.node.date().get());
         listed
     }
 
     /// Takes a sample of these groups.
     pub(super) async fn add_lag(self: &Arc<Self>, groups: &mut [Group], wait: Duration) {
-        self.coordinators.backlogs.lock().add_first_ends(groups);
+        self.backlogs.lock().add_first_ends(groups);
         unread_records::fill(self, groups, wait).await;
-        let now = self.date().get();
+        let now = self.node.date().get();
         let report_loss = |backlog: &Backlog, records| self.report_loss(backlog, records);
-        self.coordinators.backlogs.lock().fill(groups, now, report_loss);
+        self.backlogs.lock().fill(groups, now, report_loss);
     }
 
     /// Returns the backlogs of the groups that this broker coordinates. Concurrent requests share
     /// one measurement.
-    pub(crate) async fn backlogs(self: &Arc<Self>) -> Vec<Backlog> {
-        let broker = Arc::clone(self);
+    pub(crate) async fn measure_backlogs(self: &Arc<Self>) -> Vec<Backlog> {
+        let coordinators = Arc::clone(self);
         let measure = || async move {
-            let groups = broker.groups_with_lag(LEADERS_WAIT).await;
+            let groups = coordinators.groups_with_lag(LEADERS_WAIT).await;
             Some(groups.into_iter().flat_map(|group| group.backlogs).collect())
         };
-        let measured = self.coordinators.measured_backlogs.get(2 * LEADERS_WAIT, measure).await;
+        let measured = self.measured_backlogs.get(2 * LEADERS_WAIT, measure).await;
         measured.map(Arc::unwrap_or_clone).unwrap_or_default()
+    }
+
+    /// Returns the backlogs that needed attention in the last sample of each group.
+    pub(crate) fn troubled_backlogs(&self) -> Vec<Backlog> {
+        self.backlogs.lock().troubled()
     }
 
     fn report_loss(&self, backlog: &Backlog, records: i64) {
@@ -82,7 +87,7 @@ impl Broker {
             "records were deleted before a group had committed them"
         );
         let text = format!("Group {group} has lost {records} unread records of {topic}.");
-        self.partitions.notices.add(self.date(), (topic, Some(group)), text);
+        self.partitions.notices.add(self.node.date(), (topic, Some(group)), text);
     }
 }
 
@@ -139,7 +144,7 @@ struct PartitionHistory {
 
 impl Backlogs {
     /// Returns the troubled backlogs of each group's last sample.
-    pub(super) fn troubled(&self) -> Vec<Backlog> {
+    fn troubled(&self) -> Vec<Backlog> {
         self.groups.values().flat_map(|memory| memory.troubled.iter().cloned()).collect()
     }
 

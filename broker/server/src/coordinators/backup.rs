@@ -5,16 +5,16 @@ use engine::group::backup::Owners;
 use engine::metadata::backup::{CoordinatorBackup, CoordinatorRecord};
 use engine::{group, share};
 
+use super::Coordinators;
 use super::coordinator_map::CoordinatorMap;
-use crate::Broker;
 
-impl Broker {
+impl Coordinators {
     /// Returns the records that a restore needs of each loaded group and share coordinator. Blocks.
     pub(crate) fn back_up_coordinators(&self) -> Vec<CoordinatorBackup> {
-        let groups = copy(&self.coordinators.groups, group::Coordinator::backup_records);
-        let states = copy(&self.coordinators.share_states, share::Coordinator::start_offsets);
+        let groups = copy(&self.groups, group::Coordinator::backup_records);
+        let states = copy(&self.share_states, share::Coordinator::start_offsets);
         // The image comes last, so that it has the topic of each offset.
-        let image = self.image();
+        let image = self.node.image();
         let owners = Owners::new(&image);
         let groups = groups.into_iter().map(|(backup, records)| {
             encode::<group::Coordinator>(backup, &owners.identify(records))

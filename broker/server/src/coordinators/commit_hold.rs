@@ -13,9 +13,9 @@ use platform::watch;
 use protocol::ids::{LeaderEpoch, PartitionIndex};
 use tokio::time::{Instant, timeout_at};
 
+use super::Coordinators;
 use super::coordinator_map::RunningCoordinator;
 use super::transactions::Transactions;
-use crate::Broker;
 
 /// The maximum time for which a hold delays commits.
 const HOLD_MAX: Duration = Duration::from_millis(500);
@@ -94,12 +94,12 @@ impl Drop for GateGuard {
     }
 }
 
-impl Broker {
+impl Coordinators {
     /// Delays new commits, and waits until the earlier ones have written their markers. Both end
     /// after [`HOLD_MAX`].
     pub(crate) async fn hold_commits(self: &Arc<Self>) -> CommitHold {
-        let closure = self.coordinators.commit_gate.close();
-        let transactions = Arc::clone(&self.coordinators.transactions);
+        let closure = self.commit_gate.close();
+        let transactions = Arc::clone(&self.transactions);
         let _ = timeout_at(closure.until, drain(&transactions)).await;
         let read = |it: &Arc<Running>| Some((it.hosted.id.partition, QuiescentState::of(it)?));
         let drained = transactions.all().iter().filter_map(read).collect();

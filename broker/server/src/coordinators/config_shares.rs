@@ -13,7 +13,7 @@ use parking_lot::Mutex;
 use protocol::ErrorCode;
 use tokio::sync::{Mutex as AsyncMutex, OwnedMutexGuard};
 
-use crate::Broker;
+use crate::context::NodeContext;
 use crate::scheduling::Tenant;
 
 /// The number of tenants above which those with small shares are forgotten.
@@ -33,7 +33,7 @@ impl ConfigShares {
     /// it sees what this one has added.
     pub(crate) async fn admit<T>(
         &self,
-        broker: &Broker,
+        node: &NodeContext,
         tenant: Tenant,
         requested: &mut [Result<(ConfigResource, Vec<T>), ApiError>],
         key_value: fn(&T) -> (&str, Option<&str>),
@@ -42,7 +42,7 @@ impl ConfigShares {
             return None;
         }
         let mut share = ConfigShare(self.entry(tenant).lock_owned().await);
-        let image = broker.image();
+        let image = node.image();
         // This returns the headroom of deleted configurations, and of changes that have failed.
         *share.0 = image.configs().total_weight(ResourceKind::Group).min(*share.0);
         for one in requested {

@@ -9,8 +9,8 @@ use protocol::ErrorCode;
 use protocol::ids::PartitionIndex;
 use tokio::sync::oneshot;
 
+use super::Coordinators;
 use super::coordinator_map::CoordinatorMap;
-use crate::Broker;
 use crate::scheduling::Tenant;
 
 /// All group coordinators of this broker.
@@ -56,7 +56,7 @@ impl Groups {
     }
 }
 
-impl Broker {
+impl Coordinators {
     /// Like [`Groups::call`], for a client. Its tenant pays for the growth of the group, and gets
     /// an error that clients retry if it cannot.
     pub(crate) fn call_group<A: TypedRequest>(
@@ -66,7 +66,7 @@ impl Broker {
     ) -> impl Future<Output = A::Reply> + Send + use<A> {
         let request: Request = request.into();
         let group = request.group().expect("the request is about one group");
-        let groups = &self.coordinators.groups;
+        let groups = &self.groups;
         let coordinator = groups.of(group);
         let has_headroom = |machine: &group::Coordinator, input: &Input| {
             let Input::Request(_, request) = input else { return true };

@@ -8,8 +8,8 @@ use std::time::Duration;
 
 use engine::group::{GroupId, ListedGroup};
 
+use super::Coordinators;
 use super::positions::{self, Group};
-use crate::Broker;
 
 /// The number of offsets of active groups that a tick samples, on average.
 const ACTIVE_OFFSETS: usize = 5_000;
@@ -41,25 +41,25 @@ struct RoundRobin {
 }
 
 impl LagSampler {
-    /// Like [`Broker::groups_with_lag`], for the groups whose turn it is.
-    pub async fn tick(&mut self, broker: &Arc<Broker>, wait: Duration) -> Vec<Group> {
+    /// Like [`Coordinators::groups_with_lag`], for the groups whose turn it is.
+    pub async fn tick(&mut self, coordinators: &Arc<Coordinators>, wait: Duration) -> Vec<Group> {
         if self.ticks_until_listing == 0 {
-            self.list(broker).await;
+            self.list(coordinators).await;
         } else {
             self.ticks_until_listing -= 1;
         }
-        let describe = |listed: Vec<ListedGroup>| positions::describe(broker, listed);
+        let describe = |listed: Vec<ListedGroup>| positions::describe(coordinators, listed);
         let mut groups = self.active.take(ACTIVE_OFFSETS, describe).await;
         groups.extend(self.resting.take(RESTING_OFFSETS, describe).await);
-        broker.add_lag(&mut groups, wait).await;
+        coordinators.add_lag(&mut groups, wait).await;
         groups
     }
 
-    async fn list(&mut self, broker: &Broker) {
-        let listed = broker.list_sampled_groups().await;
+    async fn list(&mut self, coordinators: &Coordinators) {
+        let listed = coordinators.list_sampled_groups().await;
         self.ticks_until_listing = listed.len() / LISTED_GROUPS;
-        let now = broker.date().get();
-        let backlogs = broker.coordinators.backlogs.lock();
+        let now = coordinators.node.date().get();
+        let backlogs = coordinators.backlogs.lock();
         (self.active.groups, self.resting.groups) =
             listed.into_iter().partition(|group| backlogs.is_active(group, now));
     }

@@ -32,9 +32,9 @@ use protocol::tags;
 use protocol::{ErrorCode, StrBytes};
 use tokio::task::JoinSet;
 
+use super::Coordinators;
 use super::coordinator_map::Outbox;
 use super::transactions::by_topic;
-use crate::Broker;
 
 /// The first delay before a marker is sent again. It doubles up to [`BACKOFF_MAX`].
 const BACKOFF_MIN: Duration = Duration::from_millis(10);
@@ -57,7 +57,7 @@ struct Delivery {
 type DeliveryKey = (PartitionIndex, TransactionalId);
 
 /// Runs until it is aborted, which also aborts its deliveries.
-pub(super) async fn run(broker: Arc<Broker>, mut outbox: Outbox<Output>) {
+pub(super) async fn run(coordinators: Arc<Coordinators>, mut outbox: Outbox<Output>) {
     let mut deliveries = JoinSet::new();
     // The deliveries in progress, each with the delivery that is queued behind it.
     let mut in_flight: BTreeMap<DeliveryKey, Option<Delivery>> = BTreeMap::new();
@@ -82,11 +82,11 @@ pub(super) async fn run(broker: Arc<Broker>, mut outbox: Outbox<Output>) {
             Entry::Occupied(mut busy) => drop(busy.insert(Some(delivery))),
             Entry::Vacant(free) => {
                 let key = free.key().clone();
-                let broker = Arc::clone(&broker);
+                let coordinators = Arc::clone(&coordinators);
                 free.insert(None);
                 drop(deliveries.spawn(async move {
                     // After a panic, the coordinator requests the undelivered markers again.
-                    let _ = AssertUnwindSafe(deliver(&broker, delivery)).catch_unwind().await;
+                    let _ = AssertUnwindSafe(deliver(&coordinators, delivery)).catch_unwind().await;
                     key
                 }));
             }
@@ -94,20 +94,20 @@ pub(super) async fn run(broker: Arc<Broker>, mut outbox: Outbox<Output>) {
     }
 }
 
-async fn deliver(broker: &Broker, delivery: Delivery) {
+async fn deliver(coordinators: &Coordinators, delivery: Delivery) {
     let Delivery { partition, epoch, markers } = delivery;
     let is_ours = || {
-        let image = broker.image();
+        let image = coordinators.node.image();
         let state =
             image.topic(TopicName::TRANSACTION_STATE).and_then(|one| one.partition(partition));
         state.is_some_and(|state| state.leader_epoch == epoch)
     };
     let mut left = markers.partitions.clone();
     let mut backoff = BACKOFF_MIN;
-    while is_ours() && broker.coordinators.transactions.awaits(partition, &markers) {
-        left = write(broker, epoch.get(), &markers, left).await;
+    while is_ours() && coordinators.transactions.awaits(partition, &markers) {
+        left = write(coordinators, epoch.get(), &markers, left).await;
         if left.is_empty() {
-            return broker.coordinators.transactions.written(partition, markers);
+            return coordinators.transactions.written(partition, markers);
         }
         tokio::time::sleep(backoff).await;
         backoff = (backoff * 2).min(BACKOFF_MAX);
@@ -117,12 +117,12 @@ async fn deliver(broker: &Broker, delivery: Delivery) {
 /// Sends the markers to each leader once. Returns the partitions that still need a marker, which
 /// excludes deleted partitions.
 async fn write(
-    broker: &Broker,
+    coordinators: &Coordinators,
     coordinator_epoch: i32,
     markers: &Markers,
     partitions: BTreeSet<TopicPartition>,
 ) -> BTreeSet<TopicPartition> {
-    let image = broker.image();
+    let image = coordinators.node.image();
     let mut leaders: BTreeMap<NodeId, BTreeSet<TopicPartition>> = BTreeMap::new();
     let mut left = BTreeSet::new();
     let missed = missed(&image, markers);
@@ -140,7 +140,7 @@ async fn write(
     }
     let writes = leaders.into_iter().map(async |(leader, partitions)| {
         let request = request(&image, coordinator_epoch, markers, &partitions);
-        match broker.node.peers.call(leader, &request, VERSION).await {
+        match coordinators.node.peers.call(leader, &request, VERSION).await {
             Ok(response) => {
                 let topics = response.markers.iter().flat_map(|marker| &marker.topics);
                 let written = topics.flat_map(|topic| {
@@ -159,7 +159,7 @@ async fn write(
         if !missed.is_empty() {
             // The next attempt sees in the metadata whether this has worked.
             drop(
-                broker
+                coordinators
                     .node
                     .controller
                     .submit(KeepMarkers { markers: Vec::from_iter(missed) })

@@ -10,7 +10,6 @@ pub mod groups;
 pub mod lag_sampler;
 mod loading;
 mod markers;
-mod pipelines;
 pub mod positions;
 pub(crate) mod producer_ids;
 mod reservations;
@@ -42,12 +41,15 @@ use self::groups::Groups;
 use self::producer_ids::ProducerIds;
 use self::share_states::ShareStates;
 use self::transactions::Transactions;
-use crate::Broker;
+use crate::context::NodeContext;
+use crate::logs::Partitions;
 use crate::scheduling::work_queue::WorkQueue;
 
 /// The part of a broker that coordinates groups and transactions.
 #[derive(Debug)]
-pub(crate) struct Coordinators {
+pub struct Coordinators {
+    node: Arc<NodeContext>,
+    partitions: Arc<Partitions>,
     pub(crate) groups: Arc<Groups>,
     pub(crate) transactions: Arc<Transactions>,
     pub(crate) share_states: Arc<ShareStates>,
@@ -65,8 +67,23 @@ pub(crate) struct Coordinators {
 }
 
 impl Coordinators {
-    pub(crate) fn new(config: &BrokerConfig, services: Services) -> Self {
-        let controller = Arc::clone(&services.controller);
+    pub(crate) fn new(
+        config: &BrokerConfig,
+        node: Arc<NodeContext>,
+        partitions: Arc<Partitions>,
+    ) -> Self {
+        let services = Services {
+            clock: node.platform.clock,
+            clock_check: Arc::clone(&node.peers.clock_check),
+            lease: Arc::clone(&node.peers.lease),
+            workers: node.platform.workers.clone(),
+            flush_queue: Arc::clone(&partitions.flush_queue),
+            read_checks: Arc::clone(&partitions.read_checks),
+            controller: Arc::clone(&node.controller),
+            metrics: Arc::clone(&node.metrics),
+            stored_state: Arc::clone(&node.stored_state),
+        };
+        let controller = Arc::clone(&node.controller);
         let pattern_searches = WorkQueue::new(&services.workers, usize::MAX);
         // Group and share coordinators only send replies.
         let (groups, _) = Groups::new(services.clone(), group_config(config));
@@ -76,6 +93,8 @@ impl Coordinators {
             ShareStates::new(services.clone(), ShareConfig { updates_max, reply_timeout });
         let (transactions, markers) = Transactions::new(services, transaction_config(config));
         Self {
+            node,
+            partitions,
             groups: Arc::new(groups),
             commit_waits: CommitWaits::default(),
             transactions: Arc::new(transactions),
@@ -110,29 +129,31 @@ impl Coordinators {
             _ => false,
         }
     }
+
+    /// Returns the partitions of a topic that this broker leads, but whose coordinators are not
+    /// loaded. The caller must not hold the lock of a partition.
+    pub fn unloaded_partitions(&self, topic: &str) -> Vec<PartitionIndex> {
+        let image = self.node.image();
+        let Some(known) = image.topic(topic) else { return Vec::new() };
+        let led = known.numbered().filter(|(_, one)| one.leader == Some(self.node.id));
+        let led = led.map(|(index, _)| index);
+        led.filter(|index| self.is_unloaded(topic, *index)).collect()
+    }
 }
 
 /// Starts the delivery of transaction markers, and the settling of reservations. Each coordinator
 /// starts its own task when it is loaded.
-pub(crate) fn start(broker: &Arc<Broker>, tasks: &Tasks) {
-    let outbox = broker.coordinators.markers.lock().take().expect("a broker starts once");
+pub(crate) fn start(coordinators: &Arc<Coordinators>, tasks: &Tasks) {
+    let outbox = coordinators.markers.lock().take().expect("a broker starts once");
     tasks.spawn_critical(
         "the delivery of transaction markers",
-        markers::run(Arc::clone(broker), outbox),
+        markers::run(Arc::clone(coordinators), outbox),
     );
-    tasks.spawn_restartable("the settling of coordinators' charges", broker, reservations::run);
-}
-
-impl Broker {
-    /// Returns the partitions of a topic that this broker leads, but whose coordinators are not
-    /// loaded. The caller must not hold the lock of a partition.
-    pub fn unloaded_coordinators(&self, topic: &str) -> Vec<PartitionIndex> {
-        let image = self.image();
-        let Some(known) = image.topic(topic) else { return Vec::new() };
-        let led = known.numbered().filter(|(_, one)| one.leader == Some(self.node.id));
-        let led = led.map(|(index, _)| index);
-        led.filter(|index| self.coordinators.is_unloaded(topic, *index)).collect()
-    }
+    tasks.spawn_restartable(
+        "the settling of coordinators' charges",
+        coordinators,
+        reservations::run,
+    );
 }
 
 fn group_config(config: &BrokerConfig) -> GroupConfig {

@@ -16,8 +16,8 @@ use protocol::extension::{Backlog, FirstUnread, UnreadRecords};
 use protocol::ids::{Offset, PartitionIndex, TopicName, TopicPartition};
 use tokio::time::timeout;
 
+use super::Coordinators;
 use super::groups::in_turn;
-use crate::Broker;
 
 /// The maximum time to wait for a coordinator. A coordinator responds only after its last write has
 /// been synced, and a hung disk must not block the page that would report the problem.
@@ -124,8 +124,8 @@ impl Position {
 
 /// Returns all groups of this broker, sorted by name. Groups whose coordinator is loading or does
 /// not respond in time are left out.
-pub(super) async fn list(broker: &Broker) -> Vec<ListedGroup> {
-    let listed = broker.groups().call_all(&ListGroups::default()).into_iter();
+pub(super) async fn list(coordinators: &Coordinators) -> Vec<ListedGroup> {
+    let listed = coordinators.groups.call_all(&ListGroups::default()).into_iter();
     let listed = in_turn(listed.map(|reply| timeout(COORDINATOR_TIMEOUT, reply))).await;
     let groups = listed.into_iter().flatten().flat_map(|reply| reply.groups);
     let mut listed: Vec<_> = groups.collect();
@@ -135,13 +135,13 @@ pub(super) async fn list(broker: &Broker) -> Vec<ListedGroup> {
 
 /// Returns these groups with their positions, without those that are gone, or whose coordinator
 /// does not respond in time.
-pub(super) async fn describe(broker: &Broker, listed: Vec<ListedGroup>) -> Vec<Group> {
+pub(super) async fn describe(coordinators: &Coordinators, listed: Vec<ListedGroup>) -> Vec<Group> {
     // Send all requests before waiting for a reply, so that they all wait for the same sync.
-    let groups: Vec<_> = listed.into_iter().map(|listed| group(broker, listed)).collect();
+    let groups: Vec<_> = listed.into_iter().map(|listed| group(coordinators, listed)).collect();
     let (mut groups, rosters): (Vec<_>, Vec<_>) =
         in_turn(groups).await.into_iter().flatten().unzip();
     let shares = groups.iter_mut().zip(&rosters).filter_map(|(group, roster)| match roster {
-        DescribedRoster::Share(share) => Some(add_starts(broker, group, share)),
+        DescribedRoster::Share(share) => Some(add_starts(coordinators, group, share)),
         _ => None,
     });
     future::join_all(shares.collect::<Vec<_>>()).await;
@@ -151,10 +151,10 @@ pub(super) async fn describe(broker: &Broker, listed: Vec<ListedGroup>) -> Vec<G
 /// Returns a group; `None` if it does not exist, or if its coordinator is gone or does not respond
 /// in time.
 fn group(
-    broker: &Broker,
+    coordinators: &Coordinators,
     listed: ListedGroup,
 ) -> impl Future<Output = Option<(Group, DescribedRoster)>> {
-    let groups = broker.groups();
+    let groups = &coordinators.groups;
     let ListedGroup { group: id, kind, .. } = listed;
     let classic = groups.call(DescribeGroup { group: id.clone() });
     let consumers = groups.call(DescribeConsumers { group: id.clone() });
@@ -173,7 +173,7 @@ fn group(
             (_, GroupState::Dead, state) => (state.name(), consumers.members.len()),
             (_, state, _) => (state.name(), classic.members.len()),
         };
-        let assigned = assigned(&broker.image(), &classic, &consumers);
+        let assigned = assigned(&coordinators.node.image(), &classic, &consumers);
         let is_stable =
             classic.state == GroupState::Stable || consumers.state == ConsumerGroupState::Stable;
         let assigned_topics =
@@ -198,8 +198,8 @@ fn group(
 
 /// Adds the start offsets of a share group. It has none in a partition from which no member has
 /// fetched.
-async fn add_starts(broker: &Broker, group: &mut Group, share: &ShareGroup) {
-    let image = broker.image();
+async fn add_starts(coordinators: &Coordinators, group: &mut Group, share: &ShareGroup) {
+    let image = coordinators.node.image();
     let mut names = Vec::new();
     let mut places = Vec::new();
     for (id, indexes) in share.partitions() {
@@ -207,7 +207,7 @@ async fn add_starts(broker: &Broker, group: &mut Group, share: &ShareGroup) {
         names.extend(indexes.iter().map(|index| (topic.name.clone(), PartitionIndex(*index))));
         places.extend(indexes.iter().map(|index| (id, *index)));
     }
-    let states = broker.share_progress(&group.id, &places, COORDINATOR_TIMEOUT).await;
+    let states = coordinators.share_progress(&group.id, &places, COORDINATOR_TIMEOUT).await;
     group.has_all_positions = states.is_some();
     let started =
         names.into_iter().zip(states.unwrap_or_default()).filter(|(_, state)| state.start >= 0);

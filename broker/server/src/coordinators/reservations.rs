@@ -20,8 +20,8 @@ use parking_lot::Mutex;
 use protocol::ErrorCode;
 use tokio::time::sleep;
 
+use super::Coordinators;
 use super::coordinator_map::CoordinatorMap;
-use crate::Broker;
 use crate::scheduling::{StoredReservation, StoredState, Tenant};
 use crate::telemetry::choices::MemoryCategory;
 
@@ -151,17 +151,17 @@ impl Reservations {
 }
 
 /// Keeps the reservations true.
-pub(super) async fn run(broker: Arc<Broker>) {
-    let all = &broker.coordinators;
+pub(super) async fn run(coordinators: Arc<Coordinators>) {
+    let Coordinators { groups, transactions, .. } = &*coordinators;
     // After a panic, the ids that were being measured are forgotten.
-    all.groups.reservations.mark_all_stale();
-    all.transactions.reservations.mark_all_stale();
+    groups.reservations.mark_all_stale();
+    transactions.reservations.mark_all_stale();
     loop {
         sleep(SETTLE_INTERVAL).await;
-        all.groups.reservations.settle(&all.groups, |it, id| it.footprint(&GroupId::new(id))).await;
-        all.transactions
+        groups.reservations.settle(groups, |it, id| it.footprint(&GroupId::new(id))).await;
+        transactions
             .reservations
-            .settle(&all.transactions, |it, id| it.footprint(&TransactionalId::new(id)))
+            .settle(transactions, |it, id| it.footprint(&TransactionalId::new(id)))
             .await;
     }
 }

@@ -13,7 +13,8 @@ use protocol::ids::{NodeId, PartitionIndex, TopicId, TopicName};
 use protocol::messages::share_state::*;
 use tokio::time::{Instant, timeout, timeout_at};
 
-use crate::Broker;
+use super::Coordinators;
+use crate::auto_creation::TopicCreator;
 use crate::peers::Lane;
 
 /// The first delay before a request is repeated. It doubles up to [`BACKOFF_MAX`]. New metadata
@@ -26,7 +27,7 @@ const IN_FLIGHT_MAX: usize = 256;
 /// Sends requests about partitions of a group to their share coordinators, and returns the replies
 /// in the same order.
 pub(crate) async fn call_states(
-    broker: &Broker,
+    coordinators: &Coordinators,
     group: &str,
     requests: Vec<(TopicId, i32, Request)>,
     wait: Duration,
@@ -34,12 +35,12 @@ pub(crate) async fn call_states(
     let deadline = Instant::now() + wait;
     let group = Arc::<str>::from(group);
     if !requests.is_empty() {
-        drop(timeout_at(deadline, create_state_topic(broker)).await);
+        drop(timeout_at(deadline, create_state_topic(coordinators)).await);
     }
     let call = |(topic, index, request)| {
         let key = Key { group: group.clone(), topic, partition: PartitionIndex(index) };
         async move {
-            let decided = timeout_at(deadline, decide(broker, &key, &request, |_| ()));
+            let decided = timeout_at(deadline, decide(coordinators, &key, &request, |_| ()));
             decided.await.unwrap_or(Err(ErrorCode::CoordinatorNotAvailable))
         }
     };
@@ -47,7 +48,7 @@ pub(crate) async fn call_states(
     stream::iter(calls).buffered(IN_FLIGHT_MAX).collect().await
 }
 
-impl Broker {
+impl Coordinators {
     /// Asks the share coordinators for the progress of a group in these partitions. Returns `None`
     /// unless all of them respond in time.
     pub(super) async fn share_progress(
@@ -65,17 +66,17 @@ impl Broker {
 
 /// Repeats a request until a share coordinator has decided on it. `failed` gets each other error.
 pub(crate) async fn decide(
-    broker: &Broker,
+    coordinators: &Coordinators,
     key: &Key,
     request: &Request,
     mut failed: impl FnMut(ErrorCode),
 ) -> Result<Reply, ErrorCode> {
     use ErrorCode::{FencedLeaderEpoch, FencedStateEpoch, InvalidRequest};
-    let mut images = broker.node.controller.subscribe();
+    let mut images = coordinators.node.controller.subscribe();
     let mut backoff = BACKOFF_MIN;
     loop {
         drop(images.borrow_and_update());
-        match call(broker, key, request.clone()).await {
+        match call(coordinators, key, request.clone()).await {
             Err(code) if !matches!(code, FencedLeaderEpoch | FencedStateEpoch | InvalidRequest) => {
                 failed(code)
             }
@@ -89,23 +90,29 @@ pub(crate) async fn decide(
 }
 
 /// Creates `__share_group_state` unless it exists.
-pub(crate) async fn create_state_topic(broker: &Broker) {
-    if broker.image().topic(TopicName::SHARE_GROUP_STATE).is_none() {
-        Box::pin(broker.auto_create(vec![CoordinatorKind::Share.topic()])).await;
+pub(crate) async fn create_state_topic(coordinators: &Coordinators) {
+    if coordinators.node.image().topic(TopicName::SHARE_GROUP_STATE).is_none() {
+        let creator = TopicCreator::new(&coordinators.node, &coordinators.partitions);
+        Box::pin(creator.auto_create(vec![CoordinatorKind::Share.topic()])).await;
     }
 }
 
-async fn call(broker: &Broker, key: &Key, request: Request) -> Result<Reply, ErrorCode> {
-    let place = broker.image().coordinator(TopicName::SHARE_GROUP_STATE, &key.to_string());
+async fn call(
+    coordinators: &Coordinators,
+    key: &Key,
+    request: Request,
+) -> Result<Reply, ErrorCode> {
+    let place =
+        coordinators.node.image().coordinator(TopicName::SHARE_GROUP_STATE, &key.to_string());
     match place.and_then(|(_, leader)| leader).ok_or(ErrorCode::CoordinatorNotAvailable)? {
-        leader if leader == broker.node.id => {
-            broker.call_share_coordinator(key.clone(), request).await
+        leader if leader == coordinators.node.id => {
+            coordinators.call_share_coordinator(key.clone(), request).await
         }
         leader => {
             // A connection that has gone silent must not hold up the members for a whole request
             // timeout.
-            let limit = broker.config().queues.write_timeout + BACKOFF_MAX;
-            timeout(limit, Box::pin(call_remote(broker, leader, key, request)))
+            let limit = coordinators.node.config().queues.write_timeout + BACKOFF_MAX;
+            timeout(limit, Box::pin(call_remote(coordinators, leader, key, request)))
                 .await
                 .map_err(|_| ErrorCode::RequestTimedOut)?
         }
@@ -113,7 +120,7 @@ async fn call(broker: &Broker, key: &Key, request: Request) -> Result<Reply, Err
 }
 
 async fn call_remote(
-    broker: &Broker,
+    coordinators: &Coordinators,
     leader: NodeId,
     key: &Key,
     request: Request,
@@ -124,7 +131,7 @@ async fn call_remote(
     macro_rules! send {
         ($version:literal, $request:ident $({ $field:ident })?, $topic:ident, $item:expr) => {{
             let request = $request { group_id, topics: vec![$topic { topic_id, partitions: vec![$item] }], $($field)? };
-            let results = broker.node.peers.call(leader, &request, $version).await?.results;
+            let results = coordinators.node.peers.call(leader, &request, $version).await?.results;
             let result = results.into_iter().flat_map(|topic| topic.partitions).next().ok_or(ErrorCode::UnknownServerError)?;
             check(result.error_code)?;
             result
@@ -173,19 +180,21 @@ async fn call_remote(
 
 /// Sends a request to the coordinator of a group's members.
 pub(crate) async fn call_group_coordinator<R: Call>(
-    broker: &Broker,
+    coordinators: &Coordinators,
     lane: Lane,
     group: &str,
     request: &R,
     version: i16,
 ) -> Result<R::Response, ErrorCode> {
-    let leader = broker
+    let leader = coordinators
+        .node
         .image()
         .coordinator(TopicName::CONSUMER_OFFSETS, group)
         .ok_or(ErrorCode::GroupIdNotFound)?
         .1;
     let leader = leader.ok_or(ErrorCode::CoordinatorNotAvailable)?;
-    Box::pin(broker.node.peers.call_in_lane("colleague", lane, leader, request, version)).await
+    Box::pin(coordinators.node.peers.call_in_lane("colleague", lane, leader, request, version))
+        .await
 }
 
 /// Converts the error code of a response.

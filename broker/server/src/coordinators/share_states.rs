@@ -10,14 +10,14 @@ use protocol::ErrorCode;
 use protocol::ids::{Offset, PartitionIndex};
 use tokio::sync::oneshot;
 
+use super::Coordinators;
 use super::coordinator_map::CoordinatorMap;
-use crate::Broker;
 use crate::logs::hosted::HostedPartition;
 
 /// All share coordinators of this broker.
 pub(crate) type ShareStates = CoordinatorMap<share::Coordinator>;
 
-impl Broker {
+impl Coordinators {
     /// Sends a request to the coordinator of a share-partition on this broker. The reply comes once
     /// it is safe to send.
     pub(crate) fn call_share_coordinator(
@@ -25,8 +25,9 @@ impl Broker {
         key: Key,
         request: Request,
     ) -> impl Future<Output = Result<Reply, ErrorCode>> + Send + use<> {
-        let all = &self.coordinators.share_states;
+        let all = &self.share_states;
         let exists = self
+            .node
             .image()
             .topics()
             .by_id(key.topic)
@@ -53,13 +54,13 @@ impl Broker {
         &self,
         index: PartitionIndex,
     ) -> Result<Offset, ErrorCode> {
-        let all = &self.coordinators.share_states;
+        let all = &self.share_states;
         let coordinator = all.at(index).ok_or(ErrorCode::NotCoordinator)?;
         let hosted = &coordinator.hosted;
         let mut after = None;
         let obsolete = hosted.lock()?.offsets().end;
         let end = loop {
-            let checkpoint = |ticket| Input::Checkpoint(ticket, after.take(), self.image());
+            let checkpoint = |ticket| Input::Checkpoint(ticket, after.take(), self.node.image());
             let reply = all.call_at(Some(Arc::clone(&coordinator)), checkpoint);
             let end = hosted.lock()?.offsets().end;
             match answer(reply).await? {
@@ -72,7 +73,7 @@ impl Broker {
             Input::Request(ticket, Key::default(), Request::Summarize)
         }))
         .await?;
-        let config = self.partitions.resolve_topic(&self.image(), &hosted.id.topic);
+        let config = self.partitions.resolve_topic(&self.node.image(), &hosted.id.topic);
         let circumstances = self.partitions.circumstances(hosted, &config);
         let mut partition = hosted.lock()?;
         if partition.compactable() < end || partition.leader()?.epoch() != coordinator.epoch {
@@ -86,15 +87,15 @@ impl Broker {
 
     /// Returns the partitions of the share coordinators that are loaded.
     pub(crate) fn share_state_logs(&self) -> Vec<Arc<HostedPartition>> {
-        let all = self.coordinators.share_states.all().into_iter();
+        let all = self.share_states.all().into_iter();
         all.filter_map(|it| it.inspect(|_| Arc::clone(&it.hosted))).collect()
     }
 
     /// Returns whether a share coordinator has a state of a topic that is gone for good. This
     /// visits all of its states.
     pub(crate) fn has_share_orphans(&self, index: PartitionIndex) -> bool {
-        let image = self.image();
-        let coordinator = self.coordinators.share_states.at(index);
+        let image = self.node.image();
+        let coordinator = self.share_states.at(index);
         coordinator.and_then(|it| it.inspect(|machine| machine.has_orphans(&image))) == Some(true)
     }
 }

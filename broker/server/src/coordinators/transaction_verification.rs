@@ -15,15 +15,15 @@ use protocol::messages::{
 use protocol::{ErrorCode, StrBytes};
 use tokio::time::timeout;
 
+use super::Coordinators;
 use super::transactions::by_topic;
-use crate::Broker;
 use crate::peers::Lane;
 use crate::scheduling::Tenant;
 
 /// The first version that brokers send to each other, and that supports `verify_only` (KIP-890).
 const BROKER_VERSION: i16 = 4;
 
-impl Broker {
+impl Coordinators {
     /// Makes sure that the transaction's coordinator has registered these partitions, so that it
     /// writes markers to them when the transaction ends. `adds` is true if the producer relies on
     /// the brokers to add the partitions (`transaction.version` 2).
@@ -33,7 +33,7 @@ impl Broker {
         asked: VerifyPartitions,
         adds: bool,
     ) -> Result<(), ErrorCode> {
-        let place = self.image().coordinator(TopicName::TRANSACTION_STATE, &asked.id);
+        let place = self.node.image().coordinator(TopicName::TRANSACTION_STATE, &asked.id);
         // The client looks for the coordinator again, and retries.
         let coordinator =
             place.and_then(|(_, leader)| leader).ok_or(ErrorCode::NotEnoughReplicas)?;
@@ -41,12 +41,11 @@ impl Broker {
             true if adds => {
                 let VerifyPartitions { id, producer, partitions } = asked;
                 let added = self
-                    .coordinators
                     .transactions
                     .call_for(Some(tenant), AddPartitions { id, producer, partitions });
                 added.await.map(|()| BTreeSet::new())
             }
-            true => self.coordinators.transactions.call(asked).await,
+            true => self.transactions.call(asked).await,
             false => {
                 let request = to_request(&asked, adds);
                 // The response waits for the markers of the previous transaction, which its tenant
@@ -60,7 +59,7 @@ impl Broker {
                     BROKER_VERSION,
                 );
                 // If this broker is cut off, the client's retry finds that its lease has ended.
-                let limit = self.config().node.broker_session_timeout;
+                let limit = self.node.config().node.broker_session_timeout;
                 let Ok(Ok(response)) = timeout(limit, call).await else {
                     // The coordinator or this broker will soon be replaced.
                     return Err(ErrorCode::NotEnoughReplicas);

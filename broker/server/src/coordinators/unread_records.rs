@@ -17,17 +17,17 @@ use protocol::extension::{
 use protocol::ids::{NodeId, Offset, PartitionIndex};
 use tokio::time::timeout;
 
+use super::Coordinators;
 use super::positions::Group;
-use crate::Broker;
 use crate::logs::hosted::HostedPartition;
 
 /// Sets the lag and the unread records of each position whose leader responds within `wait`.
-pub(super) async fn fill(broker: &Arc<Broker>, groups: &mut [Group], wait: Duration) {
+pub(super) async fn fill(coordinators: &Arc<Coordinators>, groups: &mut [Group], wait: Duration) {
     // Reading the unread records may be slow. A request without offsets, on its own connection,
     // gets the lag in records nevertheless.
     let (extents, unread_records) = join(
-        call_leaders(broker, "lag", requests(broker, groups, false), wait),
-        call_leaders(broker, "backlog", requests(broker, groups, true), wait),
+        call_leaders(coordinators, "lag", requests(coordinators, groups, false), wait),
+        call_leaders(coordinators, "backlog", requests(coordinators, groups, true), wait),
     )
     .await;
     for at in groups.iter_mut().flat_map(|group| &mut group.positions) {
@@ -46,7 +46,7 @@ pub(super) async fn fill(broker: &Arc<Broker>, groups: &mut [Group], wait: Durat
 
 type Requests = BTreeMap<NodeId, DescribeUnreadRecords>;
 
-fn requests(broker: &Broker, groups: &[Group], with_offsets: bool) -> Requests {
+fn requests(coordinators: &Coordinators, groups: &[Group], with_offsets: bool) -> Requests {
     let mut committed = BTreeMap::<_, BTreeSet<i64>>::new();
     for at in groups.iter().flat_map(|group| &group.positions) {
         let offsets = committed.entry((&at.topic, at.partition)).or_default();
@@ -54,7 +54,7 @@ fn requests(broker: &Broker, groups: &[Group], with_offsets: bool) -> Requests {
             offsets.insert(at.next().get());
         }
     }
-    let image = broker.image();
+    let image = coordinators.node.image();
     let mut requests = Requests::new();
     for ((topic, index), offsets) in committed {
         let Some(leader) = image.partition(topic, index).and_then(|it| it.leader) else { continue };
@@ -69,19 +69,18 @@ fn requests(broker: &Broker, groups: &[Group], with_offsets: bool) -> Requests {
 
 /// Returns the responses that arrive within `wait`, by topic and partition.
 async fn call_leaders(
-    broker: &Arc<Broker>,
+    coordinators: &Arc<Coordinators>,
     task: &'static str,
     requests: Requests,
     wait: Duration,
 ) -> BTreeMap<(String, i32), PartitionUnreadRecords> {
     let call = |(leader, request): (NodeId, DescribeUnreadRecords)| async move {
-        if leader == broker.node.id {
-            return broker
-                .blocking(move |broker| broker.describe_unread_records(&request))
-                .await
-                .ok();
+        if leader == coordinators.node.id {
+            let local = Arc::clone(coordinators);
+            let describe = move || local.describe_unread_records(&request);
+            return coordinators.node.platform.workers.run(describe).await.ok();
         }
-        broker.node.peers.call_even_if_fenced(task, leader, &request, 0).await?.content
+        coordinators.node.peers.call_even_if_fenced(task, leader, &request, 0).await?.content
     };
     let responses =
         join_all(requests.into_iter().map(|request| timeout(wait, call(request)))).await;
@@ -89,13 +88,13 @@ async fn call_leaders(
     partitions.map(|it| ((it.topic.clone(), it.partition), it)).collect()
 }
 
-impl Broker {
+impl Coordinators {
     /// Describes the requested partitions that this broker leads. May block on a disk.
     pub(crate) fn describe_unread_records(
         &self,
         request: &DescribeUnreadRecords,
     ) -> Vec<PartitionUnreadRecords> {
-        let topics = self.registry().topics();
+        let topics = self.partitions.registry.topics();
         let describe = |wanted: &CommittedOffsets| {
             let topic = topics.by_name(&wanted.topic)?;
             let hosted = topic.partition(PartitionIndex(wanted.partition))?;
@@ -130,8 +129,8 @@ impl Broker {
             drop(partition);
             search.run().ok()?
         };
-        let now = self.date().get();
-        let rate = self.write_rate(hosted) as i64;
+        let now = self.node.date().get();
+        let rate = self.partitions.write_rate(hosted) as i64;
         let policy = self.partitions.policy(&hosted.id.topic, config);
         let first = unread.map(|unread| {
             let later_bytes = unread.later_bytes as i64;

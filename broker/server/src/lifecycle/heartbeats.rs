@@ -166,7 +166,7 @@ async fn beat(
         epoch: broker.epoch(),
         caught_up,
         want_fence,
-        is_stopping: broker.shares.is_stopping(),
+        is_stopping: broker.queues.is_stopping(),
         want_shut_down,
         read_only: !broker.partitions.takes_records(),
     };
@@ -241,7 +241,7 @@ pub(super) async fn drain_queues(broker: &Broker) {
     tokio::select! {
         // The first poll marks the broker as stopping.
         biased;
-        () = broker.drain_queues(|| has_successor(broker) && !broker.node.peers.is_unanswered()) => {}
+        () = broker.queues.drain(|| has_successor(broker) && !broker.node.peers.is_unanswered()) => {}
         () = announce => {}
     }
 }
@@ -253,7 +253,7 @@ pub(super) async fn hand_over(broker: &Broker) {
     }
     broker.replication.is_shutting_down.store(true, Ordering::Relaxed);
     let is_fenced = await_fencing(broker).await;
-    seal_remaining(broker);
+    seal_remaining(&broker.replication);
     if is_fenced && has_successor(broker) {
         sleep(FAREWELL).await;
     }

@@ -198,18 +198,18 @@ impl Node {
         if let Some(registration) = &registration {
             lost_replicas::report(broker, registration, reconciler.lost_replicas()).await?;
         }
-        replication::ReplicaVerifier::new(broker).resolve_alone().await;
+        replication::ReplicaVerifier::new(&broker.replication).resolve_alone().await;
         probe::start_watchdog(&broker.partitions, &tasks)?;
         let reconciler = reconciler.catch_up().await.map_err(failed)?;
         tasks.spawn_critical("the metadata reconciler", reconciler.run());
-        replication::start(broker, &tasks);
-        coordinators::start(broker, &tasks);
+        replication::start(&broker.replication, &tasks);
+        coordinators::start(&broker.coordinators, &tasks);
         backups::start(broker, &tasks);
-        queues::start(broker, &tasks);
+        queues::start(&broker.queues, &tasks);
         link::start(broker, &tasks);
         broker.partitions.start(&tasks, &broker.access.quotas.stored);
         broker.node.peers.start(&tasks);
-        access::start(broker, &tasks);
+        access::start(&broker.access, &broker.partitions, &tasks);
         tasks.spawn_restartable(
             "the sweep of fetch sessions",
             broker,

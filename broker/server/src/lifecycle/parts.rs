@@ -13,13 +13,12 @@ use crate::api::RecordResources;
 use crate::backups::Backups;
 use crate::context::NodeContext;
 use crate::coordinators::Coordinators;
-use crate::coordinators::coordinator_map::Services;
 use crate::link::sources::LinkSources;
 use crate::logs::Partitions;
 use crate::logs::dirs::LogDirs;
 use crate::logs::sync::wake_queue::WakeQueue;
 use crate::peers::Peers;
-use crate::queues::Shares;
+use crate::queues::Queues;
 use crate::replication::Replication;
 use crate::scheduling::{DecompressionLimits, FairScheduler, MemoryPools, StoredState};
 use crate::telemetry::Metrics;
@@ -62,23 +61,29 @@ impl Parts {
             cluster_id,
             platform: platform.clone(),
             settings,
-            controller: Arc::clone(&controller),
+            controller,
             metrics: Arc::clone(&metrics),
-            peers: Arc::clone(&peers),
-            stored_state: Arc::clone(&stored_state),
+            peers,
+            stored_state,
         });
         let partitions = Arc::new(Partitions::new(Arc::clone(&node), logs, wakes));
-        let services = Services {
-            clock: platform.clock,
-            clock_check: Arc::clone(&peers.clock_check),
-            lease: Arc::clone(&peers.lease),
-            workers: platform.workers.clone(),
-            flush_queue: Arc::clone(&partitions.flush_queue),
-            read_checks: Arc::clone(&partitions.read_checks),
-            controller: Arc::clone(&controller),
-            metrics: Arc::clone(&metrics),
-            stored_state: Arc::clone(&stored_state),
-        };
+        let access = Arc::new(Access::new(config, Arc::clone(&node)));
+        let coordinators =
+            Arc::new(Coordinators::new(config, Arc::clone(&node), Arc::clone(&partitions)));
+        let records = RecordResources::new(&platform, DecompressionLimits::new(budget));
+        let queues = Arc::new(Queues::new(
+            Arc::clone(&node),
+            Arc::clone(&partitions),
+            Arc::clone(&access),
+            Arc::clone(&coordinators),
+            Arc::clone(&records.decompressions),
+            Arc::clone(&records.searches),
+        ));
+        let replication = Arc::new(Replication::new(
+            Arc::clone(&node),
+            Arc::clone(&partitions),
+            Arc::clone(&queues),
+        ));
         let broker = Broker {
             node,
             memory_pools,
@@ -86,13 +91,13 @@ impl Parts {
             reserve: MemoryPools::new(budget, Arc::clone(&metrics)),
             connections: OnceLock::new(),
             partitions,
-            access: Arc::new(Access::new(config, platform.clock)),
-            coordinators: Coordinators::new(config, services),
+            access,
+            coordinators,
             backups: Backups::default(),
-            replication: Replication::default(),
-            shares: Shares::default(),
+            replication,
+            queues,
             links: sources,
-            records: RecordResources::new(&platform, DecompressionLimits::new(budget)),
+            records,
         };
         broker.set_budgets(budget);
         broker

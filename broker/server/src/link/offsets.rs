@@ -126,7 +126,7 @@ async fn coordinated_groups(
     let mut groups = Vec::from_iter(listed);
     if !groups.is_empty() && broker.image().topic(TopicName::CONSUMER_OFFSETS).is_none() {
         let name = TopicName::new(TopicName::CONSUMER_OFFSETS).expect("a valid topic name");
-        broker.auto_create(vec![name]).await;
+        broker.topic_creator().auto_create(vec![name]).await;
     }
     let image = broker.image();
     if !groups.is_empty() && image.topic(TopicName::CONSUMER_OFFSETS).is_none() {

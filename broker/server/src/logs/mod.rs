@@ -78,7 +78,7 @@ use crate::context::NodeContext;
 /// The part of a broker that holds its partitions and log dirs.
 #[derive(Debug)]
 pub struct Partitions {
-    node: Arc<NodeContext>,
+    pub(crate) node: Arc<NodeContext>,
     pub(crate) registry: Registry,
     pub(crate) by_dir: Arc<ByDir>,
     pub(crate) dirs: LogDirs,
@@ -175,6 +175,12 @@ impl Partitions {
             remote::proposals::run,
         );
         remote::start(self, tasks);
+    }
+
+    /// Returns the recent rate at which producers write to a partition that this broker leads, in
+    /// bytes per second.
+    pub fn write_rate(&self, hosted: &HostedPartition) -> u64 {
+        hosted.traffic.rates(self.node.platform.clock.instant()).map_or(0, |rates| rates.bytes_in)
     }
 
     /// Returns the log dirs.

@@ -1,7 +1,6 @@
 //! The other nodes: the connections to them, the detection of their failures, and the comparison of
 //! their clocks.
 
-mod client_options;
 mod clock;
 pub mod clock_check;
 mod connections;

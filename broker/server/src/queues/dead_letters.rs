@@ -28,12 +28,13 @@ use tokio::sync::OwnedSemaphorePermit;
 use tokio::time::{timeout, timeout_at};
 use tracing::warn;
 
+use super::Queues;
 use super::dead_letter_batch::{BuildError, DeadLetterBatch, DeadLetterRecord, Excess, SizeLimits};
 use super::delegating_principals::DelegatingPrincipals;
 use super::originals::Originals;
 use super::oversized::Oversized;
 use super::partition::SharePartition;
-use crate::Broker;
+use crate::auto_creation::TopicCreator;
 use crate::coordinators::share_calls;
 use crate::peers::Lane;
 use crate::scheduling::OvercommitLimit;
@@ -60,8 +61,8 @@ enum Progress {
 }
 
 /// Runs until it is dropped.
-pub(super) async fn run(broker: &Arc<Broker>, share: &Arc<SharePartition>) {
-    let mut images = broker.node.controller.subscribe();
+pub(super) async fn run(queues: &Arc<Queues>, share: &Arc<SharePartition>) {
+    let mut images = queues.node.controller.subscribe();
     let mut changed = share.changed.subscribe();
     let memory_pool = share.memory_pool();
     let mut failures = 0_u32;
@@ -76,7 +77,7 @@ pub(super) async fn run(broker: &Arc<Broker>, share: &Arc<SharePartition>) {
                 biased;
                 woken = timeout_at(review_at, images.changed()) => match woken {
                     Ok(Err(_)) => return,
-                    _ => oversized.review(broker, share),
+                    _ => oversized.review(queues, share),
                 },
                 _ = changed.changed() => {}
             }
@@ -84,13 +85,13 @@ pub(super) async fn run(broker: &Arc<Broker>, share: &Arc<SharePartition>) {
         }
         let turn = memory_pool.dead_letter_permit().await;
         drop(images.borrow_and_update());
-        oversized.review(broker, share);
+        oversized.review(queues, share);
         let first = |window: &mut Window| pending(window, &oversized).take(RECORDS_MAX).collect();
         let letters: Vec<_> = share.with_window(first).unwrap_or_default();
         if letters.is_empty() {
             continue;
         }
-        let done = match Box::pin(write(broker, share, &letters, turn)).await {
+        let done = match Box::pin(write(queues, share, &letters, turn)).await {
             Ok(Progress::Done(count)) => count,
             Ok(Progress::TooLarge(excess, size_limits)) => {
                 oversized.add(share, letters[0].0, (excess, size_limits));
@@ -98,7 +99,7 @@ pub(super) async fn run(broker: &Arc<Broker>, share: &Arc<SharePartition>) {
             }
             Err(why) => {
                 share.metrics.dead_letter_failures.increment();
-                let gives_up = failures + 1 >= FAILURES_MAX && drops(broker, share);
+                let gives_up = failures + 1 >= FAILURES_MAX && drops(queues, share);
                 let sentence = format!("Dead letters cannot be written: {why}.");
                 if share.with(|state| state.dead_letter_failure.replace(sentence)).is_none()
                     || gives_up
@@ -141,20 +142,21 @@ fn pending(window: &Window, oversized: &Oversized) -> impl Iterator<Item = DeadL
         .filter(|dead_letter| !oversized.contains(dead_letter.0))
 }
 
-fn drops(broker: &Broker, share: &SharePartition) -> bool {
-    broker.resolve_group(&broker.image(), &share.key.group).dead_letter_on_failure == "drop"
+fn drops(queues: &Queues, share: &SharePartition) -> bool {
+    queues.node.resolve_group(&queues.node.image(), &share.key.group).dead_letter_on_failure
+        == "drop"
 }
 
 /// Writes the first dead letters.
 async fn write(
-    broker: &Arc<Broker>,
+    queues: &Arc<Queues>,
     share: &Arc<SharePartition>,
     letters: &[DeadLetterRecord],
     turn: OwnedSemaphorePermit,
 ) -> Result<Progress, String> {
-    let image = broker.image();
-    let settings = broker.resolve_group(&image, &share.key.group);
-    let name = settings.dead_letters(&broker.config())?.ok_or(
+    let image = queues.node.image();
+    let settings = queues.node.resolve_group(&image, &share.key.group);
+    let name = settings.dead_letters(&queues.node.config())?.ok_or(
         "the group no longer names a topic; set errors.deadletterqueue.topic.name, or set errors.deadletterqueue.on.failure=drop to give them up",
     )?;
     // A dead letter that fails again would circle forever. Nothing is lost, because the record is
@@ -165,14 +167,14 @@ async fn write(
         warn!(group = %share.key.group, partition = %share.hosted.id, first, records, "a share group gives up on its own dead letters");
         return Ok(Progress::Done(records));
     }
-    let delegating_principals = DelegatingPrincipals::of(broker, &image, &share.key.group)?;
+    let delegating_principals = DelegatingPrincipals::of(&queues.access, &image, &share.key.group)?;
     delegating_principals.may_write(&name)?;
     if settings.copies_dead_letters {
         delegating_principals.may_copy(&share.hosted.id.topic)?;
     }
-    let size_limits = prepare_topic(broker, &delegating_principals, &settings, &name).await?;
+    let size_limits = prepare_topic(queues, &delegating_principals, &settings, &name).await?;
     let DeadLetterBatch { bytes, count, missing } =
-        match prepare_batch(broker, share, letters, size_limits).await? {
+        match prepare_batch(queues, share, letters, size_limits).await? {
             Some(Ok(batch)) => batch,
             Some(Err(excess)) => return Ok(Progress::TooLarge(excess, size_limits)),
             // Waiting for another tenant or for the store does not count as a failure, so it never
@@ -182,7 +184,7 @@ async fn write(
     // A quota can delay the write. Without headroom, the tenant's other dead letters wait for it,
     // so that such batches cannot add up.
     let _turn = (share.memory_pool().headroom_for_records() == 0).then_some(turn);
-    produce(broker, &name, share.key.partition, bytes).await?;
+    produce(queues, &name, share.key.partition, bytes).await?;
     share.metrics.dead_letters.add(count as u64);
     share.metrics.dead_letters_without_content.add(missing.len() as u64);
     for alike in missing.chunk_by(|one, next| one.1 == next.1) {
@@ -196,7 +198,7 @@ async fn write(
 /// charged until it is dropped. Returns `None` if the reservation has kept the overcommit from
 /// another tenant for too long, or the object store has not delivered the records.
 async fn prepare_batch(
-    broker: &Broker,
+    queues: &Queues,
     share: &Arc<SharePartition>,
     letters: &[DeadLetterRecord],
     size_limits: SizeLimits,
@@ -206,10 +208,10 @@ async fn prepare_batch(
     let mut reserved = memory_pool.reserve(MemoryCategory::Requests, 0);
     let originals = if size_limits.copies {
         let offsets = letters.iter().map(|dead_letter| dead_letter.0).collect();
-        let bytes = Originals::bytes_to_read(broker, share);
+        let bytes = Originals::bytes_to_read(queues, share);
         poll_fn(|cx| reserved.poll_resize(bytes, cx)).await;
         let limit = OvercommitLimit::of(&reserved);
-        let read = Box::pin(Originals::read(broker, share, offsets, &mut reserved));
+        let read = Box::pin(Originals::read(queues, share, offsets, &mut reserved));
         let Some(originals) = limit.run(read).await else { return Ok(None) };
         let Some(originals) = originals? else {
             drop(reserved);
@@ -227,7 +229,7 @@ async fn prepare_batch(
     poll_fn(|cx| reserved.poll_resize(needed, cx)).await;
     let limit = OvercommitLimit::of(&reserved);
     let source = Arc::clone(share);
-    let now = broker.date();
+    let now = queues.node.date();
     let build = move || {
         let mut content_at = originals.into_contents();
         let letters = letters.iter().map(|it| (*it, size_limits.copies.then(|| content_at(it.0))));
@@ -238,7 +240,7 @@ async fn prepare_batch(
             reserved.memory_pool().reserve(MemoryCategory::Requests, batch.bytes.len());
         Ok(DeadLetterBatch { bytes: reservation.attach(batch.bytes), ..batch })
     };
-    let job = Box::pin(broker.records.decompressions.run(memory_pool.tenant(), build));
+    let job = Box::pin(queues.decompressions.run(memory_pool.tenant(), build));
     match limit.run(job).await {
         Some(Ok(batch)) => Ok(Some(Ok(batch))),
         Some(Err(BuildError::TooLarge(excess))) if !size_limits.drops => Ok(Some(Err(excess))),
@@ -253,27 +255,28 @@ async fn prepare_batch(
 /// Checks that the topic takes dead letters, and returns the terms for them. Creates it if that is
 /// allowed.
 async fn prepare_topic(
-    broker: &Broker,
+    queues: &Queues,
     delegating_principals: &DelegatingPrincipals,
     settings: &GroupSettings,
     name: &TopicName,
 ) -> Result<SizeLimits, String> {
-    if broker.image().topic(name).is_none()
-        && broker.config().queues.dead_letter_auto_create_topics_enable
+    if queues.node.image().topic(name).is_none()
+        && queues.node.config().queues.dead_letter_auto_create_topics_enable
     {
         delegating_principals.may_create(name)?;
-        let mut topic = broker.plain_topic(name);
+        let creator = TopicCreator::new(&queues.node, &queues.partitions);
+        let mut topic = creator.plain_topic(name);
         let configs = [
             ("errors.deadletterqueue.group.enable", "true"),
             ("message.timestamp.type", "CreateTime"),
             ("cleanup.policy", "delete"),
         ];
         topic.configs.extend(configs.map(|(key, value)| (key.into(), Some(value.into()))));
-        broker.create(vec![topic]).await;
+        creator.create(vec![topic]).await;
     }
-    let image = broker.image();
+    let image = queues.node.image();
     let topic = image.topic(name).ok_or_else(|| format!("topic {name} does not exist"))?;
-    let config = broker.partitions.resolve_topic(&image, name);
+    let config = queues.partitions.resolve_topic(&image, name);
     match unfitness(&config) {
         Some(why) => Err(format!("topic {name} {why}")),
         None if image.links().is_copy(topic.id) => {
@@ -295,12 +298,12 @@ pub(crate) fn unfitness(config: &TopicConfig) -> Option<&'static str> {
 }
 
 async fn produce(
-    broker: &Broker,
+    queues: &Queues,
     name: &TopicName,
     source: PartitionIndex,
     records: bytes::Bytes,
 ) -> Result<(), String> {
-    let image = broker.image();
+    let image = queues.node.image();
     let index =
         source.get() % image.topic(name).map_or(1, |topic| topic.partitions.len().max(1) as i32);
     let failed = |code: ErrorCode| format!("{name}-{index} has responded with {code}");
@@ -315,7 +318,7 @@ async fn produce(
         .with_timeout_ms(PRODUCE_TIMEOUT_MS)
         .with_topic_data(vec![topic]);
     let lane = Lane::Topic(name.clone());
-    let response = broker
+    let response = queues
         .node
         .peers
         .call_in_lane("dead-letters", lane, leader, &request, PRODUCE_VERSION)

@@ -1,10 +1,12 @@
 //! The users on whose behalf a share group writes dead letters (docs/decisions/delegated-work.md).
 
+use std::sync::Arc;
+
 use config::{DelegatingKey, Grant};
 use engine::metadata::{ConfigResource, Image};
 use protocol::acl::{Operation, ResourceType};
 
-use crate::Broker;
+use crate::access::Access;
 use crate::access::audit::{Client, Interface};
 use crate::access::permissions::Permissions;
 
@@ -25,7 +27,7 @@ struct DelegatingPrincipal {
 
 impl DelegatingPrincipals {
     /// Reads the grants of a group. Its settings must come from the same image.
-    pub(super) fn of(broker: &Broker, image: &Image, group: &str) -> Result<Self, String> {
+    pub(super) fn of(access: &Arc<Access>, image: &Image, group: &str) -> Result<Self, String> {
         let group = ConfigResource::group(group);
         let delegating_principal = |key: DelegatingKey| -> Result<DelegatingPrincipal, String> {
             let damaged =
@@ -33,7 +35,7 @@ impl DelegatingPrincipals {
             let stored = image.configs().value(&group, key.grant);
             let grant = stored.map(|text| Grant::parse(text).ok_or_else(damaged)).transpose()?;
             let permissions = grant.map(|Grant { principal, address }| {
-                Permissions::new(broker, || {
+                Permissions::new(access, || {
                     Client::new(principal, address, "", Interface::DeadLetters)
                 })
             });

@@ -9,10 +9,10 @@ use protocol::messages::share_state::StateChange;
 use tokio::time::{Instant, sleep, sleep_until};
 use tracing::warn;
 
+use super::Queues;
 use super::hints::BacklogWatcher;
 use super::partition::{SharePartition, State};
 use super::{dead_letters, loading};
-use crate::Broker;
 use crate::telemetry::Choice;
 use crate::telemetry::choices::{AbandonReason, Acknowledgement};
 
@@ -28,7 +28,7 @@ const LOAD_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// Closes its share-partition when it is dropped.
 struct Driver {
-    broker: Arc<Broker>,
+    queues: Arc<Queues>,
     share: Arc<SharePartition>,
     /// Warns of delays that are too long.
     delay_warning: Once,
@@ -39,20 +39,20 @@ impl Drop for Driver {
         if let Some(events) = self.share.with_window(Window::take_events) {
             self.report(&events);
         }
-        self.broker.shares.close(&self.share);
+        self.queues.close(&self.share);
     }
 }
 
-pub(super) async fn run(broker: Arc<Broker>, share: Arc<SharePartition>) {
+pub(super) async fn run(queues: Arc<Queues>, share: Arc<SharePartition>) {
     let driver = Driver {
-        broker: Arc::clone(&broker),
+        queues: Arc::clone(&queues),
         share: Arc::clone(&share),
         delay_warning: Once::new(),
     };
     tokio::select! {
         biased;
-        () = store(&broker, &share) => {}
-        () = dead_letters::run(&broker, &share) => {}
+        () = store(&queues, &share) => {}
+        () = dead_letters::run(&queues, &share) => {}
         () = driver.keep_time() => {}
         () = await_abandonment(&share) => {}
     }
@@ -72,9 +72,9 @@ async fn await_abandonment(share: &SharePartition) {
 }
 
 /// Runs rounds until the coordinator fences this window, or deletes or resets its state.
-async fn store(broker: &Arc<Broker>, share: &SharePartition) {
+async fn store(queues: &Arc<Queues>, share: &SharePartition) {
     let mut changed = share.changed.subscribe();
-    let state_epoch = Box::pin(loading::load(broker, share)).await;
+    let state_epoch = Box::pin(loading::load(queues, share)).await;
     let mut leader_epoch = share.epoch.get();
     loop {
         let begin = |state: &mut State| {
@@ -83,7 +83,7 @@ async fn store(broker: &Arc<Broker>, share: &SharePartition) {
             if std::mem::replace(&mut leader_epoch, state.epoch.get()) != leader_epoch {
                 state.window.iter_mut().for_each(Window::touch);
             }
-            state.begin_round(|| !broker.node.peers.lease.current().is_confirmed())
+            state.begin_round(|| !queues.node.peers.lease.current().is_confirmed())
         };
         let Some((round, changes)) = share.with(begin) else {
             changed.changed().await.expect("the share-partition has the sender");
@@ -101,7 +101,7 @@ async fn store(broker: &Arc<Broker>, share: &SharePartition) {
             })
         });
         // The box keeps the state of a call out of the tasks of idle share-partitions.
-        match Box::pin(loading::decide(broker, share, &request)).await {
+        match Box::pin(loading::decide(queues, share, &request)).await {
             Ok(Reply::Done) if version.is_some() => {}
             Ok(Reply::State(it))
                 if (it.state_epoch, it.leader_epoch) == (state_epoch, leader_epoch) => {}
@@ -125,7 +125,7 @@ impl Driver {
         let mut changed = share.changed.subscribe();
         let mut review_at = Instant::now() + REVIEW_INTERVAL;
         let mut is_stale = true;
-        let mut backlog_watcher = BacklogWatcher::new(&self.broker, &share);
+        let mut backlog_watcher = BacklogWatcher::new(&self.queues, &share);
         loop {
             if is_stale && !self.follow_metadata() {
                 return;
@@ -155,12 +155,12 @@ impl Driver {
     /// Applies the group's configuration, and pauses for a handover. Returns `false` if this broker
     /// no longer leads the partition.
     fn follow_metadata(&self) -> bool {
-        let image = self.broker.image();
+        let image = self.queues.node.image();
         let key = &self.share.key;
-        let settings = self.broker.resolve_group(&image, &key.group);
+        let settings = self.queues.node.resolve_group(&image, &key.group);
         self.share.with(|state| state.configure(settings, &image));
-        let Some(epoch) = self.broker.led_epoch(&image, key) else { return false };
-        self.share.pause(self.broker.pause_of(&image, key));
+        let Some(epoch) = self.queues.led_epoch(&image, key) else { return false };
+        self.share.pause(self.queues.pause_of(&image, key));
         let has_same_log = self.share.with(|state| {
             state.was_copy |= image.links().is_copy(key.topic);
             state.follow_epoch(epoch)
@@ -170,12 +170,12 @@ impl Driver {
 
     /// Ends the locks and delays that are over, and returns the time of the next one.
     fn advance_time(&self) -> Option<Instant> {
-        let clock = self.broker.node.platform.clock;
-        let date = self.broker.node.peers.trusted_date();
+        let clock = self.queues.node.platform.clock;
+        let date = self.queues.node.peers.trusted_date();
         let now = clock.instant();
         let (events, wake_at) = self.share.with_window(|window| {
             window.advance_time(now, date);
-            (window.take_events(), window.wake_at(now, self.broker.date()))
+            (window.take_events(), window.wake_at(now, self.queues.node.date()))
         })?;
         self.report(&events);
         let is_crowded = self.share.charge_window();
@@ -192,8 +192,8 @@ impl Driver {
         let text = format!(
             "Records in {partition} ask for a longer delay than share.delivery.delay.max.ms={limit}. Share group {group} delivers them early, unless you raise that limit."
         );
-        self.broker.partitions.notices.add(
-            self.broker.date(),
+        self.queues.partitions.notices.add(
+            self.queues.node.date(),
             (&partition.topic, Some(group)),
             text,
         );

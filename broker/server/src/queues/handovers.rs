@@ -14,9 +14,8 @@ use engine::share::Key;
 use tokio::time::{Instant, sleep};
 use tracing::{info, warn};
 
-use super::Shares;
+use super::Queues;
 use super::sessions::Place;
-use crate::Broker;
 
 /// The interval at which a stopping broker looks at the locks.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
@@ -45,19 +44,17 @@ impl Pause {
     }
 }
 
-impl Shares {
+impl Queues {
     /// Returns a group that holds records of a partition, or that could still acquire some.
     pub(crate) fn undrained_group(&self, place: Place) -> Option<Arc<str>> {
-        let shares = Vec::from_iter(self.partitions.lock().of_partition(place).cloned());
+        let shares = Vec::from_iter(self.share_partitions.lock().of_partition(place).cloned());
         let undrained = shares.iter().find(|share| !share.is_drained())?;
         Some(Arc::clone(&undrained.key.group))
     }
-}
 
-impl Broker {
     /// Returns the reason why a share-partition must deliver nothing, according to an image.
     pub(super) fn pause_of(&self, image: &Image, key: &Key) -> Option<Pause> {
-        if self.shares.is_stopping() {
+        if self.is_stopping() {
             return Some(Pause::Stopping);
         }
         let partition = image.topics().by_id(key.topic)?.partition(key.partition)?;
@@ -67,17 +64,18 @@ impl Broker {
 
     /// Stops delivering for good, and waits until members have finished their records, as long as
     /// `is_worthwhile`. Only the first call waits.
-    pub(crate) async fn drain_queues(&self, is_worthwhile: impl Fn() -> bool) {
-        if !is_worthwhile() || self.shares.stopping.swap(true, Ordering::SeqCst) {
+    pub(crate) async fn drain(&self, is_worthwhile: impl Fn() -> bool) {
+        if !is_worthwhile() || self.stopping.swap(true, Ordering::SeqCst) {
             return;
         }
-        let mut busy = self.shares.all();
+        let mut busy = self.all();
         for share in &busy {
             share.pause(Some(Pause::Stopping));
         }
         let since = Instant::now();
         let mut log_at = since;
-        while is_worthwhile() && since.elapsed() < self.config().queues.share_handover_timeout {
+        while is_worthwhile() && since.elapsed() < self.node.config().queues.share_handover_timeout
+        {
             busy.retain(|share| !share.is_drained());
             let Some(first) = busy.first() else { return };
             if Instant::now() >= log_at {

@@ -22,9 +22,9 @@ use tokio::sync::{Notify, oneshot};
 use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::{Instant, sleep, timeout_at};
 
+use super::Queues;
 use super::notifier::LogWatch;
 use super::partition::SharePartition;
-use crate::Broker;
 
 /// The least time between two requests to a broker.
 const INTERVAL: Duration = Duration::from_millis(250);
@@ -140,8 +140,8 @@ impl Drop for HintGuard<'_> {
 
 /// Sends the noted groups to each other live broker that has responded to the last request. Runs
 /// until it is aborted.
-pub(super) async fn send(broker: Arc<Broker>) {
-    let hints = &broker.shares.hints;
+pub(super) async fn send(queues: Arc<Queues>) {
+    let hints = &queues.hints;
     let (mut calls, mut pending) = (JoinSet::new(), BTreeMap::<NodeId, AbortHandle>::new());
     loop {
         let groups = Vec::from_iter(hints.noted.lock().keys().take(GROUPS_MAX).map(|it| it.0));
@@ -152,8 +152,8 @@ pub(super) async fn send(broker: Arc<Broker>) {
         while calls.try_join_next().is_some() {}
         pending.retain(|_, call| !call.is_finished());
         let request = Arc::new(HintBacklogs { groups });
-        for peer in others(&broker) {
-            let peers = Arc::clone(&broker.node.peers);
+        for peer in others(&queues) {
+            let peers = Arc::clone(&queues.node.peers);
             let request = Arc::clone(&request);
             let call = async move { drop(peers.call_for_task("hints", peer, &*request, 0).await) };
             pending.entry(peer).or_insert_with(|| calls.spawn(platform::wakes::tracked(call)));
@@ -162,13 +162,20 @@ pub(super) async fn send(broker: Arc<Broker>) {
     }
 }
 
-fn others(broker: &Broker) -> Vec<NodeId> {
-    broker.image().brokers().active().map(|it| it.id).filter(|id| *id != broker.node.id).collect()
+fn others(queues: &Queues) -> Vec<NodeId> {
+    queues
+        .node
+        .image()
+        .brokers()
+        .active()
+        .map(|it| it.id)
+        .filter(|id| *id != queues.node.id)
+        .collect()
 }
 
 /// Watches one share-partition for a backlog, on behalf of its driver.
 pub(super) struct BacklogWatcher<'a> {
-    broker: &'a Broker,
+    queues: &'a Queues,
     share: &'a SharePartition,
     /// It is parked while only new records can begin a backlog.
     watch: LogWatch,
@@ -179,9 +186,9 @@ pub(super) struct BacklogWatcher<'a> {
 }
 
 impl<'a> BacklogWatcher<'a> {
-    pub(super) fn new(broker: &'a Broker, share: &'a SharePartition) -> Self {
+    pub(super) fn new(queues: &'a Queues, share: &'a SharePartition) -> Self {
         let watch = LogWatch::new(&share.hosted, Arc::default());
-        Self { broker, share, watch, gives_up_at: None, note: None }
+        Self { queues, share, watch, gives_up_at: None, note: None }
     }
 
     /// Notes the group if it has a backlog, and withdraws the note otherwise.
@@ -207,7 +214,7 @@ impl<'a> BacklogWatcher<'a> {
 
     /// Returns the offsets of the log, if this broker leads it and is not alone.
     fn offsets(&self) -> Option<Offsets> {
-        self.broker.image().brokers().active().nth(1)?;
+        self.queues.node.image().brokers().active().nth(1)?;
         let partition = self.share.hosted.lock_briefly().ok()?;
         partition.leader().is_ok().then(|| partition.offsets())
     }
@@ -227,7 +234,7 @@ impl<'a> BacklogWatcher<'a> {
             now < *self.gives_up_at.get_or_insert(now + state.rules.lock.min(TIMEOUT_MAX))
         });
         let known = self.note.take();
-        let hints = &self.broker.shares.hints;
+        let hints = &self.queues.hints;
         self.note = is_hinted.then(|| known.unwrap_or_else(|| hints.note(&self.share.key.group)));
     }
 }

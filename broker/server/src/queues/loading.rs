@@ -14,8 +14,8 @@ use protocol::{ErrorCode, Isolation};
 use tokio::time::timeout;
 use tracing::{info, warn};
 
+use super::Queues;
 use super::partition::SharePartition;
-use crate::Broker;
 use crate::coordinators::share_calls;
 use crate::logs::searches::Search;
 use crate::peers::Lane;
@@ -29,16 +29,16 @@ const BACKOFF_MAX: Duration = Duration::from_secs(10);
 const NOTICE_INTERVAL_MS: u64 = 60_000;
 
 /// Loads the window, for as long as the driver runs, and returns the state epoch.
-pub(super) async fn load(broker: &Arc<Broker>, share: &SharePartition) -> i32 {
+pub(super) async fn load(queues: &Arc<Queues>, share: &SharePartition) -> i32 {
     let mut changed = share.changed.subscribe();
     let mut backoff = BACKOFF_MIN;
     loop {
-        let why = match try_load(broker, share).await {
+        let why = match try_load(queues, share).await {
             Ok(state_epoch) => {
                 share.with(|state| state.state_failure = None);
                 return state_epoch;
             }
-            Err(ErrorCode::InvalidRequest) if restore_lost_state(broker, share).await.is_some() => {
+            Err(ErrorCode::InvalidRequest) if restore_lost_state(queues, share).await.is_some() => {
                 continue;
             }
             Err(ErrorCode::InvalidRequest) => {
@@ -54,7 +54,7 @@ pub(super) async fn load(broker: &Arc<Broker>, share: &SharePartition) -> i32 {
 
 /// Sends a request to the coordinator, and notes why it has to wait.
 pub(super) async fn decide(
-    broker: &Broker,
+    queues: &Queues,
     share: &SharePartition,
     request: &Request,
 ) -> Result<Reply, ErrorCode> {
@@ -62,23 +62,23 @@ pub(super) async fn decide(
         let why = format!("The group's partition of __share_group_state is not available: {code}.");
         share.with(|state| state.state_failure = Some(why));
     };
-    share_calls::decide(broker, &share.key, request, failed).await
+    share_calls::decide(&queues.coordinators, &share.key, request, failed).await
 }
 
-async fn try_load(broker: &Arc<Broker>, share: &SharePartition) -> Result<i32, ErrorCode> {
+async fn try_load(queues: &Arc<Queues>, share: &SharePartition) -> Result<i32, ErrorCode> {
     let read =
         Request::Read { leader_epoch: share.epoch.get(), epoch_starts: epoch_starts(share)? };
-    let Reply::State(stored) = decide(broker, share, &read).await? else {
+    let Reply::State(stored) = decide(queues, share, &read).await? else {
         return Err(ErrorCode::UnknownServerError);
     };
-    let start = if stored.start < 0 { first_offset(broker, share).await? } else { stored.start };
+    let start = if stored.start < 0 { first_offset(queues, share).await? } else { stored.start };
     if stored.start < 0 {
-        report_skipped(broker, share, start)?;
+        report_skipped(queues, share, start)?;
     }
     share.open(|rules| {
         Window::load(
             rules,
-            broker.node.platform.clock.instant(),
+            queues.node.platform.clock.instant(),
             (start, stored.start < 0),
             &stored.batches,
         )
@@ -105,14 +105,14 @@ fn epoch_starts(share: &SharePartition) -> Result<Vec<EpochStart>, ErrorCode> {
 }
 
 /// Applies `share.auto.offset.reset`.
-async fn first_offset(broker: &Arc<Broker>, share: &SharePartition) -> Result<i64, ErrorCode> {
+async fn first_offset(queues: &Arc<Queues>, share: &SharePartition) -> Result<i64, ErrorCode> {
     let offsets = share.check_leader()?;
     let age = match share.with(|state| state.settings.offset_reset) {
         OffsetReset::Earliest => return Ok(offsets.start.get()),
         OffsetReset::Latest => return Ok(offsets.high_watermark.get()),
         OffsetReset::ByDuration(age) => i64::try_from(age.as_millis()).unwrap_or(i64::MAX),
     };
-    let since = TimestampMs(broker.date().get().saturating_sub(age).max(0));
+    let since = TimestampMs(queues.node.date().get().saturating_sub(age).max(0));
     let listing = share
         .hosted
         .lock_briefly()?
@@ -123,8 +123,8 @@ async fn first_offset(broker: &Arc<Broker>, share: &SharePartition) -> Result<i6
         OffsetLookup::Search { search, .. } if has_history => {
             drop(search);
             let memory_pool = share.memory_pool();
-            let partitions = &broker.partitions;
-            let queue = &broker.records.searches;
+            let partitions = &queues.partitions;
+            let queue = &queues.searches;
             let search = Search {
                 partitions,
                 hosted: &share.hosted,
@@ -132,12 +132,19 @@ async fn first_offset(broker: &Arc<Broker>, share: &SharePartition) -> Result<i6
                 queue,
                 bill: None,
             };
-            let limit = broker.config().remote.list_offsets_timeout;
+            let limit = queues.node.config().remote.list_offsets_timeout;
             let found = timeout(limit, Box::pin(search.first_at(since))).await;
             found.unwrap_or(Err(ErrorCode::RequestTimedOut))?.map(|found| found.offset)
         }
         OffsetLookup::Search { search, .. } => {
-            let found = broker.blocking(move |_| search.run()).await.ok().and_then(Result::ok);
+            let found = queues
+                .node
+                .platform
+                .workers
+                .run(move || search.run())
+                .await
+                .ok()
+                .and_then(Result::ok);
             found.ok_or(ErrorCode::KafkaStorageError)?.map(|found| found.offset)
         }
     };
@@ -146,7 +153,7 @@ async fn first_offset(broker: &Arc<Broker>, share: &SharePartition) -> Result<i6
 
 /// Leaves a trace if a new group begins after the first record, because its lag does not show the
 /// earlier ones.
-fn report_skipped(broker: &Broker, share: &SharePartition, start: i64) -> Result<(), ErrorCode> {
+fn report_skipped(queues: &Queues, share: &SharePartition, start: i64) -> Result<(), ErrorCode> {
     const REMEDY: &str = "To deliver them, stop its members and run `sapwood group seek`. A group from `sapwood queue create` skips nothing.";
     let records = start - share.check_leader()?.start.get();
     if records <= 0 {
@@ -159,8 +166,8 @@ fn report_skipped(broker: &Broker, share: &SharePartition, start: i64) -> Result
         "Share group {group} has skipped {records} earlier records of {partition}, because of share.auto.offset.reset. {REMEDY}"
     );
     share.with(|state| state.skipped = Some((start, text.clone())));
-    let notices = &broker.partitions.notices;
-    let now = broker.date();
+    let notices = &queues.partitions.notices;
+    let now = queues.node.date();
     let is_told = notices.all().iter().any(|it| {
         (it.topic.as_str(), it.group.as_deref()) == (partition.topic.as_str(), Some(group))
             && it.at.abs_diff(now.get()) < NOTICE_INTERVAL_MS
@@ -174,21 +181,27 @@ fn report_skipped(broker: &Broker, share: &SharePartition, start: i64) -> Result
 /// Starts over at the beginning of the log if the state is missing although a member has the
 /// partition, as after an unclean election in `__share_group_state`. Any other start could skip
 /// records.
-async fn restore_lost_state(broker: &Broker, share: &SharePartition) -> Option<()> {
+async fn restore_lost_state(queues: &Queues, share: &SharePartition) -> Option<()> {
     let key = &share.key;
     let request =
         ShareGroupDescribeRequest { group_ids: vec![text(&key.group)], ..Default::default() };
-    let group = share_calls::call_group_coordinator(broker, Lane::Shared, &key.group, &request, 1)
-        .await
-        .ok()?
-        .groups
-        .pop()?;
+    let group = share_calls::call_group_coordinator(
+        &queues.coordinators,
+        Lane::Shared,
+        &key.group,
+        &request,
+        1,
+    )
+    .await
+    .ok()?
+    .groups
+    .pop()?;
     let mut assigned = group.members.iter().flat_map(|member| &member.assignment.topic_partitions);
     assigned
         .find(|it| it.topic_id == key.topic.0 && it.partitions.contains(&key.partition.get()))?;
     let start = share.check_leader().ok()?.start.get();
     decide(
-        broker,
+        queues,
         share,
         &Request::Initialize { state_epoch: group.group_epoch, start, keeps_existing: true },
     )
@@ -199,6 +212,10 @@ async fn restore_lost_state(broker: &Broker, share: &SharePartition) -> Option<(
         "Share group {} has lost its state in {}, and starts again at offset {start}.",
         key.group, share.hosted.id
     );
-    broker.partitions.notices.add(broker.date(), (&share.hosted.id.topic, Some(&key.group)), text);
+    queues.partitions.notices.add(
+        queues.node.date(),
+        (&share.hosted.id.topic, Some(&key.group)),
+        text,
+    );
     Some(())
 }

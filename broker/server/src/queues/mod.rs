@@ -39,14 +39,29 @@ use self::partition::{Attachment, SharePartition};
 use self::sessions::{Session, Sessions};
 use self::share_partitions::SharePartitions;
 pub(crate) use self::tasks::start;
-use crate::Broker;
+use crate::access::Access;
+use crate::context::NodeContext;
+use crate::coordinators::Coordinators;
+use crate::logs::Partitions;
+use crate::scheduling::work_queue::WorkQueue;
 
 /// The part of a broker that delivers records to share groups.
-#[derive(Debug, Default)]
-pub(crate) struct Shares {
+#[derive(Debug)]
+pub struct Queues {
+    node: Arc<NodeContext>,
+    partitions: Arc<Partitions>,
+    /// Authorizes the writes of dead-letter records.
+    access: Arc<Access>,
+    /// Stores the state of each share-partition.
+    coordinators: Arc<Coordinators>,
+    /// Decompresses the batches that dead-letter records copy from.
+    decompressions: Arc<WorkQueue>,
+    /// Searches logs by timestamp, for `share.auto.offset.reset=by_duration`.
+    searches: Arc<WorkQueue>,
+
     pub(crate) sessions: Arc<Sessions>,
     pub(crate) hints: Hints,
-    partitions: Mutex<SharePartitions<Arc<SharePartition>>>,
+    share_partitions: Mutex<SharePartitions<Arc<SharePartition>>>,
     /// The share-partitions that have no task yet.
     new: Mutex<Vec<Arc<SharePartition>>>,
     created: Notify,
@@ -54,7 +69,31 @@ pub(crate) struct Shares {
     stopping: AtomicBool,
 }
 
-impl Shares {
+impl Queues {
+    pub(crate) fn new(
+        node: Arc<NodeContext>,
+        partitions: Arc<Partitions>,
+        access: Arc<Access>,
+        coordinators: Arc<Coordinators>,
+        decompressions: Arc<WorkQueue>,
+        searches: Arc<WorkQueue>,
+    ) -> Self {
+        Self {
+            node,
+            partitions,
+            access,
+            coordinators,
+            decompressions,
+            searches,
+            sessions: Arc::default(),
+            hints: Hints::default(),
+            share_partitions: Mutex::default(),
+            new: Mutex::default(),
+            created: Notify::new(),
+            stopping: AtomicBool::new(false),
+        }
+    }
+
     /// Waits for share-partitions that need a task, and takes them.
     pub(crate) async fn take_new(&self) -> Vec<Arc<SharePartition>> {
         self.created.notified().await;
@@ -64,14 +103,14 @@ impl Shares {
     /// Closes a share-partition. The sessions that still need it create another one.
     pub(crate) fn close(&self, share: &Arc<SharePartition>) {
         share.close();
-        let mut all = self.partitions.lock();
+        let mut all = self.share_partitions.lock();
         if all.get(&share.key).is_some_and(|known| Arc::ptr_eq(known, share)) {
             all.remove(&share.key);
         }
     }
 
     fn all(&self) -> Vec<Arc<SharePartition>> {
-        self.partitions.lock().all().cloned().collect()
+        self.share_partitions.lock().all().cloned().collect()
     }
 
     /// Returns whether the broker is about to stop.
@@ -81,31 +120,29 @@ impl Shares {
 
     /// Returns the group of each share-partition.
     pub(crate) fn groups(&self) -> Vec<Arc<str>> {
-        self.partitions.lock().all().map(|share| Arc::clone(&share.key.group)).collect()
+        self.share_partitions.lock().all().map(|share| Arc::clone(&share.key.group)).collect()
     }
 
     /// Wakes the tasks of all share-partitions, after a change that the metadata does not show, or
     /// not at the same time.
     pub(crate) fn review_all(&self) {
-        for share in self.partitions.lock().all() {
+        for share in self.share_partitions.lock().all() {
             share.outdated.notify_one();
         }
     }
 
     /// Wakes the tasks of the share-partitions that a change of the metadata concerns.
     fn follow_metadata(&self, old: &Image, new: &Image) {
-        if self.partitions.lock().is_empty() {
+        if self.share_partitions.lock().is_empty() {
             return;
         }
         let diff = Diff::between(old, new);
-        let all = self.partitions.lock();
+        let all = self.share_partitions.lock();
         for share in all.concerned_by(&diff) {
             share.outdated.notify_one();
         }
     }
-}
 
-impl Broker {
     /// Attaches a session to a share-partition whose partition this broker leads. The session's
     /// tenant pays for a new one. If it cannot, the error is one that clients retry.
     pub(crate) fn attach(&self, key: Key, session: &Session) -> Result<Attachment, ErrorCode> {
@@ -114,25 +151,25 @@ impl Broker {
         let topics = self.partitions.registry.topics();
         let hosted = self.partitions.find(&topics, TopicRef::Id(key.topic), key.partition)?;
         let epoch = hosted.lock_briefly()?.leader()?.epoch();
-        if self.led_epoch(&self.image(), &key) != Some(epoch) {
+        if self.led_epoch(&self.node.image(), &key) != Some(epoch) {
             return Err(ErrorCode::NotLeaderOrFollower);
         }
-        let mut all = self.shares.partitions.lock();
+        let mut all = self.share_partitions.lock();
         if let Some(attachment) = all.get(&key).and_then(|known| known.attach(holder)) {
             return Ok(attachment);
         }
-        let share = SharePartition::new(self, key.clone(), hosted, epoch, &memory_pool)
+        let share = SharePartition::new(&self.node, key.clone(), hosted, epoch, &memory_pool)
             .ok_or(ErrorCode::ReplicaNotAvailable)?;
         // The list is locked, so a handover either finds this share-partition, or is in this image.
-        let image = self.image();
+        let image = self.node.image();
         if self.led_epoch(&image, &key).is_none() {
             return Err(ErrorCode::NotLeaderOrFollower);
         }
         share.pause(self.pause_of(&image, &key));
         let attachment = share.attach(holder).expect("it is new");
         all.insert(key, Arc::clone(&share));
-        self.shares.new.lock().push(share);
-        self.shares.created.notify_one();
+        self.new.lock().push(share);
+        self.created.notify_one();
         Ok(attachment)
     }
 
@@ -144,16 +181,16 @@ impl Broker {
 
     /// Describes the share-partitions on this broker, each with its group. `group` selects those of
     /// one group.
-    pub fn queues(&self, group: Option<&str>) -> Vec<(Arc<str>, Queue)> {
+    pub fn describe(&self, group: Option<&str>) -> Vec<(Arc<str>, Queue)> {
         let all = match group {
-            Some(group) => Vec::from_iter(self.shares.partitions.lock().of_group(group).cloned()),
-            None => self.shares.all(),
+            Some(group) => Vec::from_iter(self.share_partitions.lock().of_group(group).cloned()),
+            None => self.all(),
         };
         all.iter().map(|share| (Arc::clone(&share.key.group), share.describe())).collect()
     }
 
     /// Returns the number of share sessions.
-    pub fn share_sessions(&self) -> usize {
-        self.shares.sessions.len()
+    pub fn session_count(&self) -> usize {
+        self.sessions.len()
     }
 }

@@ -8,8 +8,8 @@ use protocol::Isolation;
 use protocol::batch::{BatchError, CompressionError, Record, RecordBatch};
 use protocol::ids::Offset;
 
+use super::Queues;
 use super::partition::SharePartition;
-use crate::Broker;
 use crate::logs::reads::{self, OPENED_BYTES_MAX};
 use crate::scheduling::Reservation;
 
@@ -68,9 +68,10 @@ impl Originals {
         Self { batches: Vec::new(), lost: Vec::new(), end: i64::MAX, bytes: 0 };
 
     /// Returns the memory to reserve for a read.
-    pub(super) fn bytes_to_read(broker: &Broker, share: &SharePartition) -> usize {
+    pub(super) fn bytes_to_read(queues: &Queues, share: &SharePartition) -> usize {
         let topic = &share.hosted.id.topic;
-        let largest = broker.partitions.resolve_topic(&broker.image(), topic).max_message_bytes;
+        let largest =
+            queues.partitions.resolve_topic(&queues.node.image(), topic).max_message_bytes;
         largest.clamp(READ_BYTES_MAX, OPENED_BYTES_MAX)
     }
 
@@ -78,7 +79,7 @@ impl Originals {
     /// reservation, and gets the size of the read. Returns `None` if they are in the store, which
     /// has not delivered them.
     pub(super) async fn read(
-        broker: &Broker,
+        queues: &Queues,
         share: &SharePartition,
         offsets: Vec<i64>,
         reservation: &mut Reservation,
@@ -87,7 +88,7 @@ impl Originals {
         let first = Offset(offsets[0]);
         let from = (&share.hosted, first);
         let isolation = Isolation::ReadUncommitted;
-        let chunk = reads::read(&broker.partitions, &tenant, from, READ_BYTES_MAX, isolation).await;
+        let chunk = reads::read(&queues.partitions, &tenant, from, READ_BYTES_MAX, isolation).await;
         let Offsets { start, local_start, .. } =
             share.check_leader().map_err(|code| code.to_string())?;
         if chunk.is_err() && first < local_start {
@@ -100,7 +101,7 @@ impl Originals {
         let end = chunk.end().unwrap_or(start).get();
         let lost = vec![(0..start.get(), Missing::Deleted)];
         let all = Self { batches: chunk.batches, lost, end, bytes };
-        Ok(Some(broker.records.decompressions.run(&tenant, move || all.select(&offsets)).await))
+        Ok(Some(queues.decompressions.run(&tenant, move || all.select(&offsets)).await))
     }
 
     /// Keeps the first batches that have one of these offsets, and measures them without keeping

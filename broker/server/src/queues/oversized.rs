@@ -7,9 +7,9 @@ use std::time::Duration;
 use tokio::time::Instant;
 use tracing::warn;
 
+use super::Queues;
 use super::dead_letter_batch::{Excess, SizeLimits};
 use super::partition::SharePartition;
-use crate::Broker;
 
 /// The interval at which waiting dead letters count as a failed attempt, and look for changes that
 /// the metadata does not announce.
@@ -43,12 +43,12 @@ impl Oversized {
 
     /// Releases the dead letters that may fit now: all of them after a change of the terms, and
     /// those whose records were deleted.
-    pub(super) fn review(&mut self, broker: &Broker, share: &SharePartition) {
+    pub(super) fn review(&mut self, queues: &Queues, share: &SharePartition) {
         let Some(review_at) = self.review_at else { return };
-        let image = broker.image();
-        let group = broker.resolve_group(&image, &share.key.group);
-        let name = group.dead_letters(&broker.config()).ok().flatten();
-        let topic = name.map(|name| broker.partitions.resolve_topic(&image, &name));
+        let image = queues.node.image();
+        let group = queues.node.resolve_group(&image, &share.key.group);
+        let name = group.dead_letters(&queues.node.config()).ok().flatten();
+        let topic = name.map(|name| queues.partitions.resolve_topic(&image, &name));
         self.follow(topic.map(|topic| SizeLimits::new(&group, &topic)));
         if let Ok(offsets) = share.check_leader() {
             self.by_offset = self.by_offset.split_off(&offsets.start.get());

@@ -27,7 +27,7 @@ use tokio::sync::Notify;
 
 use super::handovers::Pause;
 use super::notifier::Notifier;
-use crate::Broker;
+use crate::context::NodeContext;
 use crate::logs::hosted::HostedPartition;
 use crate::scheduling::{MemoryPool, Reservation};
 use crate::telemetry::QueueMetrics;
@@ -260,7 +260,7 @@ fn own_bytes(key: &Key) -> usize {
 impl SharePartition {
     /// Returns `None` if the tenant cannot keep another one.
     pub(super) fn new(
-        broker: &Broker,
+        node: &NodeContext,
         key: Key,
         hosted: &Arc<HostedPartition>,
         epoch: LeaderEpoch,
@@ -272,8 +272,8 @@ impl SharePartition {
             memory_pool.record_session_refusal();
             return None;
         };
-        let image = broker.image();
-        let settings = broker.resolve_group(&image, &key.group);
+        let image = node.image();
+        let settings = node.resolve_group(&image, &key.group);
         let state = State {
             window: None,
             rules: rules(&settings, &image),
@@ -298,7 +298,7 @@ impl SharePartition {
             wanted: None,
             reservation,
         };
-        let metrics = Arc::clone(&broker.node.metrics);
+        let metrics = Arc::clone(&node.metrics);
         let group = Arc::clone(&key.group);
         let topic = hosted.id.topic.clone();
         Some(Arc::new(Self {
@@ -306,8 +306,8 @@ impl SharePartition {
             key,
             hosted: Arc::clone(hosted),
             epoch,
-            seed: broker.node.platform.random.uuid().as_u128(),
-            clock: broker.node.platform.clock,
+            seed: node.platform.random.uuid().as_u128(),
+            clock: node.platform.clock,
             state: Mutex::new(state),
             changed: watch::Sender::new(()),
             outdated: Notify::new(),

@@ -13,8 +13,8 @@ use protocol::log_end::IntactRange;
 use tokio::time::{Instant, sleep};
 use tracing::{error, info, warn};
 
+use super::Replication;
 use super::leaderless::describe_replicas;
-use crate::Broker;
 use crate::logs::hosted::HostedPartition;
 use crate::logs::hosted::Key;
 
@@ -28,7 +28,7 @@ type Answers = BTreeMap<NodeId, BTreeMap<TopicPartition, IntactRange>>;
 
 /// The task that verifies replicas.
 pub(crate) struct ReplicaVerifier {
-    broker: Arc<Broker>,
+    replication: Arc<Replication>,
     open: BTreeMap<Key, PendingVerification>,
 }
 
@@ -40,8 +40,8 @@ struct PendingVerification {
 }
 
 impl ReplicaVerifier {
-    pub(crate) fn new(broker: &Arc<Broker>) -> Self {
-        Self { broker: Arc::clone(broker), open: BTreeMap::new() }
+    pub(crate) fn new(replication: &Arc<Replication>) -> Self {
+        Self { replication: Arc::clone(replication), open: BTreeMap::new() }
     }
 
     /// Ends the verifications that need no peer, such as all those of a single broker.
@@ -56,7 +56,7 @@ impl ReplicaVerifier {
             let replicas = self.unverified();
             if replicas.is_empty() {
                 self.open.clear();
-                self.broker.partitions.events.verification_began.notified().await;
+                self.replication.partitions.events.verification_began.notified().await;
                 pause = PAUSES.0;
                 continue;
             }
@@ -68,8 +68,8 @@ impl ReplicaVerifier {
     }
 
     fn unverified(&self) -> Vec<Arc<HostedPartition>> {
-        let mut all = self.broker.partitions.registry.partitions();
-        let image = self.broker.image();
+        let mut all = self.replication.partitions.registry.partitions();
+        let image = self.replication.node.image();
         // A log on its way to the trash has no peers to ask, and must keep the evidence of any
         // damage.
         let is_live = |hosted: &HostedPartition| {
@@ -83,24 +83,25 @@ impl ReplicaVerifier {
     }
 
     async fn call_peers(&self, replicas: &[Arc<HostedPartition>]) -> Answers {
-        let broker = &*self.broker;
-        let image = self.broker.image();
+        let replication = &*self.replication;
+        let image = self.replication.node.image();
         let mut wanted: BTreeMap<NodeId, Vec<&TopicPartition>> = BTreeMap::new();
         for hosted in replicas {
             for id in complete_replicas(&image, hosted) {
                 wanted.entry(id).or_default().push(&hosted.id);
             }
         }
-        wanted.remove(&broker.node.id);
-        let calls =
-            wanted.iter().map(|(id, all)| describe_replicas(broker, *id, all, IntactRange::of));
+        wanted.remove(&replication.node.id);
+        let calls = wanted
+            .iter()
+            .map(|(id, all)| describe_replicas(&replication.node, *id, all, IntactRange::of));
         let answers = join_all(calls).await;
         wanted.into_keys().zip(answers).collect()
     }
 
     async fn resolve(&mut self, replicas: &[Arc<HostedPartition>], answers: &Answers) {
-        let broker = Arc::clone(&self.broker);
-        let image = self.broker.image();
+        let replication = Arc::clone(&self.replication);
+        let image = self.replication.node.image();
         let mut partitions = Vec::new();
         for hosted in replicas {
             let complete = complete_replicas(&image, hosted);
@@ -115,7 +116,7 @@ impl ReplicaVerifier {
                     self.clear_suspect(hosted, None).await;
                 }
                 Some((VerificationStep::ClearSuspect, _)) => {
-                    let config = broker.partitions.resolve_topic(&image, &hosted.id.topic);
+                    let config = replication.partitions.resolve_topic(&image, &hosted.id.topic);
                     let unverified_reason = if config.write_caching {
                         UnverifiedReason::Unsynced
                     } else {
@@ -123,16 +124,20 @@ impl ReplicaVerifier {
                     };
                     self.clear_suspect(hosted, Some(unverified_reason)).await;
                 }
-                Some((VerificationStep::Recopy, _)) if complete.contains(&broker.node.id) => {
+                Some((VerificationStep::Recopy, _)) if complete.contains(&replication.node.id) => {
                     partitions.push(hosted.key());
                 }
-                Some((VerificationStep::Recopy, _)) => recopy(&broker, hosted).await,
+                Some((VerificationStep::Recopy, _)) => recopy(&replication, hosted).await,
             }
         }
         if !partitions.is_empty() {
-            let lost = ReplicasLost { id: broker.node.id, epoch: broker.epoch(), partitions };
+            let lost = ReplicasLost {
+                id: replication.node.id,
+                epoch: replication.node.epoch(),
+                partitions,
+            };
             // The next round repeats a report that had no effect.
-            drop(broker.node.controller.submit_within(lost, REQUEST_TIMEOUT).await);
+            drop(replication.node.controller.submit_within(lost, REQUEST_TIMEOUT).await);
         }
     }
 
@@ -144,8 +149,9 @@ impl ReplicaVerifier {
         answers: &Answers,
     ) -> Option<(VerificationStep, bool)> {
         let unverified_reason = hosted.unverified_reason()?;
-        let me = self.broker.node.id;
-        let works = self.broker.partitions.dirs[hosted.log_dir()].condition() != Condition::Failed;
+        let me = self.replication.node.id;
+        let works =
+            self.replication.partitions.dirs[hosted.log_dir()].condition() != Condition::Failed;
         let mut partition = hosted.lock_briefly().ok().filter(|_| works)?;
         let others = complete.iter().filter(|id| **id != me);
         let peers: Vec<_> = others.map(|id| answers.get(id)?.get(&hosted.id).copied()).collect();
@@ -165,10 +171,12 @@ impl ReplicaVerifier {
             is_complete: complete.contains(&me),
             peers: &peers,
             target: open.target,
-            has_waited: open.since.elapsed() >= self.broker.config().node.broker_session_timeout,
+            has_waited: open.since.elapsed()
+                >= self.replication.node.config().node.broker_session_timeout,
         };
         let verification_step = comparison.verification_step();
-        let may_lack_start = self.broker.partitions.dirs[hosted.log_dir()].are_starts_damaged();
+        let may_lack_start =
+            self.replication.partitions.dirs[hosted.log_dir()].are_starts_damaged();
         if verification_step == VerificationStep::Trust && comparison.is_complete && may_lack_start
         {
             partition.restore_start(&peers);
@@ -196,7 +204,7 @@ impl ReplicaVerifier {
         let Some((known, open)) = known.zip(open) else { return true };
         let jump = RaiseLeaderEpochs { partitions: vec![(hosted.key(), known.unused_epoch())] };
         open.has_jumped =
-            self.broker.node.controller.submit_within(jump, REQUEST_TIMEOUT).await.is_ok();
+            self.replication.node.controller.submit_within(jump, REQUEST_TIMEOUT).await.is_ok();
         open.has_jumped
     }
 
@@ -206,7 +214,7 @@ impl ReplicaVerifier {
         unverified_reason: Option<UnverifiedReason>,
     ) {
         self.open.remove(&hosted.key());
-        self.broker.partitions.set_unverified_reason(hosted, unverified_reason);
+        self.replication.partitions.set_unverified_reason(hosted, unverified_reason);
     }
 
     async fn clear_suspect(
@@ -215,10 +223,10 @@ impl ReplicaVerifier {
         unverified_reason: Option<UnverifiedReason>,
     ) {
         let held = Arc::clone(hosted);
-        let clear = move |_: &Arc<Broker>| held.lock().ok()?.log_mut().clear_suspect().ok();
-        if let Ok(Some(())) = self.broker.blocking(clear).await {
+        let clear = move || held.lock().ok()?.log_mut().clear_suspect().ok();
+        if let Ok(Some(())) = self.replication.node.platform.workers.run(clear).await {
             self.set_unverified_reason(hosted, unverified_reason);
-            self.broker.partitions.following.refresh(hosted);
+            self.replication.partitions.following.refresh(hosted);
         }
     }
 }
@@ -230,12 +238,13 @@ fn complete_replicas(image: &Image, hosted: &HostedPartition) -> Vec<NodeId> {
     partition.map(|known| [&*known.isr, &*known.eligible].concat()).unwrap_or_default()
 }
 
-async fn recopy(broker: &Arc<Broker>, hosted: &Arc<HostedPartition>) {
-    let discarding =
-        broker.partitions.truncate_log(hosted, |partition, lower| partition.discard_suspect(lower));
+async fn recopy(replication: &Arc<Replication>, hosted: &Arc<HostedPartition>) {
+    let discarding = replication
+        .partitions
+        .truncate_log(hosted, |partition, lower| partition.discard_suspect(lower));
     // This fails until the replica follows a leader.
     if let Ok(from) = discarding.await {
         info!(partition = %hosted.id, %from, "copying a damaged replica again from its leader");
-        broker.partitions.following.refresh(hosted);
+        replication.partitions.following.refresh(hosted);
     }
 }

@@ -15,12 +15,12 @@ use engine::partition::{LeaderOffsets, Truncation, TruncationError};
 use protocol::ids::{LeaderEpoch, Offset, PartitionIndex, TopicId};
 use protocol::messages::FetchResponse;
 use protocol::messages::fetch_response::PartitionData;
-use protocol::{ErrorCode, replication};
+use protocol::{ErrorCode, replication as replica_fields};
 use tokio::time::{Instant, sleep, sleep_until, timeout_at};
 use tracing::{debug, info, warn};
 
+use super::Replication;
 use super::session::{FetchKind, Session};
-use crate::Broker;
 use crate::logs::following::Source;
 use crate::logs::hosted::HostedPartition;
 use crate::peers::PeerError;
@@ -58,7 +58,7 @@ struct Copied {
 
 /// The task that copies the partitions of one source.
 pub(super) struct Fetcher {
-    broker: Arc<Broker>,
+    replication: Arc<Replication>,
     source: Arc<Source>,
     /// The id of its latest session, or 0.
     session_id: i32,
@@ -69,8 +69,8 @@ pub(super) struct Fetcher {
 }
 
 impl Fetcher {
-    pub(super) fn new(broker: Arc<Broker>, source: Arc<Source>) -> Self {
-        Self { broker, source, session_id: 0, sessions: 0, lacks_session: false }
+    pub(super) fn new(replication: Arc<Replication>, source: Arc<Source>) -> Self {
+        Self { replication, source, session_id: 0, sessions: 0, lacks_session: false }
     }
 
     pub(super) async fn run(mut self) {
@@ -105,23 +105,24 @@ impl Fetcher {
                 }
                 Err(error) => {
                     is_logged = true;
-                    self.broker
+                    self.replication
                         .node
                         .peers
                         .recently_failed
-                        .lost(leader, self.broker.node.platform.clock.instant());
+                        .lost(leader, self.replication.node.platform.clock.instant());
                     info!(%leader, %error, "cannot fetch from a leader; retrying");
                 }
             }
             sleep(backoff).await;
-            backoff = (backoff * 2).min(self.broker.config().replication.replica_fetch_backoff);
+            backoff =
+                (backoff * 2).min(self.replication.node.config().replication.replica_fetch_backoff);
         }
     }
 
     /// A follower whose disk does not work must not fetch, because it would rejoin the ISR of an
     /// idle partition.
     fn does_disk_work(&self) -> bool {
-        self.broker.partitions.dirs[self.source.log_dir].condition() != Condition::Failed
+        self.replication.partitions.dirs[self.source.log_dir].condition() != Condition::Failed
     }
 
     /// Copies until no partition is left to follow, or until an error.
@@ -131,10 +132,10 @@ impl Fetcher {
         backoff: &mut Duration,
     ) -> Result<(), PeerError> {
         self.source.begin_wait();
-        let connection = self.broker.node.peers.connect(self.source.leader, "fetcher").await?;
+        let connection = self.replication.node.peers.connect(self.source.leader, "fetcher").await?;
         self.source.record_connection(connection.last_received());
         let mut session = Session::new(connection, self.session_id);
-        let first = session.open(&self.broker, &self.source, self.sessions).await?;
+        let first = session.open(&self.replication, &self.source, self.sessions).await?;
         self.sessions += 1;
         if session.is_empty() {
             // A leader creates no session for a fetch without partitions.
@@ -144,8 +145,8 @@ impl Fetcher {
         self.handle_response(&mut session, 0, first).await?;
         self.session_id = session.id;
         (*is_logged, *backoff) = (false, BACKOFF_MIN);
-        self.broker.node.peers.recently_failed.found(self.source.leader);
-        session.enqueue(&self.broker, &self.source, FetchKind::Long).await?;
+        self.replication.node.peers.recently_failed.found(self.source.leader);
+        session.enqueue(&self.replication, &self.source, FetchKind::Long).await?;
         while !self.source.is_empty() && !session.needs_replacement() && self.does_disk_work() {
             let resume_at = session.next_resumes_at();
             self.source.begin_wait();
@@ -156,11 +157,11 @@ impl Fetcher {
                     if kind == FetchKind::Long {
                         self.lacks_session = false;
                         self.rest_if_empty(&mut session).await;
-                        session.enqueue(&self.broker, &self.source, FetchKind::Long).await?;
+                        session.enqueue(&self.replication, &self.source, FetchKind::Long).await?;
                     }
                 }
                 () = self.source.urgent_change(), if session.in_flight.len() < IN_FLIGHT_MAX => {
-                    session.enqueue(&self.broker, &self.source, FetchKind::Short).await?;
+                    session.enqueue(&self.replication, &self.source, FetchKind::Short).await?;
                 }
                 () = until(resume_at) => self.resume(&mut session),
             }
@@ -171,7 +172,7 @@ impl Fetcher {
     /// Waits in place of the leader, which answers at once if all partitions are paused.
     async fn rest_if_empty(&self, session: &mut Session) {
         if session.is_empty() {
-            let wait = self.broker.config().replication.replica_fetch_wait_max;
+            let wait = self.replication.node.config().replication.replica_fetch_wait_max;
             let end = Instant::now() + wait;
             let end = session.next_resumes_at().map_or(end, |at| at.min(end));
             let _ = timeout_at(end, self.source.urgent_change()).await;
@@ -237,7 +238,7 @@ impl Fetcher {
             }
         }
         for hosted in awaited.iter() {
-            self.broker.partitions.flush_queue.enqueue(hosted);
+            self.replication.partitions.flush_queue.enqueue(hosted);
         }
         Ok(())
     }
@@ -253,18 +254,17 @@ impl Fetcher {
     /// wait. A replica that is not in sync is throttled if its topic lists it (KIP-73), or else if
     /// a reassignment is adding it.
     fn throttled_for(&self, hosted: &HostedPartition, copied: Option<Copied>) -> Option<Duration> {
-        let Broker { node, replication, partitions, .. } = &*self.broker;
+        let Replication { node, partitions, throttles, .. } = &*self.replication;
         let platform = &node.platform;
         let node_id = &node.id;
-        let image = self.broker.image();
+        let image = self.replication.node.image();
         let known = image.partition(&hosted.id.topic, hosted.id.partition)?;
         if known.isr.contains(node_id) {
             return None;
         }
-        let config = self.broker.config();
+        let config = self.replication.node.config();
         let topics = partitions.registry.topics();
         let limits = &config.replication;
-        let throttles = &replication.throttles;
         let topic_config = topics.by_id(hosted.topic_id)?.config();
         let listed = &topic_config.follower_replication_throttled_replicas;
         let is_added = known.reassignment.adding.contains(node_id);
@@ -306,14 +306,14 @@ impl Fetcher {
         let leader = LeaderOffsets {
             start: Offset(data.log_start_offset),
             high_watermark: Offset(data.high_watermark),
-            synced: replication::all_synced(&data),
+            synced: replica_fields::all_synced(&data),
         };
-        let is_awaited = replication::is_sync_awaited(&data);
+        let is_awaited = replica_fields::is_sync_awaited(&data);
         let records = data.records.unwrap_or_default();
         let lock = || hosted.lock_blocking().map_err(|code| code.to_string());
         let (end, starts_over) = {
             let partition = lock()?;
-            if self.broker.partitions.keeps_for_repair(hosted, &partition, leader.start) {
+            if self.replication.partitions.keeps_for_repair(hosted, &partition, leader.start) {
                 return Ok(Some(RECHECK_INTERVAL));
             }
             (partition.offsets().end, partition.must_start_over(leader.start, &records))
@@ -326,7 +326,7 @@ impl Fetcher {
             return self.truncate(hosted, epoch, truncation).await.map(|()| None);
         }
         let bytes = records.len();
-        let now = self.broker.date();
+        let now = self.replication.node.date();
         let mut pause = None;
         let mut partition = lock()?;
         let start = partition.log().start_offset();
@@ -335,17 +335,20 @@ impl Fetcher {
         let producers = partition.log().producers();
         if producers.len() > producers_before {
             // The leader evicts idle producers to admit new ones, so this replica must keep up.
-            hosted.producer_reservations.lock().inherit(&self.broker.node.stored_state, producers);
+            hosted
+                .producer_reservations
+                .lock()
+                .inherit(&self.replication.node.stored_state, producers);
         }
         let has_new_start = partition.log().start_offset() > start;
         let wants_sync = partition.log().config().wants_flushes();
         drop(partition);
         let new_end = copied.map_err(|error| {
-            self.broker.partitions.append_failed(hosted, &error);
+            self.replication.partitions.append_failed(hosted, &error);
             error.to_string()
         })?;
         if has_new_start {
-            self.broker.partitions.dirs[hosted.log_dir()].want_checkpoints();
+            self.replication.partitions.dirs[hosted.log_dir()].want_checkpoints();
         }
         // The leader repeats its log start until the follower has reported the same one.
         if has_new_start || (bytes == 0 && leader.start > Offset::ZERO) {
@@ -361,7 +364,7 @@ impl Fetcher {
             }
             match is_awaited {
                 true => awaited.push(Arc::clone(hosted)),
-                false if wants_sync => self.broker.partitions.flush_queue.note(hosted),
+                false if wants_sync => self.replication.partitions.flush_queue.note(hosted),
                 false => {}
             }
         }
@@ -369,9 +372,9 @@ impl Fetcher {
     }
 
     fn count(&self, hosted: &HostedPartition, bytes: u64) {
-        let totals = &self.broker.node.metrics.totals;
+        let totals = &self.replication.node.metrics.totals;
         totals.replication_bytes_in.add(bytes);
-        if self.broker.partitions.is_adding_replica(&hosted.id, self.broker.node.id) {
+        if self.replication.partitions.is_adding_replica(&hosted.id, self.replication.node.id) {
             totals.reassignment_bytes_in.add(bytes);
         }
     }
@@ -385,20 +388,21 @@ impl Fetcher {
     ) -> Result<(), String> {
         let source = Arc::clone(&self.source);
         let key = hosted.key();
-        let truncating = self.broker.partitions.truncate_log(hosted, move |partition, lower| {
-            // Another fetcher may have taken the partition over in the same epoch, and have
-            // reported new records since.
-            source
-                .partition(key)
-                .ok_or(TruncationError::NotFollowing(ErrorCode::NotLeaderOrFollower))?;
-            partition.truncate_to_leader(epoch, truncation, lower)
-        });
+        let truncating =
+            self.replication.partitions.truncate_log(hosted, move |partition, lower| {
+                // Another fetcher may have taken the partition over in the same epoch, and have
+                // reported new records since.
+                source
+                    .partition(key)
+                    .ok_or(TruncationError::NotFollowing(ErrorCode::NotLeaderOrFollower))?;
+                partition.truncate_to_leader(epoch, truncation, lower)
+            });
         match truncating.await {
             Ok(end) => {
                 info!(partition = %hosted.id, ?truncation, end = end.get(), "truncated a replica to where it matches its leader");
                 self.source.note(hosted.key());
                 if let Truncation::StartAt(_) = truncation {
-                    self.broker.partitions.dirs[hosted.log_dir()].want_checkpoints();
+                    self.replication.partitions.dirs[hosted.log_dir()].want_checkpoints();
                 }
                 Ok(())
             }

@@ -7,9 +7,9 @@ use platform::restart_after_panics;
 use tokio::task::JoinSet;
 use tokio::time::{MissedTickBehavior, interval};
 
+use super::Replication;
 use super::fetcher::Fetcher;
 use super::out_of_sync::OutOfSync;
-use crate::Broker;
 
 /// The interval at which the number of fetchers is adjusted, and followers outside the ISR report
 /// their progress again. A leader needs a new report after a follower has left the ISR, and the
@@ -28,19 +28,19 @@ const PROCESSORS_PER_FETCHER: usize = 2;
 const MEMORY_PER_FETCHER: usize = 256 << 20;
 
 /// Starts a fetcher for each new source. Runs until it is aborted, which also aborts them.
-pub(super) async fn run(broker: Arc<Broker>) {
-    let following = &broker.partitions.following;
+pub(super) async fn run(replication: Arc<Replication>) {
+    let following = &replication.partitions.following;
     let mut sources = following.subscribe();
     let mut fetchers = JoinSet::new();
-    let mut out_of_sync = OutOfSync::new(broker.node.id);
+    let mut out_of_sync = OutOfSync::new(replication.node.id);
     let mut review = interval(REVIEW_INTERVAL);
     review.set_missed_tick_behavior(MissedTickBehavior::Delay);
     loop {
         tokio::select! {
                     biased;
                     _ = review.tick() => {
-                        following.set_fetchers(wanted_fetchers(&broker));
-                        out_of_sync.update(broker.image());
+                        following.set_fetchers(wanted_fetchers(&replication));
+                        out_of_sync.update(replication.node.image());
                         for key in out_of_sync.keys() {
         following.report_again(key);
         }
@@ -49,8 +49,8 @@ pub(super) async fn run(broker: Arc<Broker>) {
                 }
         let added = sources.borrow()[fetchers.len()..].to_vec();
         for source in added {
-            let broker = Arc::clone(&broker);
-            let fetch = move || Fetcher::new(Arc::clone(&broker), Arc::clone(&source)).run();
+            let replication = Arc::clone(&replication);
+            let fetch = move || Fetcher::new(Arc::clone(&replication), Arc::clone(&source)).run();
             // Otherwise a record that makes the fetcher panic would stop every follower.
             fetchers.spawn(restart_after_panics("a fetcher", fetch));
         }
@@ -58,14 +58,18 @@ pub(super) async fn run(broker: Arc<Broker>) {
 }
 
 /// Returns the number of fetchers for each leader and log dir.
-fn wanted_fetchers(broker: &Broker) -> usize {
-    if let Some(fetchers) = broker.config().replication.num_replica_fetchers {
+fn wanted_fetchers(replication: &Replication) -> usize {
+    if let Some(fetchers) = replication.node.config().replication.num_replica_fetchers {
         return fetchers.min(FETCHERS_MAX);
     }
     // Fenced brokers count, so that a failover does not change the number.
-    let leaders = broker.image().brokers().len().saturating_sub(1);
-    let pairs = leaders * broker.partitions.dirs.len();
-    default_fetchers(broker.node.platform.processors, broker.node.platform.memory_bytes, pairs)
+    let leaders = replication.node.image().brokers().len().saturating_sub(1);
+    let pairs = leaders * replication.partitions.dirs.len();
+    default_fetchers(
+        replication.node.platform.processors,
+        replication.node.platform.memory_bytes,
+        pairs,
+    )
 }
 
 /// Shares the fetchers that a machine can keep busy among this many pairs of a leader and a log

@@ -22,7 +22,7 @@ use protocol::ids::NodeId;
 use tokio::time::{Instant, sleep, timeout};
 use tracing::warn;
 
-use crate::Broker;
+use super::Replication;
 use crate::logs::hosted::{HostedPartition, Key};
 
 /// The maximum number of partitions that are sealed at once. Their producers wait for all of them.
@@ -53,18 +53,18 @@ struct Handover {
 }
 
 /// Runs until it is aborted.
-pub(super) async fn run(broker: Arc<Broker>) {
+pub(super) async fn run(replication: Arc<Replication>) {
     // The reconciler signals this after each pass, so the partitions already have their new epochs.
-    let mut reconciled = broker.partitions.registry.changed.subscribe();
+    let mut reconciled = replication.partitions.registry.changed.subscribe();
     let mut handovers = BTreeMap::new();
     let mut poll_interval = POLL_INTERVAL_MIN;
     let mut is_suspended = false;
     loop {
-        handovers = current_handovers(&broker, &broker.image(), handovers);
-        if is_suspended != broker.node.peers.is_unanswered() {
+        handovers = current_handovers(&replication, &replication.node.image(), handovers);
+        if is_suspended != replication.node.peers.is_unanswered() {
             is_suspended = !is_suspended;
             // Share groups pause for a handover only while it can end.
-            broker.shares.review_all();
+            replication.queues.review_all();
         }
         if is_suspended {
             // A cluster whose controllers are down must keep serving.
@@ -72,9 +72,9 @@ pub(super) async fn run(broker: Arc<Broker>) {
                 handover.suspend();
             }
         } else {
-            let partitions = advance(&broker, &mut handovers);
+            let partitions = advance(&replication, &mut handovers);
             if !partitions.is_empty() {
-                complete(&broker, partitions).await;
+                complete(&replication, partitions).await;
                 poll_interval = POLL_INTERVAL_MIN;
             }
         }
@@ -90,13 +90,13 @@ pub(super) async fn run(broker: Arc<Broker>) {
 
 /// Seals the replicated partitions that no other broker has taken over from this one, which stops.
 /// Logs the offsets above their high watermarks, which other replicas may lack.
-pub(crate) fn seal_remaining(broker: &Broker) {
-    let image = broker.image();
-    let topics = broker.partitions.registry.topics();
+pub(crate) fn seal_remaining(replication: &Replication) {
+    let image = replication.node.image();
+    let topics = replication.partitions.registry.topics();
     let mut at_risk = 0;
     for topic in image.topics().iter().filter(|topic| !topic.name.is_internal()) {
         for (index, known) in topic.numbered() {
-            let has_moved = known.leader.is_some_and(|leader| leader != broker.node.id);
+            let has_moved = known.leader.is_some_and(|leader| leader != replication.node.id);
             if has_moved || known.replicas.len() == 1 {
                 continue;
             }
@@ -122,14 +122,14 @@ pub(crate) fn seal_remaining(broker: &Broker) {
 
 /// Returns the handovers that an image asks of this broker. Those in `known` keep their progress.
 fn current_handovers(
-    broker: &Broker,
+    replication: &Replication,
     image: &Image,
     mut known: BTreeMap<Key, Handover>,
 ) -> BTreeMap<Key, Handover> {
-    let topics = broker.partitions.registry.topics();
+    let topics = replication.partitions.registry.topics();
     let mut current = BTreeMap::new();
     for (topic, index, partition) in image.topics().with_anomaly(Anomaly::HandingOver) {
-        if partition.leader != Some(broker.node.id) {
+        if partition.leader != Some(replication.node.id) {
             continue;
         }
         // The reconciler may still be creating the log. If that fails, the controller is told.
@@ -151,26 +151,30 @@ fn current_handovers(
 }
 
 /// Takes the next step of each handover. Returns the partitions that the controller may move.
-fn advance(broker: &Broker, handovers: &mut BTreeMap<Key, Handover>) -> Vec<SealedPartition> {
+fn advance(
+    replication: &Replication,
+    handovers: &mut BTreeMap<Key, Handover>,
+) -> Vec<SealedPartition> {
     let mut sealed = handovers.values().filter(|handover| handover.sealed_at.is_some()).count();
     let mut ready = Vec::new();
     for handover in handovers.values_mut() {
         if handover.sealed_at.is_none() {
-            if sealed >= SEALED_MAX || handover.waits_for_share_groups(broker) {
+            if sealed >= SEALED_MAX || handover.waits_for_share_groups(replication) {
                 continue;
             }
             handover.sealed_at = Some(Instant::now());
             sealed += 1;
         }
-        ready.extend(handover.seal(broker));
+        ready.extend(handover.seal(replication));
     }
     ready
 }
 
-async fn complete(broker: &Broker, partitions: Vec<SealedPartition>) {
-    let request = CompleteHandovers { id: broker.node.id, epoch: broker.epoch(), partitions };
+async fn complete(replication: &Replication, partitions: Vec<SealedPartition>) {
+    let request =
+        CompleteHandovers { id: replication.node.id, epoch: replication.node.epoch(), partitions };
     // A successful call returns once this broker's metadata has the decision.
-    let reply = broker.node.controller.submit_within(request, REPLY_TIMEOUT).await;
+    let reply = replication.node.controller.submit_within(request, REPLY_TIMEOUT).await;
     if !matches!(reply, Ok(Ok(()))) {
         sleep(RETRY_BACKOFF).await;
     }
@@ -179,14 +183,15 @@ async fn complete(broker: &Broker, partitions: Vec<SealedPartition>) {
 impl Handover {
     /// Returns whether a share group holds records that the successor would deliver again, and
     /// there is still time for it to finish them.
-    fn waits_for_share_groups(&self, broker: &Broker) -> bool {
-        let Some(group) = broker.shares.undrained_group(self.hosted.key()) else { return false };
+    fn waits_for_share_groups(&self, replication: &Replication) -> bool {
+        let Some(group) = replication.queues.undrained_group(self.hosted.key()) else {
+            return false;
+        };
         // A full disk refuses the producers meanwhile, and a stop has had its own wait.
         let is_full =
-            broker.partitions.dirs[self.hosted.log_dir()].condition() != Condition::Healthy;
-        let limit = broker.config().queues.share_handover_timeout;
-        if is_full || limit.is_zero() || broker.replication.is_shutting_down.load(Ordering::Relaxed)
-        {
+            replication.partitions.dirs[self.hosted.log_dir()].condition() != Condition::Healthy;
+        let limit = replication.node.config().queues.share_handover_timeout;
+        if is_full || limit.is_zero() || replication.is_shutting_down.load(Ordering::Relaxed) {
             return false;
         }
         if self.began.elapsed() < limit {
@@ -198,14 +203,14 @@ impl Handover {
 
     /// Seals the partition, again after each change of its epoch. Returns it for the controller
     /// once the successor has caught up, or the time limit has passed.
-    fn seal(&mut self, broker: &Broker) -> Option<SealedPartition> {
+    fn seal(&mut self, replication: &Replication) -> Option<SealedPartition> {
         let mut caught_up = Vec::new();
         let mut has_pending_acks = false;
         let mut unreplicated = None;
         if let Ok(mut partition) = self.hosted.lock_briefly()
             && partition.seal(self.partition_epoch)
         {
-            if broker.replication.is_shutting_down.load(Ordering::Relaxed) {
+            if replication.is_shutting_down.load(Ordering::Relaxed) {
                 partition.seal_permanently();
             }
             caught_up = partition.caught_up_followers();
@@ -213,7 +218,7 @@ impl Handover {
             unreplicated = Some(partition.offsets().high_watermark..partition.offsets().end);
         }
         let has_caught_up = caught_up.contains(&self.successor);
-        let limit = broker.config().node.broker_session_timeout;
+        let limit = replication.node.config().node.broker_session_timeout;
         let is_overdue = self.sealed_at.is_some_and(|at| at.elapsed() >= limit);
         if (!has_caught_up || has_pending_acks) && !is_overdue {
             return None;

@@ -21,7 +21,7 @@ use protocol::ErrorCode;
 use tokio::time::{MissedTickBehavior, interval, sleep};
 use tracing::{debug, info};
 
-use crate::Broker;
+use super::Replication;
 use crate::logs::hosted::{HostedPartition, Key};
 
 /// The timeout of a request to the controller.
@@ -38,8 +38,8 @@ struct Proposed {
 }
 
 /// Runs until it is aborted.
-pub(super) async fn run(broker: Arc<Broker>) {
-    let lag_max = broker.config().replication.replica_lag_time_max;
+pub(super) async fn run(replication: Arc<Replication>) {
+    let lag_max = replication.node.config().replication.replica_lag_time_max;
     let mut lag_check = interval((lag_max / 2).max(Duration::from_millis(1)));
     lag_check.set_missed_tick_behavior(MissedTickBehavior::Delay);
     let mut retries = Retries::default();
@@ -52,21 +52,21 @@ pub(super) async fn run(broker: Arc<Broker>) {
                 let due = std::mem::take(&mut active);
                 (due.values().filter_map(Weak::upgrade).collect::<Vec<_>>(), true)
             }
-            noted = broker.replication.candidates.next() => (noted, false),
+            noted = replication.candidates.next() => (noted, false),
             () = sleep(RETRY_BACKOFF), if !retries.is_empty() => (Vec::new(), false),
         };
         let Retries { mut open, refused } = std::mem::take(&mut retries);
         candidates.extend(refused);
-        broker.node.metrics.totals.isr_checks.add(candidates.len() as u64);
-        let now = broker.node.platform.clock.instant();
-        let image = broker.image();
+        replication.node.metrics.totals.isr_checks.add(candidates.len() as u64);
+        let now = replication.node.platform.clock.instant();
+        let image = replication.node.image();
         let mut blocked = Vec::new();
         for hosted in candidates {
             let is_own = image.is_own_topic(&hosted.id.topic);
-            let config = broker.partitions.hosted_with_config(hosted.key());
+            let config = replication.partitions.hosted_with_config(hosted.key());
             let min_insync_replicas = config.map_or(1, |(_, config)| config.min_insync_replicas);
             let brokers = image.brokers();
-            let is_read_only = |id| brokers.get(id).is_some_and(|broker| broker.read_only);
+            let is_read_only = |id| brokers.get(id).is_some_and(|known| known.read_only);
             let proposal = hosted.lock_briefly().map(|mut held| {
                 let needed = held.needed_followers(min_insync_replicas, is_read_only);
                 let serves = |id, epoch| {
@@ -78,7 +78,7 @@ pub(super) async fn run(broker: Arc<Broker>) {
                 if !(is_periodic && held.try_quiesce()) {
                     active.insert(hosted.key(), Arc::downgrade(&hosted));
                 } else if held.has_others_in_sync() {
-                    let alarm = broker.replication.candidates.alarm(&hosted);
+                    let alarm = replication.candidates.alarm(&hosted);
                     hosted.subscribers.set_alarm(&held, alarm);
                 }
                 proposal
@@ -90,7 +90,7 @@ pub(super) async fn run(broker: Arc<Broker>) {
             }
         }
         if !open.is_empty() {
-            retries = submit(&broker, open).await;
+            retries = submit(&replication, open).await;
         }
         blocked.sort_unstable_by_key(|hosted| hosted.key());
         blocked.dedup_by_key(|hosted| hosted.key());
@@ -132,7 +132,7 @@ impl Retries {
 }
 
 /// Submits proposals to the controller.
-async fn submit(broker: &Broker, mut proposed: Vec<Proposed>) -> Retries {
+async fn submit(replication: &Replication, mut proposed: Vec<Proposed>) -> Retries {
     let change = |Proposed { hosted, proposal }: &Proposed| IsrChange {
         topic_id: hosted.topic_id,
         partition: hosted.id.partition,
@@ -142,12 +142,12 @@ async fn submit(broker: &Broker, mut proposed: Vec<Proposed>) -> Retries {
         joining: proposal.joining.clone(),
     };
     let request = AlterPartition {
-        broker: broker.node.id,
-        broker_epoch: broker.epoch(),
+        broker: replication.node.id,
+        broker_epoch: replication.node.epoch(),
         partitions: proposed.iter().map(change).collect(),
     };
     let refused = |refusal: &ApiError| vec![Err(refusal.clone()); proposed.len()];
-    let outcomes = match broker.node.controller.submit_within(request, REQUEST_TIMEOUT).await {
+    let outcomes = match replication.node.controller.submit_within(request, REQUEST_TIMEOUT).await {
         Ok(Ok(outcomes)) => outcomes,
         Ok(Err(refusal)) => refused(&refusal),
         Err(error @ (SubmitError::NotController(_) | SubmitError::NoSpace)) => {

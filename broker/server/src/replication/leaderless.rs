@@ -19,7 +19,7 @@ use protocol::messages::describe_log_dirs_request::DescribableLogDirTopic;
 use protocol::messages::{DescribeLogDirsRequest, TopicName};
 use tokio::time::timeout;
 
-use crate::Broker;
+use crate::context::NodeContext;
 use crate::coordinators::transactions::by_topic;
 
 /// The maximum time that a replica may take to respond. A slower one is not a candidate.
@@ -37,10 +37,10 @@ pub(crate) fn leaderless(image: &Image) -> impl Iterator<Item = TopicPartition> 
 /// Returns the live replicas of each partition, starting with the one that would lose the fewest
 /// records.
 pub(crate) async fn candidates(
-    broker: &Broker,
+    node: &NodeContext,
     partitions: &[TopicPartition],
 ) -> Vec<UncleanElection> {
-    let image = broker.image();
+    let image = node.image();
     let mut by_broker: BTreeMap<NodeId, Vec<&TopicPartition>> = BTreeMap::new();
     for of in partitions {
         let known = image.partition(&of.topic, of.partition);
@@ -51,7 +51,7 @@ pub(crate) async fn candidates(
     }
     let calls = by_broker
         .iter()
-        .map(async |(id, kept)| (*id, describe_replicas(broker, *id, kept, LogEnd::of).await));
+        .map(async |(id, kept)| (*id, describe_replicas(node, *id, kept, LogEnd::of).await));
     let mut ends: BTreeMap<TopicPartition, Vec<(LogEnd, NodeId)>> = BTreeMap::new();
     for (id, response) in join_all(calls).await {
         for (of, end) in response {
@@ -72,7 +72,7 @@ pub(crate) async fn candidates(
 
 /// Asks a broker for its replicas of these partitions, and reads a tagged field of each.
 pub(crate) async fn describe_replicas<T>(
-    broker: &Broker,
+    node: &NodeContext,
     peer: NodeId,
     partitions: &[&TopicPartition],
     read: fn(&BTreeMap<i32, Bytes>) -> Option<T>,
@@ -82,7 +82,7 @@ pub(crate) async fn describe_replicas<T>(
         DescribableLogDirTopic::default().with_topic(name).with_partitions(partitions)
     });
     let request = DescribeLogDirsRequest::default().with_topics(Some(topics.collect()));
-    let response = broker.node.peers.call_even_if_fenced("colleague", peer, &request, VERSION);
+    let response = node.peers.call_even_if_fenced("colleague", peer, &request, VERSION);
     let Ok(Some(response)) = timeout(RESPONSE_WAIT_MAX, response).await else {
         return BTreeMap::new();
     };

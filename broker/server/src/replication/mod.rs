@@ -36,12 +36,19 @@ use protocol::ids::NodeId;
 
 use self::candidates::Candidates;
 pub(crate) use self::comparison::ReplicaVerifier;
-use crate::Broker;
+use crate::context::NodeContext;
+use crate::logs::Partitions;
+use crate::queues::Queues;
 use crate::scheduling::throttle::Throttles;
 
-/// The state that request handlers share with the replication tasks.
-#[derive(Debug, Default)]
+/// The part of a broker that replicates partitions: the state that its tasks share with each other
+/// and with the request handlers.
+#[derive(Debug)]
 pub struct Replication {
+    node: Arc<NodeContext>,
+    partitions: Arc<Partitions>,
+    /// A handover waits until share groups have finished the records that they hold.
+    queues: Arc<Queues>,
     /// The partitions whose ISR may have to change.
     pub(crate) candidates: Arc<Candidates>,
     /// Throttles replication while partitions are reassigned.
@@ -53,6 +60,22 @@ pub struct Replication {
 }
 
 impl Replication {
+    pub(crate) fn new(
+        node: Arc<NodeContext>,
+        partitions: Arc<Partitions>,
+        queues: Arc<Queues>,
+    ) -> Self {
+        Self {
+            node,
+            partitions,
+            queues,
+            candidates: Arc::default(),
+            throttles: Throttles::default(),
+            caught_up: AtomicBool::new(false),
+            is_shutting_down: AtomicBool::new(false),
+        }
+    }
+
     /// Returns how many replicas on this broker have yet to catch up since it started. Once the
     /// count reaches 0, it stays 0. A rolling restart must wait until then; otherwise two replicas
     /// of a partition would be offline at once.
@@ -74,11 +97,11 @@ impl Replication {
 }
 
 /// Starts the tasks.
-pub(crate) fn start(broker: &Arc<Broker>, tasks: &Tasks) {
-    tasks.spawn_critical("the tracking of in-sync replicas", in_sync::run(Arc::clone(broker)));
-    tasks.spawn_critical("the comparison of replicas", ReplicaVerifier::new(broker).run());
-    tasks.spawn_critical("the election of unclean leaders", unclean::run(Arc::clone(broker)));
-    tasks.spawn_critical("the handovers of partitions", handovers::run(Arc::clone(broker)));
-    tasks.spawn_critical("the balancer", balancer::run(Arc::clone(broker)));
-    tasks.spawn_critical("replication", fetchers::run(Arc::clone(broker)));
+pub(crate) fn start(replication: &Arc<Replication>, tasks: &Tasks) {
+    tasks.spawn_critical("the tracking of in-sync replicas", in_sync::run(Arc::clone(replication)));
+    tasks.spawn_critical("the comparison of replicas", ReplicaVerifier::new(replication).run());
+    tasks.spawn_critical("the election of unclean leaders", unclean::run(Arc::clone(replication)));
+    tasks.spawn_critical("the handovers of partitions", handovers::run(Arc::clone(replication)));
+    tasks.spawn_critical("the balancer", balancer::run(Arc::clone(replication)));
+    tasks.spawn_critical("replication", fetchers::run(Arc::clone(replication)));
 }

@@ -10,10 +10,10 @@ use futures::future::BoxFuture;
 use protocol::ids::{LeaderEpoch, Offset, PartitionIndex};
 use protocol::messages::fetch_request::{FetchPartition, FetchTopic, ForgottenTopic, ReplicaState};
 use protocol::messages::{BrokerId, FetchRequest, FetchResponse};
-use protocol::replication;
+use protocol::replication::with_on_disk;
 use tokio::time::Instant;
 
-use crate::Broker;
+use super::Replication;
 use crate::logs::following::Source;
 use crate::logs::hosted::{HostedPartition, Key};
 use crate::peers::PeerError;
@@ -163,16 +163,16 @@ impl Session {
     /// follow with the next one. `turn` is the number of the fetcher's earlier sessions.
     pub(super) async fn open(
         &mut self,
-        broker: &Broker,
+        replication: &Replication,
         source: &Source,
         turn: usize,
     ) -> Result<FetchResponse, PeerError> {
         source.record_all();
-        let mut changes = self.take_changes(broker, source);
+        let mut changes = self.take_changes(replication, source);
         for (key, _) in split_off_rest(&mut changes, turn) {
             source.note(key);
         }
-        let response = self.send(broker, FetchKind::First, &changes).await?;
+        let response = self.send(replication, FetchKind::First, &changes).await?;
         Ok(response.await?)
     }
 
@@ -180,35 +180,35 @@ impl Session {
     /// [`Self::next_response`] returns the responses later.
     pub(super) async fn enqueue(
         &mut self,
-        broker: &Broker,
+        replication: &Replication,
         source: &Source,
         kind: FetchKind,
     ) -> Result<(), PeerError> {
-        let changes = self.take_changes(broker, source);
+        let changes = self.take_changes(replication, source);
         for (kind, some) in fetches(kind, &changes) {
             let number = self.next;
-            let response = Box::pin(self.send(broker, kind, some).await?);
+            let response = Box::pin(self.send(replication, kind, some).await?);
             self.in_flight.push_back(InFlight { number, kind, response });
         }
         Ok(())
     }
 
     /// Returns the partitions that have changed or leave the session, sorted by topic.
-    fn take_changes(&mut self, broker: &Broker, source: &Source) -> Vec<Change> {
-        let space = &broker.partitions.dirs[source.log_dir].space;
+    fn take_changes(&mut self, replication: &Replication, source: &Source) -> Vec<Change> {
+        let space = &replication.partitions.dirs[source.log_dir].space;
         let is_squeezed = space.is_squeezed();
         let has_space = (space.has_space(), is_squeezed);
         if std::mem::replace(&mut self.had_space, has_space) != has_space {
             source.record_all();
         }
-        let bytes_max = broker.config().replication.replica_fetch_max_bytes.max(1);
+        let bytes_max = replication.node.config().replication.replica_fetch_max_bytes.max(1);
         let request_of = |hosted: &HostedPartition| {
             // A follower on a full disk still needs the log start offset, which lets it free space.
             // A move onto a disk under pressure would push out the records of other topics.
-            let is_paused =
-                is_squeezed && broker.partitions.is_adding_replica(&hosted.id, broker.node.id);
+            let is_paused = is_squeezed
+                && replication.partitions.is_adding_replica(&hosted.id, replication.node.id);
             let bytes_max =
-                if broker.partitions.may_copy(hosted) && !is_paused { bytes_max } else { 0 };
+                if replication.partitions.may_copy(hosted) && !is_paused { bytes_max } else { 0 };
             hosted.lock_blocking().ok().and_then(|held| held.next_fetch_request(bytes_max))
         };
         // A partition that was paused and has already resumed stays in the session.
@@ -240,11 +240,11 @@ impl Session {
     /// Sends a fetch with these changes, and returns a future for its response.
     async fn send(
         &mut self,
-        broker: &Broker,
+        replication: &Replication,
         kind: FetchKind,
         changes: &[Change],
     ) -> Result<impl Future<Output = Result<FetchResponse, Error>> + Send + use<>, PeerError> {
-        let config = broker.config();
+        let config = replication.node.config();
         let limits = &config.replication;
         let mut topics: Vec<FetchTopic> = Vec::new();
         let mut forgotten = Vec::new();
@@ -274,8 +274,8 @@ impl Session {
             limits.replica_fetch_response_max_bytes.max(1)
         };
         let replica = ReplicaState::default()
-            .with_replica_id(BrokerId(broker.node.id.get()))
-            .with_replica_epoch(broker.epoch());
+            .with_replica_id(BrokerId(replication.node.id.get()))
+            .with_replica_epoch(replication.node.epoch());
         let request = FetchRequest::default()
             .with_replica_state(replica)
             .with_max_wait_ms(i32::try_from(wait.as_millis()).unwrap_or(i32::MAX))
@@ -329,7 +329,7 @@ fn partition(index: PartitionIndex, wants: &PartitionRequest) -> FetchPartition 
         .with_last_fetched_epoch(wants.last_fetched_epoch.get())
         .with_log_start_offset(wants.start.map_or(-1, Offset::get))
         .with_partition_max_bytes(i32::try_from(wants.bytes_max).unwrap_or(i32::MAX));
-    replication::with_on_disk(partition, wants.start_on_disk, wants.synced)
+    with_on_disk(partition, wants.start_on_disk, wants.synced)
 }
 
 #[cfg(test)]

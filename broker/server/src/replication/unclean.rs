@@ -14,8 +14,8 @@ use protocol::ids::TopicPartition;
 use tokio::time::timeout;
 use tracing::{info, warn};
 
+use super::Replication;
 use super::leaderless::{candidates, leaderless};
-use crate::Broker;
 
 /// The timeout of a request to the controller.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
@@ -29,8 +29,8 @@ const DEBOUNCE: Duration = Duration::from_millis(50);
 
 /// Elects leaders where the topic allows it and no in-sync or eligible replica is alive. Runs until
 /// it is aborted.
-pub(super) async fn run(broker: Arc<Broker>) {
-    let mut images = broker.node.controller.subscribe();
+pub(super) async fn run(replication: Arc<Replication>) {
+    let mut images = replication.node.controller.subscribe();
     let mut must_recheck = true;
     loop {
         let changed = if must_recheck {
@@ -45,13 +45,13 @@ pub(super) async fn run(broker: Arc<Broker>) {
         let image = images.borrow_and_update().clone();
         let mut leaderless: Vec<TopicPartition> = leaderless(&image).collect();
         must_recheck = !leaderless.is_empty();
-        leaderless.retain(|of| is_responsible(&broker, &image, of));
+        leaderless.retain(|of| is_responsible(&replication, &image, of));
         if leaderless.is_empty() {
             continue;
         }
-        let partitions = candidates(&broker, &leaderless).await;
+        let partitions = candidates(&replication.node, &leaderless).await;
         let request = UncleanElections { partitions, only_if_enabled: true };
-        match broker.node.controller.submit_within(request, REQUEST_TIMEOUT).await {
+        match replication.node.controller.submit_within(request, REQUEST_TIMEOUT).await {
             Ok(elections) => {
                 let elected = elections.iter().filter(|election| election.outcome.is_ok());
                 for election in elected {
@@ -69,10 +69,10 @@ pub(super) async fn run(broker: Arc<Broker>) {
 
 /// Returns whether this broker handles a leaderless partition: the topic allows unclean elections,
 /// and this is the first live replica.
-fn is_responsible(broker: &Broker, image: &Image, of: &TopicPartition) -> bool {
+fn is_responsible(replication: &Replication, image: &Image, of: &TopicPartition) -> bool {
     let Some(partition) = image.partition(&of.topic, of.partition) else { return false };
     let first = partition.replicas.iter().find(|id| image.brokers().is_active(**id));
-    first == Some(&broker.node.id)
+    first == Some(&replication.node.id)
         && !image.is_registry_topic(&of.topic)
-        && broker.partitions.resolve_topic(image, &of.topic).unclean_leader_election_enable
+        && replication.partitions.resolve_topic(image, &of.topic).unclean_leader_election_enable
 }

@@ -79,7 +79,8 @@ async fn check_no_link_brings_it(broker: &Broker) -> Result<(), SchemaLogError> 
 }
 
 async fn create_topic(broker: &Broker) -> Result<(), SchemaLogError> {
-    let request = CreateTopics { topics: vec![broker.schemas_topic()], validate_only: false };
+    let request =
+        CreateTopics { topics: vec![broker.topic_creator().schemas_topic()], validate_only: false };
     let outcomes = broker.node.controller.submit(request).await.map_err(unanswered)?;
     // Another broker may have been faster.
     let mut refusals = outcomes.into_iter().filter_map(Result::err);

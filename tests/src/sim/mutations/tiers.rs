@@ -88,7 +88,7 @@ pub(super) const MUTATIONS: &[Mutation] = &[
         by: By::Backups,
         file: "broker/server/src/backups/snapshot.rs",
         place: "«broker.partitions.snapshot_logs(|topic| !is_schemas(topic))»",
-        wrong: "snapshot.report.coordinators = broker.back_up_coordinators(); \
+        wrong: "snapshot.report.coordinators = broker.coordinators.back_up_coordinators(); \
                 broker.partitions.snapshot_logs(|topic| !is_schemas(topic))",
     },
     Mutation {
@@ -96,7 +96,7 @@ pub(super) const MUTATIONS: &[Mutation] = &[
         by: By::Backups,
         file: "broker/server/src/backups/snapshot.rs",
         place: "snapshot.logs.extend(«broker.partitions.snapshot_logs(is_schemas)»)",
-        wrong: "snapshot.report.coordinators = broker.back_up_coordinators(); \
+        wrong: "snapshot.report.coordinators = broker.coordinators.back_up_coordinators(); \
                 broker.partitions.snapshot_logs(is_schemas)",
     },
     Mutation {
@@ -235,7 +235,7 @@ pub(super) const MUTATIONS_OF_DAMAGE: &[Mutation] = &[
         description: "a follower deletes the last copy of a damaged remote segment (was a real bug)",
         by: By::DamagedObjects,
         file: "broker/server/src/replication/fetcher.rs",
-        place: "if «self.broker.partitions.keeps_for_repair(hosted, &partition, leader.start)» {",
+        place: "if «self.replication.partitions.keeps_for_repair(hosted, &partition, leader.start)» {",
         wrong: "false",
     },
 ];

@@ -44,7 +44,7 @@ impl Api for AlterConfigsRequest {
                 requested.push(values(&broker, &permissions, one).await);
             }
             let shares = &broker.coordinators.config_shares;
-            let _share = shares.admit(&broker, tenant, &mut requested, key_value).await;
+            let _share = shares.admit(&broker.node, tenant, &mut requested, key_value).await;
             let validate_only = request.validate_only;
             let alter = |resources| controller::AlterConfigs { resources, validate_only };
             let outcomes = decide(&broker, requested, alter).await;

@@ -108,12 +108,18 @@ pub(super) async fn authorize(
     // The response takes as long as the user's group has partitions to look up.
     let tenant = permissions.grant().map(|user| Tenant::of(Some(&user.principal), user.address));
     let lane = tenant.map_or(Lane::Shared, Lane::Tenant);
-    let group = share_calls::call_group_coordinator(broker, lane, &resource.name, &request, 0)
-        .await
-        .and_then(|mut response| {
-            let group = response.groups.pop().unwrap_or_default();
-            share_calls::check(group.error_code).map(|()| group)
-        });
+    let group = share_calls::call_group_coordinator(
+        &broker.coordinators,
+        lane,
+        &resource.name,
+        &request,
+        0,
+    )
+    .await
+    .and_then(|mut response| {
+        let group = response.groups.pop().unwrap_or_default();
+        share_calls::check(group.error_code).map(|()| group)
+    });
     match group {
         Ok(group) => group.topics.iter().try_for_each(|topic| {
             require(Operation::Read, &topic.topic_name, "each topic of the group")

@@ -46,7 +46,7 @@ impl Api for IncrementalAlterConfigsRequest {
                 stored.push(changes(&broker, &permissions, one).await);
             }
             let shares = &broker.coordinators.config_shares;
-            let _share = shares.admit(&broker, tenant, &mut stored, key_value).await;
+            let _share = shares.admit(&broker.node, tenant, &mut stored, key_value).await;
             let validate_only = request.validate_only;
             let alter =
                 |resources| controller::IncrementalAlterConfigs { resources, validate_only };

@@ -7,7 +7,8 @@ impl Handler for DescribeQueues {
     needs!(Describe on Group(group));
 
     async fn handle(self, from: Sender) -> Result<Vec<Queue>, ApiError> {
-        let queues = from.broker.queues(Some(&self.group)).into_iter().map(|(_, queue)| queue);
+        let queues =
+            from.broker.queues().describe(Some(&self.group)).into_iter().map(|(_, queue)| queue);
         Ok(queues.filter(|it| from.may_describe(ResourceType::Topic, &it.topic)).collect())
     }
 }

@@ -6,6 +6,6 @@ impl Handler for DescribeQuotaUsage {
     needs!(DescribeConfigs on Cluster);
 
     async fn handle(self, from: Sender) -> Result<Vec<QuotaUsage>, ApiError> {
-        from.blocking(|from| from.broker.quota_usage()).await
+        from.blocking(|from| from.broker.access().quota_usage()).await
     }
 }

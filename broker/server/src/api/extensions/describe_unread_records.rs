@@ -14,6 +14,6 @@ impl Handler for DescribeUnreadRecords {
     needs!(ClusterAction on Cluster);
 
     async fn handle(self, from: Sender) -> Result<Vec<PartitionUnreadRecords>, ApiError> {
-        from.blocking(move |from| from.broker.describe_unread_records(&self)).await
+        from.blocking(move |from| from.broker.coordinators.describe_unread_records(&self)).await
     }
 }

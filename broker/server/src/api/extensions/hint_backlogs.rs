@@ -9,7 +9,7 @@ impl Handler for HintBacklogs {
     needs!(ClusterAction on Cluster);
 
     async fn handle(self, from: Sender) -> Result<(), ApiError> {
-        from.broker.shares.hints.receive(&self);
+        from.broker.queues.hints.receive(&self);
         Ok(())
     }
 }

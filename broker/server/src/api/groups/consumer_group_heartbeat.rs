@@ -81,7 +81,7 @@ impl Member {
         heartbeat: ConsumerHeartbeat,
         interval: Duration,
     ) -> Stage<ConsumerGroupHeartbeatResponse> {
-        let pending = self.broker.call_group(&self.tenant, heartbeat.clone());
+        let pending = self.broker.coordinators.call_group(&self.tenant, heartbeat.clone());
         Stage::waiting(async move {
             let mut reply = pending.await;
             if let Ok(first_reply) = &reply
@@ -106,7 +106,7 @@ impl Member {
         let matched = self.resolve_pattern(pattern.clone(), &heartbeat.image).await?;
         let heartbeat =
             ConsumerHeartbeat { epoch: first_reply.epoch, matched: Some(matched), ..heartbeat };
-        let reply = match self.broker.call_group(&self.tenant, heartbeat).await {
+        let reply = match self.broker.coordinators.call_group(&self.tenant, heartbeat).await {
             // The new topics find no room. The member keeps its old ones, and its next heartbeat
             // tries again.
             Err(refused) if refused.code == ErrorCode::CoordinatorLoadInProgress => {

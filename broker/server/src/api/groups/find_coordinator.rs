@@ -80,7 +80,7 @@ impl Api for FindCoordinatorRequest {
             && (kind != CoordinatorKind::Share || broker.image().features().has_share_groups())
         {
             return Stage::running(async move {
-                broker.auto_create(vec![kind.topic()]).await;
+                broker.topic_creator().auto_create(vec![kind.topic()]).await;
                 let names = names(version, &request);
                 let available = async {
                     match kind {

@@ -46,7 +46,7 @@ pub(super) fn to_coordinator<A: Api + client::connection::Call>(
     let lane = Lane::Tenant(call.peer.tenant());
     Stage::Running(Box::pin(async move {
         if broker.image().topic(TopicName::CONSUMER_OFFSETS).is_none() {
-            broker.auto_create(vec![CoordinatorKind::Group.topic()]).await;
+            broker.topic_creator().auto_create(vec![CoordinatorKind::Group.topic()]).await;
         }
         let deadline = Instant::now() + COORDINATOR_WAIT;
         let mut backoff = BACKOFF_MIN;

@@ -33,7 +33,7 @@ impl Api for ListGroupsRequest {
     }
 
     fn handle(call: Call<'_>, request: Self) -> Stage<ListGroupsResponse> {
-        if !call.broker.unloaded_coordinators(TopicName::CONSUMER_OFFSETS).is_empty() {
+        if !call.broker.coordinators.unloaded_partitions(TopicName::CONSUMER_OFFSETS).is_empty() {
             let error = ErrorCode::CoordinatorLoadInProgress.code();
             return Stage::Ready(ListGroupsResponse::default().with_error_code(error));
         }

@@ -61,7 +61,7 @@ fn call_coordinator<A: TypedRequest, R: Send + 'static>(
     request: A,
     respond: impl FnOnce(A::Reply) -> R + Send + 'static,
 ) -> Stage<R> {
-    let reply = call.broker.call_group(&call.peer.tenant(), request);
+    let reply = call.broker.coordinators.call_group(&call.peer.tenant(), request);
     Stage::waiting(async move { respond(reply.await) })
 }
 

@@ -63,7 +63,7 @@ impl Api for StreamsGroupHeartbeatRequest {
             max_wait: TIMEOUT_HEARTBEATS * group.streams_heartbeat_interval,
         };
         let heartbeat = StreamsHeartbeat { caller, request: request.into(), settings };
-        let reply = broker.call_group(&call.peer.tenant(), heartbeat);
+        let reply = broker.coordinators.call_group(&call.peer.tenant(), heartbeat);
         Stage::waiting(async move {
             let StreamsHeartbeatReply {
                 mut response,
@@ -141,7 +141,7 @@ async fn create(
                 -1
             },
             configs: configs.collect(),
-            ..broker.plain_topic(&topic.name)
+            ..broker.topic_creator().plain_topic(&topic.name)
         })
     };
     let request = |topics| CreateTopics { topics, validate_only: false };

@@ -25,11 +25,11 @@ const SWEEP_INTERVAL: Duration = Duration::from_secs(10);
 pub(crate) struct RecordResources {
     pub(crate) fetch_sessions: Sessions,
     /// The jobs that may decompress a large batch. They share one queue, which bounds their memory.
-    pub(crate) decompressions: WorkQueue,
+    pub(crate) decompressions: Arc<WorkQueue>,
     /// The requests of clients before Kafka 0.11. Each job is short.
-    pub(crate) conversions: WorkQueue,
+    pub(crate) conversions: Arc<WorkQueue>,
     /// Searches logs by timestamp.
-    pub(crate) searches: WorkQueue,
+    pub(crate) searches: Arc<WorkQueue>,
 }
 
 impl RecordResources {
@@ -39,9 +39,9 @@ impl RecordResources {
         let small = decompression_limits.jobs_max(4 * SMALL_LEN_MAX);
         Self {
             fetch_sessions: Sessions::new(platform.random.fork()),
-            decompressions: WorkQueue::new(&platform.workers, large),
-            conversions: WorkQueue::new(&platform.workers, small),
-            searches: WorkQueue::new(&platform.workers, large),
+            decompressions: Arc::new(WorkQueue::new(&platform.workers, large)),
+            conversions: Arc::new(WorkQueue::new(&platform.workers, small)),
+            searches: Arc::new(WorkQueue::new(&platform.workers, large)),
         }
     }
 

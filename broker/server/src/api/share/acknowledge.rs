@@ -44,7 +44,7 @@ impl Api for ShareAcknowledgeRequest {
         let deadline = exchange.deadline();
         let acquisition_lock_timeout_ms = millis(exchange.lock_duration());
         if epoch == CLOSE {
-            call.broker.shares.sessions.end(&exchange.session);
+            call.broker.queues.sessions.end(&exchange.session);
         }
         Stage::waiting(async move {
             let mut results = exchange.settle(deadline).await;

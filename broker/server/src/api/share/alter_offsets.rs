@@ -87,12 +87,17 @@ async fn alter(
     }
     let action = ShareAction::Reset(partitions);
     let reset = ShareAdmin { group: group.clone(), action, image: broker.image() };
-    let epoch = broker.call_group(tenant, reset).await?.epoch;
+    let epoch = broker.coordinators.call_group(tenant, reset).await?.epoch;
     let initialize = |&(topic, index, start): &_| {
         (topic, index, Request::Initialize { state_epoch: epoch, start, keeps_existing: false })
     };
-    let replies =
-        call_states(broker, group, starts.iter().map(initialize).collect(), ADMIN_WAIT).await;
+    let replies = call_states(
+        &broker.coordinators,
+        group,
+        starts.iter().map(initialize).collect(),
+        ADMIN_WAIT,
+    )
+    .await;
     let results = responses
         .iter_mut()
         .flat_map(|topic| &mut topic.partitions)

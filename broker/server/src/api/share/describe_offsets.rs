@@ -135,7 +135,7 @@ async fn fill_in(
         results.iter().map(|(topic, result)| (*topic, result.partition_index)).collect();
     let requests =
         places.iter().map(|&(topic, index)| (topic, index, Request::Summarize)).collect();
-    let replies = call_states(broker, id, requests, ADMIN_WAIT).await;
+    let replies = call_states(&broker.coordinators, id, requests, ADMIN_WAIT).await;
     let ends = log_ends(broker, image, &places).await;
     for ((topic, result), reply) in results.into_iter().zip(replies) {
         match reply {

@@ -74,13 +74,13 @@ impl Exchange {
                 )
             };
             let memory_pool = call.peer.memory_pool(&broker);
-            let guard = broker.shares.sessions.open(key, limit, &memory_pool).map_err(full)?;
+            let guard = broker.queues.sessions.open(key, limit, &memory_pool).map_err(full)?;
             let session = Arc::clone(&guard.1);
             call.peer.share_sessions.retain(|earlier| !*earlier.1.has_ended.borrow());
             call.peer.share_sessions.push(guard);
             session
         } else {
-            broker.shares.sessions.resume(&key, epoch).map_err(|code| ApiError::new(code, ""))?
+            broker.queues.sessions.resume(&key, epoch).map_err(|code| ApiError::new(code, ""))?
         };
         let listener = Arc::clone(&call.peer.listener);
         let permissions = call.permissions.clone();

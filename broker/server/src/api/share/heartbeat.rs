@@ -67,7 +67,7 @@ impl Api for ShareGroupHeartbeatRequest {
             rack: request.rack_id,
             topics: request.subscribed_topic_names,
         };
-        let first = broker.call_group(&call.peer.tenant(), heartbeat.clone());
+        let first = broker.coordinators.call_group(&call.peer.tenant(), heartbeat.clone());
         Stage::waiting(async move {
             let mut reply = first.await;
             if let Some(work) = reply

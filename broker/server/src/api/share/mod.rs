@@ -77,7 +77,7 @@ async fn carry_out(
     });
     let requests: Vec<_> = initialize.chain(delete).collect();
     let topics: Vec<_> = requests.iter().map(|(topic, ..)| *topic).collect();
-    let replies = call_states(broker, group, requests, wait).await;
+    let replies = call_states(&broker.coordinators, group, requests, wait).await;
     let failed: BTreeSet<_> = topics
         .into_iter()
         .zip(replies)

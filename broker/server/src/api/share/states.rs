@@ -28,7 +28,7 @@ macro_rules! api {
                 let pending = Vec::from_iter(topics.into_iter().map(|topic| {
                     let calls = topic.partitions.into_iter().map(|item| {
                         let key = Key { group: group.clone(), topic: TopicId(topic.topic_id), partition: PartitionIndex(item.partition) };
-                        (item.partition, call.broker.call_share_coordinator(key, input(&request, item)))
+                        (item.partition, call.broker.coordinators.call_share_coordinator(key, input(&request, item)))
                     });
                     (topic.topic_id, Vec::from_iter(calls))
                 }));

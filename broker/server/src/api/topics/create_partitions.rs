@@ -44,6 +44,7 @@ impl Api for CreatePartitionsRequest {
                 let grown =
                     request.topics.iter().zip(&outcomes).filter(|(_, outcome)| outcome.is_ok());
                 broker
+                    .topic_creator()
                     .await_hosted(
                         grown.filter_map(|(topic, _)| TopicName::new(&topic.name).ok()).collect(),
                     )

@@ -78,7 +78,7 @@ impl Api for CreateTopicsRequest {
             let outcomes = decide(&broker, topics.collect(), create).await;
             if !validate_only {
                 let created = outcomes.iter().flatten().map(|topic| topic.name.clone()).collect();
-                broker.await_hosted(created).await;
+                broker.topic_creator().await_hosted(created).await;
             }
             let mut configs = (version >= CONFIGS_SINCE).then(|| Descriptions::new(&broker));
             let results = request

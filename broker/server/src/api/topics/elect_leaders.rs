@@ -141,7 +141,7 @@ async fn elect_unclean(
     );
     let (known, unknown): (Vec<_>, Vec<_>) = named.into_iter().partition(Result::is_ok);
     let known: Vec<TopicPartition> = known.into_iter().flatten().collect();
-    let partitions = candidates(broker, &known).await;
+    let partitions = candidates(&broker.node, &known).await;
     let request = UncleanElections { partitions, only_if_enabled: false };
     let mut elections = broker.node.controller.submit(request).await?;
     elections.extend(unknown.into_iter().filter_map(Result::err));

@@ -153,7 +153,7 @@ fn respond(call: &Call<'_>, request: MetadataRequest) -> Stage<MetadataResponse>
     }
     let activity = call.peer.activity();
     Stage::running(async move {
-        let refused = broker.auto_create(missing).await;
+        let refused = broker.topic_creator().auto_create(missing).await;
         // The response has only an error code, so the health report has to tell the cause.
         if let Some(activity) = activity {
             let now = broker.node.platform.clock.instant();

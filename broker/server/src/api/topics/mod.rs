@@ -1,7 +1,6 @@
 //! The APIs that describe and change topics and their partitions.
 
 mod alter_partition_reassignments;
-mod auto_creation;
 mod create_partitions;
 mod create_topics;
 mod delete_topics;

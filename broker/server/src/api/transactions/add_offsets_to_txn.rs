@@ -36,7 +36,7 @@ impl Api for AddOffsetsToTxnRequest {
         // The topic may not exist yet: FindCoordinator creates it, and a client that has never
         // committed has not sent that request.
         Stage::running(async move {
-            broker.auto_create(vec![CoordinatorKind::Group.topic()]).await;
+            broker.topic_creator().auto_create(vec![CoordinatorKind::Group.topic()]).await;
             match offsets_partition(&broker, &request) {
                 Some(partition) => respond(
                     broker.coordinators.transactions.call(addition(&request, partition)).await,

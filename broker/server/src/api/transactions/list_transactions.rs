@@ -42,7 +42,7 @@ impl Api for ListTransactionsRequest {
         if known.is_empty() && !request.state_filters.is_empty() {
             return Stage::Ready(response);
         }
-        if !call.broker.unloaded_coordinators(TopicName::TRANSACTION_STATE).is_empty() {
+        if !call.broker.coordinators.unloaded_partitions(TopicName::TRANSACTION_STATE).is_empty() {
             let error = ErrorCode::CoordinatorLoadInProgress.code();
             return Stage::Ready(response.with_error_code(error));
         }

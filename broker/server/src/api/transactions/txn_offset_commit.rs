@@ -46,7 +46,7 @@ impl Api for TxnOffsetCommitRequest {
                 }
                 Err(error) => return respond(version, &request, |_, _| error),
             }
-            to_response(version, &request, &broker.call_group(&tenant, staged).await)
+            to_response(version, &request, &broker.coordinators.call_group(&tenant, staged).await)
         })
     }
 }
@@ -79,7 +79,7 @@ async fn verify_partition(
         partitions: BTreeSet::from([place]),
     };
     // Clients expect a different retriable error for offset commits than for produce requests.
-    broker.add_or_verify_transaction(tenant, requested, adds).await.map_err(
+    broker.coordinators.add_or_verify_transaction(tenant, requested, adds).await.map_err(
         |error| match error {
             ErrorCode::NotEnoughReplicas => ErrorCode::CoordinatorLoadInProgress,
             other => other,

@@ -17,7 +17,7 @@ use protocol::placement::{Move, State};
 use tracing::{info, warn};
 
 use super::pace::{BalanceSchedule, Overloads};
-use crate::Broker;
+use crate::replication::Replication;
 
 /// The maximum number of partitions that move at once.
 const BATCH_MAX: usize = 8;
@@ -46,13 +46,13 @@ impl BrokerBalancer {
 
     /// Continues the current plan, or looks for an imbalance if a check is due. The cluster must be
     /// settled.
-    pub(super) async fn step(&mut self, broker: &Arc<Broker>) {
-        let image = broker.image();
-        let clock = broker.node.platform.clock;
-        if live(&image).next() != Some(broker.node.id) {
+    pub(super) async fn step(&mut self, replication: &Arc<Replication>) {
+        let image = replication.node.image();
+        let clock = replication.node.platform.clock;
+        if live(&image).next() != Some(replication.node.id) {
             *self = Self::default();
         } else if self.is_busy() {
-            match self.advance(broker, &image).await {
+            match self.advance(replication, &image).await {
                 Ok(()) if self.is_busy() => return,
                 Ok(()) => info!("automatic balancing has finished"),
                 Err(why) => warn!(why, "automatic balancing has abandoned its plan"),
@@ -60,19 +60,19 @@ impl BrokerBalancer {
             (self.waiting, self.started) = Default::default();
             self.pace.rest(clock.instant());
         } else {
-            let interval = broker.config().replication.cluster_balance_interval;
+            let interval = replication.node.config().replication.cluster_balance_interval;
             if self.pace.begin_check(clock.instant(), interval) {
-                self.check(broker, &image).await;
+                self.check(replication, &image).await;
             }
         }
     }
 
     /// Reports a batch that takes long, and cancels its moves to brokers that no longer accept
     /// records. Such a move would block all further balancing.
-    pub(super) async fn supervise(&mut self, broker: &Broker) {
-        let image = broker.image();
-        let now = broker.node.platform.clock.instant();
-        let interval = broker.config().replication.cluster_balance_interval;
+    pub(super) async fn supervise(&mut self, replication: &Replication) {
+        let image = replication.node.image();
+        let now = replication.node.platform.clock.instant();
+        let interval = replication.node.config().replication.cluster_balance_interval;
         let max_wait = interval.saturating_mul(TIMEOUT_INTERVALS);
         if self.started.is_empty() || now.since(self.supervised_at) < max_wait {
             return;
@@ -98,19 +98,19 @@ impl BrokerBalancer {
         if !partitions.is_empty() {
             // The next check repeats a request that has failed.
             let request = AlterReassignments { partitions, may_change_factor: true };
-            let _ = broker.node.controller.submit(request).await;
+            let _ = replication.node.controller.submit(request).await;
         }
     }
 
-    async fn check(&mut self, broker: &Arc<Broker>, image: &Image) {
-        let Some(mut survey) = survey(broker, image).await else { return };
+    async fn check(&mut self, replication: &Arc<Replication>, image: &Image) {
+        let Some(mut survey) = survey(replication, image).await else { return };
         for topic in image.topics().iter() {
             survey.replicas.extend(topic.numbered().map(|(partition, known)| {
                 (TopicPartition { topic: topic.name.clone(), partition }, known.replicas.to_vec())
             }));
         }
         let open = open(&survey).into_keys().collect();
-        let planned = broker.blocking(move |_| {
+        let planned = replication.node.platform.workers.run(move || {
             let mut planner = survey.planner();
             let imbalance = planner.balance();
             (planner.moves(), imbalance)
@@ -128,12 +128,12 @@ impl BrokerBalancer {
 
     /// Completes the latest batch, and starts the next one. An error says why the plan is out of
     /// date.
-    async fn advance(&mut self, broker: &Broker, image: &Image) -> Result<(), String> {
-        conclude(broker, image, &std::mem::take(&mut self.started)).await?;
+    async fn advance(&mut self, replication: &Replication, image: &Image) -> Result<(), String> {
+        conclude(replication, image, &std::mem::take(&mut self.started)).await?;
         if self.waiting.is_empty() {
             return Ok(());
         }
-        let mut rooms = open(&survey(broker, image).await.ok_or("a broker does not respond")?);
+        let mut rooms = open(&survey(replication, image).await.ok_or("a broker does not respond")?);
         if !rooms.keys().eq(self.pace.places()) {
             return Err("the available brokers have changed".into());
         }
@@ -153,7 +153,7 @@ impl BrokerBalancer {
             )
         });
         let outcome =
-            broker.node.controller.submit(BalanceReplicas { moves: moves.collect() }).await;
+            replication.node.controller.submit(BalanceReplicas { moves: moves.collect() }).await;
         outcome.map_err(|error| error.to_string())?.map_err(|refusal| refusal.to_string())?;
         for Move { partition: before, replicas } in &batch {
             let ids = |ids: &[NodeId]| ids.iter().map(|id| id.get()).collect::<Vec<_>>();
@@ -161,13 +161,13 @@ impl BrokerBalancer {
             let to = ids(replicas);
             info!(partition = %before.id, ?from, ?to, "automatic balancing is reassigning a partition");
         }
-        (self.started, self.supervised_at) = (batch, broker.node.platform.clock.instant());
+        (self.started, self.supervised_at) = (batch, replication.node.platform.clock.instant());
         Ok(())
     }
 }
 
 /// Checks that a batch has arrived, and elects its preferred leaders.
-async fn conclude(broker: &Broker, image: &Image, batch: &[Move]) -> Result<(), String> {
+async fn conclude(replication: &Replication, image: &Image, batch: &[Move]) -> Result<(), String> {
     let has_strayed = |one: &&Move| replicas(image, one).is_some_and(|now| *now != *one.replicas);
     if let Some(one) = batch.iter().find(has_strayed) {
         return Err(format!("the move of {} was cancelled or changed", one.partition.id));
@@ -176,7 +176,7 @@ async fn conclude(broker: &Broker, image: &Image, batch: &[Move]) -> Result<(), 
     let partitions: Vec<_> = ids.map(|id| (id.topic.to_string(), id.partition)).collect();
     if !partitions.is_empty() {
         let request = ElectLeaders { partitions: Some(partitions) };
-        broker.node.controller.submit(request).await.map_err(|error| error.to_string())?;
+        replication.node.controller.submit(request).await.map_err(|error| error.to_string())?;
     }
     Ok(())
 }
@@ -193,9 +193,9 @@ fn live(image: &Image) -> impl Iterator<Item = NodeId> {
 
 /// Surveys the live brokers, without the partitions. Returns `None` if one of them does not
 /// respond.
-async fn survey(broker: &Broker, image: &Image) -> Option<ClusterInventory> {
+async fn survey(replication: &Replication, image: &Image) -> Option<ClusterInventory> {
     let each = live(image).map(async |id| {
-        let mut surveyed = super::survey(broker, id).await?;
+        let mut surveyed = super::survey(replication, id).await?;
         // A broker that cannot write would never bring a new replica into sync.
         if !image.brokers().get(id)?.is_writable() {
             surveyed.reserve = u64::MAX;
@@ -209,6 +209,6 @@ async fn survey(broker: &Broker, image: &Image) -> Option<ClusterInventory> {
 /// Returns the brokers that accept new replicas, with their room.
 fn open(survey: &ClusterInventory) -> BTreeMap<NodeId, u64> {
     let brokers = survey.brokers.iter().map(|(id, surveyed)| surveyed.broker(*id));
-    let open = brokers.filter(|broker| broker.state == State::Open);
-    open.map(|broker| (broker.id, broker.headroom.unwrap_or(u64::MAX))).collect()
+    let open = brokers.filter(|placed| placed.state == State::Open);
+    open.map(|placed| (placed.id, placed.headroom.unwrap_or(u64::MAX))).collect()
 }

@@ -8,7 +8,7 @@ use protocol::placement::{DiskMove, balance_disks};
 use tracing::info;
 
 use super::pace::BalanceSchedule;
-use crate::Broker;
+use crate::replication::Replication;
 
 /// Balances the replicas between this broker's log dirs.
 #[derive(Debug, Default)]
@@ -18,15 +18,15 @@ pub(super) struct DiskBalancer {
 
 impl DiskBalancer {
     /// Looks for an imbalance if a check is due, and starts the moves that correct it.
-    pub(super) async fn step(&mut self, broker: &Arc<Broker>) {
-        let config = broker.config();
-        let now = broker.node.platform.clock.instant();
+    pub(super) async fn step(&mut self, replication: &Arc<Replication>) {
+        let config = replication.node.config();
+        let now = replication.node.platform.clock.instant();
         let interval = config.replication.cluster_balance_interval;
-        let is_live = broker.image().brokers().may_lead(broker.node.id);
+        let is_live = replication.node.image().brokers().may_lead(replication.node.id);
         if config.cluster.log_dirs.len() < 2 || !is_live || !self.pace.begin_check(now, interval) {
             return;
         }
-        let Some(surveyed) = super::survey(broker, broker.node.id).await else { return };
+        let Some(surveyed) = super::survey(replication, replication.node.id).await else { return };
         if surveyed.is_moving() {
             return self.pace.rest(now);
         }
@@ -38,15 +38,17 @@ impl DiskBalancer {
             let replicas = moves.len();
             let bytes = moves.iter().map(|one| one.bytes).sum::<u64>();
             info!(replicas, bytes, "automatic balancing is moving replicas between log dirs");
-            drop(broker.blocking(move |broker| start(broker, &moves)).await);
+            let workers = &replication.node.platform.workers;
+            let replication = Arc::clone(replication);
+            drop(workers.run(move || start(&replication, &moves)).await);
         }
     }
 }
 
-fn start(broker: &Broker, moves: &[DiskMove]) {
+fn start(replication: &Replication, moves: &[DiskMove]) {
     for DiskMove { partition, to, .. } in moves {
-        let unique = broker.node.platform.random.uuid();
-        if let Err(error) = broker.partitions.move_replica(partition, Path::new(to), unique) {
+        let unique = replication.node.platform.random.uuid();
+        if let Err(error) = replication.partitions.move_replica(partition, Path::new(to), unique) {
             info!(%partition, log_dir = to, %error, "automatic balancing has skipped a move");
         }
     }

@@ -22,7 +22,7 @@ use tracing::warn;
 
 use self::brokers::BrokerBalancer;
 use self::disks::DiskBalancer;
-use crate::Broker;
+use crate::replication::Replication;
 
 /// The interval at which the balancers check their settings and the progress of their moves.
 const TICK: Duration = Duration::from_secs(1);
@@ -31,22 +31,22 @@ const TICK: Duration = Duration::from_secs(1);
 const VERSION: i16 = 5;
 
 /// Runs until it is aborted.
-pub(super) async fn run(broker: Arc<Broker>) {
+pub(super) async fn run(replication: Arc<Replication>) {
     let mut brokers = BrokerBalancer::default();
     let mut disks = DiskBalancer::default();
     loop {
         sleep(TICK).await;
-        let config = broker.config();
+        let config = replication.node.config();
         if config.replication.cluster_balance == BalanceMode::Off {
             (brokers, disks) = Default::default();
         } else if config.replication.cluster_moves_paused {
             // A pause keeps the current plan.
-        } else if !is_settled(&broker.image()) {
-            brokers.supervise(&broker).await;
+        } else if !is_settled(&replication.node.image()) {
+            brokers.supervise(&replication).await;
         } else {
-            brokers.step(&broker).await;
+            brokers.step(&replication).await;
             if !brokers.is_busy() {
-                disks.step(&broker).await;
+                disks.step(&replication).await;
             }
         }
     }
@@ -61,16 +61,16 @@ fn is_settled(image: &Image) -> bool {
 }
 
 /// Asks a broker for its log dirs. This broker's reserve stands in for that of the other.
-async fn survey(broker: &Broker, id: NodeId) -> Option<BrokerInventory> {
+async fn survey(replication: &Replication, id: NodeId) -> Option<BrokerInventory> {
     let request = DescribeLogDirsRequest::default().with_topics(None);
-    let error = match broker.node.peers.call(id, &request, VERSION).await {
+    let error = match replication.node.peers.call(id, &request, VERSION).await {
         Ok(response) if response.error_code == 0 => {
-            let rack = broker.image().brokers().get(id)?.rack.clone();
+            let rack = replication.node.image().brokers().get(id)?.rack.clone();
             let dirs = BrokerInventory::dirs_in(id, &response);
             return Some(BrokerInventory {
                 rack,
                 dirs,
-                reserve: broker.partitions.free_bytes_min(),
+                reserve: replication.partitions.free_bytes_min(),
             });
         }
         Ok(response) => protocol::ErrorCode::from_code(response.error_code),

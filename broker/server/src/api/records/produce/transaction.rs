@@ -48,15 +48,17 @@ impl ProduceContext {
     pub(super) async fn verify(&self, requested: VerifyPartitions, topics: &mut [AcceptedTopic]) {
         let adds = self.version >= TXN_V2_SINCE;
         let tenant = &self.memory_pool.tenant;
-        let code = match self.broker.add_or_verify_transaction(tenant, requested, adds).await {
-            Ok(()) => return,
-            // TRANSACTION_ABORTABLE lets the client abort and continue. Older clients get
-            // INVALID_TXN_STATE, which is fatal.
-            Err(ErrorCode::InvalidTxnState) if self.version >= ABORTABLE_SINCE => {
-                ErrorCode::TransactionAbortable
-            }
-            Err(other) => other,
-        };
+        let code =
+            match self.broker.coordinators.add_or_verify_transaction(tenant, requested, adds).await
+            {
+                Ok(()) => return,
+                // TRANSACTION_ABORTABLE lets the client abort and continue. Older clients get
+                // INVALID_TXN_STATE, which is fatal.
+                Err(ErrorCode::InvalidTxnState) if self.version >= ABORTABLE_SINCE => {
+                    ErrorCode::TransactionAbortable
+                }
+                Err(other) => other,
+            };
         for topic in topics.iter_mut() {
             topic.refuse_unverified(code);
         }

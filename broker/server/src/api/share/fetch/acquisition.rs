@@ -167,7 +167,7 @@ impl Acquisition {
                     topic: place.0,
                     partition: place.1,
                 };
-                let attachment = Arc::new(self.broker.attach(key, &self.session)?);
+                let attachment = Arc::new(self.broker.queues.attach(key, &self.session)?);
                 self.session
                     .state
                     .lock()
@@ -200,7 +200,7 @@ impl Acquisition {
         let mut reseated = BTreeSet::new();
         let broker = Arc::clone(&self.broker);
         let group = Arc::clone(self.session.group());
-        let mut hint = std::pin::pin!(broker.shares.hints.await_hint(&group));
+        let mut hint = std::pin::pin!(broker.queues.hints.await_hint(&group));
         while !*has_ended.borrow_and_update() && self.may_still_read(&queue_slots) {
             let is_last = Instant::now() >= self.deadline;
             let mut wake_at = self.deadline;

@@ -64,7 +64,7 @@ impl Api for ShareFetchRequest {
         let subscribed =
             if epoch == CLOSE { Ok(Vec::new()) } else { subscribe(&exchange, &request) };
         if epoch == CLOSE || subscribed.is_err() {
-            call.broker.shares.sessions.end(&exchange.session);
+            call.broker.queues.sessions.end(&exchange.session);
         }
         let added = match subscribed {
             Ok(added) => added,

@@ -9,7 +9,8 @@ use protocol::ErrorCode;
 use protocol::ids::{TopicId, TopicName};
 use tracing::{info, warn};
 
-use crate::Broker;
+use crate::context::NodeContext;
+use crate::logs::Partitions;
 
 /// The maximum time that a response waits for the partitions of a new topic to be opened. That
 /// takes milliseconds. If it takes longer, the client is told to retry.
@@ -21,10 +22,21 @@ const NAMED_MAX: usize = 10;
 /// Lets the controller choose the number of partitions (KIP-464).
 const DEFAULT: i32 = -1;
 
-impl Broker {
+/// Creates topics on this broker's own initiative, and waits until their partitions are open.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct TopicCreator<'a> {
+    node: &'a NodeContext,
+    partitions: &'a Partitions,
+}
+
+impl<'a> TopicCreator<'a> {
+    pub(crate) fn new(node: &'a NodeContext, partitions: &'a Partitions) -> Self {
+        Self { node, partitions }
+    }
+
     /// Creates missing topics that a client has requested, with the default settings. Returns those
     /// that the controller has refused.
-    pub(crate) async fn auto_create(&self, names: Vec<TopicName>) -> Vec<(String, ApiError)> {
+    pub(crate) async fn auto_create(self, names: Vec<TopicName>) -> Vec<(String, ApiError)> {
         let new_topic = |name: &TopicName| match &**name {
             TopicName::CONSUMER_OFFSETS => self.offsets_topic(),
             TopicName::TRANSACTION_STATE => self.transactions_topic(),
@@ -37,7 +49,7 @@ impl Broker {
     }
 
     /// Waits until this broker hosts the partitions of `names` that it should lead.
-    pub(crate) async fn await_hosted(&self, mut names: Vec<TopicName>) {
+    pub(crate) async fn await_hosted(self, mut names: Vec<TopicName>) {
         let mut changed = self.partitions.registry.changed.subscribe();
         let hosted = changed.wait_for(|_| {
             // Each pass of the reconciler wakes this, so a topic that is ready is not checked
@@ -53,8 +65,8 @@ impl Broker {
 
     /// Returns whether every partition of the topic that this broker should lead is served. True
     /// for a deleted topic.
-    fn hosts(&self, name: &TopicName) -> bool {
-        let image = self.image();
+    fn hosts(self, name: &TopicName) -> bool {
+        let image = self.node.image();
         let Some(topic) = image.topic(name) else { return true };
         let topics = self.partitions.registry.topics();
         let mine = topic.numbered().filter(|(_, partition)| partition.leader == Some(self.node.id));
@@ -66,7 +78,7 @@ impl Broker {
 
     /// Creates topics, and logs one line for each kind of outcome: a client may ask for thousands
     /// at once. Returns those that the controller has refused.
-    pub(crate) async fn create(&self, topics: Vec<NewTopic>) -> Vec<(String, ApiError)> {
+    pub(crate) async fn create(self, topics: Vec<NewTopic>) -> Vec<(String, ApiError)> {
         let names: Vec<String> = topics.iter().map(|topic| topic.name.clone()).collect();
         let outcomes = match self
             .node
@@ -104,8 +116,8 @@ impl Broker {
     /// Returns the topic for committed offsets. It is compacted and kept forever, and has the
     /// configured number of partitions. Its replication factor is capped at the number of brokers,
     /// so that a single broker needs no extra settings.
-    fn offsets_topic(&self) -> NewTopic {
-        let groups = &self.config().groups;
+    fn offsets_topic(self) -> NewTopic {
+        let groups = &self.node.config().groups;
         let partitions = groups.offsets_topic_num_partitions;
         let replication_factor = groups.offsets_topic_replication_factor;
         let segment_bytes = groups.offsets_topic_segment_bytes;
@@ -119,8 +131,8 @@ impl Broker {
 
     /// Returns the topic for transaction state. It has few records, but losing one could undo a
     /// commit or abort decision, so it must be replicated if the cluster has several brokers.
-    fn transactions_topic(&self) -> NewTopic {
-        let transactions = &self.config().transactions;
+    fn transactions_topic(self) -> NewTopic {
+        let transactions = &self.node.config().transactions;
         let topic = self.coordinators_topic(
             TopicName::TRANSACTION_STATE,
             transactions.transaction_state_log_num_partitions,
@@ -132,8 +144,8 @@ impl Broker {
 
     /// Returns the topic for the state of share groups. Its records are changes, so it is never
     /// compacted: its coordinators prune it.
-    fn share_state_topic(&self) -> NewTopic {
-        let queues = &self.config().queues;
+    fn share_state_topic(self) -> NewTopic {
+        let queues = &self.node.config().queues;
         let mut topic = self.coordinators_topic(
             TopicName::SHARE_GROUP_STATE,
             queues.state_topic_num_partitions,
@@ -151,8 +163,8 @@ impl Broker {
 
     /// Returns the topic of the schema registry. It has as many replicas as the committed offsets,
     /// and one of three may fail.
-    pub(crate) fn schemas_topic(&self) -> NewTopic {
-        let groups = &self.config().groups;
+    pub(crate) fn schemas_topic(self) -> NewTopic {
+        let groups = &self.node.config().groups;
         let mut topic = self.coordinators_topic(
             TopicName::SCHEMAS,
             1,
@@ -165,13 +177,14 @@ impl Broker {
     }
 
     fn coordinators_topic(
-        &self,
+        self,
         name: &str,
         partitions: i32,
         replication_factor: i16,
         segment_bytes: usize,
     ) -> NewTopic {
-        let brokers = i16::try_from(self.image().brokers().active().count()).unwrap_or(i16::MAX);
+        let brokers =
+            i16::try_from(self.node.image().brokers().active().count()).unwrap_or(i16::MAX);
         // 1 MiB is the smallest valid `segment.bytes`, and creating an internal topic must not
         // fail.
         let segment_bytes = segment_bytes.max(1 << 20);
@@ -187,7 +200,7 @@ impl Broker {
         }
     }
 
-    pub(crate) fn plain_topic(&self, name: &str) -> NewTopic {
+    pub(crate) fn plain_topic(self, name: &str) -> NewTopic {
         NewTopic {
             name: name.to_owned(),
             id: TopicId(self.node.platform.random.uuid()),

@@ -9,9 +9,9 @@ use client::{Address, ClusterOptions};
 use futures::future::BoxFuture;
 use protocol::StrBytes;
 
-use crate::Broker;
+use super::NodeContext;
 
-impl Broker {
+impl NodeContext {
     /// Returns the options of a client that connects to the inter-broker listeners with this
     /// broker's credentials.
     pub fn client_options(&self, client_id: &'static str) -> ClusterOptions {
@@ -23,7 +23,7 @@ impl Broker {
             Some(Address::new(&*endpoint.host, endpoint.port))
         };
         // A node that is only a controller has no broker listener, and asks the brokers.
-        let own = address(self.node.id);
+        let own = address(self.id);
         let others = || image.brokers().active().filter_map(|other| address(other.id)).collect();
         let mut options = ClusterOptions::new(own.clone().map_or_else(others, |own| vec![own]));
         options.keeps_bootstrap = true;
@@ -39,9 +39,9 @@ impl Broker {
 
 /// Returns the broker's connector, with a shortcut to its own listener unless TLS needs the
 /// advertised host name.
-fn connector(broker: &Broker, own: Option<Address>) -> Arc<dyn Connector> {
-    let config = broker.config();
-    let inner = Arc::clone(&broker.node.platform.connector);
+fn connector(node: &NodeContext, own: Option<Address>) -> Arc<dyn Connector> {
+    let config = node.config();
+    let inner = Arc::clone(&node.platform.connector);
     let mut listeners = config.cluster.listeners.iter();
     let listener = listeners.find(|listener| listener.name == config.cluster.inter_broker);
     let listener = listener.filter(|listener| listener.tls.is_none() && listener.bind.port != 0);
