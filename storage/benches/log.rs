@@ -13,7 +13,7 @@ use protocol::batch::{BatchBuilder, BatchOptions, RecordBatch};
 use protocol::ids::{LeaderEpoch, Offset, TimestampMs};
 use storage::disk::AnyDisk;
 use storage::files::{Budget, OpenFiles};
-use storage::log::{LeaderAppend, Log, LogConfig, Opening, ReadLimits};
+use storage::log::{LeaderAppend, Log, LogConfig, OpenContext, ReadLimits};
 use storage::producer::Origin;
 
 const BY: LeaderAppend = LeaderAppend {
@@ -27,7 +27,7 @@ fn config() -> LogConfig {
 }
 
 fn open(dir: &Path, clean_shutdown: bool) -> Log {
-    let opening = Opening {
+    let opening = OpenContext {
         topic_id: None,
         clean_shutdown,
         recovery_point: Offset::ZERO,

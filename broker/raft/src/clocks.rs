@@ -40,11 +40,11 @@ structs! {
 
 /// The result of comparing a node's clock with the clocks of the other nodes.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum ClocksCompared {
+pub enum ClockComparison {
     /// The cluster has no other node.
     Alone,
     /// The active controller has no readings of other clocks.
-    Unheard,
+    NoReadings,
     /// No active controller has responded.
     Unanswered,
     /// The offsets of the other nodes' clocks from this node's, in milliseconds. Positive means

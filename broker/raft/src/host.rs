@@ -14,7 +14,7 @@ use platform::{Clock, watch};
 use protocol::ids::NodeId;
 use tokio::time::{Instant, sleep, timeout};
 
-use super::clocks::{ClockReading, Clocks, ClocksCompared};
+use super::clocks::{ClockComparison, ClockReading, Clocks};
 use super::failure_detector::FailureDetector;
 use super::inbox::ControllerInbox;
 use super::message::{Message, Response, Submit, Submitted};
@@ -272,18 +272,18 @@ impl RaftHost {
     /// Compares this node's wall clock with those of the other nodes, using the readings that the
     /// active controller has collected.
     #[boxed]
-    pub async fn compare_clocks(&self, clock: Clock, wait: Duration) -> ClocksCompared {
+    pub async fn compare_clocks(&self, clock: Clock, wait: Duration) -> ClockComparison {
         if self.is_alone() {
-            return ClocksCompared::Alone;
+            return ClockComparison::Alone;
         }
         let quorum = self.quorum();
-        let Some(leader) = quorum.leading() else { return ClocksCompared::Unanswered };
+        let Some(leader) = quorum.leading() else { return ClockComparison::Unanswered };
         if leader.id == self.node {
             let ahead = self.clocks.ahead_of_us(clock.now(), self.node);
             return if ahead.is_empty() {
-                ClocksCompared::Unheard
+                ClockComparison::NoReadings
             } else {
-                ClocksCompared::Ahead(ahead)
+                ClockComparison::Ahead(ahead)
             };
         }
         let sent_at = clock.now();
@@ -302,10 +302,10 @@ impl RaftHost {
                 let controller = heard.wall_ms.saturating_sub(ours);
                 let others =
                     heard.ahead_ms.into_iter().map(|ahead| ahead.saturating_add(controller));
-                ClocksCompared::Ahead(others.chain([controller]).collect())
+                ClockComparison::Ahead(others.chain([controller]).collect())
             }
-            Ok(Ok(Response::Refused(_))) => ClocksCompared::Unheard,
-            Ok(_) | Err(_) => ClocksCompared::Unanswered,
+            Ok(Ok(Response::Refused(_))) => ClockComparison::NoReadings,
+            Ok(_) | Err(_) => ClockComparison::Unanswered,
         }
     }
 }

@@ -86,7 +86,7 @@ mod watch;
 mod writer;
 
 pub use adopted::{Adopted, LogEnd};
-pub use clocks::ClocksCompared;
+pub use clocks::ClockComparison;
 pub use configured::{ConfiguredController, JoinOptions};
 pub use connections::{ControllerConnections, RAFT_API};
 pub use engine::controller::SubmitError;
@@ -94,7 +94,7 @@ pub use host::RaftHost;
 pub use message::QuorumRole;
 pub use network::{Lane, NoTransport, Transport};
 pub use options::{Deps, METADATA_DIR_NAME, RaftOptions};
-pub use quorum::{QUORUM_SILENCE_MAX, QuorumInfo, ReplicaInfo};
+pub use quorum::{CHECK_QUORUM_TIMEOUT, QuorumInfo, ReplicaInfo};
 pub use start::has_log;
 pub use start_error::StartError;
 pub use stopped_log::StoppedLog;

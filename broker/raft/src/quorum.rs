@@ -19,7 +19,7 @@ type Instant = <Runtime as AsyncRuntime>::Instant;
 /// The maximum time without a response from a majority before this node stops acting as the active
 /// controller. After that the majority may have elected another controller, which fences the
 /// brokers that can reach only this node.
-pub const QUORUM_SILENCE_MAX: Duration = Duration::from_secs(2);
+pub const CHECK_QUORUM_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The maximum age of a timestamp in a message: one month. A greater age is capped when the message
 /// is decoded.
@@ -73,7 +73,7 @@ impl ReplicaInfo {
 
     /// Returns whether it has recently responded to the leader.
     pub(crate) fn is_responsive(&self) -> bool {
-        self.heard_ago().is_some_and(|ago| ago <= QUORUM_SILENCE_MAX)
+        self.heard_ago().is_some_and(|ago| ago <= CHECK_QUORUM_TIMEOUT)
     }
 
     /// Returns the time since it was last caught up with the leader, if known.

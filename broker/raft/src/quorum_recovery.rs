@@ -40,7 +40,7 @@ impl StoppedLog {
 
     /// Makes `me` the only voter. The membership changes last, so that a recovery can be repeated
     /// after a crash.
-    pub fn keep_only(mut self, me: DirectoryId) -> io::Result<()> {
+    pub fn force_single_voter(mut self, me: DirectoryId) -> io::Result<()> {
         let members: BTreeMap<_, _> =
             self.membership.nodes().map(|(id, member)| (*id, member.clone())).collect();
         for id in members.keys().filter(|id| **id != me) {

@@ -92,7 +92,8 @@ impl RecoverQuorum {
                 "nothing was changed; --execute makes node {node} the only voter"
             )?);
         }
-        log.keep_only(me).map_err(|error| Failure::other("write the metadata log", &error))?;
+        log.force_single_voter(me)
+            .map_err(|error| Failure::other("write the metadata log", &error))?;
         Ok(writeln!(out, "node {node} is now the only voter. Start it before the other nodes")?)
     }
 }

@@ -15,7 +15,8 @@ use raft::{Adopted, StoppedLog};
 use server::logs::dirs::metadata_dir;
 use storage::compact::swap;
 use storage::dir::{
-    self, ClusterId, DirectoryId, Folder, KEPT_METADATA_DIR, KafkaDir, METADATA_DIR, Owner, Stage,
+    self, AdoptionStage, ClusterId, DirectoryId, Folder, KEPT_METADATA_DIR, KafkaDir, METADATA_DIR,
+    Owner,
 };
 use storage::disk::{AnyDisk, AnyFile, Disk};
 use storage::log::remove_incomplete_indexes;
@@ -228,12 +229,12 @@ impl StoppedNode {
                 Err(error) => Err(Failure::other("read the metadata log", &error)),
             };
         }
-        match Stage::of(&AnyDisk::OS, &self.log_dirs, &self.home).map_err(unreadable)? {
-            Stage::Begun => Ok(None),
-            Stage::NotBegun | Stage::Ambiguous => {
+        match AdoptionStage::of(&AnyDisk::OS, &self.log_dirs, &self.home).map_err(unreadable)? {
+            AdoptionStage::Begun => Ok(None),
+            AdoptionStage::NotBegun | AdoptionStage::Ambiguous => {
                 Err(Failure::failed(format!("{} already belongs to Apache Kafka", home.display())))
             }
-            Stage::Finished | Stage::NoLog => {
+            AdoptionStage::Finished | AdoptionStage::NoLog => {
                 Err(Failure::failed(format!("{} has no metadata log", home.display())).advise(
                     "start the node, so that it copies the log from the others, and stop it again",
                 ))

@@ -8,7 +8,7 @@ use bytes::Bytes;
 use protocol::ids::Offset;
 use storage::disk::{AnyDisk, Disk, OpenMode};
 use storage::segment::name::{FileKind, FileName, FileState};
-use storage::segment::{Batches, Piece};
+use storage::segment::{Batches, ScanItem};
 
 /// A segment's `.log` file.
 pub(super) struct Segment {
@@ -43,7 +43,7 @@ impl Segment {
     /// skipped, since recovery deals with it.
     pub(super) fn read(&self, mut visit: impl FnMut(Bytes, Option<Bytes>)) -> io::Result<()> {
         let mut batches = self.batches(u64::MAX)?;
-        while let Some(Piece::Batch { batch, .. }) = batches.next()? {
+        while let Some(ScanItem::Batch { batch, .. }) = batches.next()? {
             let records = batch.records().into_iter().filter(|_| !batch.header().is_control());
             for record in records.flatten().map_while(Result::ok) {
                 if let Some(key) = record.key {

@@ -44,6 +44,6 @@ mod transactions;
 
 pub use self::offset_map::OffsetMap;
 pub use self::retain::LastRecord;
-pub use self::rewrite::{CompactError, CompactionPass, Rules, Stats, ThrottleFn};
+pub use self::rewrite::{CompactError, CompactionLimits, CompactionPass, Stats, ThrottleFn};
 pub use self::schedule::Segment;
 pub use self::swap::Swap;

@@ -37,7 +37,7 @@ pub(super) struct Retain<'a> {
     pub(super) now: TimestampMs,
     pub(super) delete_retention_ms: i64,
     pub(super) keeps_expired_from: Offset,
-    pub(super) unpacked_bytes_max: usize,
+    pub(super) decompressed_bytes_max: usize,
     /// The aborted transactions whose markers are kept in the segment that is being written.
     pub(super) aborted: Vec<AbortedTransaction>,
 }
@@ -145,7 +145,7 @@ impl Retain<'_> {
     fn unpack(&self, batch: &RecordBatch) -> Result<Bytes, BatchError> {
         match batch.header().compression() {
             Compression::None => Ok(batch.stored_records()),
-            codec => Ok(decompress(codec, &batch.stored_records(), self.unpacked_bytes_max)?),
+            codec => Ok(decompress(codec, &batch.stored_records(), self.decompressed_bytes_max)?),
         }
     }
 

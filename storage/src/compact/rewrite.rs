@@ -36,7 +36,7 @@ const BUFFER_LEN: usize = 1 << 20;
 
 /// The limits of a round.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Rules {
+pub struct CompactionLimits {
     /// `delete.retention.ms`: the time that a tombstone is kept after the first round that saw it.
     pub delete_retention_ms: i64,
     /// The offset from which tombstones and transaction markers stay even after that time, because
@@ -47,7 +47,7 @@ pub struct Rules {
     /// `log.cleaner.dedupe.buffer.size`: the memory for the map.
     pub map_bytes_max: usize,
     /// The maximum size of a batch's records after decompression.
-    pub unpacked_bytes_max: usize,
+    pub decompressed_bytes_max: usize,
 }
 
 /// A callback that gets the size of each batch before the round processes it. It may block, which
@@ -62,7 +62,7 @@ impl<'a> ThrottleFn<'a> {
     }
 
     /// Returns a callback that neither throttles the round nor ends it.
-    pub fn free() -> Self {
+    pub fn unlimited() -> Self {
         Self(&|_| ControlFlow::Continue(()))
     }
 
@@ -76,7 +76,7 @@ impl<'a> ThrottleFn<'a> {
 
 impl fmt::Debug for ThrottleFn<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("Pace")
+        f.write_str("ThrottleFn")
     }
 }
 
@@ -100,9 +100,9 @@ pub struct CompactionPass<'a> {
     /// The current time, for tombstones.
     pub now: TimestampMs,
     /// The limits.
-    pub rules: Rules,
+    pub rules: CompactionLimits,
     /// The throttle.
-    pub pace: ThrottleFn<'a>,
+    pub throttle: ThrottleFn<'a>,
 }
 
 /// The reason why a round ended early. Segments that were already swapped in stay, and the log
@@ -187,7 +187,7 @@ impl<'a> CompactionPass<'a> {
         let file = self.disk.open(&live_path(self.dir, segment.base), OpenMode::Read)?;
         let mut batches = Batches::new(Arc::new(file), 0, segment.bytes);
         while let Some(batch) = batches.next_intact()? {
-            self.pace.check(batch.size_in_bytes())?;
+            self.throttle.check(batch.size_in_bytes())?;
             let header = batch.header();
             let is_read = header.next_offset() <= self.dirty_range.from;
             let aborted = !header.is_control()
@@ -200,7 +200,7 @@ impl<'a> CompactionPass<'a> {
                     let _ = transactions.end(id, marker.outcome, at);
                 }
             } else if !aborted && !is_read {
-                let records = batch.records_within(self.rules.unpacked_bytes_max)?;
+                let records = batch.records_within(self.rules.decompressed_bytes_max)?;
                 for record in records.with_headers_max(0) {
                     let record = record?;
                     let Some(key) = record.key else { continue };
@@ -228,7 +228,7 @@ impl<'a> CompactionPass<'a> {
                 now: self.now,
                 delete_retention_ms: self.rules.delete_retention_ms,
                 keeps_expired_from: self.rules.keeps_expired_from,
-                unpacked_bytes_max: self.rules.unpacked_bytes_max,
+                decompressed_bytes_max: self.rules.decompressed_bytes_max,
                 aborted: Vec::new(),
             },
         }
@@ -273,7 +273,7 @@ impl Rewriter<'_> {
             let file = disk.open(&live_path(dir, segment.base), OpenMode::Read)?;
             let mut batches = Batches::new(Arc::new(file), 0, segment.bytes);
             while let Some(batch) = batches.next_intact()? {
-                self.round.pace.check(batch.size_in_bytes())?;
+                self.round.throttle.check(batch.size_in_bytes())?;
                 stats.batches += 1;
                 match self.retain.batch(&batch, end)? {
                     Kept::Nothing => output.changed = true,

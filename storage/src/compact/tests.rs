@@ -183,12 +183,12 @@ impl World {
         map_bytes: usize,
     ) -> Result<Offset, CompactError> {
         let producers = self.last_records();
-        let rules = Rules {
+        let rules = CompactionLimits {
             delete_retention_ms: RETENTION_MS,
             keeps_expired_from: Offset(i64::MAX),
             segment_bytes: 2000,
             map_bytes_max: map_bytes,
-            unpacked_bytes_max: 1 << 20,
+            decompressed_bytes_max: 1 << 20,
         };
         let segments = self.segments.clone();
         let disk = self.disk.clone();
@@ -201,7 +201,7 @@ impl World {
             producers: &producers,
             now,
             rules,
-            pace: ThrottleFn::free(),
+            throttle: ThrottleFn::unlimited(),
         };
         let map = round.read()?;
         let mut rewriter = round.rewriter(&map);

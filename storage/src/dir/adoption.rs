@@ -42,7 +42,7 @@ pub struct KafkaDir {
 
 /// The progress of the adoption of a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Stage {
+pub enum AdoptionStage {
     /// Kafka's metadata log is in its place.
     NotBegun,
     /// Kafka's metadata log has been renamed, and Sapwood has not run yet.
@@ -81,7 +81,7 @@ impl KafkaDir {
     }
 }
 
-impl Stage {
+impl AdoptionStage {
     /// Returns the stage of the node with these dirs.
     ///
     /// # Errors
@@ -105,8 +105,8 @@ impl Stage {
 }
 
 /// Performs the steps in the module documentation. `metadata` may be one of `log_dirs`. The caller
-/// holds the locks of all dirs, and has checked that the stage is [`Stage::NotBegun`] or
-/// [`Stage::Begun`].
+/// holds the locks of all dirs, and has checked that the stage is [`AdoptionStage::NotBegun`] or
+/// [`AdoptionStage::Begun`].
 ///
 /// # Errors
 /// An I/O error. The adoption can be repeated.
@@ -120,7 +120,7 @@ pub fn adopt(
     // empty.
     log_dirs.iter().try_for_each(|dir| last_process::mark_blank(disk, &dir.path))?;
     let log = metadata.path.join(METADATA_DIR);
-    if Stage::of(disk, log_dirs, metadata)? == Stage::NotBegun {
+    if AdoptionStage::of(disk, log_dirs, metadata)? == AdoptionStage::NotBegun {
         disk.rename(&log, &metadata.path.join(KEPT_METADATA_DIR))?;
     }
     // An earlier attempt may have been killed between the rename and this sync.
@@ -208,8 +208,12 @@ mod tests {
                 if refuse_foreign(&disk.any(), Path::new("/a")).is_err() {
                     assert!(!is_done, "seed {seed}: a finished adoption is not durable");
                     let dirs = read(&disk, 3);
-                    let stage = Stage::of(&disk.any(), &dirs, dirs.first().expect("two dirs"));
-                    assert!(matches!(stage, Ok(Stage::NotBegun | Stage::Begun)), "{stage:?}");
+                    let stage =
+                        AdoptionStage::of(&disk.any(), &dirs, dirs.first().expect("two dirs"));
+                    assert!(
+                        matches!(stage, Ok(AdoptionStage::NotBegun | AdoptionStage::Begun)),
+                        "{stage:?}"
+                    );
                     run(&disk, &dirs).expect("no fault");
                 }
                 assert_adopted(&disk);

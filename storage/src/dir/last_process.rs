@@ -17,7 +17,7 @@ use uuid::{Builder, Uuid, Version};
 use super::LogDir;
 use super::siblings::SIBLINGS_FILE_NAME;
 use crate::checkpoint::{read_if_exists, replace};
-use crate::disk::{AnyDisk, Disk, DiskFile, OpenMode, has_run_out};
+use crate::disk::{AnyDisk, Disk, DiskFile, OpenMode, is_resource_exhausted};
 
 /// The name of the file in each log dir.
 pub(super) const LAST_PROCESS_FILE_NAME: &str = "sapwood-last-process";
@@ -105,7 +105,7 @@ impl LogDir {
         match replace(&self.disk, &self.path, LAST_PROCESS_FILE_NAME, text.as_bytes()) {
             // A broker must be able to start on a full disk, so that an operator can delete
             // records.
-            Err(full) if has_run_out(&full) => self.overwrite(&text, full),
+            Err(full) if is_resource_exhausted(&full) => self.overwrite(&text, full),
             replaced => replaced,
         }
     }

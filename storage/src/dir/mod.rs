@@ -54,7 +54,7 @@ use std::path::{Path, PathBuf};
 use protocol::ids::{NodeId, TopicPartition};
 use uuid::Uuid;
 
-pub use self::adoption::{KafkaDir, Stage, adopt};
+pub use self::adoption::{AdoptionStage, KafkaDir, adopt};
 pub use self::apache_kafka::{KEPT_METADATA_DIR, METADATA_DIR};
 pub use self::checkpoint_file::CheckpointFile;
 pub use self::clean_shutdown::LastShutdown;
@@ -66,7 +66,7 @@ pub use self::identity::{ClusterId, DirectoryId, Identity, IdentityError};
 pub use self::last_process::{Freshness, Process};
 pub use self::moves::{Move, recover_moves};
 pub use self::release::{begin_release, finish_release, pending_release, undo_adoption};
-pub use self::restore::{Content, LockedDir, LogRanges, Restoring};
+pub use self::restore::{DirContent, LockedDir, LogRanges, Restoring};
 pub use self::scrub_position::ScrubPosition;
 pub use self::siblings::{
     SIBLINGS_FILE_NAME, SiblingsError, check_siblings, missing_sibling, record_siblings,
@@ -286,7 +286,7 @@ impl LogDir {
     pub fn retire(
         &self,
         partition: &TopicPartition,
-        how: Retire,
+        how: RetireReason,
         unique: Uuid,
     ) -> io::Result<Folder> {
         let to = how.folder(partition, unique);
@@ -346,7 +346,7 @@ pub fn cluster_of(disk: &AnyDisk, path: &Path) -> Option<ClusterId> {
 
 /// The reason for renaming a partition's directory.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Retire {
+pub enum RetireReason {
     /// The directory is no longer needed. Its files are removed in the background.
     Delete,
     /// No topic claims it. It is kept for an operator to inspect, so that wrong metadata never
@@ -354,7 +354,7 @@ pub enum Retire {
     Stray,
 }
 
-impl Retire {
+impl RetireReason {
     fn folder(self, partition: &TopicPartition, unique: Uuid) -> Folder {
         match self {
             Self::Delete => Folder::deleting(partition, unique),

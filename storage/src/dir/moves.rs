@@ -16,8 +16,8 @@ use std::path::PathBuf;
 use protocol::ids::TopicPartition;
 use uuid::Uuid;
 
-use super::{Folder, LogDir, Retire};
-use crate::disk::{Disk, has_run_out};
+use super::{Folder, LogDir, RetireReason};
+use crate::disk::{Disk, is_resource_exhausted};
 use crate::log::RelocateError;
 
 /// The move of a partition to another log dir.
@@ -59,10 +59,10 @@ impl Move {
     /// Renames the original directory for deletion. The copy must be complete and synced. Returns
     /// the directory to remove after [`Move::finish`].
     pub fn commit(&self, source: &LogDir) -> Result<Folder, RelocateError> {
-        source.retire(&self.partition, Retire::Delete, self.id).map_err(|error| {
+        source.retire(&self.partition, RetireReason::Delete, self.id).map_err(|error| {
             // A full disk may have no room for the longer name.
             let is_unchanged = source.disk().list(&source.partition_path(&self.partition)).is_ok();
-            if is_unchanged && has_run_out(&error) {
+            if is_unchanged && is_resource_exhausted(&error) {
                 RelocateError::Copy(error)
             } else {
                 RelocateError::Rename(error)
@@ -76,7 +76,7 @@ impl Move {
     }
 
     /// Retires the copy of a move that was not committed. Returns its new directory.
-    pub fn abandon(&self, target: &LogDir, how: Retire) -> io::Result<Folder> {
+    pub fn abandon(&self, target: &LogDir, how: RetireReason) -> io::Result<Folder> {
         let retired = how.folder(&self.partition, self.id);
         target.rename(&self.future, &retired)?;
         Ok(retired)

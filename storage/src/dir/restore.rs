@@ -40,13 +40,13 @@ pub struct LockedDir {
     /// The cluster that it belongs to, if any.
     pub cluster_id: Option<ClusterId>,
     /// Its content.
-    pub content: Content,
+    pub content: DirContent,
     lock: AnyFile,
 }
 
 /// The content of a [`LockedDir`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Content {
+pub enum DirContent {
     /// It is at most formatted, or its node has never joined a cluster.
     Empty,
     /// It has the remains of an interrupted restore.
@@ -70,7 +70,7 @@ impl LockedDir {
         let lock = lock(disk, path)?;
         let doing = "list the directory";
         let failed = |error| OpenError::Io { path: path.into(), doing, error };
-        let content = Content::of(disk, path).map_err(failed)?;
+        let content = DirContent::of(disk, path).map_err(failed)?;
         Ok(Self { path: path.into(), cluster_id: cluster_of(disk, path), content, lock })
     }
 
@@ -90,7 +90,7 @@ impl LockedDir {
     }
 }
 
-impl Content {
+impl DirContent {
     fn of(disk: &AnyDisk, path: &Path) -> io::Result<Self> {
         let entries = disk.list(path)?;
         let metadata = names_in(disk, &path.join(METADATA_DIR))?;

@@ -240,7 +240,7 @@ fn partitions_are_found_retired_and_removed() {
         let path = dir.create_partition(partition).expect("room");
         replace(&disk.any(), &path, "content", b"x").expect("room");
     }
-    let retired = dir.retire(&gone, Retire::Delete, Uuid::from_u128(1)).expect("no fault");
+    let retired = dir.retire(&gone, RetireReason::Delete, Uuid::from_u128(1)).expect("no fault");
     disk.crash(1);
     let dir = open(&disk, &owner(1)).expect("its own");
     assert_eq!(
@@ -249,7 +249,7 @@ fn partitions_are_found_retired_and_removed() {
     );
     dir.remove(&retired).expect("no fault");
     assert_eq!(dir.folders().expect("no fault"), [Folder::Partition(kept.clone())]);
-    let stray = dir.retire(&kept, Retire::Stray, Uuid::from_u128(2)).expect("no fault");
+    let stray = dir.retire(&kept, RetireReason::Stray, Uuid::from_u128(2)).expect("no fault");
     assert_eq!(dir.folders().expect("no fault"), [stray]);
 }
 

@@ -82,7 +82,7 @@ impl LogDir {
     }
 
     /// Records that a log in the trash may lack records, and returns it.
-    pub fn distrust(&self, log: &TrashedLog) -> io::Result<TrashedLog> {
+    pub fn mark_incomplete(&self, log: &TrashedLog) -> io::Result<TrashedLog> {
         let distrusted = TrashedLog { complete_at: None, ..log.clone() };
         self.rename(&log.folder(), &distrusted.folder()).map(|()| distrusted)
     }

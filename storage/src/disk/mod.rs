@@ -206,7 +206,7 @@ pub trait DiskMap: fmt::Debug + Send + Sync + 'static {
 /// Returns whether a failed open, allocation or write ran out of a resource that may be available
 /// again later: space, a quota, or descriptors. The disk is healthy then. Do not call this for the
 /// error of a sync, which is always fatal.
-pub fn has_run_out(error: &io::Error) -> bool {
+pub fn is_resource_exhausted(error: &io::Error) -> bool {
     matches!(error.kind(), io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded)
         || is_out_of_descriptors(error)
 }
@@ -267,7 +267,8 @@ pub fn write_file(disk: &AnyDisk, path: &Path, content: &[u8]) -> Result<(), Wri
 /// The reason why a small file was not replaced.
 #[derive(Debug, thiserror::Error)]
 pub enum WriteFileError {
-    /// The file could not be created, written or renamed. This [may be temporary](has_run_out).
+    /// The file could not be created, written or renamed. This [may be
+    /// temporary](is_resource_exhausted).
     #[error(transparent)]
     Write(io::Error),
     /// The file could not be synced. This is fatal.

@@ -3,7 +3,7 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
-use crate::disk::{AnyDisk, Disk, OpenMode, has_run_out, if_exists};
+use crate::disk::{AnyDisk, Disk, OpenMode, if_exists, is_resource_exhausted};
 
 const SUFFIX: &str = ".journal-id";
 
@@ -49,7 +49,7 @@ impl LogId {
     /// sync the directory.
     pub(crate) fn revoke(self, disk: &AnyDisk, folder: &Path) -> io::Result<()> {
         match if_exists(disk.rename(&self.path(folder), &self.next().path(folder))) {
-            Err(error) if has_run_out(&error) => disk.remove_file(&self.path(folder)),
+            Err(error) if is_resource_exhausted(&error) => disk.remove_file(&self.path(folder)),
             renamed => renamed.map(drop),
         }
     }

@@ -38,7 +38,7 @@ use self::replay::Replay;
 pub(crate) use self::replay::Replayed;
 use self::writer::Writer;
 use crate::dir::{LogDir, OpenError};
-use crate::disk::{AnyDisk, AnyFile, DiskFile, has_run_out, if_exists, remove_tree};
+use crate::disk::{AnyDisk, AnyFile, DiskFile, if_exists, is_resource_exhausted, remove_tree};
 use crate::files::OpenFiles;
 use crate::lock;
 
@@ -185,12 +185,12 @@ impl<T: Clone> Journal<T> {
     ) -> io::Result<Vec<Option<Journaled>>> {
         let mut writer = lock(&self.writer);
         if writer.is_none() && !self.is_replaying() && self.pool.grow_to(dir, 1)? {
-            *writer = unless_run_out(self.begin(dir))?;
+            *writer = unless_exhausted(self.begin(dir))?;
         }
         let mut results = Vec::with_capacity(tasks.len());
         while let (Some(writer), rest @ [_, ..]) = (&mut *writer, &tasks[results.len()..]) {
             // A file system that copies on write can be too full to overwrite a file.
-            let Some(block) = unless_run_out(self.append_block(dir, writer, rest))?.flatten()
+            let Some(block) = unless_exhausted(self.append_block(dir, writer, rest))?.flatten()
             else {
                 break;
             };
@@ -289,7 +289,7 @@ impl<T: Clone> Journal<T> {
                 Ok(())
             }
         };
-        unless_run_out(seal()).map(drop)
+        unless_exhausted(seal()).map(drop)
     }
 
     /// Erases some of the records that were released a while ago, `elapsed` after the previous
@@ -302,7 +302,7 @@ impl<T: Clone> Journal<T> {
         for _ in 0..FILES_ERASED_MAX {
             // Appends wait for one file at most.
             let Some(writer) = &mut *lock(&self.writer) else { break };
-            if unless_run_out(writer.eraser.erase_next(dir.disk(), &path))? != Some(true) {
+            if unless_exhausted(writer.eraser.erase_next(dir.disk(), &path))? != Some(true) {
                 break;
             }
         }
@@ -315,9 +315,9 @@ fn file_name(number: u32) -> String {
 }
 
 /// Converts a lack of space or descriptors to `None`.
-fn unless_run_out<T>(result: io::Result<T>) -> io::Result<Option<T>> {
+fn unless_exhausted<T>(result: io::Result<T>) -> io::Result<Option<T>> {
     match result {
-        Err(error) if has_run_out(&error) => Ok(None),
+        Err(error) if is_resource_exhausted(&error) => Ok(None),
         result => result.map(Some),
     }
 }

@@ -6,7 +6,7 @@ use std::path::Path;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicU32, Ordering};
 
-use super::{DIR_NAME, Limits, file_name, unless_run_out};
+use super::{DIR_NAME, Limits, file_name, unless_exhausted};
 use crate::checkpoint::replace;
 use crate::dir::LogDir;
 use crate::disk::{AnyDisk, AnyFile, Disk, DiskFile, OpenMode, if_exists};
@@ -43,7 +43,7 @@ impl Pool {
     pub(super) fn grow_to(&self, dir: &LogDir, wanted: u32) -> io::Result<bool> {
         while self.files() < wanted {
             let _growing = lock(&self.growing);
-            if self.files() < wanted && unless_run_out(self.add_file(dir))? != Some(true) {
+            if self.files() < wanted && unless_exhausted(self.add_file(dir))? != Some(true) {
                 return Ok(false);
             }
         }

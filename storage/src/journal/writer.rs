@@ -7,7 +7,7 @@ use std::io::{self, IoSlice};
 use super::block::{ALIGNMENT, BlockBuilder, HEADER_LEN, Header};
 use super::eraser::Eraser;
 use super::pool::Pool;
-use super::unless_run_out;
+use super::unless_exhausted;
 use crate::dir::LogDir;
 use crate::disk::{AnyFile, DiskFile};
 
@@ -85,7 +85,7 @@ impl Writer {
             None if pool.grow_to(dir, unused + 1)? => unused,
             None => return Ok(false),
         };
-        let Some(file) = unless_run_out(pool.open(dir, number))? else { return Ok(false) };
+        let Some(file) = unless_exhausted(pool.open(dir, number))? else { return Ok(false) };
         if let Some(at) = reusable {
             if self.saved_tail < self.used[at].1 {
                 self.write_empty(pool, tail)?;

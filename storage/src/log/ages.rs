@@ -13,7 +13,7 @@ use protocol::ids::{Offset, TimestampMs};
 use super::Log;
 use super::aborted::AbortedSearch;
 use super::catalog::Segments;
-use crate::disk::{AnyDisk, Disk, has_run_out};
+use crate::disk::{AnyDisk, Disk, is_resource_exhausted};
 use crate::segment::name::{FileKind, FileName, FileState};
 use crate::segment::{Segment, View};
 
@@ -72,7 +72,7 @@ impl Log {
                 youngest(&view)
             };
             let youngest = match found {
-                Err(error) if has_run_out(&error) => return None,
+                Err(error) if is_resource_exhausted(&error) => return None,
                 found => found.ok(),
             };
             let offsets_from = |offset: Offset| (view.end.get() - offset.get()).max(0) as f64;

@@ -13,7 +13,7 @@ use protocol::batch::{BatchError, RecordBatch, Stamp, StampedBatch, TimestampTyp
 use protocol::ids::{LeaderEpoch, Offset, ProducerId, TimestampMs};
 
 use super::{Log, Sealed, produced};
-use crate::disk::has_run_out;
+use crate::disk::is_resource_exhausted;
 use crate::producer::{AppendCheck, Origin, ProducedBatch, Rejected};
 use crate::segment::Segment;
 use crate::segment::txn_index::AbortedTransaction;
@@ -184,7 +184,7 @@ impl Log {
     /// Begins a new segment if the active one is older than `segment.ms`. Returns whether it did.
     pub fn roll_if_due(&mut self, now: TimestampMs) -> Result<bool, AppendError> {
         let old = self.active_since.is_some_and(|since| self.config.is_old(since, now));
-        Ok(old && self.roll_if_there_is_room()?)
+        Ok(old && self.try_roll()?)
     }
 
     /// Returns the time before which [`Self::roll_if_due`] does nothing, or `None` if it waits for
@@ -195,7 +195,7 @@ impl Log {
 
     /// Rolls if the disk has room for a new segment. Otherwise the active one stays, and the next
     /// check tries again.
-    pub fn roll_if_there_is_room(&mut self) -> Result<bool, AppendError> {
+    pub fn try_roll(&mut self) -> Result<bool, AppendError> {
         if self.active.size() == 0 || self.is_failed() {
             return Ok(false);
         }
@@ -319,7 +319,11 @@ impl Log {
     /// Converts an I/O error. A lack of space, quota or file descriptors only rejects the append;
     /// any other error fences the log.
     fn space_error(&self, error: io::Error) -> AppendError {
-        if has_run_out(&error) { AppendError::NoSpace(error) } else { self.disk_error(error) }
+        if is_resource_exhausted(&error) {
+            AppendError::NoSpace(error)
+        } else {
+            self.disk_error(error)
+        }
     }
 
     /// Fences the log after an I/O error, and converts the error.

@@ -3,7 +3,7 @@
 //! ```text
 //! under the lock      let compaction = log.compaction(last_stable);
 //! without it          let dirty_range = compaction.dirty_range(cleaner_point, now, &policy)?;    is a round needed?
-//!                     compaction.run(dirty_range, now, rules, pace, |swap| …)?                  reads and writes
+//!                     compaction.run(dirty_range, now, rules, throttle, |swap| …)?                  reads and writes
 //! under the lock           log.swap_in(swap)                                                  once for each group of segments
 //! ```
 
@@ -21,9 +21,9 @@ use crate::compact::rewrite::Step;
 use crate::compact::schedule::{DirtyRange, Policy};
 use crate::compact::swap::Old;
 use crate::compact::{
-    CompactError, CompactionPass, LastRecord, Rules, Segment as Facts, Swap, ThrottleFn,
+    CompactError, CompactionLimits, CompactionPass, LastRecord, Segment as Facts, Swap, ThrottleFn,
 };
-use crate::disk::{AnyDisk, Disk, has_run_out};
+use crate::disk::{AnyDisk, Disk, is_resource_exhausted};
 use crate::segment::txn_index::AbortedTransaction;
 use crate::segment::{Access, Segment, View, Walk};
 
@@ -72,7 +72,7 @@ impl Log {
             return Ok(None);
         };
         let sync_dir = match self.revoke_entries().and_then(|()| self.disk().open_dir(&self.dir)) {
-            Err(error) if has_run_out(&error) => return Ok(None),
+            Err(error) if is_resource_exhausted(&error) => return Ok(None),
             opened => opened.map_err(|error| self.disk_error(error))?,
         };
         let range = first..first + swap.replaced().len();
@@ -125,18 +125,18 @@ impl Compaction {
     }
 
     /// Runs one round. This blocks for a long time. `swap_in` is called for each rewritten group,
-    /// and calls [`Log::swap_in`] under the log's lock. If `swap_in` or `pace` returns `Break`, the
-    /// round ends early. Returns the new cleaner point for the checkpoint, or `None` if the round
-    /// ended early.
+    /// and calls [`Log::swap_in`] under the log's lock. If `swap_in` or `throttle` returns `Break`,
+    /// the round ends early. Returns the new cleaner point for the checkpoint, or `None` if the
+    /// round ended early.
     pub fn run(
         &self,
         dirty_range: DirtyRange,
         now: TimestampMs,
-        rules: Rules,
-        pace: ThrottleFn<'_>,
+        rules: CompactionLimits,
+        throttle: ThrottleFn<'_>,
         swap_in: impl FnMut(&Swap) -> ControlFlow<()>,
     ) -> Result<Option<Offset>, CompactError> {
-        match self.run_to_end(dirty_range, now, rules, pace, swap_in) {
+        match self.run_to_end(dirty_range, now, rules, throttle, swap_in) {
             Err(CompactError::Stopped) => Ok(None),
             result => result,
         }
@@ -146,8 +146,8 @@ impl Compaction {
         &self,
         dirty_range: DirtyRange,
         now: TimestampMs,
-        rules: Rules,
-        pace: ThrottleFn<'_>,
+        rules: CompactionLimits,
+        throttle: ThrottleFn<'_>,
         mut swap_in: impl FnMut(&Swap) -> ControlFlow<()>,
     ) -> Result<Option<Offset>, CompactError> {
         let segments = self.facts(false)?;
@@ -161,7 +161,7 @@ impl Compaction {
             producers: &self.producers,
             now,
             rules,
-            pace,
+            throttle,
         };
         let map = round.read()?;
         let mut rewriter = round.rewriter(&map);

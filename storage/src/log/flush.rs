@@ -18,7 +18,7 @@ use protocol::ids::Offset;
 
 use super::{Log, Unsynced, epoch};
 use crate::disk::{
-    AnyDisk, AnyFile, Disk, DiskFile, WriteFileError, has_run_out, is_out_of_descriptors,
+    AnyDisk, AnyFile, Disk, DiskFile, WriteFileError, is_out_of_descriptors, is_resource_exhausted,
     write_file,
 };
 use crate::journal::LogId;
@@ -236,7 +236,7 @@ impl FlushTask {
             let path = self.dir.join(snapshot::file_name(snapshot.end));
             match write_file(&self.disk, &path, &snapshot.bytes) {
                 // Without the snapshot, startup reads more of the log. The next flush tries again.
-                Err(WriteFileError::Write(error)) if has_run_out(&error) => {
+                Err(WriteFileError::Write(error)) if is_resource_exhausted(&error) => {
                     tracing::debug!(dir = ?self.dir, %error, "skipping a producer snapshot");
                     self.done.snapshot = None;
                 }
@@ -278,7 +278,7 @@ fn opening_error(what: &'static str) -> impl FnOnce(io::Error) -> SyncError {
 
 fn small_file_error(what: &'static str) -> impl FnOnce(WriteFileError) -> SyncError {
     move |error| match error {
-        WriteFileError::Write(source) if has_run_out(&source) => {
+        WriteFileError::Write(source) if is_resource_exhausted(&source) => {
             SyncError::NoSpace { what, source }
         }
         WriteFileError::Write(source) | WriteFileError::Sync(source) => {

@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use protocol::ids::{Offset, TopicId};
 
-use super::open::Opening;
+use super::open::OpenContext;
 use super::open_error::OpenError;
 use super::{Sealed, epoch, suspect};
 use crate::checkpoint::partition_metadata;
@@ -149,7 +149,7 @@ fn make(disk: &AnyDisk, dir: &Path) -> io::Result<Listing> {
 pub(super) fn prepare(
     disk: &AnyDisk,
     dir: &Path,
-    opening: &Opening,
+    opening: &OpenContext,
     fresh: Option<LogId>,
 ) -> Result<Listing, OpenError> {
     let found = match Listing::read(disk, dir) {

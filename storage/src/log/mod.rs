@@ -8,7 +8,7 @@
 //!
 //! ```text
 //!   log.read(..)        ─► ReadPlan         try_resident(), load()     bytes for a fetch
-//!   log.excerpt(..)     ─► Excerpt          skip_to(), read()          the end of the log, for a backup
+//!   log.tail_snapshot(..)     ─► TailSnapshot          skip_to(), read()          the end of the log, for a backup
 //!   log.unflushed()     ─► FlushTask        run() ─► log.flushed(..)   makes appends durable
 //!   log.journal_task(..) ─► JournalTask     ─► log.journaled(..)       the same for small appends, with a shared sync
 //!   log.offset_for_timestamp(..) ─► TimestampSearch   run()            ListOffsets
@@ -45,11 +45,10 @@ mod close;
 mod compact;
 mod config;
 pub mod epoch;
-mod excerpt;
 mod flush;
 mod footprint;
-mod handover;
 mod journaling;
+mod kafka_indexes;
 mod listing;
 mod manifest;
 mod offsets;
@@ -67,6 +66,7 @@ mod salvage;
 mod scan;
 mod sealed;
 mod suspect;
+mod tail_snapshot;
 mod timestamps;
 mod truncate;
 
@@ -91,20 +91,20 @@ pub use close::CloseError;
 pub use compact::Compaction;
 pub use config::LogConfig;
 use epoch::EpochCache;
-pub use excerpt::Excerpt;
 pub use flush::{FlushTask, Flushed, SyncError};
 pub use footprint::Footprint;
-pub use handover::remove_incomplete_indexes;
+pub use kafka_indexes::remove_incomplete_indexes;
 pub use offsets::LogOffsets;
-pub use open::Opening;
+pub use open::OpenContext;
 pub use open_error::OpenError;
 pub use prefix::{Prefix, SharedSegment};
 pub use read::{ReadError, ReadLimits, ReadPlan};
 pub use recover::{Lost, Recovery, TruncatedTail};
 pub use relocate::{CopySource, CopyStep, LogCopy, RelocateError};
 pub use repair::{Damage, Inspection, SegmentRepair, SegmentRepairError, SegmentSnapshot};
-pub use retention::{Removal, Retained};
+pub use retention::{DeletedSegments, Removal};
 use sealed::SealedList;
+pub use tail_snapshot::TailSnapshot;
 pub use timestamps::{FoundTimestamp, TimestampSearch};
 pub use truncate::TruncateError;
 

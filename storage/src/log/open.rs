@@ -21,8 +21,8 @@ use super::recover::{Lost, Recovered, Recovery};
 use super::{Log, LogConfig, LogOffsets, Unsynced};
 use crate::checkpoint::{Malformed, lines};
 use crate::disk::{
-    AnyDisk, Disk, OpenMode, WriteFileError, has_run_out, if_exists, read_exact_at, read_file,
-    write_file,
+    AnyDisk, Disk, OpenMode, WriteFileError, if_exists, is_resource_exhausted, read_exact_at,
+    read_file, write_file,
 };
 use crate::files::OpenFiles;
 use crate::journal::{Journal, LogId, Replayed};
@@ -36,7 +36,7 @@ use crate::segment::{Access, Indexer, Segment, Walk, WalkError};
 
 /// Information about a log from outside its directory.
 #[derive(Clone, Copy, Debug)]
-pub struct Opening {
+pub struct OpenContext {
     /// The topic ID. It must match the directory's, and is written if the directory has none.
     /// `None` accepts any ID.
     pub topic_id: Option<TopicId>,
@@ -58,7 +58,7 @@ impl Log {
         files: &OpenFiles,
         dir: &Path,
         config: LogConfig,
-        opening: Opening,
+        opening: OpenContext,
     ) -> Result<(Self, Recovery), OpenError> {
         let dir = &dir.into();
         let config = &config;
@@ -73,7 +73,7 @@ impl Log {
         files: &OpenFiles,
         dir: &Path,
         config: LogConfig,
-        opening: Opening,
+        opening: OpenContext,
         (journal, fresh): (&Journal<T>, LogId),
     ) -> Result<(Self, Recovery), OpenError> {
         let times = (!opening.clean_shutdown).then(|| times_after(files.disk(), dir, opening.now));
@@ -92,7 +92,7 @@ impl Log {
         match write_file(self.disk(), &path, self.epochs.to_text().as_bytes()) {
             // Consumers must be able to drain a full disk. Without the file, the next start reads
             // the epochs from the batches.
-            Err(WriteFileError::Write(error)) if has_run_out(&error) => {
+            Err(WriteFileError::Write(error)) if is_resource_exhausted(&error) => {
                 if_exists(self.disk().remove_file(&path))?;
                 self.unsynced.epochs();
             }
@@ -107,7 +107,7 @@ pub(super) struct Loader<'a> {
     pub(super) files: &'a OpenFiles,
     pub(super) dir: &'a Arc<Path>,
     pub(super) config: &'a LogConfig,
-    pub(super) opening: &'a Opening,
+    pub(super) opening: &'a OpenContext,
     /// An unused id, if the log has a journal.
     fresh: Option<LogId>,
     replayed: Replayed,
@@ -232,7 +232,7 @@ impl Loader<'_> {
     /// Returns the range of records that the checkpoints cover but the files lack. The files begin
     /// at `first` and end at `end`.
     fn lost(&self, first: Offset, end: Offset) -> Option<Lost> {
-        let Opening { clean_shutdown, log_start_offset: start, .. } = *self.opening;
+        let OpenContext { clean_shutdown, log_start_offset: start, .. } = *self.opening;
         let behind = Lost { from: end.max(start), up_to: self.durable() };
         // The checkpointed start offset is reliable only after a clean shutdown, since retention
         // may have advanced it after the last checkpoint. A start offset of 0 means that the

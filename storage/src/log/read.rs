@@ -62,7 +62,7 @@ struct Located {
     segment: Arc<Segment>,
     range: Range<u64>,
     /// True if more data follows.
-    is_cut: bool,
+    has_more: bool,
 }
 
 #[derive(Debug)]
@@ -149,10 +149,10 @@ impl ReadPlan {
 
     /// Returns whether the read omits data below `up_to`, because of a limit or the end of a
     /// segment. In that case, a fetch must not wait for more data.
-    pub fn is_cut(&self) -> bool {
+    pub fn has_more(&self) -> bool {
         match &self.0 {
             Plan::Nothing => false,
-            Plan::Located(located) => located.is_cut,
+            Plan::Located(located) => located.has_more,
             // Some file systems report even the newest data as not in memory.
             Plan::Search(search) => {
                 search.tail_len.is_none_or(|len| len > search.limits.max_bytes as u64)
@@ -207,8 +207,8 @@ fn find(
     match end(view, &first, limit, limits, access)? {
         Some(end) => {
             let range = first.position..end;
-            let is_cut = end < limit || limits.up_to > view.end;
-            Ok(Found::At(Located { segment: view.segment.clone(), range, is_cut }))
+            let has_more = end < limit || limits.up_to > view.end;
+            Ok(Found::At(Located { segment: view.segment.clone(), range, has_more }))
         }
         None => Ok(Found::Nothing),
     }

@@ -45,7 +45,7 @@ pub struct Recovery {
     /// The size of the batches that were read and checked; 0 after a clean shutdown.
     pub scanned_bytes: u64,
     /// The data that was cut off, unless it was all zeros.
-    pub cut: Option<TruncatedTail>,
+    pub truncated: Option<TruncatedTail>,
     /// Records that had been durable and are missing. Before the next append, checkpoints that
     /// cover them must be lowered to the log's end, as for
     /// [`Log::truncate_to`](super::Log::truncate_to).
@@ -186,7 +186,7 @@ impl Loader<'_> {
             let Rules { expected: end, epoch: latest, .. } = scanned.next;
             let found = update_files(segment, scanned, is_newest)?;
             if !continues {
-                report.cut =
+                report.truncated =
                     (removed_bytes > 0).then_some(TruncatedTail { at: end, bytes: removed_bytes });
                 return Ok((found, end));
             }

@@ -328,7 +328,7 @@ mod tests {
     use super::*;
     use crate::disk::MemDisk;
     use crate::files::{Budget, OpenFiles};
-    use crate::log::{LeaderAppend, LogConfig, Opening, ReadLimits};
+    use crate::log::{LeaderAppend, LogConfig, OpenContext, ReadLimits};
     use crate::producer::Origin;
 
     const DIR: &str = "/t-0";
@@ -338,7 +338,7 @@ mod tests {
         let disk = MemDisk::new();
         let files = OpenFiles::new(disk.any(), Budget::default());
         let config = LogConfig { segment_bytes: 1_000, ..LogConfig::default() };
-        let opening = Opening {
+        let opening = OpenContext {
             topic_id: None,
             clean_shutdown: false,
             recovery_point: Offset::ZERO,

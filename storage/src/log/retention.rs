@@ -16,12 +16,12 @@ use std::time::Duration;
 
 use super::append::AppendError;
 use super::{Log, Sealed};
-use crate::disk::{AnyDisk, Disk, has_run_out, if_exists};
+use crate::disk::{AnyDisk, Disk, if_exists, is_resource_exhausted};
 use crate::segment::name::{FileKind, FileState};
 
 /// The result of retention.
 #[derive(Debug)]
-pub struct Retained {
+pub struct DeletedSegments {
     /// The number of deleted segments.
     pub segments: usize,
     /// The size of their records.
@@ -56,10 +56,10 @@ impl Removal {
 impl Log {
     /// Deletes the segments that lie before the start offset, by renaming their files. No readable
     /// record is lost.
-    pub fn delete_before_start(&mut self) -> Result<Retained, AppendError> {
+    pub fn delete_before_start(&mut self) -> Result<DeletedSegments, AppendError> {
         if self.offsets.start == self.offsets.end {
             // Only sealed segments can be deleted.
-            self.roll_if_there_is_room()?;
+            self.try_roll()?;
         }
         let mut paths = Vec::new();
         let mut segments = 0;
@@ -79,7 +79,7 @@ impl Log {
         let removal =
             Removal::new(self.disk().clone(), paths, space, self.config.file_delete_delay());
         let removal = Some(removal).filter(|removal| !removal.paths.is_empty());
-        Ok(Retained { segments, bytes, removal })
+        Ok(DeletedSegments { segments, bytes, removal })
     }
 
     fn rename_to_deleted(&mut self, sealed: &Sealed) -> io::Result<Vec<PathBuf>> {
@@ -95,7 +95,7 @@ impl Log {
                 Err(error) if error.kind() == io::ErrorKind::NotFound => {}
                 // The directory has no room for a longer name. Readers that have not opened the
                 // file yet retry their read.
-                Err(error) if has_run_out(&error) => self.disk().remove_file(&live)?,
+                Err(error) if is_resource_exhausted(&error) => self.disk().remove_file(&live)?,
                 Err(error) => return Err(error),
             }
         }

@@ -13,7 +13,7 @@ use protocol::ids::{LeaderEpoch, Offset};
 
 use super::open_error::OpenError;
 use crate::disk::{AnyFile, DiskFile};
-use crate::segment::{Batches, Piece, PositionedHeader};
+use crate::segment::{Batches, PositionedHeader, ScanItem};
 
 /// The rules for the next batch.
 #[derive(Clone, Copy, Debug)]
@@ -83,10 +83,10 @@ impl Scan {
     /// damage, an adoption or a downgrade would lose records.
     pub(super) fn next(&mut self) -> Result<Option<PositionedHeader>, OpenError> {
         let batch = match self.batches.next()? {
-            Some(Piece::Batch { batch, .. }) if batch.verify_crc().is_ok() => Some(batch),
+            Some(ScanItem::Batch { batch, .. }) if batch.verify_crc().is_ok() => Some(batch),
             // The rest of a torn batch can have any byte in the place of the magic. Every format
             // begins with the base offset.
-            Some(Piece::Damage { problem: BatchError::Magic(magic), position, .. })
+            Some(ScanItem::Damage { problem: BatchError::Magic(magic), position, .. })
                 if is_later(magic) =>
             {
                 let offsets = self.rules.expected..=self.rules.limit;
@@ -98,15 +98,17 @@ impl Scan {
             }
             // A torn write can also leave a magic of 0, so only the checksum identifies an old
             // message.
-            Some(Piece::Damage {
-                problem: BatchError::Magic(format @ (0 | 1)), position, ..
+            Some(ScanItem::Damage {
+                problem: BatchError::Magic(format @ (0 | 1)),
+                position,
+                ..
             }) => {
                 if self.batches.has_message_at(position)? {
                     return Err(OpenError::OldFormat { format, from: self.rules.expected });
                 }
                 None
             }
-            None | Some(Piece::Zeros { .. }) => return Ok(None),
+            None | Some(ScanItem::Zeros { .. }) => return Ok(None),
             Some(_) => None,
         };
         let header = batch.map(|batch| *batch.header());

@@ -89,7 +89,7 @@ impl RemoteLog {
 
     /// Returns whether the current leader may still commit a remote segment that it has uploaded.
     /// Once this is false, it stays false.
-    pub fn may_gain(&self, remote_segment: &RemoteSegment) -> bool {
+    pub fn may_still_commit(&self, remote_segment: &RemoteSegment) -> bool {
         match self
             .is_compacted
             .then(|| remote_segment.epoch_range.generation().cmp(&self.generation.number))

@@ -28,7 +28,7 @@ const BATCH_LEN_MAX: u64 = 1 << 30;
 #[derive(Debug)]
 pub struct Batches {
     file: Arc<AnyFile>,
-    /// The start of the next piece.
+    /// The start of the next item.
     position: u64,
     /// The end of the file, or of the part to be read.
     end: u64,
@@ -38,7 +38,7 @@ pub struct Batches {
 
 /// The data at a position.
 #[derive(Debug)]
-pub enum Piece {
+pub enum ScanItem {
     /// A complete batch. Its checksum was not verified.
     Batch {
         /// The start of the batch.
@@ -74,17 +74,17 @@ impl Batches {
         self.end
     }
 
-    /// Returns the start of the next piece.
+    /// Returns the start of the next item.
     pub fn position(&self) -> u64 {
         self.position
     }
 
-    /// Returns the next piece, or `None` at the end.
+    /// Returns the next item, or `None` at the end.
     #[expect(
         clippy::should_implement_trait,
         reason = "with an iterator, callers may continue after an error"
     )]
-    pub fn next(&mut self) -> io::Result<Option<Piece>> {
+    pub fn next(&mut self) -> io::Result<Option<ScanItem>> {
         let position = self.position;
         let left = self.end - self.position;
         if left == 0 {
@@ -93,16 +93,16 @@ impl Batches {
         let header = self.bytes(position, HEADER_LEN as u64)?;
         if header.iter().all(|byte| *byte == 0) && self.is_zeros(position)? {
             self.position = self.end;
-            return Ok(Some(Piece::Zeros { length: left }));
+            return Ok(Some(ScanItem::Zeros { length: left }));
         }
         match self.batch(position, &header)? {
             Ok(batch) => {
                 self.position += batch.size_in_bytes() as u64;
-                Ok(Some(Piece::Batch { position, batch }))
+                Ok(Some(ScanItem::Batch { position, batch }))
             }
             Err(problem) => {
                 self.position = self.end;
-                Ok(Some(Piece::Damage { position, left, problem }))
+                Ok(Some(ScanItem::Damage { position, left, problem }))
             }
         }
     }
@@ -113,12 +113,12 @@ impl Batches {
         let position = self.position;
         let cause = match self.next()? {
             None => return Ok(None),
-            Some(Piece::Batch { batch, .. }) => match batch.verify_crc() {
+            Some(ScanItem::Batch { batch, .. }) => match batch.verify_crc() {
                 Ok(()) => return Ok(Some(batch)),
                 Err(cause) => cause,
             },
-            Some(Piece::Damage { problem, .. }) => problem,
-            Some(Piece::Zeros { .. }) => BatchError::Truncated { needed: HEADER_LEN, got: 0 },
+            Some(ScanItem::Damage { problem, .. }) => problem,
+            Some(ScanItem::Zeros { .. }) => BatchError::Truncated { needed: HEADER_LEN, got: 0 },
         };
         Err(WalkError::Damaged { position, cause })
     }

@@ -50,7 +50,7 @@ use crate::disk::{AnyDisk, AnyFile, Disk, DiskFile, OpenMode, if_exists};
 use crate::files::{OpenFiles, Slot};
 use crate::lock;
 use aborted::Aborted;
-pub use batches::{Batches, Piece};
+pub use batches::{Batches, ScanItem};
 use index::OffsetEntry;
 use index_file::Limit;
 pub(crate) use indexer::{Indexer, larger, may_follow};

@@ -15,7 +15,7 @@ use std::sync::Mutex;
 use protocol::ids::Offset;
 
 use super::index_file::IndexFile;
-use crate::disk::{AnyDisk, Disk, DiskFile, OpenMode, has_run_out, if_exists, read_file};
+use crate::disk::{AnyDisk, Disk, DiskFile, OpenMode, if_exists, is_resource_exhausted, read_file};
 use crate::files::Slot;
 use crate::lock;
 
@@ -193,7 +193,7 @@ pub(super) fn rewrite_or_remove<E: Entry>(
     index: &Mutex<Sparse<E>>,
 ) -> io::Result<()> {
     match rewrite(disk, path, index) {
-        Err(error) if has_run_out(&error) => if_exists(disk.remove_file(path)).map(drop),
+        Err(error) if is_resource_exhausted(&error) => if_exists(disk.remove_file(path)).map(drop),
         written => written,
     }
 }

@@ -17,7 +17,7 @@ use super::index::relative;
 use super::sparse::Entry;
 use super::time_index::TimeEntry;
 use super::{PositionedHeader, Segment, View, larger, may_follow};
-use crate::disk::{AnyFile, AnyMap, DiskFile, DiskMap, has_run_out};
+use crate::disk::{AnyFile, AnyMap, DiskFile, DiskMap, is_resource_exhausted};
 
 /// The settings that determine how a segment is written.
 #[derive(Clone, Copy, Debug)]
@@ -212,7 +212,7 @@ impl Writer {
         let least = needed.next_multiple_of(PAGE);
         self.allocated = match file.allocate(ahead) {
             Ok(()) => ahead,
-            Err(error) if has_run_out(&error) && least < ahead => {
+            Err(error) if is_resource_exhausted(&error) && least < ahead => {
                 file.allocate(least)?;
                 least
             }

@@ -8,7 +8,8 @@ use protocol::ids::{LeaderEpoch, Offset, TimestampMs};
 use storage::disk::{AnyDisk, Disk, MemDisk};
 use storage::files::{Budget, OpenFiles};
 use storage::log::{
-    AppendError, Appended, LeaderAppend, Log, LogConfig, Opening, ReadLimits, Recovery, Retained,
+    AppendError, Appended, DeletedSegments, LeaderAppend, Log, LogConfig, OpenContext, ReadLimits,
+    Recovery,
 };
 use storage::producer::Origin;
 
@@ -23,8 +24,8 @@ pub(crate) fn mem_disk() -> MemDisk {
     disk
 }
 
-pub(crate) fn opening(clean_shutdown: bool, recovery_point: Offset) -> Opening {
-    Opening {
+pub(crate) fn opening(clean_shutdown: bool, recovery_point: Offset) -> OpenContext {
+    OpenContext {
         topic_id: None,
         clean_shutdown,
         recovery_point,
@@ -37,7 +38,7 @@ pub(crate) fn open_with(
     disk: &AnyDisk,
     dir: &Path,
     config: LogConfig,
-    opening: Opening,
+    opening: OpenContext,
 ) -> (Log, Recovery) {
     let files = OpenFiles::new(disk.clone(), Budget::default());
     Log::open(&files, dir, config, opening).expect("the log opens")
@@ -116,7 +117,7 @@ pub(crate) fn read_all(log: &Log, from: Offset) -> Vec<RecordBatch> {
 }
 
 /// Deletes the records before `start`, and their segments.
-pub(crate) fn delete_before(log: &mut Log, start: i64) -> Result<Retained, AppendError> {
+pub(crate) fn delete_before(log: &mut Log, start: i64) -> Result<DeletedSegments, AppendError> {
     log.advance_start(Offset(start)).expect("within the log");
     log.delete_before_start()
 }

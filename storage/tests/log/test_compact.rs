@@ -7,7 +7,7 @@ use std::ops::ControlFlow;
 use protocol::batch::{BatchBuilder, BatchOptions, Compression, RecordBatch};
 use protocol::ids::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, Sequence, TimestampMs};
 use storage::compact::schedule::Policy;
-use storage::compact::{CompactError, Rules, ThrottleFn};
+use storage::compact::{CompactError, CompactionLimits, ThrottleFn};
 use storage::disk::{Disk, Fault, MemDisk};
 use storage::files::{Budget, OpenFiles};
 use storage::log::{Log, LogConfig};
@@ -15,12 +15,12 @@ use storage::log::{Log, LogConfig};
 use crate::support::{DIR, all, append, by, flush, open, open_with, opening, read_all};
 
 const POLICY: Policy = Policy { dirty_ratio_min: 0.0, lag_ms_min: 0, lag_ms_max: i64::MAX };
-const RULES: Rules = Rules {
+const RULES: CompactionLimits = CompactionLimits {
     delete_retention_ms: 1000,
     keeps_expired_from: Offset(i64::MAX),
     segment_bytes: 1000,
     map_bytes_max: 1 << 16,
-    unpacked_bytes_max: 1 << 20,
+    decompressed_bytes_max: 1 << 20,
 };
 fn config() -> LogConfig {
     LogConfig {
@@ -60,9 +60,11 @@ fn written(mut log: Log, keys: u8, records: i64) -> Log {
 pub(crate) fn compact(log: &mut Log) -> Result<Option<Offset>, CompactError> {
     let compaction = log.compaction(log.end_offset());
     let dirty_range = compaction.dirty_range(Offset::ZERO, NOW, &POLICY)?;
-    compaction.run(dirty_range, NOW, RULES, ThrottleFn::free(), |swap| match log.swap_in(swap) {
-        Ok(Some(_)) => ControlFlow::Continue(()),
-        Ok(None) | Err(_) => ControlFlow::Break(()),
+    compaction.run(dirty_range, NOW, RULES, ThrottleFn::unlimited(), |swap| {
+        match log.swap_in(swap) {
+            Ok(Some(_)) => ControlFlow::Continue(()),
+            Ok(None) | Err(_) => ControlFlow::Break(()),
+        }
     })
 }
 
@@ -99,7 +101,7 @@ fn a_compacted_log_reads_and_appends_and_opens_as_before() {
     for clean in [true, false] {
         let (log, report) =
             open_with(&disk.any(), DIR.as_ref(), config(), opening(clean, Offset::ZERO));
-        assert_eq!((log.end_offset(), report.cut), (end, None));
+        assert_eq!((log.end_offset(), report.truncated), (end, None));
         assert_eq!(last_of_each(&log), after);
     }
 }
@@ -164,7 +166,7 @@ fn recovery_keeps_the_gaps_of_a_log_that_is_no_longer_compacted() {
     let deleting = LogConfig { compact: false, ..config() };
     let (log, report) =
         open_with(&disk.any(), DIR.as_ref(), deleting, opening(false, Offset::ZERO));
-    assert_eq!((log.end_offset(), report.cut), (end, None));
+    assert_eq!((log.end_offset(), report.truncated), (end, None));
     assert_eq!(last_of_each(&log), before);
 }
 
@@ -285,7 +287,7 @@ fn a_swap_is_dropped_if_its_segments_have_changed_meanwhile() {
     let dirty_range = compaction.dirty_range(Offset::ZERO, NOW, &POLICY).expect("no fault");
     log.truncate_to(Offset(5), |_| Ok(())).expect("no fault");
     let before = last_of_each(&log);
-    let result = compaction.run(dirty_range, NOW, RULES, ThrottleFn::free(), |swap| {
+    let result = compaction.run(dirty_range, NOW, RULES, ThrottleFn::unlimited(), |swap| {
         assert!(log.swap_in(swap).expect("no fault").is_none());
         ControlFlow::Break(())
     });

@@ -9,7 +9,7 @@ use protocol::batch::{BatchBuilder, BatchOptions, RecordBatch};
 use protocol::control::{EndTransactionMarker, Outcome};
 use protocol::ids::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, Sequence, TimestampMs};
 use storage::compact::schedule::Policy;
-use storage::compact::{Rules, ThrottleFn};
+use storage::compact::{CompactionLimits, ThrottleFn};
 use storage::disk::MemDisk;
 use storage::log::{LeaderAppend, Log, LogConfig};
 use storage::producer::Origin;
@@ -17,12 +17,12 @@ use storage::producer::Origin;
 use crate::support::{flush, mem_disk, open, read_all};
 
 const POLICY: Policy = Policy { dirty_ratio_min: 0.0, lag_ms_min: 0, lag_ms_max: i64::MAX };
-const RULES: Rules = Rules {
+const RULES: CompactionLimits = CompactionLimits {
     delete_retention_ms: 1000,
     keeps_expired_from: Offset(i64::MAX),
     segment_bytes: 600,
     map_bytes_max: 1 << 16,
-    unpacked_bytes_max: 1 << 20,
+    decompressed_bytes_max: 1 << 20,
 };
 
 #[derive(Clone, Debug)]
@@ -159,10 +159,14 @@ impl World {
         let compaction = self.log.compaction(self.last_stable());
         let dirty_range =
             compaction.dirty_range(self.cleaned, self.now, &POLICY).expect("no fault");
-        let cleaned = compaction.run(dirty_range, self.now, RULES, ThrottleFn::free(), |swap| {
-            assert!(self.log.swap_in(swap).expect("no fault").is_some(), "no segment has changed");
-            ControlFlow::Continue(())
-        });
+        let cleaned =
+            compaction.run(dirty_range, self.now, RULES, ThrottleFn::unlimited(), |swap| {
+                assert!(
+                    self.log.swap_in(swap).expect("no fault").is_some(),
+                    "no segment has changed"
+                );
+                ControlFlow::Continue(())
+            });
         self.cleaned = cleaned.expect("no fault").expect("no segment has changed");
     }
 

@@ -7,7 +7,7 @@ use protocol::ids::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, Sequence, Ti
 use storage::disk::{Disk, Fault, MemDisk, OpenMode, read_file};
 use storage::files::{Budget, OpenFiles};
 use storage::log::{
-    AppendError, CloseError, Log, LogConfig, OpenError, Opening, ReadError, SyncError,
+    AppendError, CloseError, Log, LogConfig, OpenContext, OpenError, ReadError, SyncError,
 };
 
 use crate::support::mem_disk;
@@ -199,7 +199,7 @@ fn a_failed_write_fences_the_log_and_is_truncated_by_recovery() {
     let (log, report) =
         open_with(&disk.any(), Path::new(DIR), LogConfig::default(), opening(false, Offset::ZERO));
     assert_eq!(log.end_offset(), Offset(1));
-    assert_eq!(report.cut.expect("half a batch was cut").at, Offset(1));
+    assert_eq!(report.truncated.expect("half a batch was cut").at, Offset(1));
 }
 
 #[test]
@@ -357,7 +357,7 @@ fn a_segment_keeps_its_age_when_its_log_is_opened() {
         append(&mut log, batch(&[first], 10)).expect("appended");
         let end = log.close().expect("closed");
         drop(log);
-        let opening = Opening { now: TimestampMs(700), ..opening(true, end) };
+        let opening = OpenContext { now: TimestampMs(700), ..opening(true, end) };
         let (mut log, _) = open_with(&disk.any(), Path::new(DIR), config, opening);
         assert_eq!(log.next_roll(), Some(TimestampMs(due)));
         assert!(log.roll_if_due(TimestampMs(due + 1)).expect("rolled"));

@@ -8,8 +8,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use storage::disk::{
-    AnyDisk, AnyFile, Disk, DiskFile, DiskMap, Fault, MemDisk, OpenMode, Work, has_run_out,
-    read_file,
+    AnyDisk, AnyFile, Disk, DiskFile, DiskMap, Fault, MemDisk, OpenMode, Work,
+    is_resource_exhausted, read_file,
 };
 
 /// Makes a real file use the code for systems other than Linux.
@@ -171,7 +171,7 @@ fn handles_of_a_dead_process_cannot_change_the_disk() {
     let path = Path::new("a");
     let other = Path::new("b");
     let root = Path::new("");
-    let dead = disk.this_life();
+    let dead = disk.for_current_process();
     let file = dead.open(path, OpenMode::Create).expect("made");
     file.write_at(&[IoSlice::new(b"log")], 0).expect("written");
     file.sync().expect("synced");
@@ -179,11 +179,11 @@ fn handles_of_a_dead_process_cannot_change_the_disk() {
     let map = file.map(3, 3).expect("mapped").expect("mmap works");
     disk.crash(0);
 
-    let living = disk.this_life();
+    let living = disk.for_current_process();
     living.set_latency(Work::Sync, Duration::from_secs(1));
     living.sync_dir(root).expect("the next process can sync");
     let seen = disk.changes();
-    for dead in [&dead, &dead.clone(), &dead.this_life()] {
+    for dead in [&dead, &dead.clone(), &dead.for_current_process()] {
         let answers = [
             dead.open(path, OpenMode::Read).map(drop),
             dead.open(other, OpenMode::Create).map(drop),
@@ -203,14 +203,14 @@ fn handles_of_a_dead_process_cannot_change_the_disk() {
             assert_eq!(answer.expect_err("dead").to_string(), "the power is off");
         }
         assert_eq!(
-            dead.take_waited(),
+            dead.take_elapsed(),
             Duration::ZERO,
             "the wait time of the next process must not count"
         );
     }
     map.publish(3);
     drop((file, map));
-    assert_eq!((living.take_waited(), disk.changes()), (Duration::from_secs(1), seen));
+    assert_eq!((living.take_elapsed(), disk.changes()), (Duration::from_secs(1), seen));
     assert_eq!(read_file(&living.any(), path).expect("there"), b"log");
     assert_eq!(living.list(root).expect("listed").len(), 1);
 }
@@ -262,7 +262,7 @@ fn a_full_disk_refuses_to_allocate_and_changes_nothing() {
 
 #[test]
 fn only_errors_of_exhausted_resources_are_temporary() {
-    let passes = |code: &i32| has_run_out(&Error::from_raw_os_error(*code));
+    let passes = |code: &i32| is_resource_exhausted(&Error::from_raw_os_error(*code));
     assert!([libc::ENOSPC, libc::EDQUOT, libc::EMFILE, libc::ENFILE].iter().all(passes));
     assert!(![libc::EIO, libc::EROFS, libc::ENOENT].iter().any(passes));
 }
@@ -325,13 +325,13 @@ fn a_slow_disk_reports_how_long_its_work_took() {
     let file = disk.open(Path::new("a"), OpenMode::Create).expect("made");
     file.write_at(&[IoSlice::new(b"log")], 0).expect("written");
     read_file(&disk.any(), Path::new("a")).expect("read");
-    assert_eq!(disk.take_waited(), ms(0), "page cache reads and writes are instant");
+    assert_eq!(disk.take_elapsed(), ms(0), "page cache reads and writes are instant");
     file.sync().expect("synced");
     disk.sync_dir(Path::new("")).expect("synced");
     disk.evict();
     read_file(&disk.any(), Path::new("a")).expect("read");
-    assert_eq!((disk.take_waited(), disk.take_waited()), (ms(209), ms(0)));
+    assert_eq!((disk.take_elapsed(), disk.take_elapsed()), (ms(209), ms(0)));
     disk.crash(0);
     read_file(&disk.any(), Path::new("a")).expect("read");
-    assert_eq!(disk.take_waited(), ms(0));
+    assert_eq!(disk.take_elapsed(), ms(0));
 }

@@ -20,13 +20,13 @@ use protocol::ids::{
 };
 use storage::checkpoint::{Checkpoint, Offsets};
 use storage::compact::schedule::Policy;
-use storage::compact::{Rules, ThrottleFn};
+use storage::compact::{CompactionLimits, ThrottleFn};
 use storage::dir::{
     ClusterId, DirectoryId, Folder, LastShutdown, LogDir, Owner, check_siblings, record_siblings,
 };
 use storage::disk::{AnyDisk, Disk, DiskFile, MemDisk, OpenMode, read_file};
 use storage::files::{Budget, OpenFiles};
-use storage::log::{LeaderAppend, Log, LogConfig, OpenError, Opening, ReadLimits};
+use storage::log::{LeaderAppend, Log, LogConfig, OpenContext, OpenError, ReadLimits};
 use storage::producer::Origin;
 use storage::segment::txn_index::TxnIndex;
 use uuid::Uuid;
@@ -179,17 +179,17 @@ fn compact(log: &mut Log, to_end: bool) -> Files {
     let disk = log.disk().clone();
     let path = log.dir().to_owned();
     let policy = Policy { dirty_ratio_min: 0.0, lag_ms_min: 0, lag_ms_max: i64::MAX };
-    let rules = Rules {
+    let rules = CompactionLimits {
         delete_retention_ms: 1000,
         keeps_expired_from: Offset(i64::MAX),
         segment_bytes: 400,
         map_bytes_max: 1 << 16,
-        unpacked_bytes_max: 1 << 20,
+        decompressed_bytes_max: 1 << 20,
     };
     let compaction = log.compaction(log.end_offset());
     let dirty_range = compaction.dirty_range(Offset::ZERO, NOW, &policy).expect("no fault");
     let mut then = Files::new();
-    let ended = compaction.run(dirty_range, NOW, rules, ThrottleFn::free(), |swap| {
+    let ended = compaction.run(dirty_range, NOW, rules, ThrottleFn::unlimited(), |swap| {
         if to_end {
             // Readers may still need the old files, so these stay for a while.
             drop(log.swap_in(swap).expect("no fault").expect("no segment has changed"));
@@ -221,7 +221,7 @@ fn written() -> Files {
     for (topic, number) in topics.into_iter().zip(1..) {
         let id = partition(topic);
         let path = dir.create_partition(&id).expect("made");
-        let mut opening = Opening {
+        let mut opening = OpenContext {
             topic_id: Some(TopicId(Uuid::from_u128(number << 64))),
             clean_shutdown: false,
             recovery_point: Offset::ZERO,
@@ -289,7 +289,7 @@ fn content(disk: &MemDisk, after_a_crash: bool) -> String {
     for folder in dir.folders().expect("listed") {
         let Folder::Partition(id) = folder else { panic!("{folder:?} is not a partition") };
         let offset = |offsets: &Offsets| offsets.get(&id).copied().unwrap_or(Offset::ZERO);
-        let opening = Opening {
+        let opening = OpenContext {
             topic_id: None,
             clean_shutdown: !after_a_crash,
             recovery_point: if after_a_crash { Offset::ZERO } else { offset(recovery) },
@@ -299,7 +299,7 @@ fn content(disk: &MemDisk, after_a_crash: bool) -> String {
         let path = dir.partition_path(&id);
         let topic = id.topic.as_str();
         let (log, report) = Log::open(&open_files, &path, config(topic), opening).expect("opened");
-        assert_eq!((report.cut, report.lost), (None, None), "{id}");
+        assert_eq!((report.truncated, report.lost), (None, None), "{id}");
         let topic_id =
             storage::checkpoint::partition_metadata::read(&disk.any(), &path).expect("whole");
         writeln!(text, "\n{id} {}", topic_id.expect("the log has a topic id"))
@@ -436,7 +436,7 @@ fn files_of_a_later_release_are_rejected_and_not_treated_as_damaged() {
         );
         assert!(files(&disk.any(), Path::new(DIR)).contains_key(Path::new(".kafka_cleanshutdown")));
     }
-    let opening = Opening {
+    let opening = OpenContext {
         topic_id: None,
         clean_shutdown: true,
         recovery_point: Offset::ZERO,
@@ -457,7 +457,7 @@ fn files_of_a_later_release_are_rejected_and_not_treated_as_damaged() {
             let before = files(&disk.any(), Path::new(DIR));
             let open_files = OpenFiles::new(disk.any(), Budget::default());
             let path = Path::new(DIR).join("transactions-0");
-            let opening = Opening { clean_shutdown, ..opening };
+            let opening = OpenContext { clean_shutdown, ..opening };
             let refused =
                 Log::open(&open_files, &path, config("transactions"), opening).expect_err("later");
             assert!(matches!(refused, OpenError::Newer { .. }), "{suffix}: {refused}");

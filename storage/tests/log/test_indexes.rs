@@ -203,11 +203,11 @@ fn a_read_near_the_end_knows_its_size_without_resident_data() {
         let plan = log.read(Offset(from), limits).expect("within the log");
         assert!(plan.try_resident().is_none());
         let loaded = plan.load().expect("read").concat().len();
-        (plan.is_cut(), plan.bytes_len().checked_sub(loaded).expect("no underestimate"))
+        (plan.has_more(), plan.bytes_len().checked_sub(loaded).expect("no underestimate"))
     };
     assert_eq!(plan(198, all(Offset(200))), (false, 0));
     assert_eq!(plan(190, all(Offset(195))), (false, 0));
-    let (is_cut, excess) = plan(100, all(Offset(200)));
-    assert!(!is_cut && excess < 10_000, "the index bounds the read: {excess}");
+    let (has_more, excess) = plan(100, all(Offset(200)));
+    assert!(!has_more && excess < 10_000, "the index bounds the read: {excess}");
     assert!(plan(0, ReadLimits { max_bytes: 10_000, ..all(Offset(200)) }).0);
 }

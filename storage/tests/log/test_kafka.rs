@@ -26,7 +26,7 @@ fn open(dir: &Path, clean: bool, start: i64) -> Log {
     let mut opening = opening(clean, Offset::ZERO);
     opening.log_start_offset = Offset(start);
     let (log, report) = open_with(&AnyDisk::OS, dir, LogConfig::default(), opening);
-    assert_eq!(report.cut, None, "nothing is truncated");
+    assert_eq!(report.truncated, None, "nothing is truncated");
     log
 }
 

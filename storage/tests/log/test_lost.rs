@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use protocol::ids::Offset;
 use storage::disk::{Disk, DiskFile, MemDisk, OpenMode};
-use storage::log::{LogConfig, Lost, Opening};
+use storage::log::{LogConfig, Lost, OpenContext};
 
 use crate::support::{DIR, append, batch, mem_disk, open, open_with, opening};
 
@@ -32,13 +32,13 @@ fn missed(clean: bool, start: i64, damage: impl Fn(&MemDisk)) -> Option<(i64, i6
     }
     let end = log.close().expect("closed");
     damage(&disk);
-    let opening = Opening { log_start_offset: Offset(start), ..opening(clean, end) };
+    let opening = OpenContext { log_start_offset: Offset(start), ..opening(clean, end) };
     let (log, report) = open_with(&disk.any(), Path::new(DIR), config(), opening);
     assert_eq!(report.lost, log.lost());
     // Open the log again, with the values that its checkpoints would now have.
     let recovery_point = log.end_offset();
     let log_start_offset = log.start_offset();
-    let opening = Opening { recovery_point, log_start_offset, ..opening };
+    let opening = OpenContext { recovery_point, log_start_offset, ..opening };
     drop(log);
     let again = open_with(&disk.any(), Path::new(DIR), config(), opening).1.lost;
     assert_eq!(again, None, "it is reported once");

@@ -114,7 +114,7 @@ fn the_transaction_index_is_durable_after_a_kill_or_a_failed_sync() {
     let config = LogConfig { segment_ms: i64::MAX, ..LogConfig::default() };
     for (nth, is_killed) in (1..20).flat_map(|nth| [(nth, true), (nth, false)]) {
         let disk = mem_disk();
-        let mut log = open(&disk.this_life().any(), config);
+        let mut log = open(&disk.for_current_process().any(), config);
         assert!(written().into_iter().all(|batch| follow(&mut log, batch)));
         if is_killed {
             disk.cut_power_after(nth)
@@ -138,7 +138,7 @@ fn the_transaction_index_is_durable_after_a_kill_or_a_failed_sync() {
 fn a_read_error_while_the_log_is_opened_is_not_reported_as_damage() {
     for nth in 1..100 {
         let disk = mem_disk();
-        let mut log = open(&disk.this_life().any(), LogConfig::default());
+        let mut log = open(&disk.for_current_process().any(), LogConfig::default());
         assert!(written().into_iter().all(|batch| follow(&mut log, batch)));
         disk.kill();
         disk.inject(Fault::Read, nth);

@@ -53,7 +53,7 @@ pub(super) async fn inject_faults(world: &World, fleet: &mut Fleet, plan: &Plan)
         disk.set_latency(Work::Sync, Duration::ZERO);
         disk.set_capacity(None);
         for dir in world.shape.dirs() {
-            disk.set_room(&dir, None);
+            disk.set_free_bytes(&dir, None);
         }
     }
     if fleet.processes.len() > 1 {
@@ -282,8 +282,8 @@ async fn die_after(process: &mut Process, changes: u64, death: Crash) {
 
 /// Limits the free space of a log dir for a while.
 fn fill(disk: MemDisk, dir: PathBuf, room: u64, lasts: Duration) {
-    disk.set_room(&dir, Some(room));
-    after(lasts, move || disk.set_room(&dir, None));
+    disk.set_free_bytes(&dir, Some(room));
+    after(lasts, move || disk.set_free_bytes(&dir, None));
 }
 
 fn after(time: Duration, heal: impl FnOnce() + Send + 'static) {

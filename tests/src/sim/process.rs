@@ -93,7 +93,7 @@ impl Process {
     /// violation unless the power was cut.
     pub(super) async fn start(&mut self) -> bool {
         self.incarnations += 1;
-        let disk = self.disk.this_life();
+        let disk = self.disk.for_current_process();
         match timeout(TIMEOUT, self.boot()).await {
             Ok(Ok(node)) => {
                 self.running = Some(node);
@@ -172,7 +172,7 @@ impl Process {
     }
 
     fn platform(&self) -> Platform {
-        let disk = self.disk.this_life();
+        let disk = self.disk.for_current_process();
         let seed = self.seed(0);
         let timed_disk = disk.clone();
         let mut rng = SmallRng::seed_from_u64(seed);
@@ -184,7 +184,7 @@ impl Process {
             clock: Clock::simulated(self.world.date(), self.clock_error),
             random: Random::seeded(seed),
             workers: Workers::simulated(move || {
-                timed_disk.take_hang() + timed_disk.take_waited().min(WAIT_MAX) + (jitter.lock())()
+                timed_disk.take_hang() + timed_disk.take_elapsed().min(WAIT_MAX) + (jitter.lock())()
             }),
             disk: disk.any(),
             connector: Arc::new(self.world.network.network_of(&self.host)),

@@ -9,7 +9,7 @@ use protocol::control::{EndTransactionMarker, Outcome};
 use protocol::ids::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, Sequence, TimestampMs};
 use storage::disk::{Disk, MemDisk};
 use storage::files::{Budget, OpenFiles};
-use storage::log::{LeaderAppend, Log, LogConfig, Opening, ReadLimits};
+use storage::log::{LeaderAppend, Log, LogConfig, OpenContext, ReadLimits};
 use storage::producer::Origin;
 
 use crate::{PROCESS, heap};
@@ -21,7 +21,7 @@ const SEGMENT_MEMORY_MAX: isize = 2048;
 fn restarted(disk: &MemDisk, segment_bytes: u32, fill: impl FnOnce(&mut Log)) -> Log {
     let config = LogConfig { segment_bytes, index_interval_bytes: 1, ..LogConfig::default() };
     let open = |clean_shutdown, recovery_point| {
-        let opening = Opening {
+        let opening = OpenContext {
             topic_id: None,
             clean_shutdown,
             recovery_point,

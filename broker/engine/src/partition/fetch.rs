@@ -176,7 +176,7 @@ impl FetchPass {
                 self.is_urgent |= is_full
                     || preferred_replica.is_some()
                     || diverging.is_some()
-                    || plan.as_ref().is_some_and(ReadPlan::is_cut);
+                    || plan.as_ref().is_some_and(ReadPlan::has_more);
             }
             Err(_) => self.is_urgent = true,
         }

@@ -10,8 +10,8 @@ use std::path::Path;
 use protocol::ids::{Offset, TimestampMs};
 use storage::compact::Swap;
 use storage::log::{
-    AppendError, CloseError, Log, LogConfig, LogCopy, OpenError, RelocateError, Removal, Retained,
-    SegmentSnapshot,
+    AppendError, CloseError, DeletedSegments, Log, LogConfig, LogCopy, OpenError, RelocateError,
+    Removal, SegmentSnapshot,
 };
 use storage::producer::Producers;
 
@@ -37,8 +37,8 @@ impl LogMaintenance<'_> {
         release_preallocated() -> io::Result<()>;
         close_for_recovery() -> Result<(), CloseError>;
         roll_if_due(now: TimestampMs) -> Result<bool, AppendError>;
-        roll_if_there_is_room() -> Result<bool, AppendError>;
-        delete_before_start() -> Result<Retained, AppendError>;
+        try_roll() -> Result<bool, AppendError>;
+        delete_before_start() -> Result<DeletedSegments, AppendError>;
         swap_in(swap: &Swap) -> Result<Option<Removal>, AppendError>;
         relocate(copy: &mut LogCopy, dir: &Path, rename: impl FnOnce() -> Result<(), RelocateError>) -> Result<(), RelocateError>;
         mark_suspect(from: Offset) -> io::Result<()>;

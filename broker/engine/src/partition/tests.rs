@@ -9,7 +9,7 @@ use protocol::control::{EndTransactionMarker, Outcome};
 use protocol::ids::{NodeId, PartitionIndex, ProducerEpoch, ProducerId, Sequence, TopicName};
 use storage::disk::MemDisk;
 use storage::files::{Budget, OpenFiles};
-use storage::log::{LogConfig, Opening};
+use storage::log::{LogConfig, OpenContext};
 
 use super::*;
 
@@ -28,7 +28,7 @@ const ME: NodeId = NodeId(1);
 pub(super) fn led(records: i64) -> Partition<Woken> {
     let topic = TopicName::new("t").expect("a valid topic name");
     let id = TopicPartition { topic, partition: PartitionIndex(0) };
-    let opening = Opening {
+    let opening = OpenContext {
         topic_id: Some(TopicId::ZERO),
         clean_shutdown: false,
         recovery_point: Offset::ZERO,

@@ -38,7 +38,7 @@ use std::io::{self, IoSlice};
 use std::path::{Path, PathBuf};
 
 use storage::disk::{
-    AnyDisk, AnyFile, Disk, DiskFile, OpenMode, WriteFileError, has_run_out, write_file,
+    AnyDisk, AnyFile, Disk, DiskFile, OpenMode, WriteFileError, is_resource_exhausted, write_file,
 };
 
 use super::types::{DurableState, Entry, LogId, Vote};
@@ -297,7 +297,7 @@ impl Journal {
         let head = self.head();
         let begun = begin(&self.disk, &self.dir, &self.options, self.next_sequence, &head);
         let mut next = match begun {
-            Err(error) if has_run_out(&error) => return Ok(()),
+            Err(error) if is_resource_exhausted(&error) => return Ok(()),
             begun => begun.inspect_err(|_| self.failed = true)?,
         };
         next.segment.last_index = self.active.segment.last_index;

@@ -6,7 +6,7 @@ use std::sync::{Arc, OnceLock};
 
 use engine::partition::Offsets;
 use protocol::ids::{Offset, TimestampMs, TopicId, TopicPartition};
-use storage::dir::{Retire, TrashedLog};
+use storage::dir::{RetireReason, TrashedLog};
 use storage::log::{Log, LogConfig};
 use tokio::sync::Semaphore;
 use tracing::warn;
@@ -29,7 +29,7 @@ pub(super) enum DiskTask {
     /// tell a deleted directory from one that was never created.
     List,
     /// Deletes the directory or sets it aside. The partition, if it was open, is already retired.
-    Remove(Option<Arc<HostedPartition>>, Retire),
+    Remove(Option<Arc<HostedPartition>>, RetireReason),
     /// Closes the log, and moves it into the trash.
     Trash(Trashing),
     /// Takes a log out of the trash, and opens it.
@@ -152,7 +152,7 @@ fn trash(
     if earlier.is_some_and(|copy| copy.log.complete_at == Some(task.deleted_at)) {
         // The log is in the trash already, so this directory is left over from an earlier copy of
         // the log dir.
-        return remove(broker, log_dir, id, Retire::Stray);
+        return remove(broker, log_dir, id, RetireReason::Stray);
     }
     let log = task.closed.get_or_init(|| {
         let closed = task.hosted.as_ref().and_then(|hosted| hosted.close_retired());
@@ -186,7 +186,12 @@ fn release_name(broker: &Broker, log_dir: LogDirId, id: &TopicPartition) {
     broker.partitions.dirs[log_dir].want_checkpoints();
 }
 
-fn remove(broker: &Broker, log_dir: LogDirId, id: &TopicPartition, how: Retire) -> io::Result<()> {
+fn remove(
+    broker: &Broker,
+    log_dir: LogDirId,
+    id: &TopicPartition,
+    how: RetireReason,
+) -> io::Result<()> {
     let dir = &broker.partitions.dirs[log_dir].store;
     let folder = match dir.retire(id, how, broker.node.platform.random.uuid()) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => None,
@@ -194,7 +199,7 @@ fn remove(broker: &Broker, log_dir: LogDirId, id: &TopicPartition, how: Retire) 
     };
     release_name(broker, log_dir, id);
     match folder {
-        Some(folder) if how == Retire::Delete => {
+        Some(folder) if how == RetireReason::Delete => {
             dir.remove(&folder)?;
         }
         Some(folder) => {

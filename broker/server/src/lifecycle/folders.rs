@@ -9,7 +9,7 @@ use engine::metadata::Image;
 use engine::partition::UnverifiedReason;
 use engine::reconcile::{LocalPartition, LocalTopic, Origin, Role};
 use protocol::ids::{LeaderEpoch, Offset, TopicId, TopicName, TopicPartition};
-use storage::dir::Retire;
+use storage::dir::RetireReason;
 use tokio::sync::Semaphore;
 use tokio::task::JoinSet;
 use tracing::error;
@@ -135,7 +135,7 @@ impl Reconciler {
         image: &Image,
         id: &TopicPartition,
         topic_id: TopicId,
-        how: Retire,
+        how: RetireReason,
     ) {
         if let Some(hosted) = self.hosted_of(id, topic_id) {
             hosted.retire();
@@ -182,7 +182,7 @@ impl Reconciler {
             let Some((log_dir, mut log)) = log else { continue };
             // If the topic has gone to the trash meanwhile, the next plan moves the log there.
             if image.topics().by_id(topic_id).is_none() && image.trash().get(topic_id).is_none() {
-                self.queue(&id, log_dir, DiskTask::Remove(None, Retire::Delete));
+                self.queue(&id, log_dir, DiskTask::Remove(None, RetireReason::Delete));
                 continue;
             }
             let config = self.broker.partitions.resolve_topic(image, &id.topic);

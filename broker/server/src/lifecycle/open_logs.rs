@@ -7,7 +7,7 @@ use engine::metadata::Image;
 use engine::partition::UnverifiedReason;
 use engine::reconcile::{LocalPartition, Origin, Role};
 use protocol::ids::{LeaderEpoch, TopicId, TopicPartition};
-use storage::dir::Retire;
+use storage::dir::RetireReason;
 use storage::log::Log;
 use tracing::{error, warn};
 
@@ -146,7 +146,7 @@ impl Reconciler {
                 && self.broker.partitions.dirs.is_damaged(&id)
                 && !self.folders.busy.contains(&id)
             {
-                self.remove(image, &id, TopicId::ZERO, Retire::Stray);
+                self.remove(image, &id, TopicId::ZERO, RetireReason::Stray);
             }
         }
     }

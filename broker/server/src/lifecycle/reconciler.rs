@@ -17,7 +17,7 @@ use engine::reconcile::{self, Action, CoordinatorKind, Local, Origin, Role};
 use platform::propagate_panic;
 use protocol::ErrorCode;
 use protocol::ids::{PartitionIndex, TopicId, TopicName, TopicPartition};
-use storage::dir::Retire;
+use storage::dir::RetireReason;
 use tokio::task::JoinError;
 use tracing::error;
 
@@ -234,10 +234,10 @@ impl Reconciler {
                 self.unload_coordinator(*kind, *partition)
             }
             Action::Delete { partition, topic_id } => {
-                self.remove(image, partition, *topic_id, Retire::Delete)
+                self.remove(image, partition, *topic_id, RetireReason::Delete)
             }
             Action::SetAside { partition, topic_id } => {
-                self.remove(image, partition, *topic_id, Retire::Stray)
+                self.remove(image, partition, *topic_id, RetireReason::Stray)
             }
             Action::ConfigureBroker { all, own } => self.configure_broker(image, all, own)?,
             Action::Configure { topic, values } => self.configure_topic(image, topic, values)?,

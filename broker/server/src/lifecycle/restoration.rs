@@ -18,7 +18,7 @@ use engine::metadata::Image;
 use engine::partition::UnverifiedReason;
 use platform::watch;
 use protocol::ids::{TopicId, TopicPartition};
-use storage::dir::Retire;
+use storage::dir::RetireReason;
 use storage::log::Log;
 use tracing::error;
 
@@ -61,7 +61,7 @@ impl Reconciler {
         image: &Image,
         (id, topic_id): (&TopicPartition, TopicId),
         hosted: Option<Arc<HostedPartition>>,
-        how: Retire,
+        how: RetireReason,
     ) -> DiskTask {
         let is_live = image.topic(&id.topic).is_some_and(|topic| topic.id == topic_id);
         match image.trash().deleted_at(topic_id).filter(|_| !is_live) {
@@ -69,7 +69,9 @@ impl Reconciler {
                 self.restoration.trashing.insert((topic_id, id.partition));
                 DiskTask::Trash(Trashing { hosted, topic_id, deleted_at, closed: OnceLock::new() })
             }
-            None if image.trash().is_purged(topic_id) => DiskTask::Remove(hosted, Retire::Delete),
+            None if image.trash().is_purged(topic_id) => {
+                DiskTask::Remove(hosted, RetireReason::Delete)
+            }
             None => DiskTask::Remove(hosted, how),
         }
     }

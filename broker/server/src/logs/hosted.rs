@@ -421,7 +421,7 @@ pub(crate) mod tests {
     use protocol::ids::{LeaderEpoch, NodeId, Offset, PartitionIndex, TimestampMs, TopicName};
     use storage::disk::AnyDisk;
     use storage::files::{Budget, OpenFiles};
-    use storage::log::{Log, LogConfig, Opening};
+    use storage::log::{Log, LogConfig, OpenContext};
     use storage::producer::Origin;
     use tempfile::TempDir;
 
@@ -440,7 +440,7 @@ pub(crate) mod tests {
         (topic_id, partition): Key,
     ) -> Arc<HostedPartition> {
         let id = TopicPartition { topic: TopicName::new(name).expect("a legal name"), partition };
-        let opening = Opening {
+        let opening = OpenContext {
             topic_id: Some(topic_id),
             clean_shutdown: false,
             recovery_point: Offset::ZERO,

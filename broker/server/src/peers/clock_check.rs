@@ -28,7 +28,7 @@ use std::time::Duration;
 use engine::machine::{Instant, Now};
 use parking_lot::Mutex;
 use protocol::ids::TimestampMs;
-use raft::ClocksCompared;
+use raft::ClockComparison;
 
 /// The maximum skew of a trusted clock. Synchronized clocks differ by milliseconds, and a delayed
 /// message can add seconds.
@@ -124,12 +124,12 @@ impl Default for ClockCheck {
 
 impl ClockCheck {
     /// Records the result of a comparison.
-    pub(crate) fn note(&self, now: Now, compared: &ClocksCompared) {
+    pub(crate) fn note(&self, now: Now, compared: &ClockComparison) {
         match compared {
-            ClocksCompared::Alone => self.found_none(now, UNHEARD_MAX),
-            ClocksCompared::Unheard => self.found_none(now, 1),
-            ClocksCompared::Unanswered => {}
-            ClocksCompared::Ahead(others) => self.compared(now, others),
+            ClockComparison::Alone => self.found_none(now, UNHEARD_MAX),
+            ClockComparison::NoReadings => self.found_none(now, 1),
+            ClockComparison::Unanswered => {}
+            ClockComparison::Ahead(others) => self.compared(now, others),
         }
     }
 
@@ -320,12 +320,12 @@ mod tests {
     fn a_clock_is_trusted_after_a_comparison_or_if_it_is_the_only_one() {
         let check = ClockCheck::default();
         assert!(!check.is_trusted(at(0, 0)));
-        check.note(at(0, 0), &ClocksCompared::Unheard);
+        check.note(at(0, 0), &ClockComparison::NoReadings);
         assert!(!check.is_trusted(at(0, 0)), "the controller may be new");
-        check.note(at(1, 0), &ClocksCompared::Alone);
+        check.note(at(1, 0), &ClockComparison::Alone);
         assert!(check.is_trusted(at(1, 0)));
         check.compared(at(2, WEEK_MS), &[-WEEK_MS, -WEEK_MS]);
-        check.note(at(3, WEEK_MS), &ClocksCompared::Alone);
+        check.note(at(3, WEEK_MS), &ClockComparison::Alone);
         assert!(!check.is_trusted(at(3, WEEK_MS)), "the others have left, but were right");
     }
 
@@ -350,7 +350,7 @@ mod tests {
     fn the_only_clock_gets_time_to_be_corrected_after_it_jumps_forward() {
         let check = ClockCheck::default();
         let trusts = |seconds, off_ms| {
-            check.note(at(seconds, off_ms), &ClocksCompared::Alone);
+            check.note(at(seconds, off_ms), &ClockComparison::Alone);
             check.is_trusted(at(seconds, off_ms))
         };
         assert!(trusts(0, 0) && !trusts(2, WEEK_MS) && !trusts(890, WEEK_MS) && trusts(892, 0));

@@ -19,7 +19,7 @@ use engine::metadata::Partition;
 use engine::partition::{Lease, UnreachableNodes};
 use platform::Clock;
 use protocol::ids::NodeId;
-use raft::QUORUM_SILENCE_MAX;
+use raft::CHECK_QUORUM_TIMEOUT;
 
 /// The extra time that a replica or a controller gets after its next message is due.
 const SILENCE_MIN: Duration = Duration::from_secs(1);
@@ -88,7 +88,7 @@ impl LeaseTracker {
         // An active controller that is cut off itself still confirms heartbeats for a moment, while
         // its successor already counts the session. The lease must still span several heartbeats.
         let slack = session.saturating_sub(config.node.broker_heartbeat_interval);
-        let margin = QUORUM_SILENCE_MAX.min(slack / 3);
+        let margin = CHECK_QUORUM_TIMEOUT.min(slack / 3);
         Self {
             me: config.cluster.node_id,
             clock,

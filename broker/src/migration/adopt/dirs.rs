@@ -12,8 +12,8 @@ use rustix::fs::{Access, access};
 use rustix::process::geteuid;
 use server::logs::dirs::metadata_dir::{self, is_same};
 use storage::dir::{
-    self, ClusterId, DirectoryId, KEPT_METADATA_DIR, KafkaDir, LOCK_FILE_NAME, METADATA_DIR,
-    OpenError, Owner, Stage,
+    self, AdoptionStage, ClusterId, DirectoryId, KEPT_METADATA_DIR, KafkaDir, LOCK_FILE_NAME,
+    METADATA_DIR, OpenError, Owner,
 };
 use storage::disk::{AnyDisk, AnyFile, Disk, DiskFile, OpenMode};
 use uuid::Uuid;
@@ -114,17 +114,17 @@ impl Dirs {
     /// Returns the directory of Kafka's metadata log.
     pub(super) fn metadata_log(&self) -> Result<PathBuf, Problem> {
         let path = &self.metadata.path;
-        let stage = Stage::of(&AnyDisk::OS, &self.logs, &self.metadata);
+        let stage = AdoptionStage::of(&AnyDisk::OS, &self.logs, &self.metadata);
         match stage.map_err(|error| unreadable(path, &error))? {
-            Stage::NotBegun => Ok(path.join(METADATA_DIR)),
-            Stage::Begun => Ok(path.join(KEPT_METADATA_DIR)),
-            Stage::NoLog => Err(no_log(path)),
-            Stage::Finished => Err(Problem::error(
+            AdoptionStage::NotBegun => Ok(path.join(METADATA_DIR)),
+            AdoptionStage::Begun => Ok(path.join(KEPT_METADATA_DIR)),
+            AdoptionStage::NoLog => Err(no_log(path)),
+            AdoptionStage::Finished => Err(Problem::error(
                 format!("{} already belongs to Sapwood", path.display()),
                 "a node has been started with it",
                 "Start the node with `sapwood server start`",
             )),
-            Stage::Ambiguous => Err(Problem::error(
+            AdoptionStage::Ambiguous => Err(Problem::error(
                 format!("{} has both {METADATA_DIR} and {KEPT_METADATA_DIR}", path.display()),
                 "Kafka was started after an adoption, and may have begun an empty metadata log",
                 format!(

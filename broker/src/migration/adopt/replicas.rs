@@ -17,7 +17,7 @@ use storage::checkpoint::{Checkpoint, partition_metadata};
 use storage::compact::swap;
 use storage::dir::{Folder, KafkaDir};
 use storage::disk::{AnyDisk, Disk};
-use storage::segment::Piece;
+use storage::segment::ScanItem;
 
 use super::dirs::{Dirs, unreadable};
 use crate::migration::groups::GroupKeys;
@@ -117,7 +117,7 @@ impl Replicas {
         let mut keys = GroupKeys::default();
         for segment in &segments {
             let first = segment.batches(HEADER_LEN as u64)?.next()?;
-            if matches!(first, Some(Piece::Damage { problem: BatchError::Magic(0 | 1), .. })) {
+            if matches!(first, Some(ScanItem::Damage { problem: BatchError::Magic(0 | 1), .. })) {
                 self.old_formats.insert(topic.clone());
             }
             if topic.as_str() == TopicName::CONSUMER_OFFSETS {

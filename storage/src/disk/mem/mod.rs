@@ -13,7 +13,7 @@
 //!
 //! The simulation has no clock: each call completes at once, and the disk adds up the time that a
 //! device would have needed ([`MemDisk::set_latency`]). Code that runs blocking work in virtual
-//! time takes the sum when the work is done ([`MemDisk::take_waited`]), and lets that much time
+//! time takes the sum when the work is done ([`MemDisk::take_elapsed`]), and lets that much time
 //! pass before it reports the result. A hanging disk is one with a latency of hours. If the power
 //! is cut during that time, the work is durable but was never reported; if the power is cut before
 //! the call, the work was never done.
@@ -78,7 +78,7 @@ struct World {
     bytes_read: u64,
     read_latency: Duration,
     sync_latency: Duration,
-    /// The time that the device took since the last [`MemDisk::take_waited`].
+    /// The time that the device took since the last [`MemDisk::take_elapsed`].
     waited: Duration,
     /// The maximum total size of all files.
     capacity: Option<u64>,
@@ -104,7 +104,7 @@ impl MemDisk {
     /// every operation through it, its clones and the files that they opened fails, so that
     /// leftover tasks of a dead process cannot touch the disk of the next one.
     #[must_use]
-    pub fn this_life(&self) -> Self {
+    pub fn for_current_process(&self) -> Self {
         let life = self.life.unwrap_or_else(|| self.world().life);
         Self { world: self.world.clone(), life: Some(life) }
     }
@@ -137,8 +137,8 @@ impl MemDisk {
     }
 
     /// Simulates a power cut and a restart: the seed determines which unsynced data survives. Open
-    /// files and the handles of [`MemDisk::this_life`] become invalid, and pending faults and
-    /// latencies are cleared.
+    /// files and the handles of [`MemDisk::for_current_process`] become invalid, and pending faults
+    /// and latencies are cleared.
     pub fn crash(&self, seed: u64) {
         let mut world = self.world();
         world.tree.crash(&mut SplitMix64(seed));
@@ -150,7 +150,7 @@ impl MemDisk {
     }
 
     /// Simulates the end of the process: files stay as they are, synced or not. Open files and the
-    /// handles of [`MemDisk::this_life`] become invalid, as after a power cut.
+    /// handles of [`MemDisk::for_current_process`] become invalid, as after a power cut.
     pub fn kill(&self) {
         let mut world = self.world();
         world.life += 1;
@@ -158,7 +158,7 @@ impl MemDisk {
     }
 
     /// Replaces the disk with an empty one, without limits or faults. Open files and the handles of
-    /// [`MemDisk::this_life`] become invalid.
+    /// [`MemDisk::for_current_process`] become invalid.
     pub fn replace(&self) {
         let mut world = self.world();
         let life = world.life + 1;
@@ -199,7 +199,7 @@ impl MemDisk {
     }
 
     /// Returns the time that the device took since the last call. It is zero for an invalid handle.
-    pub fn take_waited(&self) -> Duration {
+    pub fn take_elapsed(&self) -> Duration {
         self.powered().map(|mut world| std::mem::take(&mut world.waited)).unwrap_or_default()
     }
 

@@ -4,7 +4,7 @@ use std::io::IoSlice;
 use std::path::Path;
 
 use super::*;
-use crate::disk::{DiskFile, OpenMode, has_run_out};
+use crate::disk::{DiskFile, OpenMode, is_resource_exhausted};
 
 const FIRST: &str = "/first";
 const SECOND: &str = "/second";
@@ -57,11 +57,11 @@ fn only_synced_data_is_saved() {
 fn devices_fill_up_and_fail_independently() {
     let disk = disk();
     let [first, second] = [FIRST, SECOND].map(|dir| file(&disk, dir));
-    disk.set_room(Path::new(FIRST), Some(2));
-    assert!(has_run_out(&write(&first, "one", 0).expect_err("it is full")));
+    disk.set_free_bytes(Path::new(FIRST), Some(2));
+    assert!(is_resource_exhausted(&write(&first, "one", 0).expect_err("it is full")));
     assert_eq!(disk.free_bytes(Path::new(FIRST)).expect("no fault"), 2);
     write(&second, "one", 0).expect("this one has room");
-    disk.set_room(Path::new(FIRST), None);
+    disk.set_free_bytes(Path::new(FIRST), None);
     write(&first, "one", 0).expect("room");
 
     disk.set_broken(Path::new(FIRST), true);

@@ -29,7 +29,7 @@ impl MemDisk {
     }
 
     /// Limits the free space of the device mounted at `at`.
-    pub fn set_room(&self, at: &Path, room: Option<u64>) {
+    pub fn set_free_bytes(&self, at: &Path, room: Option<u64>) {
         let mut world = self.world();
         let capacity = room.map(|room| world.tree.bytes(at) + room);
         world.mounted(at).capacity = capacity;

@@ -13,11 +13,11 @@ use protocol::batch::{BatchBuilder, BatchOptions};
 use protocol::ids::{
     NodeId, Offset, PartitionIndex, TimestampMs, TopicId, TopicName, TopicPartition,
 };
-use storage::dir::{ClusterId, DirectoryId, LogDir, Owner, Retire};
+use storage::dir::{ClusterId, DirectoryId, LogDir, Owner, RetireReason};
 use storage::disk::{Disk, DiskFile, Fault, MemDisk, OpenMode, read_file};
 use storage::files::{Budget, OpenFiles};
 use storage::journal::{DIR_NAME, Journal, JournalTask, Limits, LogId};
-use storage::log::{Log, LogConfig, Opening};
+use storage::log::{Log, LogConfig, OpenContext};
 use uuid::Uuid;
 
 use crate::support::{by, mem_disk, opening, read_all, tries_all_cases};
@@ -106,7 +106,7 @@ impl Machine {
         let cluster_id = ClusterId::new("c");
         let fresh_directory_id = DirectoryId::from_random(7);
         let owner = Owner { node_id: NodeId(1), cluster_id, fresh_directory_id };
-        let dir = LogDir::open(&self.disk.this_life().any(), Path::new("data"), &owner)?;
+        let dir = LogDir::open(&self.disk.for_current_process().any(), Path::new("data"), &owner)?;
         let journal = Journal::open(&dir, LIMITS, self.below(u64::MAX))?;
         let mut process = Process { dir, journal, logs: Vec::new() };
         for at in 0..LOGS {
@@ -123,7 +123,7 @@ impl Machine {
         let path = process.dir.create_partition(&partition(at))?;
         let journal = (&process.journal, LogId(self.below(u64::MAX) << 24));
         let topic_id = self.topics.map(|topics| TopicId(Uuid::from_u128(topics[at] + 2)));
-        let opening = Opening { topic_id, ..opening(false, Offset::ZERO) };
+        let opening = OpenContext { topic_id, ..opening(false, Offset::ZERO) };
         Ok(Log::open_journaled(&files, &path, config, opening, journal)?.0)
     }
 
@@ -175,7 +175,7 @@ impl Machine {
             2 => {
                 self.acknowledged[at] = Offset::ZERO;
                 let unique = Uuid::from_u128(self.below(u64::MAX).into());
-                process.dir.retire(&partition(at), Retire::Delete, unique)?;
+                process.dir.retire(&partition(at), RetireReason::Delete, unique)?;
                 self.written[at].clear();
                 for topics in self.topics.iter_mut() {
                     topics[at] += 1;

@@ -14,7 +14,7 @@ use protocol::batch::batches;
 use protocol::ids::{LeaderEpoch, NodeId, Offset, TimestampMs, TopicPartition};
 use storage::disk::MemDisk;
 use storage::files::{Budget, OpenFiles};
-use storage::log::{Log, LogConfig, Opening, ReadLimits};
+use storage::log::{Log, LogConfig, OpenContext, ReadLimits};
 
 use super::control::{PARTITION, TOPIC, TOPIC_ID};
 use super::offset;
@@ -123,7 +123,7 @@ impl Node {
     }
 
     fn open_replica(&mut self) {
-        let opening = Opening {
+        let opening = OpenContext {
             topic_id: Some(TOPIC_ID),
             clean_shutdown: false,
             recovery_point: Offset::ZERO,

@@ -14,7 +14,7 @@ use protocol::batch::{BatchBuilder, BatchOptions, RecordBatch, batches};
 use protocol::ids::{LeaderEpoch, NodeId, Offset, TimestampMs, TopicName, TopicPartition};
 use storage::disk::MemDisk;
 use storage::files::{Budget, OpenFiles};
-use storage::log::{Log, LogConfig, Opening, ReadLimits};
+use storage::log::{Log, LogConfig, OpenContext, ReadLimits};
 use storage::producer::Origin;
 use storage::remote::{RemoteLog, RemoteSegment, RemoteSegmentName};
 
@@ -134,7 +134,7 @@ impl World {
             35 => self.copy(count - 1),
             36 => self.choose_garbage(),
             37 => self.delete_garbage(),
-            38 => drop(self.replicas[who].log_mut().roll_if_there_is_room()),
+            38 => drop(self.replicas[who].log_mut().try_roll()),
             _ => self.append(who),
         }
     }
@@ -372,7 +372,7 @@ fn each(offsets: Range<Offset>) -> impl Iterator<Item = Offset> {
 
 fn empty_replica() -> Replica {
     let topic = TopicName::new("t").expect("a valid topic name");
-    let opening = Opening {
+    let opening = OpenContext {
         topic_id: Some(KEY.0),
         clean_shutdown: false,
         recovery_point: Offset::ZERO,

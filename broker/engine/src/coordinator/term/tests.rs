@@ -6,7 +6,7 @@ use protocol::ids::{
 };
 use storage::disk::{Disk, MemDisk};
 use storage::files::{Budget, OpenFiles};
-use storage::log::{Log, LogConfig, Opening};
+use storage::log::{Log, LogConfig, OpenContext};
 
 use super::*;
 use crate::group::{
@@ -39,7 +39,7 @@ impl Driver {
         let topic = TopicName::new(TopicName::CONSUMER_OFFSETS).expect("a valid topic name");
         let id = TopicPartition { topic, partition: PartitionIndex(0) };
         disk.create_dir(Path::new("/log")).expect("the disk is new");
-        let opening = Opening {
+        let opening = OpenContext {
             topic_id: Some(TopicId::ZERO),
             clean_shutdown: false,
             recovery_point: Offset::ZERO,

@@ -184,8 +184,10 @@ impl Image {
         let partition = self.topics.by_id(topic).and_then(|topic| topic.partition(index));
         let is_open =
             partition.is_some_and(|it| it.leader_epoch <= name.remote_segment.epoch_range.epoch);
-        let is_ahead =
-            self.remote.log(name.partition).is_none_or(|log| log.may_gain(&name.remote_segment));
+        let is_ahead = self
+            .remote
+            .log(name.partition)
+            .is_none_or(|log| log.may_still_commit(&name.remote_segment));
         self.remote.contains(name) || (is_open && is_ahead)
     }
 }

@@ -258,14 +258,14 @@ fn bloated_runs_are_replaced_and_become_garbage() {
     assert_eq!(partition.backed_up_to(Some(&old)), Offset(0));
     let remote_segment = upload(&mut partition, 4);
     assert_eq!(partition.backed_up_to(Some(&old)), Offset(4));
-    assert!(old.may_gain(&remote_segment), "the garbage collection spares the copy");
+    assert!(old.may_still_commit(&remote_segment), "the garbage collection spares the copy");
 
     upload(&mut partition, 10);
     let remote = commit(&mut partition);
     assert!(
         remote.contains(&remote_segment)
             && !remote.contains(&replaced)
-            && !remote.may_gain(&replaced)
+            && !remote.may_still_commit(&replaced)
     );
     partition.plan_full_copy();
     assert_eq!(partition.next_upload(), None);
@@ -282,7 +282,7 @@ fn a_leader_that_lacks_uploaded_records_keeps_its_compacted_log() {
     assert!(!partition.follow_remote(LeaderEpoch(3), &remote));
     assert_eq!([partition.offsets().start, partition.offsets().end], [0, 4].map(Offset));
 
-    assert!(remote.may_gain(&upload(&mut partition, 4)));
+    assert!(remote.may_still_commit(&upload(&mut partition, 4)));
     remote.apply(&remote.admit(partition.remote_update().expect("the copy is complete")));
     assert_eq!([remote.start, remote.end()], [0, 4].map(Offset));
     assert!(partition.follow_remote(LeaderEpoch(3), &remote));

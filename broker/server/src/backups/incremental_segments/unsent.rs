@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use protocol::ids::Offset;
-use storage::log::Excerpt;
+use storage::log::TailSnapshot;
 use storage::remote::IncrementalSlice;
 
 use crate::logs::Partitions;
@@ -25,7 +25,7 @@ const SHARED_BYTES: u64 = 1 << 30;
 pub(super) struct Unsent {
     hosted: Arc<HostedPartition>,
     pub(super) log_dir: LogDirId,
-    excerpt: Excerpt,
+    excerpt: TailSnapshot,
     slice_sequence: u64,
     offsets: Range<Offset>,
     last_stable: Offset,
@@ -34,7 +34,7 @@ pub(super) struct Unsent {
 impl Unsent {
     pub(super) fn new(
         hosted: Arc<HostedPartition>,
-        excerpt: Excerpt,
+        excerpt: TailSnapshot,
         slice_sequence: u64,
         offsets: Range<Offset>,
         last_stable: Offset,

@@ -10,7 +10,7 @@ use platform::Random;
 use protocol::ids::NodeId;
 use raft::Adopted;
 use storage::dir::{
-    ClusterId, Content, DirectoryId, LockedDir, LogRanges, METADATA_DIR, OpenError, Owner,
+    ClusterId, DirContent, DirectoryId, LockedDir, LogRanges, METADATA_DIR, OpenError, Owner,
     Restoring,
 };
 use storage::disk::{AnyDisk, Disk};
@@ -72,7 +72,7 @@ impl ErasableDirs {
     }
 
     fn unfinished(&self) -> impl Iterator<Item = &LockedDir> {
-        self.all().filter(|dir| dir.content == Content::Unfinished)
+        self.all().filter(|dir| dir.content == DirContent::Unfinished)
     }
 
     fn is_in_cluster(&self, dir: &LockedDir) -> bool {
@@ -87,20 +87,22 @@ impl ErasableDirs {
             Some(adopted) if announcement.is_own(adopted.image.remote()) => Ok(true),
             Some(adopted) if adopted.is_restored() => Err(RestoreError::OtherRestore(path.clone())),
             Some(_) => Ok(false),
-            None => Ok(self.all().any(|it| it.content == Content::Used && self.is_in_cluster(it))),
+            None => {
+                Ok(self.all().any(|it| it.content == DirContent::Used && self.is_in_cluster(it)))
+            }
         }
     }
 
     fn may_erase(&self, dir: &LockedDir) -> bool {
         match dir.content {
-            Content::Empty => dir.cluster_id.is_none() || self.is_in_cluster(dir),
-            Content::Unfinished => true,
+            DirContent::Empty => dir.cluster_id.is_none() || self.is_in_cluster(dir),
+            DirContent::Unfinished => true,
             // A restore that was interrupted in its last step has finished some of its dirs.
-            Content::Unused => {
+            DirContent::Unused => {
                 dir.cluster_id.is_some()
                     && self.unfinished().any(|other| other.cluster_id == dir.cluster_id)
             }
-            Content::Used => false,
+            DirContent::Used => false,
         }
     }
 }

@@ -10,7 +10,7 @@ use protocol::ids::{LeaderEpoch, Offset, ProducerEpoch, TimestampMs, TopicId, To
 use storage::dir::{Restoring, TrashedLog};
 use storage::disk::Disk;
 use storage::files::OpenFiles;
-use storage::log::{AppendError, Log, LogConfig, Opening};
+use storage::log::{AppendError, Log, LogConfig, OpenContext};
 
 use super::RestoreError;
 
@@ -69,7 +69,7 @@ impl Writer {
         start: Offset,
     ) -> Result<Self, RestoreError> {
         let path = path_of(site, replica);
-        let opening = Opening {
+        let opening = OpenContext {
             topic_id: Some(replica.topic_id),
             clean_shutdown: false,
             recovery_point: Offset::ZERO,

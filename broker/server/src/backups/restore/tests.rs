@@ -25,7 +25,7 @@ use storage::dir::{
     DirectoryId, Folder, LogDir, Owner, TrashedLog, check_siblings, lock, refuse_foreign,
 };
 use storage::disk::{Disk, MemDisk};
-use storage::log::{Log, LogConfig, Opening};
+use storage::log::{Log, LogConfig, OpenContext};
 use storage::remote::{
     EpochRange, EpochRangeId, IncrementalSegmentDirectory, IncrementalSegmentName,
     IncrementalSlice, RemoteLog, RemoteSegment, RemoteSegmentIndex, RemoteSegmentName,
@@ -331,7 +331,7 @@ fn logs_in(dir: &LogDir) -> Vec<Found> {
         let Folder::Partition(id) = folder else { continue };
         let start = starts.get(&id).copied().unwrap_or_default();
         let end = points[&id];
-        let opening = Opening {
+        let opening = OpenContext {
             topic_id: Some(TOPIC),
             clean_shutdown: true,
             recovery_point: end,

@@ -17,7 +17,7 @@ use engine::partition::UnverifiedReason;
 use platform::Tasks;
 use protocol::ids::Offset;
 use storage::dir::ScrubPosition;
-use storage::disk::has_run_out;
+use storage::disk::is_resource_exhausted;
 use storage::log::{Damage, SegmentSnapshot};
 use tokio::time::{Instant, sleep};
 use tracing::{error, info, warn};
@@ -132,7 +132,7 @@ impl Scrubber {
                     }
                     Err(_) => continue,
                 },
-                Err(Damage::Unreadable(error)) if has_run_out(&error) => continue,
+                Err(Damage::Unreadable(error)) if is_resource_exhausted(&error) => continue,
                 Err(damage) => damage,
             };
             if self.segments(hosted).is_none_or(|(_, now)| now != truncations) {

@@ -28,12 +28,12 @@ use platform::{Platform, Random};
 use protocol::ids::{Offset, TimestampMs, TopicId, TopicPartition};
 use storage::checkpoint::Checkpoint;
 use storage::dir::{
-    self, ClusterId, DirectoryId, Folder, Generations, Move, Owner, Retire, TrashedLog,
+    self, ClusterId, DirectoryId, Folder, Generations, Move, Owner, RetireReason, TrashedLog,
 };
 use storage::disk::Disk;
 use storage::files::OpenFiles;
 use storage::journal::LogId;
-use storage::log::{Log, LogConfig, Lost, OpenError, Opening};
+use storage::log::{Log, LogConfig, Lost, OpenContext, OpenError};
 
 pub(crate) use self::journals::Journal;
 pub use self::log_dir::{LogDir, LogDirId};
@@ -182,14 +182,14 @@ impl LogDirs {
                 match folder {
                     Folder::Partition(partition) => {
                         if self[log_dir].is_outdated() && places.contains_key(&partition) {
-                            dir.retire(&partition, Retire::Stray, self.random.uuid())?;
+                            dir.retire(&partition, RetireReason::Stray, self.random.uuid())?;
                             continue;
                         }
                         if let Some(other) = places.insert(partition.clone(), log_dir) {
                             if self[other].is_outdated() {
                                 self[other].store.retire(
                                     &partition,
-                                    Retire::Stray,
+                                    RetireReason::Stray,
                                     self.random.uuid(),
                                 )?;
                                 found.retain(|found| found.partition != partition);
@@ -224,7 +224,7 @@ impl LogDirs {
     ) -> Result<Log, OpenError> {
         let dir = &self[found.log_dir];
         let offset = |kind| dir.points().get(kind, &found.partition).unwrap_or(Offset::ZERO);
-        let opening = Opening {
+        let opening = OpenContext {
             topic_id: None,
             clean_shutdown: dir.store.last_shutdown().is_clean(),
             recovery_point: offset(Checkpoint::RecoveryPoint),
@@ -285,7 +285,7 @@ impl LogDirs {
         // of an earlier log with this name.
         self[id].lock_checkpoints().forget(partition)?;
         self[id].store.create_partition(partition)?;
-        let opening = Opening {
+        let opening = OpenContext {
             topic_id: Some(topic_id),
             clean_shutdown: false,
             recovery_point: Offset::ZERO,
@@ -305,7 +305,7 @@ impl LogDirs {
         &self,
         LogDir { store: dir, journal, .. }: &LogDir,
         config: LogConfig,
-        opening: Opening,
+        opening: OpenContext,
         partition: &TopicPartition,
     ) -> Result<Log, OpenError> {
         let path = dir.partition_path(partition);
@@ -314,7 +314,7 @@ impl LogDirs {
         let origin = others.find(|other| other.journal.has_entries_for(dir.disk(), &path));
         let journal = (origin.map_or(journal, |it| &it.journal), LogId(self.random.seed()));
         let (log, recovery) = Log::open_journaled(&self.files, &path, config, opening, journal)?;
-        if let Some(cut) = &recovery.cut {
+        if let Some(cut) = &recovery.truncated {
             tracing::warn!(%partition, ?cut, end = log.end_offset().get(), "truncated a log that was not closed cleanly");
         }
         if let Some(Lost { from, up_to }) = recovery.lost {

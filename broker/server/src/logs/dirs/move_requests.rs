@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use protocol::ErrorCode;
 use protocol::ids::TopicPartition;
-use storage::dir::{Move, Retire};
+use storage::dir::{Move, RetireReason};
 use storage::disk::Disk;
 use tracing::{info, warn};
 use uuid::Uuid;
@@ -102,9 +102,9 @@ impl Partitions {
             {
                 self.moves.add(hosted, target, folders);
             }
-            Some(_) => dir.remove(&folders.abandon(dir, Retire::Delete)?)?,
+            Some(_) => dir.remove(&folders.abandon(dir, RetireReason::Delete)?)?,
             None => {
-                let folder = folders.abandon(dir, Retire::Stray)?.name();
+                let folder = folders.abandon(dir, RetireReason::Stray)?.name();
                 warn!(partition = %id, folder, "set aside the unfinished copy of a partition whose original is missing or cannot be opened");
             }
         }
@@ -121,7 +121,7 @@ impl Partitions {
         }
         self.moves.pending.lock().shift_remove(id);
         drop(held);
-        let retired = pending.folders.abandon(dir, Retire::Delete);
+        let retired = pending.folders.abandon(dir, RetireReason::Delete);
         if let Err(error) = retired.and_then(|folder| dir.remove(&folder)) {
             warn!(partition = %id, log_dir = %dir.path().display(), %error, "cannot remove the copy of a cancelled move");
         }

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use platform::Tasks;
-use storage::disk::{Disk, DiskFile, OpenMode, has_run_out, read_exact_at};
+use storage::disk::{Disk, DiskFile, OpenMode, is_resource_exhausted, read_exact_at};
 use tokio::runtime::Handle;
 use tokio::time::sleep;
 
@@ -35,7 +35,7 @@ pub(in crate::logs) async fn run(partitions: Arc<Partitions>, log_dir: LogDirId)
             let is_simulated = partitions.node.platform.workers.are_simulated();
             let _waiting = is_simulated.then(|| dir.monitor.begin_simulated());
             if let Ok(Err(error)) = partitions.blocking(move |it| probe(&it.dirs[log_dir])).await
-                && !has_run_out(&error)
+                && !is_resource_exhausted(&error)
             {
                 partitions.fail_log_dir(log_dir, "probe", &error);
             }

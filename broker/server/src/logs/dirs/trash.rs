@@ -7,7 +7,7 @@ use engine::metadata::Trash;
 use protocol::ids::{TimestampMs, TopicPartition};
 use storage::checkpoint::partition_metadata;
 use storage::dir::{Folder, TrashedLog};
-use storage::log::{Log, LogConfig, OpenError, Opening};
+use storage::log::{Log, LogConfig, OpenContext, OpenError};
 
 use super::LogDirId;
 use super::LogDirs;
@@ -59,7 +59,7 @@ impl LogDirs {
     /// earlier state of the log.
     pub(super) fn found_in_trash(&self, log_dir: LogDirId, mut log: TrashedLog) -> io::Result<()> {
         if self[log_dir].is_outdated() && log.complete_at.is_some() {
-            log = self[log_dir].store.distrust(&log)?;
+            log = self[log_dir].store.mark_incomplete(&log)?;
         }
         self.record_trashed(log_dir, log);
         Ok(())
@@ -147,7 +147,7 @@ impl LogDirs {
         }
         self.mark_unopened(partition, *log_dir);
         drop(guard);
-        let opening = Opening {
+        let opening = OpenContext {
             topic_id: None,
             clean_shutdown: false,
             recovery_point: log.end,

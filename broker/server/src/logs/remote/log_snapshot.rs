@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use engine::metadata::backup::{Coverage, LogBackup};
 use protocol::ids::{Offset, ProducerId, TopicName};
-use storage::log::Excerpt;
+use storage::log::TailSnapshot;
 use storage::remote::RemoteUpdate;
 
 use crate::logs::Partitions;
@@ -19,7 +19,7 @@ pub(crate) struct LogSnapshot {
     /// Its entry in a backup, still without a slice sequence.
     pub(crate) log: LogBackup,
     /// Its records after the remote segments, if it has any.
-    pub(crate) incremental_segment: Option<(Arc<HostedPartition>, Excerpt)>,
+    pub(crate) incremental_segment: Option<(Arc<HostedPartition>, TailSnapshot)>,
     /// No remote segment can pass this offset.
     pub(crate) last_stable: Offset,
     held: Vec<ProducerId>,
@@ -103,7 +103,8 @@ impl Partitions {
             return None;
         }
         let incremental_start = remote.end().max(offsets.local_start);
-        let excerpt = (incremental_start < end).then(|| partition.log().excerpt(incremental_start));
+        let excerpt =
+            (incremental_start < end).then(|| partition.log().tail_snapshot(incremental_start));
         let slice_sequence = None;
         let coverage = Coverage::Complete;
         Some(LogSnapshot {

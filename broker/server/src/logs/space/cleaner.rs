@@ -29,8 +29,8 @@ use parking_lot::Mutex;
 use protocol::batch::{BatchError, CompressionError};
 use protocol::ids::Offset;
 use storage::compact::schedule::{self, DirtyRange, Policy};
-use storage::compact::{CompactError, Rules, Swap, ThrottleFn};
-use storage::disk::has_run_out;
+use storage::compact::{CompactError, CompactionLimits, Swap, ThrottleFn};
+use storage::disk::is_resource_exhausted;
 use storage::log::{Compaction, Log};
 use tokio::task::JoinSet;
 use tracing::{error, info, warn};
@@ -355,7 +355,7 @@ impl Cleaner<'_> {
             Err(CompactError::Io(error)) if error.kind() == ErrorKind::NotFound => {
                 Outcome::Postponed
             }
-            Err(CompactError::Io(error)) if has_run_out(&error) => {
+            Err(CompactError::Io(error)) if is_resource_exhausted(&error) => {
                 warn!(partition = %hosted.id, %error, "not enough disk space for a compaction; trying again later");
                 Outcome::Postponed
             }
@@ -424,16 +424,16 @@ impl Cleaner<'_> {
         if has_backup { partition.backed_up_to(remote) } else { Offset(i64::MAX) }
     }
 
-    fn rules(&self, Job { config, keeps_expired_from, .. }: &Job) -> Rules {
+    fn rules(&self, Job { config, keeps_expired_from, .. }: &Job) -> CompactionLimits {
         let log = &self.partitions.config().log;
         let memory_bytes = self.partitions.node.platform.memory_bytes;
         let budget = self.partitions.config().network.client_memory(memory_bytes);
-        Rules {
+        CompactionLimits {
             delete_retention_ms: config.delete_retention_ms,
             keeps_expired_from: *keeps_expired_from,
             segment_bytes: config.segment_bytes as u64,
             map_bytes_max: (log.cleaner_dedupe_buffer_size / log.cleaner_threads.max(1)).max(4096),
-            unpacked_bytes_max: DecompressionLimits::new(budget).held_len_max(),
+            decompressed_bytes_max: DecompressionLimits::new(budget).held_len_max(),
         }
     }
 }
@@ -502,7 +502,7 @@ mod tests {
     };
     use storage::disk::AnyDisk;
     use storage::files::{Budget, OpenFiles};
-    use storage::log::{Log, LogConfig, Opening};
+    use storage::log::{Log, LogConfig, OpenContext};
     use storage::producer::Origin;
     use tempfile::TempDir;
 
@@ -513,7 +513,7 @@ mod tests {
     fn written(folder: &std::path::Path) -> Arc<HostedPartition> {
         let topic = TopicName::new("settings").expect("a legal name");
         let id = TopicPartition { topic, partition: PartitionIndex(0) };
-        let opening = Opening {
+        let opening = OpenContext {
             topic_id: None,
             clean_shutdown: false,
             recovery_point: Offset::ZERO,
@@ -574,16 +574,17 @@ mod tests {
         std::fs::rename(&folder, dir.path().join("gone")).expect("it is deleted");
         std::fs::create_dir(&folder).expect("it is created again");
         std::fs::File::create(folder.join("00000000000000000000.log")).expect("a new log");
-        let rules = Rules {
+        let rules = CompactionLimits {
             delete_retention_ms: 0,
             keeps_expired_from: Offset(i64::MAX),
             segment_bytes: 1000,
             map_bytes_max: 4096,
-            unpacked_bytes_max: 1 << 20,
+            decompressed_bytes_max: 1 << 20,
         };
-        let ended = compaction.run(dirty_range, TimestampMs(0), rules, ThrottleFn::free(), |_| {
-            ControlFlow::Break(())
-        });
+        let ended =
+            compaction.run(dirty_range, TimestampMs(0), rules, ThrottleFn::unlimited(), |_| {
+                ControlFlow::Break(())
+            });
         assert!(ended.is_err(), "{ended:?}");
         assert!(matches!(is_served(&hosted).and(ended), Err(CompactError::Stopped)));
     }

@@ -215,7 +215,7 @@ impl Partitions {
             let log = partition.log();
             if log.active_bytes() >= (log.size_bytes() / 10).max(BUDGET_SEGMENT_BYTES_MIN as u64) {
                 // A failure fences the log, which the maintenance reports.
-                drop(partition.log_mut().roll_if_there_is_room());
+                drop(partition.log_mut().try_roll());
             } else {
                 work_item.end(None);
             }
@@ -251,7 +251,7 @@ impl Partitions {
                 && log.suspect_from().is_none()
             {
                 // A failure fences the log, which the maintenance reports.
-                drop(partition.log_mut().roll_if_there_is_room());
+                drop(partition.log_mut().try_roll());
             }
             let start = partition.log().segments().last()?.base_offset.get();
             Some((leader, NewStart { start, ..wanted }))

@@ -69,7 +69,7 @@ impl Partitions {
             return None;
         }
         if !oldest.is_sealed() {
-            log.roll_if_there_is_room().ok()?;
+            log.try_roll().ok()?;
         }
         if !oldest.is_sealed() || !log.is_flushed() {
             self.flush_queue.enqueue(hosted);

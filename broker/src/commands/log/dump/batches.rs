@@ -5,7 +5,7 @@ use std::path::Path;
 
 use protocol::batch::{BatchHeader, Record, RecordBatch, TimestampType};
 use serde_json::{Value, json};
-use storage::segment::Piece;
+use storage::segment::ScanItem;
 
 use super::printer::Printer;
 use crate::commands::log::decode::Decoder;
@@ -26,15 +26,15 @@ pub(super) fn dump(path: &Path, options: &Options, printer: &mut Printer<'_>) ->
     let mut file = segment_file(path, options.bytes_max)?;
     while let Some(piece) = file.next()? {
         match piece {
-            Piece::Batch { position, batch } => print(position, &batch, options, printer)?,
-            Piece::Zeros { length } => printer.item(
+            ScanItem::Batch { position, batch } => print(position, &batch, options, printer)?,
+            ScanItem::Zeros { length } => printer.item(
                 "free",
                 || format!("{length} bytes preallocated"),
                 || json!({"position": file.end() - length, "length": length}),
             )?,
             // The last batch is incomplete because of the byte limit, not because of a torn write.
-            Piece::Damage { .. } if options.bytes_max == file.end() => {}
-            Piece::Damage { position, left, problem } => {
+            ScanItem::Damage { .. } if options.bytes_max == file.end() => {}
+            ScanItem::Damage { position, left, problem } => {
                 let what = format!("{problem}; {left} bytes cannot be read");
                 printer.damage(Some(position), &what)?;
             }

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use protocol::batch::{BatchHeader, RecordBatch};
 use protocol::ids::{LeaderEpoch, Offset, TimestampMs};
-use storage::segment::Piece;
+use storage::segment::ScanItem;
 
 use super::epochs::FirstOffset;
 use super::progress::Progress;
@@ -66,9 +66,9 @@ pub(super) fn scan(
     let mut retries = if newest { RETRIES } else { 0 };
     while let Some(piece) = file.next()? {
         let place = match &piece {
-            Piece::Batch { position, batch } => batch.verify_crc().err().map(|_| *position),
-            Piece::Damage { position, .. } => Some(*position),
-            Piece::Zeros { .. } => None,
+            ScanItem::Batch { position, batch } => batch.verify_crc().err().map(|_| *position),
+            ScanItem::Damage { position, .. } => Some(*position),
+            ScanItem::Zeros { .. } => None,
         };
         if let Some(position) = place.filter(|_| retries > 0) {
             retries -= 1;
@@ -77,13 +77,13 @@ pub(super) fn scan(
             continue;
         }
         match piece {
-            Piece::Batch { position, batch } => {
+            ScanItem::Batch { position, batch } => {
                 scan.batch(path, base, position, &batch);
                 progress.add(batch.size_in_bytes() as u64, dir);
                 scan.readable = file.position();
             }
-            Piece::Zeros { .. } => {}
-            Piece::Damage { position, left, problem } => {
+            ScanItem::Zeros { .. } => {}
+            ScanItem::Damage { position, left, problem } => {
                 let what = format!("{problem}; the {left} bytes from here on cannot be read");
                 scan.problems.push(Problem::of(path, what).at(position));
             }

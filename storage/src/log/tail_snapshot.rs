@@ -17,7 +17,7 @@ use crate::segment::{Access, View, Walk, WalkError};
 
 /// The last segments of a log, and a position in them. It keeps their open files alive.
 #[derive(Debug)]
-pub struct Excerpt {
+pub struct TailSnapshot {
     /// The segments that are left, newest first.
     views: Vec<View>,
     /// The position of the next batch in the oldest one.
@@ -29,7 +29,7 @@ pub struct Excerpt {
 impl Log {
     /// Returns the segments from the one that holds `from` to the log end offset. It reads no file,
     /// and leaves a cold log cold.
-    pub fn excerpt(&self, from: Offset) -> Excerpt {
+    pub fn tail_snapshot(&self, from: Offset) -> TailSnapshot {
         let active = self.active.view(self.offsets.end, from);
         let mut end = active.segment.base();
         let interval = active.interval;
@@ -43,11 +43,11 @@ impl Log {
             views.push(View { segment, size: *size, end, interval, recent: None });
         }
         let current_truncations = Arc::clone(&self.unsynced.truncations);
-        Excerpt { views, position: 0, truncations: self.truncations(), current_truncations }
+        TailSnapshot { views, position: 0, truncations: self.truncations(), current_truncations }
     }
 }
 
-impl Excerpt {
+impl TailSnapshot {
     /// Returns the value of [`Log::truncations`] when it was taken.
     pub fn truncations(&self) -> u64 {
         self.truncations
