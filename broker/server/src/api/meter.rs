@@ -12,7 +12,7 @@ use protocol::ids::TopicId;
 use uuid::Uuid;
 
 use super::call::Call;
-use super::peer::Pause;
+use super::peer::ThrottleTime;
 use crate::Broker;
 use crate::access::audit_writer;
 use crate::access::client_quotas::AppliedQuota;
@@ -26,11 +26,11 @@ use crate::scheduling::work_queue::WorkQueue;
 #[derive(Clone, Debug)]
 pub(super) struct QuotaOwner {
     pub(super) tenant: Tenant,
-    meter: Option<Meter>,
+    meter: Option<QuotaMeter>,
 }
 
 impl QuotaOwner {
-    pub(super) fn new(call: &Call<'_>, meter: Option<Meter>) -> Self {
+    pub(super) fn new(call: &Call<'_>, meter: Option<QuotaMeter>) -> Self {
         Self { tenant: call.peer.tenant(), meter }
     }
 
@@ -42,24 +42,24 @@ impl QuotaOwner {
     ) -> T {
         let meter = self.meter.clone();
         let metered = move || {
-            let meter =
-                meter.map(|it| Meter { arrived_at: it.broker.node.platform.clock.instant(), ..it });
+            let meter = meter
+                .map(|it| QuotaMeter { arrived_at: it.broker.node.platform.clock.instant(), ..it });
             let result = job();
-            meter.inspect(Meter::charge_time);
+            meter.inspect(QuotaMeter::charge_time);
             result
         };
         queue.run(&self.tenant, metered).await
     }
 
     /// Returns the means to charge the jobs of a search to `request_percentage`.
-    pub(super) fn bill(&self) -> Option<QuotaCharge> {
+    pub(super) fn time_charge(&self) -> Option<QuotaCharge> {
         let meter = self.meter.clone()?;
         Some(Arc::new(move |took: Duration| meter.charge_duration(took)))
     }
 
-    /// See [`Meter::why_full`].
-    pub(super) fn why_full(&self, topic: &str, times: f64) -> Option<String> {
-        self.meter.as_ref()?.why_full(topic, times)
+    /// See [`QuotaMeter::storage_quota_error`].
+    pub(super) fn storage_quota_error(&self, topic: &str, times: f64) -> Option<String> {
+        self.meter.as_ref()?.storage_quota_error(topic, times)
     }
 
     /// Charges bytes that were read for the client, but not sent, to `consumer_byte_rate`.
@@ -71,7 +71,7 @@ impl QuotaOwner {
 }
 
 #[derive(Clone, Debug)]
-pub(super) struct Meter {
+pub(super) struct QuotaMeter {
     broker: Arc<Broker>,
     image: Arc<Image>,
     principal: Arc<str>,
@@ -79,12 +79,12 @@ pub(super) struct Meter {
     /// True if the client is a broker. It works for all tenants, so only the quotas of topics apply
     /// to it.
     is_broker: bool,
-    pause: Pause,
+    pause: ThrottleTime,
     activity: Option<Arc<Activity>>,
     arrived_at: Instant,
 }
 
-impl Meter {
+impl QuotaMeter {
     /// Returns the meter for a client, or `None` if there are no quotas at all.
     pub(super) fn of(call: &Call<'_>) -> Option<Self> {
         let image = call.broker.node.controller.peek_image();
@@ -102,7 +102,7 @@ impl Meter {
 
     /// Charges the bytes written to or read from these topics, which are given by name or id. A
     /// topic's quota does not pause a consumer, because [fetches leave that topic
-    /// out](Self::withholds) and serve the others.
+    /// out](Self::fetch_delay) and serve the others.
     pub(super) fn charge_topics<'a>(
         &self,
         key: QuotaKey,
@@ -161,7 +161,7 @@ impl Meter {
 
     /// Returns the time for which the client gets no records of a topic, because it or the topic is
     /// over a quota.
-    pub(super) fn withholds(&self, topic: &str) -> Duration {
+    pub(super) fn fetch_delay(&self, topic: &str) -> Duration {
         let key = QuotaKey::Fetched;
         let quotas = self.image.quotas().of_topic(key, topic).chain(self.client_quota(key));
         quotas.map(|quota| self.record(key, quota, 0)).max().unwrap_or_default()
@@ -169,7 +169,7 @@ impl Meter {
 
     /// Returns why a topic accepts no more records, if it has used up a storage quota this many
     /// times on this broker.
-    pub(super) fn why_full(&self, topic: &str, times: f64) -> Option<String> {
+    pub(super) fn storage_quota_error(&self, topic: &str, times: f64) -> Option<String> {
         let (quota, entity) = self
             .image
             .quotas()

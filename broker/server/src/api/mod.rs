@@ -36,7 +36,7 @@ mod topics;
 mod transactions;
 
 use self::peer::EndpointType;
-use self::pipeline::Row;
+use self::pipeline::ApiEntry;
 pub(crate) use self::records::resources::RecordResources;
 
 pub(crate) use self::broker_handle::BrokerHandle;
@@ -61,8 +61,8 @@ mod prelude {
 }
 
 /// Returns the APIs that are served on listeners of this type.
-fn served(on: EndpointType) -> impl Iterator<Item = &'static Row> {
-    const ALL: [&[Row]; 8] = [
+fn served(on: EndpointType) -> impl Iterator<Item = &'static ApiEntry> {
+    const ALL: [&[ApiEntry]; 8] = [
         records::APIS,
         topics::APIS,
         groups::APIS,

@@ -39,9 +39,9 @@ impl EndpointType {
 
 /// The time in milliseconds for which a connection is throttled after its next response.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Pause(Arc<AtomicU64>);
+pub(crate) struct ThrottleTime(Arc<AtomicU64>);
 
-impl Pause {
+impl ThrottleTime {
     /// Returns the throttle time that is due, and resets it.
     pub(crate) fn take(&self) -> Option<Duration> {
         let due = self.0.swap(0, Ordering::Relaxed);
@@ -78,7 +78,7 @@ pub(crate) struct ClientConnection {
     /// The state of its login.
     pub(crate) login: Login,
     /// The time for which it is throttled.
-    pub(crate) pause: Pause,
+    pub(crate) pause: ThrottleTime,
     /// True if it is a follower, which has no quotas.
     pub(crate) is_follower: bool,
     /// The memory in bytes that its last request holds until the response is complete. A handler
@@ -108,7 +108,7 @@ pub(super) struct Identity {
     address: SocketAddr,
     listener: Arc<str>,
     principal: Arc<str>,
-    pause: Pause,
+    pause: ThrottleTime,
 }
 
 impl Identity {
@@ -143,7 +143,7 @@ impl ClientConnection {
             is_sapwood: false,
             activity: None,
             login,
-            pause: Pause::default(),
+            pause: ThrottleTime::default(),
             is_follower: false,
             request_cost: 0,
             permit_slot: PermitSlot::default(),

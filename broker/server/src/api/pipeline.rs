@@ -18,7 +18,7 @@ use super::access::{Authorization, ResponseFilter};
 use super::call::{Api, Call, DESCRIPTIONS_MAX, RawResponse};
 use super::cluster::api_versions;
 use super::join_attempt::JoinAttempt;
-use super::meter::Meter;
+use super::meter::QuotaMeter;
 use super::peer::{ClientConnection, EndpointType};
 use super::security::sasl_authenticate;
 use super::shape::Rejection;
@@ -41,7 +41,7 @@ const INLINE_ITEMS_MAX: usize = 1_000;
 const INLINE_EXTENSION_BYTES_MAX: usize = 16 << 10;
 
 /// An entry in the list of APIs.
-pub(super) struct Row {
+pub(super) struct ApiEntry {
     pub(super) key: ApiKey,
     pub(super) versions: RangeInclusive<i16>,
     pub(super) on_controllers: bool,
@@ -55,8 +55,8 @@ pub(super) struct Row {
 }
 
 /// Returns the entry for an API.
-pub(super) const fn row<A: Api>() -> Row {
-    Row {
+pub(super) const fn row<A: Api>() -> ApiEntry {
+    ApiEntry {
         key: A::NAME,
         versions: A::VERSIONS,
         on_controllers: A::ON_CONTROLLERS,
@@ -144,7 +144,7 @@ impl Dispatcher {
         });
         let call =
             Call { broker: &self.broker, handlers: &self.handlers, peer, head: &head, permissions };
-        let meter = Meter::of(&call).filter(|_| row.key != ApiKey::Heartbeat);
+        let meter = QuotaMeter::of(&call).filter(|_| row.key != ApiKey::Heartbeat);
         let answer = (row.serve)(call, &mut frame).unwrap_or_else(|error| {
             RawResponse::Close(format!(
                 "cannot decode {:?} version {}: {error}",
@@ -359,7 +359,7 @@ impl Stopwatch {
 fn unsupported(
     broker: &Broker,
     peer: &ClientConnection,
-    row: &Row,
+    row: &ApiEntry,
     head: &RequestHead,
 ) -> RawResponse {
     if row.key == ApiKey::ApiVersions {

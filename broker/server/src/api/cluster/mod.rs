@@ -12,9 +12,9 @@ mod update_features;
 
 use protocol::messages;
 
-use super::pipeline::{Row, row};
+use super::pipeline::{ApiEntry, row};
 
-pub(super) const APIS: &[Row] = &[
+pub(super) const APIS: &[ApiEntry] = &[
     row::<messages::AddRaftVoterRequest>(),
     row::<messages::AlterReplicaLogDirsRequest>(),
     row::<messages::ApiVersionsRequest>(),

@@ -12,9 +12,9 @@ mod resources;
 
 use protocol::messages;
 
-use super::pipeline::{Row, row};
+use super::pipeline::{ApiEntry, row};
 
-pub(super) const APIS: &[Row] = &[
+pub(super) const APIS: &[ApiEntry] = &[
     row::<messages::AlterClientQuotasRequest>(),
     row::<messages::AlterConfigsRequest>(),
     row::<messages::DescribeClientQuotasRequest>(),

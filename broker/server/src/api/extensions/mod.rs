@@ -48,7 +48,7 @@ use protocol::messages::DescribeClusterRequest;
 use self::prelude::*;
 use super::call;
 use super::peer::EndpointType;
-use super::pipeline::{Row, row};
+use super::pipeline::{ApiEntry, row};
 use crate::access::audit::Interface;
 
 /// The imports that all extension files share.
@@ -65,7 +65,7 @@ mod prelude {
 
 macro_rules! rows {
     ($($request:ident = $tag:literal => $response:ty;)+) => {
-        pub(super) const APIS: &[Row] = &[$(row::<$request>(),)+];
+        pub(super) const APIS: &[ApiEntry] = &[$(row::<$request>(),)+];
     };
 }
 protocol::with_extensions!(rows);
@@ -130,7 +130,7 @@ impl<E: Handler> Api for E {
 
 /// Returns the extension in the body of a DescribeCluster request, if there is one that this
 /// listener serves.
-pub(super) fn carried(on: EndpointType, version: i16, body: &Bytes) -> Option<&'static Row> {
+pub(super) fn carried(on: EndpointType, version: i16, body: &Bytes) -> Option<&'static ApiEntry> {
     let request: DescribeClusterRequest = codec::decode_request(version, &mut body.clone()).ok()?;
     let row =
         APIS.iter().find(|row| request.unknown_tagged_fields.contains_key(&(row.key as i32)))?;

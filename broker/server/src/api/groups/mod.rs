@@ -33,10 +33,10 @@ use protocol::{ErrorCode, StrBytes, messages};
 
 use super::call::{Call, Stage};
 use super::convert::wire;
-use super::pipeline::{Row, row};
+use super::pipeline::{ApiEntry, row};
 use crate::coordinators::groups::in_turn;
 
-pub(super) const APIS: &[Row] = &[
+pub(super) const APIS: &[ApiEntry] = &[
     row::<messages::ConsumerGroupDescribeRequest>(),
     row::<messages::ConsumerGroupHeartbeatRequest>(),
     row::<messages::DeleteGroupsRequest>(),

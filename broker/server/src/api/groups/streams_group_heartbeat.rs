@@ -16,7 +16,7 @@ use super::caller;
 use crate::Broker;
 use crate::access::permissions::Permissions;
 use crate::api::forward::{code_and_message, decide};
-use crate::api::meter::Meter;
+use crate::api::meter::QuotaMeter;
 use crate::api::prelude::*;
 
 /// The heartbeat interval of a member whose first tasks are about to be ready.
@@ -46,7 +46,7 @@ impl Api for StreamsGroupHeartbeatRequest {
     fn handle(call: Call<'_>, request: Self) -> Stage<StreamsGroupHeartbeatResponse> {
         let broker = Arc::clone(call.broker);
         let permissions = call.permissions.clone();
-        let meter = Meter::of(&call);
+        let meter = QuotaMeter::of(&call);
         let group = broker.resolve_group(&broker.image(), &request.group_id);
         let size_max = broker.config().queues.streams_max_size;
         let caller = caller(
@@ -117,7 +117,7 @@ fn refusal(error: ApiError) -> StreamsGroupHeartbeatResponse {
 async fn create(
     broker: &Broker,
     permissions: &Permissions,
-    meter: Option<&Meter>,
+    meter: Option<&QuotaMeter>,
     missing: &[TopicInfo],
 ) -> Option<String> {
     let new_topic = |topic: &TopicInfo| {
@@ -128,7 +128,7 @@ async fn create(
             Operation::Create,
         );
         allowed.map_err(|denial| ApiError::new(denial.code(), denial.to_string()))?;
-        Meter::admit_mutations(meter, topic.partitions.unsigned_abs() as usize, true)?;
+        QuotaMeter::admit_mutations(meter, topic.partitions.unsigned_abs() as usize, true)?;
         let configs = topic
             .topic_configs
             .iter()

@@ -29,7 +29,7 @@ use tokio::time::{Instant, timeout_at};
 
 use super::isolation;
 use crate::Broker;
-use crate::api::meter::{Meter, QuotaOwner};
+use crate::api::meter::{QuotaMeter, QuotaOwner};
 use crate::api::prelude::*;
 use crate::logs::hosted::Key;
 use crate::logs::searches::Search;
@@ -52,12 +52,12 @@ impl Api for ListOffsetsRequest {
         if !request.topics.iter().flat_map(|topic| &topic.partitions).any(is_search) {
             return Stage::Ready(list(&broker, version, request, &Searched::new()));
         }
-        let memory_pool = QuotaOwner::new(&call, Meter::of(&call));
+        let quota_owner = QuotaOwner::new(&call, QuotaMeter::of(&call));
         Stage::waiting(async move {
-            let searched = Box::pin(search_histories(&broker, &memory_pool, &request)).await;
+            let searched = Box::pin(search_histories(&broker, &quota_owner, &request)).await;
             let shared = Arc::clone(&broker);
             let job = move || list(&shared, version, request, &searched);
-            memory_pool.run(&broker.records.searches, job).await
+            quota_owner.run(&broker.records.searches, job).await
         })
     }
 }
@@ -88,7 +88,7 @@ fn is_search(wanted: &ListOffsetsPartition) -> bool {
 /// Searches the requested partitions that have a history.
 async fn search_histories(
     broker: &Broker,
-    memory_pool: &QuotaOwner,
+    quota_owner: &QuotaOwner,
     request: &ListOffsetsRequest,
 ) -> Searched {
     let partitions = &broker.partitions;
@@ -112,9 +112,9 @@ async fn search_histories(
                 found.filter(|it| it.lock_briefly().is_ok_and(|it| it.has_remote_only_records()));
             let Some(hosted) = found.cloned() else { continue };
             searches.push(async move {
-                let tenant = &memory_pool.tenant;
-                let bill = memory_pool.bill();
-                let search = Search { partitions, hosted: &hosted, tenant, queue, bill };
+                let tenant = &quota_owner.tenant;
+                let time_charge = quota_owner.time_charge();
+                let search = Search { partitions, hosted: &hosted, tenant, queue, time_charge };
                 let found = match time {
                     MAX_TIMESTAMP => timeout_at(deadline, Box::pin(search.youngest())).await,
                     _ => timeout_at(deadline, Box::pin(search.first_at(TimestampMs(time)))).await,

@@ -13,9 +13,9 @@ mod writer;
 
 use protocol::{Isolation, messages};
 
-use super::pipeline::{Row, row};
+use super::pipeline::{ApiEntry, row};
 
-pub(super) const APIS: &[Row] = &[
+pub(super) const APIS: &[ApiEntry] = &[
     row::<messages::DeleteRecordsRequest>(),
     row::<messages::DescribeProducersRequest>(),
     row::<messages::FetchRequest>(),

@@ -15,9 +15,9 @@ mod tokens;
 
 use protocol::messages;
 
-use super::pipeline::{Row, row};
+use super::pipeline::{ApiEntry, row};
 
-pub(super) const APIS: &[Row] = &[
+pub(super) const APIS: &[ApiEntry] = &[
     row::<messages::AlterUserScramCredentialsRequest>(),
     row::<messages::CreateAclsRequest>(),
     row::<messages::CreateDelegationTokenRequest>(),

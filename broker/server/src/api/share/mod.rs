@@ -25,11 +25,11 @@ use engine::share::Request;
 use protocol::ids::TopicId;
 use protocol::{ErrorCode, messages};
 
-use super::pipeline::{Row, row};
+use super::pipeline::{ApiEntry, row};
 use crate::Broker;
 use crate::coordinators::share_calls::call_states;
 
-pub(super) const APIS: &[Row] = &[
+pub(super) const APIS: &[ApiEntry] = &[
     row::<messages::AlterShareGroupOffsetsRequest>(),
     row::<messages::DeleteShareGroupOffsetsRequest>(),
     row::<messages::DeleteShareGroupStateRequest>(),

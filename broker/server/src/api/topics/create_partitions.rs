@@ -10,7 +10,7 @@ use protocol::messages::{CreatePartitionsRequest, CreatePartitionsResponse};
 
 use crate::api::call::CHANGES_MAX;
 use crate::api::forward::decide;
-use crate::api::meter::Meter;
+use crate::api::meter::QuotaMeter;
 use crate::api::prelude::*;
 use crate::api::shape::once;
 
@@ -27,14 +27,14 @@ impl Api for CreatePartitionsRequest {
     fn handle(call: Call<'_>, request: Self) -> Stage<CreatePartitionsResponse> {
         let broker = Arc::clone(call.broker);
         let version = call.version();
-        let meter = Meter::of(&call).filter(|_| !request.validate_only);
+        let meter = QuotaMeter::of(&call).filter(|_| !request.validate_only);
         Stage::running(async move {
             let image = broker.image();
             let topics = request.topics.iter().map(|topic| {
                 let existing = image.topics().by_name(&topic.name);
                 let existing = existing.map_or(0, |topic| topic.partitions.len());
                 let more = usize::try_from(topic.count).unwrap_or(0).saturating_sub(existing);
-                Meter::admit_mutations(meter.as_ref(), more, version >= QUOTA_ERROR_SINCE)
+                QuotaMeter::admit_mutations(meter.as_ref(), more, version >= QUOTA_ERROR_SINCE)
                     .map(|()| more_partitions(topic))
             });
             let validate_only = request.validate_only;
@@ -57,7 +57,7 @@ impl Api for CreatePartitionsRequest {
             });
             CreatePartitionsResponse::default()
                 .with_results(results.collect())
-                .with_throttle_time_ms(Meter::throttle_time_of(meter.as_ref()))
+                .with_throttle_time_ms(QuotaMeter::throttle_time_of(meter.as_ref()))
         })
     }
 }

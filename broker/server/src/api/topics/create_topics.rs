@@ -19,7 +19,7 @@ use crate::access::permissions::Permissions;
 use crate::api::call::CHANGES_MAX;
 use crate::api::configs::alter_configs::warn_of_removed_keys;
 use crate::api::forward::decide;
-use crate::api::meter::Meter;
+use crate::api::meter::QuotaMeter;
 use crate::api::prelude::*;
 use crate::api::shape::once;
 
@@ -65,14 +65,18 @@ impl Api for CreateTopicsRequest {
         let version = call.version();
         let set = request.topics.iter().flat_map(|topic| &topic.configs);
         warn_of_removed_keys(set.map(|config| &*config.name));
-        let meter = Meter::of(&call).filter(|_| !request.validate_only);
+        let meter = QuotaMeter::of(&call).filter(|_| !request.validate_only);
         Stage::running(async move {
             let validate_only = request.validate_only;
             let topics = request.topics.iter().map(|topic| {
                 let new = new_topic(&broker, topic);
                 let partitions = new.partitions_wanted(broker.config().topics.num_partitions);
-                Meter::admit_mutations(meter.as_ref(), partitions, version >= QUOTA_ERROR_SINCE)
-                    .map(|()| new)
+                QuotaMeter::admit_mutations(
+                    meter.as_ref(),
+                    partitions,
+                    version >= QUOTA_ERROR_SINCE,
+                )
+                .map(|()| new)
             });
             let create = |topics| controller::CreateTopics { topics, validate_only };
             let outcomes = decide(&broker, topics.collect(), create).await;
@@ -89,7 +93,7 @@ impl Api for CreateTopicsRequest {
                 .map(|(requested, outcome)| result(configs.as_mut(), &requested, outcome));
             CreateTopicsResponse::default()
                 .with_topics(results.collect())
-                .with_throttle_time_ms(Meter::throttle_time_of(meter.as_ref()))
+                .with_throttle_time_ms(QuotaMeter::throttle_time_of(meter.as_ref()))
         })
     }
 }

@@ -12,7 +12,7 @@ use uuid::Uuid;
 use crate::access::permissions::Permissions;
 use crate::api::call::CHANGES_MAX;
 use crate::api::forward::decide;
-use crate::api::meter::Meter;
+use crate::api::meter::QuotaMeter;
 use crate::api::prelude::*;
 use crate::api::shape::{once, push};
 
@@ -67,7 +67,7 @@ impl Api for DeleteTopicsRequest {
         let broker = Arc::clone(call.broker);
         let version = call.version();
         let topics = requested(request, version);
-        let meter = Meter::of(&call);
+        let meter = QuotaMeter::of(&call);
         let principal = call.peer.principal();
         let address = call.peer.address.ip();
         Stage::running(async move {
@@ -78,8 +78,12 @@ impl Api for DeleteTopicsRequest {
                     TopicRef::Id(id) => image.topics().by_id(*id),
                 };
                 let partitions = existing.map_or(0, |topic| topic.partitions.len());
-                Meter::admit_mutations(meter.as_ref(), partitions, version >= QUOTA_ERROR_SINCE)
-                    .map(|()| topic.clone())
+                QuotaMeter::admit_mutations(
+                    meter.as_ref(),
+                    partitions,
+                    version >= QUOTA_ERROR_SINCE,
+                )
+                .map(|()| topic.clone())
             });
             let is_kept = broker.config().topics.topic_delete_delay_ms > 0;
             let admitted = admitted.collect();
@@ -100,7 +104,7 @@ impl Api for DeleteTopicsRequest {
                 responses.map(|(requested, outcome)| result(version, requested, outcome));
             DeleteTopicsResponse::default()
                 .with_responses(responses.collect())
-                .with_throttle_time_ms(Meter::throttle_time_of(meter.as_ref()))
+                .with_throttle_time_ms(QuotaMeter::throttle_time_of(meter.as_ref()))
         })
     }
 }

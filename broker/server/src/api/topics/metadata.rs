@@ -22,7 +22,7 @@ use crate::Broker;
 use crate::access::clients::Activity;
 use crate::access::permissions::Permissions;
 use crate::access::refusals::NAMED_MAX;
-use crate::api::meter::Meter;
+use crate::api::meter::QuotaMeter;
 use crate::api::operations::{self, Operations};
 use crate::api::prelude::*;
 use crate::api::shape::{keep_first, push};
@@ -174,7 +174,7 @@ fn respond(call: &Call<'_>, request: MetadataRequest) -> Stage<MetadataResponse>
 /// client asks again.
 fn is_within_quota(call: &Call<'_>) -> bool {
     let partitions = call.broker.config().topics.num_partitions.unsigned_abs() as usize;
-    Meter::admit_mutations(Meter::of(call).as_ref(), partitions, true).is_ok()
+    QuotaMeter::admit_mutations(QuotaMeter::of(call).as_ref(), partitions, true).is_ok()
 }
 
 /// Returns whether the client asks for the creation of missing topics. It cannot disable that

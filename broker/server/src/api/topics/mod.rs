@@ -12,9 +12,9 @@ mod unlisted;
 
 use protocol::messages;
 
-use super::pipeline::{Row, row};
+use super::pipeline::{ApiEntry, row};
 
-pub(super) const APIS: &[Row] = &[
+pub(super) const APIS: &[ApiEntry] = &[
     row::<messages::AlterPartitionReassignmentsRequest>(),
     row::<messages::CreatePartitionsRequest>(),
     row::<messages::CreateTopicsRequest>(),

@@ -17,9 +17,9 @@ use protocol::ErrorCode;
 use protocol::ids::{ProducerEpoch, ProducerId};
 use protocol::messages::{self, ProducerId as WireProducerId};
 
-use super::pipeline::{Row, row};
+use super::pipeline::{ApiEntry, row};
 
-pub(super) const APIS: &[Row] = &[
+pub(super) const APIS: &[ApiEntry] = &[
     row::<messages::AddOffsetsToTxnRequest>(),
     row::<messages::AddPartitionsToTxnRequest>(),
     row::<messages::DescribeTransactionsRequest>(),

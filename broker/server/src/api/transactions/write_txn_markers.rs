@@ -72,7 +72,7 @@ impl Api for WriteTxnMarkersRequest {
         let mut written = ProduceResponse::default();
         for marker in &request.markers {
             for topic in &marker.topics {
-                let place = written.responses.len();
+                let position = written.responses.len();
                 let partitions = topic.partition_indexes.iter().enumerate().map(|(at, index)| {
                     let index = PartitionIndex(*index);
                     if topic.name.as_str() == TopicName::CONSUMER_OFFSETS {
@@ -84,12 +84,13 @@ impl Api for WriteTxnMarkersRequest {
                             bumps_epoch: marker.transaction_version >= 2,
                         };
                         staged.push((
-                            (place, at),
+                            (position, at),
                             broker.coordinators.groups.end_staged(index, ended),
                         ));
                         return PartitionProduceResponse::default().with_index(index.get());
                     }
-                    let outcome = append(&broker, marker, topic, index, &mut pending, (place, at));
+                    let outcome =
+                        append(&broker, marker, topic, index, &mut pending, (position, at));
                     let code = outcome.err().unwrap_or(ErrorCode::None);
                     PartitionProduceResponse::default()
                         .with_index(index.get())
@@ -102,7 +103,7 @@ impl Api for WriteTxnMarkersRequest {
         }
         let since = Instant::now();
         Stage::waiting(async move {
-            let mut written = pending.settle(&broker, written, since, WAIT_MAX).await;
+            let mut written = pending.await_all(&broker, written, since, WAIT_MAX).await;
             for ((topic, at), outcome) in staged {
                 let result = &mut written.responses[topic].partition_responses[at];
                 result.error_code = outcome.await.code();
@@ -125,12 +126,12 @@ fn append(
     topic: &WritableTxnMarkerTopic,
     index: PartitionIndex,
     pending: &mut PendingAcks,
-    place: (usize, usize),
+    position: (usize, usize),
 ) -> Result<(), ErrorCode> {
     let topics = broker.partitions.registry.topics();
     let hosted = Arc::clone(broker.partitions.find(&topics, TopicRef::Name(&topic.name), index)?);
-    let meant = topic.unknown_tagged_fields.get(&tags::MARKED_TOPIC);
-    if meant.is_some_and(|id| **id != *hosted.topic_id.0.as_bytes()) {
+    let expected_topic_id = topic.unknown_tagged_fields.get(&tags::MARKED_TOPIC);
+    if expected_topic_id.is_some_and(|id| **id != *hosted.topic_id.0.as_bytes()) {
         // The topic was recreated, and this broker or the coordinator does not know that yet.
         return Err(ErrorCode::UnknownTopicOrPartition);
     }
@@ -157,7 +158,7 @@ fn append(
     })?;
     if let Some(awaited) = produced.awaited {
         broker.partitions.flush_queue.enqueue(&hosted);
-        pending.push(hosted, awaited, place);
+        pending.push(hosted, awaited, position);
     }
     Ok(())
 }

@@ -46,7 +46,7 @@ impl FetchContext {
     pub(super) async fn converted(
         mut self,
         format: Format,
-        memory_pool: QuotaOwner,
+        quota_owner: QuotaOwner,
     ) -> FetchResponse {
         let metrics = Arc::clone(&self.broker.node.metrics);
         let _waiting = metrics.totals.waiting_fetches.hold();
@@ -62,7 +62,7 @@ impl FetchContext {
             0
         };
         wanted.rotate_left(first);
-        let mut attempt = self.read_messages(format, &memory_pool).await;
+        let mut attempt = self.read_messages(format, &quota_owner).await;
         attempt.results.rotate_right(first);
         self.respond(attempt)
     }
@@ -86,7 +86,7 @@ impl FetchContext {
     }
 
     /// Reads and converts until there is something to report, or the time is up.
-    async fn read_messages(&mut self, format: Format, memory_pool: &QuotaOwner) -> Attempt {
+    async fn read_messages(&mut self, format: Format, quota_owner: &QuotaOwner) -> Attempt {
         let deadline = tokio::time::Instant::now() + self.wait;
         let mut skips_left = SKIPS_MAX;
         loop {
@@ -110,17 +110,17 @@ impl FetchContext {
             };
             let records = &self.broker.records;
             let mut round =
-                memory_pool.run(&records.conversions, move || round.convert_small()).await;
+                quota_owner.run(&records.conversions, move || round.convert_small()).await;
             if round.large.is_some() {
                 let len_max =
                     self.broker.decompression_limits().held_len_max().min(DECOMPRESSED_LEN_MAX);
                 let convert = move || round.convert_large(len_max);
-                round = memory_pool.run(&records.decompressions, convert).await;
+                round = quota_owner.run(&records.decompressions, convert).await;
             }
             let ConversionAttempt { attempt, skips, .. } = round;
             // As in Kafka, a consumer pays for the stored batches, even if it gets only their last
             // record.
-            memory_pool.charge_discarded(stored.saturating_sub(attempt.records_len()));
+            quota_owner.charge_discarded(stored.saturating_sub(attempt.records_len()));
             let has_news =
                 attempt.has_records() || attempt.results.iter().any(|one| one.outcome.is_err());
             if !has_news && skips.is_empty() {

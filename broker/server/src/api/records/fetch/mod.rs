@@ -47,7 +47,7 @@ use super::leader_hints;
 use super::resources::affordable_bytes;
 use crate::Broker;
 use crate::access::clients::Activity;
-use crate::api::meter::{Meter, QuotaOwner};
+use crate::api::meter::{QuotaMeter, QuotaOwner};
 use crate::api::prelude::*;
 use crate::logs::hosted::{HostedPartition, Partition, Topics};
 use crate::logs::ready_list::Subscription;
@@ -124,7 +124,7 @@ impl Api for FetchRequest {
             call.peer.is_follower = true;
             call.peer.activity().inspect(|activity| activity.mark_follower());
         }
-        let meter = if is_consumer { Meter::of(&call) } else { None };
+        let meter = if is_consumer { QuotaMeter::of(&call) } else { None };
         let responder = Responder::new(version, opened);
         let listener = Arc::clone(&call.peer.listener);
         let broker = Arc::clone(call.broker);
@@ -175,7 +175,7 @@ struct FetchContext {
     /// The maximum time to wait for `min_bytes`.
     wait: Duration,
     responder: Responder,
-    meter: Option<Meter>,
+    meter: Option<QuotaMeter>,
     memory_pool: MemoryPool,
     /// The permit for records beyond the headroom of the tenant.
     oversize: Option<OversizePermit>,
@@ -351,7 +351,7 @@ impl FetchContext {
         let is_withheld = is_revoked
             || self.meter.as_ref().zip(hosted.ok()).is_some_and(|(meter, hosted)| {
                 let pause = visits.pauses.entry(hosted.topic_id);
-                !pause.or_insert_with(|| meter.withholds(&hosted.id.topic)).is_zero()
+                !pause.or_insert_with(|| meter.fetch_delay(&hosted.id.topic)).is_zero()
             });
         let outcome =
             self.read(topics, hosted, (wanted, is_withheld), subscription, &mut visits.pass);

@@ -13,9 +13,9 @@ use storage::log::Appended;
 use storage::producer::Origin;
 
 use super::pending_acks::PendingAcks;
-use super::records::{INLINE_UNPACKED_MAX, Refused};
-use super::response::refusal;
-use super::{Accepted, AcceptedTopic, ProduceContext};
+use super::records::{INLINE_DECOMPRESSION_MAX, PartitionError};
+use super::response::error_response;
+use super::{PartitionAppend, ProduceContext, TopicAppend};
 use crate::access::clients::Direction;
 use crate::logs::hosted::{HostedPartition, Partition};
 
@@ -30,13 +30,13 @@ struct Durability {
 impl ProduceContext {
     pub(super) fn append_topic(
         &self,
-        topic_place: usize,
-        topic: AcceptedTopic,
+        topic_position: usize,
+        topic: TopicAppend,
         pending: &mut PendingAcks,
     ) -> TopicProduceResponse {
-        let AcceptedTopic { name, id, hosted, partitions } = topic;
-        let partitions = partitions.into_iter().enumerate().map(|(place, (index, accepted))| {
-            let appended = accepted.and_then(|accepted| {
+        let TopicAppend { name, id, hosted, partitions } = topic;
+        let partitions = partitions.into_iter().enumerate().map(|(position, (index, prepared))| {
+            let appended = prepared.and_then(|prepared| {
                 let config = hosted.as_ref().expect("the records were accepted for it").config();
                 let acks = match self.acks.expect("the records were accepted with it") {
                     Acks::Leader if config.min_acks == MinAcks::All => Acks::All,
@@ -45,7 +45,7 @@ impl ProduceContext {
                 let durability =
                     Durability { acks, min_insync_replicas: config.min_insync_replicas };
                 drop(config);
-                self.append_records(accepted, durability, pending, (topic_place, place))
+                self.append_records(prepared, durability, pending, (topic_position, position))
             });
             match appended {
                 Ok(appended) => PartitionProduceResponse::default()
@@ -53,16 +53,20 @@ impl ProduceContext {
                     .with_base_offset(appended.base_offset.get())
                     .with_log_append_time_ms(appended.log_append_time.map_or(-1, |time| time.get()))
                     .with_log_start_offset(appended.log_start_offset.get()),
-                Err(refused) => {
+                Err(error) => {
                     if let Some(topic) = &hosted {
                         topic.metrics.failed_produce_requests.increment();
                     }
                     self.record_refusal(
-                        &refused,
+                        &error,
                         name.as_str(),
                         hosted.as_ref().map(|topic| &topic.name),
                     );
-                    refusal(self.version, index, refused.explain(&self.broker, hosted.as_deref()))
+                    error_response(
+                        self.version,
+                        index,
+                        error.explain_link(&self.broker, hosted.as_deref()),
+                    )
                 }
             }
         });
@@ -75,11 +79,11 @@ impl ProduceContext {
 
     fn append_records(
         &self,
-        Accepted { hosted, records, verified_at }: Accepted,
+        PartitionAppend { hosted, records, verified_at }: PartitionAppend,
         durability: Durability,
         pending: &mut PendingAcks,
-        place: (usize, usize),
-    ) -> Result<Appended, Refused> {
+        position: (usize, usize),
+    ) -> Result<Appended, PartitionError> {
         let broker = &self.broker;
         let batch = records.into_batch()?;
         let bytes = batch.size_in_bytes() as u64;
@@ -87,10 +91,10 @@ impl ProduceContext {
         let origin = Origin::Client { verified: verified_at.is_some() };
         let now = broker.date();
         broker.node.peers.clock_check.witness(batch.header().max_timestamp, now);
-        let over_quota = self.memory_pool.why_full(&hosted.id.topic, 1.0);
+        let over_quota = self.quota_owner.storage_quota_error(&hosted.id.topic, 1.0);
         // Tombstones can carry any amount of data in their keys and headers.
         let only_deletes = over_quota.is_some()
-            && self.memory_pool.why_full(&hosted.id.topic, 2.0).is_none()
+            && self.quota_owner.storage_quota_error(&hosted.id.topic, 2.0).is_none()
             && has_only_tombstones(&batch);
         let mut partition = hosted.lock()?;
         // Any other error would keep the client here, while another broker may lead or be about to.
@@ -103,7 +107,7 @@ impl ProduceContext {
         }
         if broker.partitions.is_rehearsal() {
             let message = "this broker takes no records, because remote.store.read.only=true prevents their backup";
-            return Err(Refused {
+            return Err(PartitionError {
                 message: Some(message.into()),
                 ..ErrorCode::PolicyViolation.into()
             });
@@ -114,10 +118,13 @@ impl ProduceContext {
         {
             partition.defer(&[batch], now);
             broker.node.metrics.totals.storage_quota_refusals.increment();
-            return Err(Refused { message: over_quota, ..ErrorCode::KafkaStorageError.into() });
+            return Err(PartitionError {
+                message: over_quota,
+                ..ErrorCode::KafkaStorageError.into()
+            });
         }
         let is_open = verified_at.map_or(Ok(()), |verified_at| {
-            self.check_open(&partition, verified_at?, batch.header().producer_id)
+            self.check_not_ended(&partition, verified_at?, batch.header().producer_id)
         });
         if let Err(code) = is_open.and_then(|()| broker.partitions.check_space(hosted.log_dir())) {
             if code.is_retriable() {
@@ -134,7 +141,7 @@ impl ProduceContext {
         if let Some(producer) = new_producer.filter(|_| produced.is_ok()) {
             hosted.producer_reservations.lock().add(
                 &broker.node.stored_state,
-                &self.memory_pool.tenant,
+                &self.quota_owner.tenant,
                 producer,
             );
         }
@@ -147,7 +154,7 @@ impl ProduceContext {
             broker.partitions.flush_queue.note(&hosted);
         }
         if let Some(awaited) = awaited {
-            pending.push(hosted, awaited, place);
+            pending.push(hosted, awaited, position);
         }
         Ok(appended)
     }
@@ -175,7 +182,7 @@ impl ProduceContext {
     }
 
     /// Adds a message to an error if a full disk has caused it.
-    fn explain_full_disk(&self, hosted: &HostedPartition, code: ErrorCode) -> Refused {
+    fn explain_full_disk(&self, hosted: &HostedPartition, code: ErrorCode) -> PartitionError {
         let broker = &self.broker;
         let is_full = code == ErrorCode::KafkaStorageError
             && !broker.partitions.dirs[hosted.log_dir()].space.has_space();
@@ -185,7 +192,7 @@ impl ProduceContext {
                 broker.node.id
             )
         });
-        Refused { message, ..code.into() }
+        PartitionError { message, ..code.into() }
     }
 
     /// Returns the batch's producer if it is new to the partition. Fails if the tenant cannot pay
@@ -195,7 +202,7 @@ impl ProduceContext {
         hosted: &HostedPartition,
         partition: &Partition,
         batch: &RecordBatch,
-    ) -> Result<Option<ProducerId>, Refused> {
+    ) -> Result<Option<ProducerId>, PartitionError> {
         let producer = batch.header().producer_id;
         if producer == ProducerId::NONE
             || partition.log().producers().get(producer).is_some()
@@ -206,7 +213,7 @@ impl ProduceContext {
         let first = (producer, batch.header().base_sequence);
         let now = self.broker.node.platform.clock.instant();
         let mut reservations = hosted.producer_reservations.lock();
-        if reservations.admit(&self.broker.node.stored_state, &self.memory_pool.tenant, first, now)
+        if reservations.admit(&self.broker.node.stored_state, &self.quota_owner.tenant, first, now)
         {
             return Ok(Some(producer));
         }
@@ -214,7 +221,7 @@ impl ProduceContext {
         hosted.record_change();
         let message =
             "the client's producer ids and groups have used up its part of client.memory.max.bytes";
-        Err(Refused { message: Some(message.into()), ..ErrorCode::KafkaStorageError.into() })
+        Err(PartitionError { message: Some(message.into()), ..ErrorCode::KafkaStorageError.into() })
     }
 
     /// Records a failed append, and returns its error code.
@@ -257,9 +264,9 @@ impl ProduceContext {
 
     /// Records an error. `requested` is the name in the request, and `topic` is that of the topic
     /// on this broker.
-    fn record_refusal(&self, refused: &Refused, requested: &str, topic: Option<&TopicName>) {
+    fn record_refusal(&self, error: &PartitionError, requested: &str, topic: Option<&TopicName>) {
         let Some(activity) = &self.activity else { return };
-        let code = refused.code;
+        let code = error.code;
         activity.record_error(ApiKey::Produce, code, topic);
         let topic = topic.map_or(requested, TopicName::as_str);
         let now = self.broker.node.platform.clock.instant();
@@ -268,14 +275,14 @@ impl ProduceContext {
             ErrorCode::UnknownTopicOrPartition => {
                 refusals.record_missing_topic(&activity.name, (ApiKey::Produce, code), topic, now);
             }
-            _ => refusals.record_write(&activity.name, (code, refused.fault()), topic, now),
+            _ => refusals.record_write(&activity.name, (code, error.ambiguous_cause()), topic, now),
         }
     }
 }
 
 /// Returns whether a batch only deletes keys, which lets compaction free space.
 fn has_only_tombstones(batch: &RecordBatch) -> bool {
-    let records = batch.records_within(INLINE_UNPACKED_MAX);
+    let records = batch.records_within(INLINE_DECOMPRESSION_MAX);
     records.is_ok_and(|records| {
         records.with_headers_max(0).all(|record| record.is_ok_and(|record| record.value.is_none()))
     })

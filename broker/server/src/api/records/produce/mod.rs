@@ -31,14 +31,14 @@ use tokio::time::Instant;
 use uuid::Uuid;
 
 use self::pending_acks::PendingAcks;
-use self::records::{INLINE_UNPACKED_MAX, Records, Refused};
+use self::records::{INLINE_DECOMPRESSION_MAX, PartitionError, Records};
 use self::response::{close_with, without_response};
 use super::leader_hints;
 use super::writer::Writer;
 use crate::Broker;
 use crate::access::clients::Activity;
 use crate::access::permissions::Permissions;
-use crate::api::meter::{Meter, QuotaOwner};
+use crate::api::meter::{QuotaMeter, QuotaOwner};
 use crate::api::prelude::*;
 use crate::logs::hosted::{HostedPartition, HostedTopic};
 use crate::logs::topic::produce_rules;
@@ -83,8 +83,8 @@ impl Api for ProduceRequest {
     }
 
     fn handle(call: Call<'_>, request: Self) -> Stage<ProduceResponse> {
-        let Some(meter) = Meter::of(&call) else { return produce(&call, request, None) };
-        reserve(&meter, &request);
+        let Some(meter) = QuotaMeter::of(&call) else { return produce(&call, request, None) };
+        charge_quotas(&meter, &request);
         let stage = produce(&call, request, Some(&meter));
         // The connection may have begun to pause by the time that the response is complete.
         let pause = meter.throttle_time();
@@ -93,7 +93,7 @@ impl Api for ProduceRequest {
 }
 
 /// Charges the records of a request to the quotas of its client and its topics.
-fn reserve(meter: &Meter, request: &ProduceRequest) {
+fn charge_quotas(meter: &QuotaMeter, request: &ProduceRequest) {
     let topics = request.topic_data.iter().map(|topic| {
         let records = topic.partition_data.iter();
         let records = records.filter_map(|partition| partition.records.as_ref());
@@ -105,7 +105,7 @@ fn reserve(meter: &Meter, request: &ProduceRequest) {
 fn produce(
     call: &Call<'_>,
     request: ProduceRequest,
-    meter: Option<&Meter>,
+    meter: Option<&QuotaMeter>,
 ) -> Stage<ProduceResponse> {
     let acks = Acks::from_code(request.acks);
     let context = ProduceContext {
@@ -113,7 +113,7 @@ fn produce(
         listener: Arc::clone(&call.peer.listener),
         version: call.version(),
         writer: Writer::of(call),
-        memory_pool: QuotaOwner::new(call, meter.cloned()),
+        quota_owner: QuotaOwner::new(call, meter.cloned()),
         activity: call.peer.activity(),
         acks,
         lease: call.broker.node.peers.lease.current(),
@@ -122,40 +122,40 @@ fn produce(
         transaction: request.transactional_id.as_ref().map(|id| TransactionalId::new(id)),
     };
     if context.version >= PRODUCE_BATCHES_SINCE {
-        return validate_and_append(context, request.topic_data, INLINE_UNPACKED_MAX);
+        return validate_and_append(context, request.topic_data, INLINE_DECOMPRESSION_MAX);
     }
     let broker = Arc::clone(call.broker);
     let topics = request.topic_data;
-    let memory_pool = context.memory_pool.clone();
+    let quota_owner = context.quota_owner.clone();
     let convert = move || validate_and_append(context, topics, SMALL_LEN_MAX);
     Stage::Running(Box::pin(
-        async move { memory_pool.run(&broker.records.conversions, convert).await },
+        async move { quota_owner.run(&broker.records.conversions, convert).await },
     ))
 }
 
-/// Decompresses at most `unpacked_left` bytes on the current thread, and defers the rest.
+/// Decompresses at most `decompression_budget` bytes on the current thread, and defers the rest.
 fn validate_and_append(
     context: ProduceContext,
     topics: Vec<TopicProduceData>,
-    mut unpacked_left: usize,
+    mut decompression_budget: usize,
 ) -> Stage<ProduceResponse> {
     let topics = topics.into_iter();
     let mut topics: Vec<_> =
-        topics.map(|topic| context.accept_topic(topic, &mut unpacked_left)).collect();
-    let unverified = context.unverified(&mut topics);
-    if unverified.is_none() && topics.iter().all(AcceptedTopic::is_validated) {
+        topics.map(|topic| context.prepare_topic(topic, &mut decompression_budget)).collect();
+    let partitions_to_verify = context.partitions_to_verify(&mut topics);
+    if partitions_to_verify.is_none() && topics.iter().all(TopicAppend::is_validated) {
         return context.append(topics);
     }
     Stage::Running(Box::pin(async move {
         let broker = Arc::clone(&context.broker);
-        if let Some(requested) = unverified {
+        if let Some(requested) = partitions_to_verify {
             context.verify(requested, &mut topics).await;
         }
-        if topics.iter().all(AcceptedTopic::is_validated) {
+        if topics.iter().all(TopicAppend::is_validated) {
             return context.append(topics);
         }
         let queue = &broker.records.decompressions;
-        context.memory_pool.clone().run(queue, move || context.append(topics)).await
+        context.quota_owner.clone().run(queue, move || context.append(topics)).await
     }))
 }
 
@@ -166,7 +166,7 @@ struct ProduceContext {
     listener: Arc<str>,
     version: i16,
     writer: Writer,
-    memory_pool: QuotaOwner,
+    quota_owner: QuotaOwner,
     activity: Option<Arc<Activity>>,
     /// `None` if the number in the request is invalid.
     acks: Option<Acks>,
@@ -181,16 +181,16 @@ struct ProduceContext {
 }
 
 /// The records for one topic.
-struct AcceptedTopic {
+struct TopicAppend {
     name: WireTopicName,
     id: Uuid,
     hosted: Option<Arc<HostedTopic>>,
     /// By partition index, in the order of the request.
-    partitions: Vec<(i32, Result<Accepted, Refused>)>,
+    partitions: Vec<(i32, Result<PartitionAppend, PartitionError>)>,
 }
 
 /// Valid records for an existing partition.
-struct Accepted {
+struct PartitionAppend {
     hosted: Arc<HostedPartition>,
     records: Records,
     /// The partition's position in its sequence of transaction markers, saved before asking the
@@ -199,16 +199,20 @@ struct Accepted {
     verified_at: Option<Result<MarkerCursor, ErrorCode>>,
 }
 
-impl AcceptedTopic {
+impl TopicAppend {
     fn is_validated(&self) -> bool {
-        let mut accepted =
-            self.partitions.iter().filter_map(|(_, accepted)| accepted.as_ref().ok());
-        accepted.all(|accepted| accepted.records.is_validated())
+        let mut prepared =
+            self.partitions.iter().filter_map(|(_, prepared)| prepared.as_ref().ok());
+        prepared.all(|prepared| prepared.records.is_validated())
     }
 }
 
 impl ProduceContext {
-    fn accept_topic(&self, topic: TopicProduceData, unpacked_left: &mut usize) -> AcceptedTopic {
+    fn prepare_topic(
+        &self,
+        topic: TopicProduceData,
+        decompression_budget: &mut usize,
+    ) -> TopicAppend {
         let TopicProduceData { name, topic_id: id, partition_data, .. } = topic;
         let reference = if self.version >= 13 {
             TopicRef::Id(TopicId(id))
@@ -220,27 +224,30 @@ impl ProduceContext {
             if let Some(topic) = &hosted {
                 topic.metrics.produce_requests.increment();
             }
-            (data.index, self.accept(reference, hosted.as_deref(), data, unpacked_left))
+            (
+                data.index,
+                self.prepare_partition(reference, hosted.as_deref(), data, decompression_budget),
+            )
         });
         let partitions = partitions.collect();
         // Copy the name: the response may wait, and the original would keep the whole request in
         // memory.
         let name = WireTopicName(wire(&name));
-        AcceptedTopic { name, id, hosted, partitions }
+        TopicAppend { name, id, hosted, partitions }
     }
 
-    fn accept(
+    fn prepare_partition(
         &self,
         reference: TopicRef<&str>,
         topic: Option<&HostedTopic>,
         data: PartitionProduceData,
-        unpacked_left: &mut usize,
-    ) -> Result<Accepted, Refused> {
+        decompression_budget: &mut usize,
+    ) -> Result<PartitionAppend, PartitionError> {
         if self.acks.is_none() {
             return Err(ErrorCode::InvalidRequiredAcks.into());
         }
         let index = PartitionIndex(data.index);
-        let missing = || self.why_missing(reference, index);
+        let missing = || self.missing_partition_error(reference, index);
         let topic = topic.ok_or_else(missing)?;
         self.writer.check(&topic.name)?;
         if *topic.name == *TopicName::SCHEMAS {
@@ -251,7 +258,7 @@ impl ProduceContext {
         let rules =
             produce_rules(&topic.config(), self.version, self.broker.date(), decompression_limits);
         let bytes = data.records.unwrap_or_default();
-        let records = Records::validate_inline(bytes, rules, unpacked_left)?;
+        let records = Records::validate_inline(bytes, rules, decompression_budget)?;
         if self.transaction.is_none() && records.transaction().is_some() {
             // The producer was not authorized for that transaction, which may belong to another
             // client (CVE-2018-17196).
@@ -260,13 +267,13 @@ impl ProduceContext {
         if let Some(header) = records.header() {
             self.check_producer_id(topic, header.producer_id)?;
         }
-        Ok(Accepted { hosted, records, verified_at: None })
+        Ok(PartitionAppend { hosted, records, verified_at: None })
     }
 
     /// Refuses a producer id that Kafka assigned before this cluster was adopted, if a link has
     /// copied the topic. A copied producer with the same id would make the records look like
     /// duplicates.
-    fn check_producer_id(&self, topic: &HostedTopic, id: ProducerId) -> Result<(), Refused> {
+    fn check_producer_id(&self, topic: &HostedTopic, id: ProducerId) -> Result<(), PartitionError> {
         // Sapwood assigns no low ids, so the common case does not look at the metadata.
         if !ProducerIds::is_low(id) {
             return Ok(());
@@ -277,18 +284,21 @@ impl ProduceContext {
         }
         let why = "The source of a link may have given this producer's id to another one. \
                    Restart the producer.";
-        Err(Refused { message: Some(why.into()), ..ErrorCode::PolicyViolation.into() })
+        Err(PartitionError { message: Some(why.into()), ..ErrorCode::PolicyViolation.into() })
     }
 
     /// Refuses records for the registry's topic, with Kafka's error for internal topics.
-    fn check_schemas_writable(&self) -> Result<(), Refused> {
+    fn check_schemas_writable(&self) -> Result<(), PartitionError> {
         let image = self.broker.image();
         check_not_registry_topic(TopicName::SCHEMAS, "write records", &image).map_err(|refusal| {
-            Refused { message: Some(refusal.message), ..ErrorCode::InvalidTopicException.into() }
+            PartitionError {
+                message: Some(refusal.message),
+                ..ErrorCode::InvalidTopicException.into()
+            }
         })
     }
 
-    fn why_missing(&self, topic: TopicRef<&str>, index: PartitionIndex) -> ErrorCode {
+    fn missing_partition_error(&self, topic: TopicRef<&str>, index: PartitionIndex) -> ErrorCode {
         match topic {
             TopicRef::Name(name) if TopicName::new(name).is_err() => {
                 ErrorCode::InvalidTopicException
@@ -298,11 +308,12 @@ impl ProduceContext {
     }
 
     /// Appends the accepted records, and returns the response for all partitions.
-    fn append(self, topics: Vec<AcceptedTopic>) -> Stage<ProduceResponse> {
+    fn append(self, topics: Vec<TopicAppend>) -> Stage<ProduceResponse> {
         let partitions = topics.iter().map(|topic| topic.partitions.len()).sum();
         let mut pending = PendingAcks::with_capacity(partitions);
         let topics = topics.into_iter().enumerate();
-        let responses = topics.map(|(place, topic)| self.append_topic(place, topic, &mut pending));
+        let responses =
+            topics.map(|(position, topic)| self.append_topic(position, topic, &mut pending));
         let mut response = ProduceResponse::default().with_responses(responses.collect());
         let Self { broker, listener, version, timeout, .. } = self;
         pending.request_syncs(&broker);
@@ -315,7 +326,7 @@ impl ProduceContext {
             _ => {
                 let since = Instant::now();
                 Stage::waiting(async move {
-                    let mut response = pending.settle(&broker, response, since, timeout).await;
+                    let mut response = pending.await_all(&broker, response, since, timeout).await;
                     leader_hints::in_produce(&broker, &listener, version, &mut response);
                     response
                 })

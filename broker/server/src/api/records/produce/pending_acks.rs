@@ -37,15 +37,15 @@ struct PendingAck {
     hosted: Arc<HostedPartition>,
     awaited: AwaitedAck,
     /// The position of its result in the response: topic, partition.
-    place: (usize, usize),
+    position: (usize, usize),
 }
 
 impl PendingAck {
-    /// Returns the result, or `None` if it is pending. `is_late` is true once the wait for replicas
-    /// has timed out.
+    /// Returns the result, or `None` if it is pending. `has_timed_out` is true once the wait for
+    /// replicas has timed out.
     fn outcome(
         &self,
-        is_late: bool,
+        has_timed_out: bool,
         lease: &Lease,
         now: TimestampMs,
     ) -> Option<Result<(), ErrorCode>> {
@@ -53,7 +53,7 @@ impl PendingAck {
             Ok(partition) => partition,
             Err(code) => return Some(Err(code)),
         };
-        let mut late = is_late.then_some(ErrorCode::RequestTimedOut);
+        let mut late = has_timed_out.then_some(ErrorCode::RequestTimedOut);
         if partition.has_lost_lease(lease) {
             late = Some(ErrorCode::NotLeaderOrFollower);
         }
@@ -93,9 +93,9 @@ impl PendingAcks {
         &mut self,
         hosted: Arc<HostedPartition>,
         awaited: AwaitedAck,
-        place: (usize, usize),
+        position: (usize, usize),
     ) {
-        self.acks.push(PendingAck { hosted, awaited, place });
+        self.acks.push(PendingAck { hosted, awaited, position });
     }
 
     /// Requests the syncs of all partitions together, so that they share one write to the journal.
@@ -113,7 +113,7 @@ impl PendingAcks {
     ///
     /// The future is first polled when all earlier responses have been sent, but the timeout counts
     /// from `since`.
-    pub(in crate::api) async fn settle(
+    pub(in crate::api) async fn await_all(
         mut self,
         broker: &Broker,
         mut response: ProduceResponse,
@@ -129,23 +129,23 @@ impl PendingAcks {
         }
         let deadline = since + timeout;
         let mut check_at = since + CHECK_INTERVAL;
-        let mut is_late = false;
+        let mut has_timed_out = false;
         loop {
             let mut lease = Lease::Confirmed;
-            if is_late {
+            if has_timed_out {
                 self.signal.fired().await;
             } else if timeout_at(check_at.min(deadline), self.signal.fired()).await.is_err() {
-                is_late = Instant::now() >= deadline;
+                has_timed_out = Instant::now() >= deadline;
                 check_at = Instant::now() + CHECK_INTERVAL;
                 lease = broker.node.peers.lease.current();
                 let has_lost_lease =
                     !lease.is_confirmed() && self.acks.iter().any(|ack| ack.has_lost_lease(&lease));
-                if !is_late && !has_lost_lease {
+                if !has_timed_out && !has_lost_lease {
                     continue;
                 }
             }
             let now = broker.node.platform.clock.wall();
-            self.acks.retain(|ack| match ack.outcome(is_late, &lease, now) {
+            self.acks.retain(|ack| match ack.outcome(has_timed_out, &lease, now) {
                 Some(outcome) => {
                     record_outcome(&mut response, ack, outcome);
                     false
@@ -192,7 +192,7 @@ fn record_outcome(
 ) {
     if let Err(code) = outcome {
         ack.hosted.metrics.failed_produce_requests.increment();
-        let (topic, partition) = ack.place;
+        let (topic, partition) = ack.position;
         let result = &mut response.responses[topic].partition_responses[partition];
         result.error_code = code.code();
         result.base_offset = -1;

@@ -16,7 +16,7 @@ use crate::logs::hosted::HostedTopic;
 
 /// The maximum number of bytes that are decompressed for one request on the connection's own
 /// thread: about 20 ms of work.
-pub(super) const INLINE_UNPACKED_MAX: usize = 16 << 20;
+pub(super) const INLINE_DECOMPRESSION_MAX: usize = 16 << 20;
 
 /// The records that a client has sent to a partition.
 pub(super) enum Records {
@@ -29,17 +29,17 @@ pub(super) enum Records {
 
 /// The reason why records are refused.
 #[derive(Debug)]
-pub(super) struct Refused {
+pub(super) struct PartitionError {
     pub(super) code: ErrorCode,
     pub(super) message: Option<String>,
     /// The individual records at fault.
     pub(super) records: Vec<RecordError>,
 }
 
-impl Refused {
+impl PartitionError {
     /// Returns the cause of INVALID_RECORD or KAFKA_STORAGE_ERROR. These have many causes, and few
     /// clients log their messages.
-    pub(super) fn fault(&self) -> Option<&str> {
+    pub(super) fn ambiguous_cause(&self) -> Option<&str> {
         let of_record = self.records.first().map(|it| it.message.as_str());
         let is_ambiguous =
             matches!(self.code, ErrorCode::InvalidRecord | ErrorCode::KafkaStorageError);
@@ -48,7 +48,7 @@ impl Refused {
 
     /// Adds the name of the link and the address of its source, if a linked partition has refused
     /// the records.
-    pub(super) fn explain(self, broker: &Broker, topic: Option<&HostedTopic>) -> Self {
+    pub(super) fn explain_link(self, broker: &Broker, topic: Option<&HostedTopic>) -> Self {
         if self.code != ErrorCode::PolicyViolation || self.message.is_some() {
             return self;
         }
@@ -63,13 +63,13 @@ impl Refused {
     }
 }
 
-impl From<ErrorCode> for Refused {
+impl From<ErrorCode> for PartitionError {
     fn from(code: ErrorCode) -> Self {
         Self { code, message: None, records: Vec::new() }
     }
 }
 
-impl From<Rejected> for Refused {
+impl From<Rejected> for PartitionError {
     fn from(rejected: Rejected) -> Self {
         let Rejected { code, message, record_errors: records, .. } = rejected;
         Self { code, message: Some(message), records }
@@ -77,15 +77,15 @@ impl From<Rejected> for Refused {
 }
 
 impl Records {
-    /// Validates the records now if they decompress to at most `left` bytes, and otherwise defers
-    /// the validation. `left` is the number of bytes that the request may still decompress on this
-    /// thread.
+    /// Validates the records now if they decompress to at most `budget` bytes, and otherwise defers
+    /// the validation. `budget` is the number of bytes that the request may still decompress on
+    /// this thread.
     pub(super) fn validate_inline(
         bytes: Bytes,
         rules: Rules,
-        left: &mut usize,
-    ) -> Result<Self, Refused> {
-        if *left == 0 && codec_of(&bytes) != Some(Compression::None) {
+        budget: &mut usize,
+    ) -> Result<Self, PartitionError> {
+        if *budget == 0 && codec_of(&bytes) != Some(Compression::None) {
             // A codec decodes a whole block of up to 4 MiB before it notices the limit, and a
             // request may have many partitions.
             return Ok(Self::Deferred(bytes, rules));
@@ -93,22 +93,23 @@ impl Records {
         if needs_slow_codec(&bytes, &rules) {
             return Ok(Self::Deferred(bytes, rules));
         }
-        let here = Rules { decompressed_len_max: rules.decompressed_len_max.min(*left), ..rules };
-        match produced(bytes.clone(), &here) {
+        let inline_rules =
+            Rules { decompressed_len_max: rules.decompressed_len_max.min(*budget), ..rules };
+        match produced(bytes.clone(), &inline_rules) {
             Ok(Valid { batch, decompressed_len }) => {
-                *left -= decompressed_len;
+                *budget -= decompressed_len;
                 Ok(Self::Valid(batch))
             }
             Err(rejected)
-                if rejected.exceeds_decompression_limit && *left < rules.decompressed_len_max =>
+                if rejected.exceeds_decompression_limit && *budget < rules.decompressed_len_max =>
             {
                 // The budget is spent. The remaining records of the request are deferred too.
-                *left = 0;
+                *budget = 0;
                 Ok(Self::Deferred(bytes, rules))
             }
             Err(rejected) => {
                 // The fault may have been in the last byte that the budget allowed.
-                *left = 0;
+                *budget = 0;
                 Err(rejected.into())
             }
         }
@@ -135,7 +136,7 @@ impl Records {
     }
 
     /// Returns the batch, and validates it now if that was deferred.
-    pub(super) fn into_batch(self) -> Result<RecordBatch, Refused> {
+    pub(super) fn into_batch(self) -> Result<RecordBatch, PartitionError> {
         match self {
             Self::Valid(batch) => Ok(batch),
             Self::Deferred(bytes, rules) => Ok(produced(bytes, &rules)?.batch),
@@ -164,7 +165,7 @@ mod tests {
 
     use super::*;
 
-    fn packed(len: usize) -> Bytes {
+    fn compressed(len: usize) -> Bytes {
         let options = BatchOptions { compression: Compression::Zstd, ..BatchOptions::default() };
         let mut builder = BatchBuilder::new(options);
         builder.append(TimestampMs(0), None, Some(&vec![0; len]), &[]);
@@ -174,9 +175,9 @@ mod tests {
     #[test]
     fn decompression_is_deferred_once_the_request_has_used_up_its_budget() {
         let rules = Rules::at(TimestampMs(0));
-        let mut left = 1 << 20;
+        let mut budget = 1 << 20;
         let mut read =
-            |len| Records::validate_inline(packed(len), rules, &mut left).expect("valid");
+            |len| Records::validate_inline(compressed(len), rules, &mut budget).expect("valid");
         assert!(read(700_000).is_validated());
         let second = read(700_000);
         assert!(!second.is_validated(), "together they are more than a megabyte");
@@ -189,26 +190,26 @@ mod tests {
     #[test]
     fn invalid_records_use_up_the_budget() {
         let rules = Rules { compacted: true, ..Rules::at(TimestampMs(0)) };
-        let mut left = 1 << 20;
-        assert!(Records::validate_inline(packed(700_000), rules, &mut left).is_err());
-        let second = Records::validate_inline(packed(700_000), rules, &mut left);
+        let mut budget = 1 << 20;
+        assert!(Records::validate_inline(compressed(700_000), rules, &mut budget).is_err());
+        let second = Records::validate_inline(compressed(700_000), rules, &mut budget);
         assert!(second.is_ok_and(|records| !records.is_validated()));
     }
 
     /// Regression: the first block of each further partition was still decompressed.
     #[test]
     fn compressed_records_are_not_examined_without_a_budget() {
-        let mut damaged = packed(1000).to_vec();
+        let mut damaged = compressed(1000).to_vec();
         *damaged.last_mut().expect("a byte") ^= 1;
         let records = Records::validate_inline(damaged.into(), Rules::at(TimestampMs(0)), &mut 0);
-        let refused = records.expect("deferred").into_batch().err();
-        assert_eq!(refused.map(|refused| refused.code), Some(ErrorCode::CorruptMessage));
+        let error = records.expect("deferred").into_batch().err();
+        assert_eq!(error.map(|error| error.code), Some(ErrorCode::CorruptMessage));
     }
 
     #[test]
     fn a_batch_that_is_too_large_is_refused_at_once() {
         let rules = Rules { decompressed_len_max: 1000, ..Rules::at(TimestampMs(0)) };
-        let refused = Records::validate_inline(packed(2000), rules, &mut (1 << 20)).err();
-        assert_eq!(refused.map(|refused| refused.code), Some(ErrorCode::MessageTooLarge));
+        let error = Records::validate_inline(compressed(2000), rules, &mut (1 << 20)).err();
+        assert_eq!(error.map(|error| error.code), Some(ErrorCode::MessageTooLarge));
     }
 }

@@ -4,18 +4,22 @@ use protocol::messages::ProduceResponse;
 use protocol::messages::produce_response::{BatchIndexAndErrorMessage, PartitionProduceResponse};
 use protocol::{ErrorCode, StrBytes};
 
-use super::records::Refused;
+use super::records::PartitionError;
 use crate::api::call::Stage;
 
 /// Returns the result for a partition whose records are refused.
-pub(super) fn refusal(version: i16, index: i32, refused: Refused) -> PartitionProduceResponse {
+pub(super) fn error_response(
+    version: i16,
+    index: i32,
+    error: PartitionError,
+) -> PartitionProduceResponse {
     // Per-record errors exist since version 8 (KIP-467).
-    let records = refused.records.into_iter().filter(|_| version >= 8).map(|record| {
+    let records = error.records.into_iter().filter(|_| version >= 8).map(|record| {
         BatchIndexAndErrorMessage::default()
             .with_batch_index(record.batch_index)
             .with_batch_index_error_message(Some(StrBytes::from_string(record.message)))
     });
-    let code = match refused.code {
+    let code = match error.code {
         // Older clients do not know this error, and would not retry.
         ErrorCode::KafkaStorageError if version < 4 => ErrorCode::NotLeaderOrFollower,
         code => code,
@@ -27,7 +31,7 @@ pub(super) fn refusal(version: i16, index: i32, refused: Refused) -> PartitionPr
         .with_log_append_time_ms(-1)
         .with_log_start_offset(-1)
         .with_record_errors(records.collect())
-        .with_error_message(refused.message.map(StrBytes::from_string))
+        .with_error_message(error.message.map(StrBytes::from_string))
 }
 
 /// Closes the connection if an append failed. The client expects no response, but a disconnect

@@ -7,7 +7,7 @@ use engine::txn::VerifyPartitions;
 use protocol::ErrorCode;
 use protocol::ids::ProducerId;
 
-use super::{AcceptedTopic, ProduceContext};
+use super::{ProduceContext, TopicAppend};
 use crate::logs::hosted::Partition;
 
 /// The first version whose clients understand TRANSACTION_ABORTABLE (KIP-890).
@@ -19,14 +19,17 @@ impl ProduceContext {
     /// Returns the producer, and the partitions that its transaction has not written to yet. The
     /// coordinator must know about these partitions. Otherwise, it would write no marker to them,
     /// and their consumers would wait forever (KIP-890).
-    pub(super) fn unverified(&self, topics: &mut [AcceptedTopic]) -> Option<VerifyPartitions> {
+    pub(super) fn partitions_to_verify(
+        &self,
+        topics: &mut [TopicAppend],
+    ) -> Option<VerifyPartitions> {
         let id = self.transaction.clone()?;
         let mut partitions = BTreeSet::new();
         let mut producer = None;
-        for (_, accepted) in topics.iter_mut().flat_map(|topic| &mut topic.partitions) {
-            let Ok(accepted) = accepted else { continue };
-            let Some(writer) = accepted.records.transaction() else { continue };
-            let Ok(partition) = accepted.hosted.lock() else { continue };
+        for (_, prepared) in topics.iter_mut().flat_map(|topic| &mut topic.partitions) {
+            let Ok(prepared) = prepared else { continue };
+            let Some(writer) = prepared.records.transaction() else { continue };
+            let Ok(partition) = prepared.hosted.lock() else { continue };
             if partition.has_open(writer) {
                 continue;
             }
@@ -35,19 +38,19 @@ impl ProduceContext {
             let cursor =
                 partition.leader_under(&self.lease).and_then(|_| partition.marker_cursor());
             if cursor.is_ok() {
-                partitions.insert(accepted.hosted.id.clone());
+                partitions.insert(prepared.hosted.id.clone());
                 producer = Some(writer);
             }
-            accepted.verified_at = Some(cursor);
+            prepared.verified_at = Some(cursor);
         }
         Some(VerifyPartitions { id, producer: producer?, partitions })
     }
 
-    /// Asks the coordinator about the partitions that [`Self::unverified`] has returned, and
-    /// refuses their records if that fails.
-    pub(super) async fn verify(&self, requested: VerifyPartitions, topics: &mut [AcceptedTopic]) {
+    /// Asks the coordinator about the partitions that [`Self::partitions_to_verify`] has returned,
+    /// and refuses their records if that fails.
+    pub(super) async fn verify(&self, requested: VerifyPartitions, topics: &mut [TopicAppend]) {
         let adds = self.version >= TXN_V2_SINCE;
-        let tenant = &self.memory_pool.tenant;
+        let tenant = &self.quota_owner.tenant;
         let code =
             match self.broker.coordinators.add_or_verify_transaction(tenant, requested, adds).await
             {
@@ -66,7 +69,7 @@ impl ProduceContext {
 
     /// Checks that the transaction has not ended since the broker asked the coordinator to verify
     /// it.
-    pub(super) fn check_open(
+    pub(super) fn check_not_ended(
         &self,
         partition: &Partition,
         since: MarkerCursor,
@@ -84,12 +87,12 @@ impl ProduceContext {
     }
 }
 
-impl AcceptedTopic {
+impl TopicAppend {
     /// Refuses the partitions that the transaction has not written to yet.
     fn refuse_unverified(&mut self, code: ErrorCode) {
-        let accepted =
-            self.partitions.iter_mut().filter_map(|(_, accepted)| accepted.as_mut().ok());
-        for verified_at in accepted.filter_map(|accepted| accepted.verified_at.as_mut()) {
+        let prepared =
+            self.partitions.iter_mut().filter_map(|(_, prepared)| prepared.as_mut().ok());
+        for verified_at in prepared.filter_map(|prepared| prepared.verified_at.as_mut()) {
             *verified_at = verified_at.and(Err(code));
         }
     }

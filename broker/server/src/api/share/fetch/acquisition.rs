@@ -19,7 +19,7 @@ use crate::Broker;
 use crate::access::permissions::Permissions;
 use crate::api::call::Call;
 use crate::api::convert::duration;
-use crate::api::meter::{Meter, QuotaOwner};
+use crate::api::meter::{QuotaMeter, QuotaOwner};
 use crate::api::records::resources::affordable_bytes;
 use crate::api::share::exchange::Exchange;
 use crate::logs::reads;
@@ -74,8 +74,8 @@ pub(super) struct Acquisition {
     broker: Arc<Broker>,
     session: Arc<Session>,
     permissions: Permissions,
-    memory_pool: QuotaOwner,
-    meter: Option<Meter>,
+    quota_owner: QuotaOwner,
+    meter: Option<QuotaMeter>,
     /// Pays for the records until the response is built.
     memory: Reservation,
     /// The bytes of records for which the tenant had room, and the permit for a larger first batch.
@@ -104,7 +104,7 @@ impl Acquisition {
         call: &Call<'_>,
         request: &ShareFetchRequest,
         exchange: &mut Exchange,
-        meter: Option<Meter>,
+        meter: Option<QuotaMeter>,
     ) -> Self {
         let broker = Arc::clone(call.broker);
         let session = Arc::clone(&exchange.session);
@@ -122,7 +122,7 @@ impl Acquisition {
         let limit = affordable_bytes.min(broker.config().network.fetch_max_bytes);
         let mut this = Self {
             permissions: call.permissions.clone(),
-            memory_pool: QuotaOwner::new(call, meter.clone()),
+            quota_owner: QuotaOwner::new(call, meter.clone()),
             meter,
             memory,
             affordable_bytes,
@@ -221,7 +221,7 @@ impl Acquisition {
                 let pause = self
                     .meter
                     .as_ref()
-                    .map(|meter| meter.withholds(&open.attachment.share.hosted.id.topic));
+                    .map(|meter| meter.fetch_delay(&open.attachment.share.hosted.id.topic));
                 if let Some(pause) = pause.filter(|pause| !pause.is_zero()) {
                     // The other members must not wait for this one's quota.
                     (*queue_slot, wake_at) =
@@ -337,7 +337,7 @@ impl Acquisition {
         if !acquired.is_empty() {
             let bytes = opening::select(
                 &self.broker,
-                &self.memory_pool,
+                &self.quota_owner,
                 chunk,
                 &acquired,
                 turn.is_scattered(),
@@ -381,7 +381,7 @@ impl Acquisition {
         let place = (&share.hosted, Offset(turn.from));
         let bytes_max = wanted.min(self.bytes_left);
         let partitions = &self.broker.partitions;
-        let tenant = &self.memory_pool.tenant;
+        let tenant = &self.quota_owner.tenant;
         let read = reads::try_read(partitions, tenant, place, bytes_max, isolation).await;
         let chunk = match read {
             Ok(chunk) => chunk,
@@ -413,7 +413,7 @@ impl Acquisition {
         let open_from = turn.open_from.or(has_gaps.then_some(turn.from));
         let opened = open_from.map(|from| (from, Arc::clone(&turn.settings)));
         let batches =
-            opening::describe(&self.broker, &self.memory_pool, share, chunk, opened).await?;
+            opening::describe(&self.broker, &self.quota_owner, share, chunk, opened).await?;
         let time =
             (self.broker.node.platform.clock.instant(), self.broker.node.peers.trusted_date());
         let (acquired, next) = share.with(|state| {

@@ -27,7 +27,7 @@ use self::queue_slot::Delivery;
 use super::exchange::{self, CLOSE, Exchange, OPEN, by_topic};
 use crate::access::clients::{Activity, Direction};
 use crate::api::forward::code_and_message;
-use crate::api::meter::Meter;
+use crate::api::meter::QuotaMeter;
 use crate::api::prelude::*;
 use crate::api::records::leader_hints;
 use crate::queues::sessions::Place;
@@ -70,7 +70,7 @@ impl Api for ShareFetchRequest {
             Ok(added) => added,
             Err(error) => return refusal(request, version, &error),
         };
-        let meter = Meter::of(&call);
+        let meter = QuotaMeter::of(&call);
         let activity = call.peer.activity();
         let acquisition = Acquisition::new(&call, &request, &mut exchange, meter.clone());
         let mut fetch = Box::pin(async move {
@@ -269,7 +269,7 @@ fn send(delivery: Delivery, result: &mut PartitionData, activity: Option<&Activi
 
 /// Charges the records to the quotas. The pause leaves the member time to acknowledge them.
 fn reserve(
-    meter: Option<Meter>,
+    meter: Option<QuotaMeter>,
     lock: Duration,
     response: ShareFetchResponse,
 ) -> ShareFetchResponse {

@@ -51,7 +51,7 @@ pub(super) fn has_gaps(batch: &RecordBatch) -> bool {
 /// records.
 pub(super) async fn describe(
     broker: &Broker,
-    memory_pool: &QuotaOwner,
+    quota_owner: &QuotaOwner,
     share: &Arc<SharePartition>,
     chunk: &Chunk,
     opened: Option<(i64, Arc<GroupSettings>)>,
@@ -83,7 +83,7 @@ pub(super) async fn describe(
         let name = Some(settings.time_header.as_bytes()).filter(|name| !name.is_empty());
         add_records(&batches, described, from, name, |record| facts(&source, &settings, record))
     };
-    memory_pool.run(&broker.records.decompressions, open).await.map_err(|offset| {
+    quota_owner.run(&broker.records.decompressions, open).await.map_err(|offset| {
         broker.partitions.read_checks.insist(&share.hosted, Some(offset));
         ErrorCode::KafkaStorageError
     })
@@ -144,7 +144,7 @@ fn facts(share: &SharePartition, settings: &GroupSettings, record: Preview<'_>) 
 /// times. A small batch is reduced only if `is_scattered`.
 pub(super) async fn select(
     broker: &Broker,
-    memory_pool: &QuotaOwner,
+    quota_owner: &QuotaOwner,
     chunk: Chunk,
     acquired: &[Acquired],
     is_scattered: bool,
@@ -201,7 +201,7 @@ pub(super) async fn select(
         };
         joined(selected.into_iter().map(reduced).map(RecordBatch::into_bytes).collect())
     };
-    memory_pool.run(&broker.records.decompressions, rebuild).await
+    quota_owner.run(&broker.records.decompressions, rebuild).await
 }
 
 /// Returns a batch with only these records, as compaction would. It passes the earlier ones without
