@@ -36,35 +36,35 @@ impl Api for DeleteRecordsRequest {
         let timeout = duration(request.timeout_ms);
         let deadline = Instant::now() + timeout;
         let mut pending = Vec::new();
-        let topics = request.topics.into_iter().enumerate().map(|(topic_position, topic)| {
-            let partitions = topic.partitions.iter().enumerate().map(|(position, wanted)| {
-                let index = PartitionIndex(wanted.partition_index);
-                let deleted = delete(&call, &topic.name, index, Offset(wanted.offset));
+        let mut response = DeleteRecordsResponse::default();
+        for (topic_position, topic) in request.topics.into_iter().enumerate() {
+            let mut results = Vec::with_capacity(topic.partitions.len());
+            for (partition_position, requested) in topic.partitions.iter().enumerate() {
+                let index = PartitionIndex(requested.partition_index);
                 let result =
                     DeleteRecordsPartitionResult::default().with_partition_index(index.get());
-                match deleted {
+                match delete(&call, &topic.name, index, Offset(requested.offset)) {
                     Ok((hosted, deletion)) => {
-                        let position = (topic_position, position);
-                        pending.push(Pending { hosted, deletion, position, parked: None });
-                        result
+                        let position = (topic_position, partition_position);
+                        pending.push(PendingDeletion { hosted, deletion, position, parked: None });
+                        results.push(result);
                     }
-                    Err(code) => with_outcome(result, Err(code)),
+                    Err(code) => results.push(with_outcome(result, Err(code))),
                 }
-            });
-            let partitions = partitions.collect();
-            DeleteRecordsTopicResult::default().with_name(topic.name).with_partitions(partitions)
-        });
-        let response = DeleteRecordsResponse::default().with_topics(topics.collect());
+            }
+            let result = DeleteRecordsTopicResult::default().with_name(topic.name);
+            response.topics.push(result.with_partitions(results));
+        }
         if pending.is_empty() {
             return Stage::Ready(response);
         }
         let broker = Arc::clone(call.broker);
-        Stage::waiting(settle(broker, response, pending, deadline))
+        Stage::waiting(await_deletions(broker, response, pending, deadline))
     }
 }
 
 /// A partition whose in-sync replicas do not all have the new log start offset on disk yet.
-struct Pending {
+struct PendingDeletion {
     hosted: Arc<HostedPartition>,
     deletion: Deletion,
     /// The position of its result in the response: topic, partition.
@@ -72,7 +72,7 @@ struct Pending {
     parked: Option<WaiterId>,
 }
 
-impl Pending {
+impl PendingDeletion {
     /// Returns the result. If it is still pending, registers the signal with the partition and
     /// returns `None`.
     fn outcome(&mut self, signal: &Arc<Signal>) -> Option<Result<Offset, ErrorCode>> {
@@ -91,7 +91,7 @@ impl Pending {
     }
 }
 
-impl Drop for Pending {
+impl Drop for PendingDeletion {
     fn drop(&mut self) {
         if let Some(parked) = self.parked
             && let Ok(mut partition) = self.hosted.lock()
@@ -102,13 +102,13 @@ impl Drop for Pending {
 }
 
 /// Waits for the checkpoints of this broker and of the followers, and fills in the results.
-async fn settle(
+async fn await_deletions(
     broker: Arc<Broker>,
     mut response: DeleteRecordsResponse,
-    mut pending: Vec<Pending>,
+    mut pending: Vec<PendingDeletion>,
     deadline: Instant,
 ) -> DeleteRecordsResponse {
-    let dirs: BTreeSet<_> = pending.iter().map(|one| one.hosted.log_dir()).collect();
+    let dirs: BTreeSet<_> = pending.iter().map(|deletion| deletion.hosted.log_dir()).collect();
     let write = move |broker: &Arc<Broker>| {
         // A disk that is too full for the checkpoint deletes the segments first, and writes it
         // then.
@@ -119,13 +119,14 @@ async fn settle(
         })
     };
     let written = broker.blocking(write).await;
-    let mut late = (!written.unwrap_or(false)).then_some(ErrorCode::KafkaStorageError);
+    // Once this is set, it is the result of all partitions that are still pending.
+    let mut final_error = (!written.unwrap_or(false)).then_some(ErrorCode::KafkaStorageError);
     loop {
         let signal = Signal::after(pending.len());
-        pending.retain_mut(|one| {
-            let late = late.map(Err);
-            let Some(outcome) = one.outcome(&signal).or(late) else { return true };
-            let (topic, partition) = one.position;
+        pending.retain_mut(|deletion| {
+            let final_error = final_error.map(Err);
+            let Some(outcome) = deletion.outcome(&signal).or(final_error) else { return true };
+            let (topic, partition) = deletion.position;
             let result = &mut response.topics[topic].partitions[partition];
             *result = with_outcome(std::mem::take(result), outcome);
             signal.count_down();
@@ -135,7 +136,7 @@ async fn settle(
             return response;
         }
         if timeout_at(deadline, signal.fired()).await.is_err() {
-            late = Some(ErrorCode::RequestTimedOut);
+            final_error = Some(ErrorCode::RequestTimedOut);
         }
     }
 }
@@ -150,6 +151,7 @@ fn with_outcome(
     }
 }
 
+/// Advances the log start offset of a partition that this broker leads.
 fn delete(
     call: &Call<'_>,
     topic: &str,
@@ -166,7 +168,9 @@ fn delete(
     let config = topics.topic(topic).ok_or(ErrorCode::UnknownTopicOrPartition)?.config();
     let circumstances = broker.partitions.circumstances(hosted, &config);
     let mut partition = hosted.lock()?;
+    // A leader that may have been replaced must not delete.
     partition.leader_under(&broker.node.peers.lease.current())?;
+    // In Kafka's protocol, -1 stands for the high watermark.
     let before = if before == Offset(-1) { partition.offsets().high_watermark } else { before };
     let reason = DeletionReason::Request(before);
     let Range { start: from, end: to } =

@@ -1,12 +1,14 @@
 //! Produce (key 0): appends record batches to partitions.
 //!
 //! The handler first validates the records of all partitions without holding a lock ([`records`]).
-//! It then locks each partition in turn and appends its records. With `acks=all` or `min.acks=all`
-//! the response waits until all partitions have acknowledged them ([`pending_acks`]).
+//! It then locks one partition at a time, runs the [`admission`] checks, and appends its records.
+//! With `acks=all` or `min.acks=all` the response waits until all partitions have acknowledged them
+//! ([`pending_acks`]).
 //!
 //! Incoming records are copied only once, into the log's memory map. Only producers from before
 //! Kafka 0.11 need a conversion, which runs on the blocking pool.
 
+mod admission;
 mod append;
 pub(in crate::api) mod pending_acks;
 mod records;
@@ -73,10 +75,10 @@ impl Api for ProduceRequest {
         };
         if self.acks == 0 {
             // There is no response in which to report per-topic errors.
-            return self
-                .topic_data
-                .iter()
-                .try_for_each(|topic| check(authorization.permissions, topic));
+            for topic in &self.topic_data {
+                check(authorization.permissions, topic)?;
+            }
+            return Ok(());
         }
         authorization.each(self, |request| &mut request.topic_data, check);
         Ok(())
@@ -117,7 +119,7 @@ fn produce(
         activity: call.peer.activity(),
         acks,
         lease: call.broker.node.peers.lease.current(),
-        silence: OnceLock::new(),
+        unreachable_nodes: OnceLock::new(),
         timeout: duration(request.timeout_ms),
         transaction: request.transactional_id.as_ref().map(|id| TransactionalId::new(id)),
     };
@@ -146,6 +148,8 @@ fn validate_and_append(
     if partitions_to_verify.is_none() && topics.iter().all(TopicAppend::is_validated) {
         return context.append(topics);
     }
+    // `Running` makes the connection's later requests wait, so that their records cannot overtake
+    // these.
     Stage::Running(Box::pin(async move {
         let broker = Arc::clone(&context.broker);
         if let Some(requested) = partitions_to_verify {
@@ -154,6 +158,7 @@ fn validate_and_append(
         if topics.iter().all(TopicAppend::is_validated) {
             return context.append(topics);
         }
+        // The deferred validation would hold up the other connections of this thread.
         let queue = &broker.records.decompressions;
         context.quota_owner.clone().run(queue, move || context.append(topics)).await
     }))
@@ -173,7 +178,7 @@ struct ProduceContext {
     lease: Lease,
     /// The nodes that have stopped responding, and so cannot acknowledge the records. Only read if
     /// records wait for replicas.
-    silence: OnceLock<UnreachableNodes>,
+    unreachable_nodes: OnceLock<UnreachableNodes>,
     /// The maximum time to wait for the replicas to acknowledge the records.
     timeout: Duration,
     /// The transactional id, if the records belong to a transaction.
@@ -189,7 +194,7 @@ struct TopicAppend {
     partitions: Vec<(i32, Result<PartitionAppend, PartitionError>)>,
 }
 
-/// Valid records for an existing partition.
+/// The records for an existing partition. Their validation may still be deferred.
 struct PartitionAppend {
     hosted: Arc<HostedPartition>,
     records: Records,
@@ -201,9 +206,14 @@ struct PartitionAppend {
 
 impl TopicAppend {
     fn is_validated(&self) -> bool {
-        let mut prepared =
-            self.partitions.iter().filter_map(|(_, prepared)| prepared.as_ref().ok());
-        prepared.all(|prepared| prepared.records.is_validated())
+        for (_, prepared) in &self.partitions {
+            if let Ok(prepared) = prepared
+                && !prepared.records.is_validated()
+            {
+                return false;
+            }
+        }
+        true
     }
 }
 
@@ -236,6 +246,7 @@ impl ProduceContext {
         TopicAppend { name, id, hosted, partitions }
     }
 
+    /// Finds the partition and validates its records, without taking its lock.
     fn prepare_partition(
         &self,
         reference: TopicRef<&str>,
@@ -284,18 +295,18 @@ impl ProduceContext {
         }
         let why = "The source of a link may have given this producer's id to another one. \
                    Restart the producer.";
-        Err(PartitionError { message: Some(why.into()), ..ErrorCode::PolicyViolation.into() })
+        Err(PartitionError::with_message(ErrorCode::PolicyViolation, why.into()))
     }
 
     /// Refuses records for the registry's topic, with Kafka's error for internal topics.
     fn check_schemas_writable(&self) -> Result<(), PartitionError> {
         let image = self.broker.image();
-        check_not_registry_topic(TopicName::SCHEMAS, "write records", &image).map_err(|refusal| {
-            PartitionError {
-                message: Some(refusal.message),
-                ..ErrorCode::InvalidTopicException.into()
-            }
-        })
+        if let Err(refusal) = check_not_registry_topic(TopicName::SCHEMAS, "write records", &image)
+        {
+            let code = ErrorCode::InvalidTopicException;
+            return Err(PartitionError::with_message(code, refusal.message));
+        }
+        Ok(())
     }
 
     fn missing_partition_error(&self, topic: TopicRef<&str>, index: PartitionIndex) -> ErrorCode {
@@ -317,20 +328,19 @@ impl ProduceContext {
         let mut response = ProduceResponse::default().with_responses(responses.collect());
         let Self { broker, listener, version, timeout, .. } = self;
         pending.request_syncs(&broker);
-        match self.acks {
-            Some(Acks::None) => without_response(&response),
-            _ if pending.is_empty() => {
-                leader_hints::in_produce(&broker, &listener, version, &mut response);
-                Stage::Ready(response)
-            }
-            _ => {
-                let since = Instant::now();
-                Stage::waiting(async move {
-                    let mut response = pending.await_all(&broker, response, since, timeout).await;
-                    leader_hints::in_produce(&broker, &listener, version, &mut response);
-                    response
-                })
-            }
+        if matches!(self.acks, Some(Acks::None)) {
+            return without_response(&response);
         }
+        if pending.is_empty() {
+            leader_hints::in_produce(&broker, &listener, version, &mut response);
+            return Stage::Ready(response);
+        }
+        // The records have their offsets, so the connection's later requests need not wait.
+        let since = Instant::now();
+        Stage::waiting(async move {
+            let mut response = pending.await_all(&broker, response, since, timeout).await;
+            leader_hints::in_produce(&broker, &listener, version, &mut response);
+            response
+        })
     }
 }

@@ -1,5 +1,9 @@
 //! The acknowledgements that a produce request with `acks=all` is still waiting for, and the
 //! handovers that have refused its records.
+//!
+//! This is the counterpart of Kafka's `DelayedProduce`. All partitions of a request count down one
+//! latch, so the request is woken once, and not once for each partition. A wake-up is only a hint:
+//! the outcome is always read from the partition, under its lock.
 
 use std::sync::Arc;
 use std::task::Waker;
@@ -26,7 +30,7 @@ const SUCCESSOR_WAIT_MAX: Duration = Duration::from_secs(1);
 /// The partitions that have not acknowledged yet, and the signal that they share.
 pub(in crate::api) struct PendingAcks {
     signal: Arc<Signal>,
-    /// The number of wake-ups that the signal waits for.
+    /// The initial count of the signal: one for each partition of the request.
     expected: usize,
     acks: Vec<PendingAck>,
     /// The partitions that have refused records because they are sealed.
@@ -53,10 +57,14 @@ impl PendingAck {
             Ok(partition) => partition,
             Err(code) => return Some(Err(code)),
         };
-        let mut late = has_timed_out.then_some(ErrorCode::RequestTimedOut);
-        if partition.has_lost_lease(lease) {
-            late = Some(ErrorCode::NotLeaderOrFollower);
-        }
+        // This error applies only if replicas still lack the records.
+        let late = if partition.has_lost_lease(lease) {
+            Some(ErrorCode::NotLeaderOrFollower)
+        } else if has_timed_out {
+            Some(ErrorCode::RequestTimedOut)
+        } else {
+            None
+        };
         partition.produce_result(&self.awaited, late, now)
     }
 
@@ -95,14 +103,16 @@ impl PendingAcks {
         awaited: AwaitedAck,
         position: (usize, usize),
     ) {
+        debug_assert!(self.acks.len() < self.expected, "the signal counts every partition");
         self.acks.push(PendingAck { hosted, awaited, position });
     }
 
     /// Requests the syncs of all partitions together, so that they share one write to the journal.
     pub(in crate::api) fn request_syncs(&self, broker: &Broker) {
-        let waiting = self.acks.iter().filter(|ack| ack.awaited.needs_sync);
-        for ack in waiting {
-            broker.partitions.flush_queue.enqueue(&ack.hosted);
+        for ack in &self.acks {
+            if ack.awaited.needs_sync {
+                broker.partitions.flush_queue.enqueue(&ack.hosted);
+            }
         }
     }
 
@@ -121,6 +131,7 @@ impl PendingAcks {
         timeout: Duration,
     ) -> ProduceResponse {
         let _waiting = broker.node.metrics.totals.waiting_produces.hold();
+        // Partitions that have failed, or were acknowledged at once, never wake the signal.
         for _ in self.acks.len()..self.expected {
             self.signal.count_down();
         }
@@ -131,32 +142,50 @@ impl PendingAcks {
         let mut check_at = since + CHECK_INTERVAL;
         let mut has_timed_out = false;
         loop {
+            // The lease matters only if the wait is long, so it is read only after a timer.
             let mut lease = Lease::Confirmed;
             if has_timed_out {
+                // The remaining partitions wait only for the local disk, which has no deadline.
                 self.signal.fired().await;
             } else if timeout_at(check_at.min(deadline), self.signal.fired()).await.is_err() {
                 has_timed_out = Instant::now() >= deadline;
                 check_at = Instant::now() + CHECK_INTERVAL;
                 lease = broker.node.peers.lease.current();
-                let has_lost_lease =
-                    !lease.is_confirmed() && self.acks.iter().any(|ack| ack.has_lost_lease(&lease));
+                let has_lost_lease = self.has_lost_any_lease(&lease);
                 if !has_timed_out && !has_lost_lease {
                     continue;
                 }
             }
             let now = broker.node.platform.clock.wall();
-            self.acks.retain(|ack| match ack.outcome(has_timed_out, &lease, now) {
-                Some(outcome) => {
-                    record_outcome(&mut response, ack, outcome);
-                    false
-                }
-                None => true,
-            });
+            self.collect_outcomes(&mut response, has_timed_out, &lease, now);
             if self.acks.is_empty() {
                 return response;
             }
             self.park_again();
         }
+    }
+
+    fn has_lost_any_lease(&self, lease: &Lease) -> bool {
+        // A confirmed lease covers all partitions, which spares their locks.
+        !lease.is_confirmed() && self.acks.iter().any(|ack| ack.has_lost_lease(lease))
+    }
+
+    /// Removes the partitions that have an outcome, and writes their errors into the response.
+    fn collect_outcomes(
+        &mut self,
+        response: &mut ProduceResponse,
+        has_timed_out: bool,
+        lease: &Lease,
+        now: TimestampMs,
+    ) {
+        self.acks.retain(|ack| {
+            let Some(outcome) = ack.outcome(has_timed_out, lease, now) else { return true };
+            // The response has the successful result since the append.
+            if let Err(code) = outcome {
+                record_failure(response, ack, code);
+            }
+            false
+        });
     }
 
     /// Registers a new waker with the remaining partitions, after their timeout has expired or an
@@ -166,6 +195,7 @@ impl PendingAcks {
         for ack in &self.acks {
             match ack.hosted.lock() {
                 Ok(mut partition) => partition.park_for(&ack.awaited, self.signal.waker()),
+                // The next iteration reports the error.
                 Err(_) => self.signal.count_down(),
             }
         }
@@ -177,6 +207,7 @@ async fn await_handovers(broker: &Broker, sealed: &[Arc<HostedPartition>], deadl
     let is_sealed = |hosted: &Arc<HostedPartition>| {
         hosted.lock_briefly().is_ok_and(|partition| partition.is_sealed())
     };
+    // Subscribe before the first check, so that no change between the two is missed.
     let mut reconciled = broker.partitions.registry.changed.subscribe();
     while sealed.iter().any(is_sealed) {
         if timeout_at(deadline, reconciled.changed()).await.is_err() {
@@ -185,16 +216,12 @@ async fn await_handovers(broker: &Broker, sealed: &[Arc<HostedPartition>], deadl
     }
 }
 
-fn record_outcome(
-    response: &mut ProduceResponse,
-    ack: &PendingAck,
-    outcome: Result<(), ErrorCode>,
-) {
-    if let Err(code) = outcome {
-        ack.hosted.metrics.failed_produce_requests.increment();
-        let (topic, partition) = ack.position;
-        let result = &mut response.responses[topic].partition_responses[partition];
-        result.error_code = code.code();
-        result.base_offset = -1;
-    }
+/// Replaces the successful result of an append with an error.
+fn record_failure(response: &mut ProduceResponse, ack: &PendingAck, code: ErrorCode) {
+    ack.hosted.metrics.failed_produce_requests.increment();
+    let (topic, partition) = ack.position;
+    let result = &mut response.responses[topic].partition_responses[partition];
+    debug_assert_eq!(result.error_code, 0, "only a successful append is pending, and only once");
+    result.error_code = code.code();
+    result.base_offset = -1;
 }

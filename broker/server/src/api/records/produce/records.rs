@@ -2,7 +2,7 @@
 //!
 //! Every record is checked, and a kilobyte can decompress to gigabytes. Work that would delay the
 //! other connections of a thread is therefore moved to the blocking pool. A queue
-//! (`Partitions::decompressions`) admits only a few such requests at a time.
+//! (`RecordResources::decompressions`) admits only a few such requests at a time.
 
 use bytes::Bytes;
 use engine::controller::check_unlinked;
@@ -27,23 +27,30 @@ pub(super) enum Records {
     Deferred(Bytes, Rules),
 }
 
-/// The reason why records are refused.
+/// The error for one partition of a produce request.
 #[derive(Debug)]
 pub(super) struct PartitionError {
     pub(super) code: ErrorCode,
     pub(super) message: Option<String>,
-    /// The individual records at fault.
+    /// The errors of individual records (KIP-467).
     pub(super) records: Vec<RecordError>,
 }
 
 impl PartitionError {
+    pub(super) fn with_message(code: ErrorCode, message: String) -> Self {
+        Self { code, message: Some(message), records: Vec::new() }
+    }
+
     /// Returns the cause of INVALID_RECORD or KAFKA_STORAGE_ERROR. These have many causes, and few
     /// clients log their messages.
     pub(super) fn ambiguous_cause(&self) -> Option<&str> {
-        let of_record = self.records.first().map(|it| it.message.as_str());
-        let is_ambiguous =
-            matches!(self.code, ErrorCode::InvalidRecord | ErrorCode::KafkaStorageError);
-        of_record.or(self.message.as_deref()).filter(|_| is_ambiguous)
+        if !matches!(self.code, ErrorCode::InvalidRecord | ErrorCode::KafkaStorageError) {
+            return None;
+        }
+        match self.records.first() {
+            Some(record) => Some(record.message.as_str()),
+            None => self.message.as_deref(),
+        }
     }
 
     /// Adds the name of the link and the address of its source, if a linked partition has refused
@@ -108,7 +115,8 @@ impl Records {
                 Ok(Self::Deferred(bytes, rules))
             }
             Err(rejected) => {
-                // The fault may have been in the last byte that the budget allowed.
+                // The error may have been in the last byte that the budget allowed, so assume that
+                // all of it is spent.
                 *budget = 0;
                 Err(rejected.into())
             }

@@ -37,13 +37,16 @@ pub(super) fn error_response(
 /// Closes the connection if an append failed. The client expects no response, but a disconnect
 /// makes it refresh its metadata.
 pub(super) fn without_response(response: &ProduceResponse) -> Stage<ProduceResponse> {
-    let codes = response
-        .responses
-        .iter()
-        .flat_map(|topic| &topic.partition_responses)
-        .map(|one| one.error_code);
-    let error = codes.filter_map(ErrorCode::from_code).find(|code| !code.is_none());
-    error.map_or(Stage::Nothing, close_with)
+    for topic in &response.responses {
+        for partition in &topic.partition_responses {
+            if let Some(code) = ErrorCode::from_code(partition.error_code)
+                && !code.is_none()
+            {
+                return close_with(code);
+            }
+        }
+    }
+    Stage::Nothing
 }
 
 /// Reports an error to a client that expects no response.

@@ -33,8 +33,7 @@ impl ProduceContext {
             if partition.has_open(writer) {
                 continue;
             }
-            // A broker without a lease may not reach the coordinator, and must send the client
-            // away.
+            // A broker without a lease may not reach the coordinator, and must redirect the client.
             let cursor =
                 partition.leader_under(&self.lease).and_then(|_| partition.marker_cursor());
             if cursor.is_ok() {
@@ -80,20 +79,21 @@ impl ProduceContext {
         let is_checked = self.version < TXN_V2_SINCE;
         if is_checked && partition.may_have_ended_since(since, producer) {
             // The client retries, and the coordinator is asked again.
-            Err(ErrorCode::NotEnoughReplicas)
-        } else {
-            Ok(())
+            return Err(ErrorCode::NotEnoughReplicas);
         }
+        Ok(())
     }
 }
 
 impl TopicAppend {
     /// Refuses the partitions that the transaction has not written to yet.
     fn refuse_unverified(&mut self, code: ErrorCode) {
-        let prepared =
-            self.partitions.iter_mut().filter_map(|(_, prepared)| prepared.as_mut().ok());
-        for verified_at in prepared.filter_map(|prepared| prepared.verified_at.as_mut()) {
-            *verified_at = verified_at.and(Err(code));
+        for (_, prepared) in &mut self.partitions {
+            let Ok(prepared) = prepared else { continue };
+            // An earlier error stays: the coordinator was not asked about that partition.
+            if let Some(Ok(_)) = prepared.verified_at {
+                prepared.verified_at = Some(Err(code));
+            }
         }
     }
 }
