@@ -123,7 +123,7 @@ async fn query_broker<T: DeserializeOwned>(
         if id == broker.node_id() {
             Ok(observer.handle(broker, question).await)
         } else {
-            Box::pin(broker.fetch_report("console", id, question)).await
+            Box::pin(broker.peers().fetch_report("console", id, question)).await
         }
     };
     let Ok(answer) = timeout(wait, answer).await else { return PeerResponse::Silence };

@@ -1,8 +1,8 @@
 //! Serves Kafka's protocol: the sockets, tasks and threads around the state machines of `engine`.
 //!
 //! A request arrives in [`net`], and its handler in [`api`] acts on the parts of a [`Broker`]. Each
-//! part has a module, which holds its state and its tasks. [`lifecycle`] starts and stops all of
-//! them.
+//! part has a module with its state and its tasks, and holds only the lower parts that it needs.
+//! [`lifecycle`] starts and stops all of them.
 
 pub mod access;
 pub mod api;

@@ -7,13 +7,13 @@ use bytes::Bytes;
 use protocol::extension::QueryConsole;
 use protocol::ids::NodeId;
 
-use crate::Broker;
+use super::Peers;
 
 /// The error when a broker cannot be reached.
 #[derive(Clone, Copy, Debug)]
 pub struct Unreachable;
 
-impl Broker {
+impl Peers {
     /// Asks another broker a question. Returns `None` if it responds without an answer. It answers
     /// the questions of a task in order.
     pub async fn fetch_report(
@@ -23,7 +23,7 @@ impl Broker {
         question: Bytes,
     ) -> Result<Option<Bytes>, Unreachable> {
         let request = QueryConsole { question };
-        let response = self.node.peers.call_even_if_fenced(task, peer, &request, 0).await;
+        let response = self.call_even_if_fenced(task, peer, &request, 0).await;
         Ok(response.ok_or(Unreachable)?.content.flatten())
     }
 }
