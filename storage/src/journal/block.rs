@@ -1,4 +1,5 @@
-//! A block: the entries of one write to the journal. `FORMAT.md` has the layout.
+//! A block: the entries of one write to the journal. An entry is an [`Extent`] followed by a copy
+//! of its bytes. `FORMAT.md` has the layout.
 
 use std::io;
 use std::ops::Range;
@@ -18,12 +19,12 @@ pub(super) const HEADER_LEN: usize = 36;
 const ENTRY_HEADER_LEN: usize = 48;
 const CRC_LEN: usize = 4;
 
-/// The place of a block in the journal.
+/// The header of a block: its sequence number, and the bounds of the journal when it was written.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Header {
-    /// The number of the block. Numbers are consecutive across files.
+    /// The sequence number of the block. These numbers are consecutive across files.
     pub sequence: u64,
-    /// The number of the oldest block that a replay needs.
+    /// The sequence number of the oldest block that a replay needs, if this block is the newest.
     pub tail: u64,
     /// The number of files that the journal has.
     pub files: u32,
@@ -49,14 +50,14 @@ pub struct Extent {
 /// An intact block.
 #[derive(Debug)]
 pub struct Block {
-    /// Its place in the journal.
+    /// Its header.
     pub header: Header,
     /// Its extents, each with the range of its copy in the journal's file.
     pub entries: Vec<(Extent, Range<usize>)>,
 }
 
 impl Extent {
-    /// Returns the number of bytes that the extent takes in a block.
+    /// Returns the size of the extent's entry in a block.
     pub(super) fn entry_len(&self) -> usize {
         ENTRY_HEADER_LEN + self.len as usize
     }
@@ -67,6 +68,7 @@ impl Extent {
 pub(super) struct BlockBuilder(Vec<u8>);
 
 impl BlockBuilder {
+    /// Starts a block without entries. [`BlockBuilder::finish`] fills in its header.
     pub(super) fn begin(&mut self) {
         self.0.resize(HEADER_LEN, 0);
     }
@@ -85,11 +87,15 @@ impl BlockBuilder {
         self.0.put_u32(extent.position);
         self.0.put_u32(extent.len);
         self.0.resize(start + extent.entry_len(), 0);
-        read_exact_at(segment, &mut self.0[start + ENTRY_HEADER_LEN..], extent.position.into())
-            .inspect_err(|_| self.0.truncate(start))
+        let copy = &mut self.0[start + ENTRY_HEADER_LEN..];
+        if let Err(error) = read_exact_at(segment, copy, extent.position.into()) {
+            self.0.truncate(start);
+            return Err(error);
+        }
+        Ok(())
     }
 
-    /// Returns the block with its padding.
+    /// Writes the header and the checksum, and returns the block, padded to [`ALIGNMENT`].
     pub(super) fn finish(&mut self, salt: u64, header: Header) -> &[u8] {
         let len = self.0.len();
         let mut fields = &mut self.0[CRC_LEN..HEADER_LEN];
@@ -111,6 +117,7 @@ pub fn blocks(file: &[u8], salt: u64) -> impl Iterator<Item = Block> {
     (0..file.len()).step_by(ALIGNMENT).filter_map(move |start| parse(file, start, salt))
 }
 
+/// Returns the block at position `start`, unless it is torn, damaged, or from another journal.
 fn parse(file: &[u8], start: usize, salt: u64) -> Option<Block> {
     let mut fields = file.get(start..start + HEADER_LEN)?;
     let crc = fields.get_u32();
@@ -122,9 +129,9 @@ fn parse(file: &[u8], start: usize, salt: u64) -> Option<Block> {
     let header =
         Header { sequence: fields.get_u64(), tail: fields.get_u64(), files: fields.get_u32() };
     let mut entries = Vec::new();
-    let mut at = start + HEADER_LEN;
-    while at < end {
-        let mut fields = file.get(at..at + ENTRY_HEADER_LEN)?;
+    let mut entry_start = start + HEADER_LEN;
+    while entry_start < end {
+        let mut fields = file.get(entry_start..entry_start + ENTRY_HEADER_LEN)?;
         let extent = Extent {
             log: LogId(fields.get_u64()),
             topic: TopicId(Uuid::from_u128(fields.get_u128())),
@@ -133,8 +140,9 @@ fn parse(file: &[u8], start: usize, salt: u64) -> Option<Block> {
             position: fields.get_u32(),
             len: fields.get_u32(),
         };
-        entries.push((extent, at + ENTRY_HEADER_LEN..at + extent.entry_len()));
-        at += extent.entry_len();
+        let entry_end = entry_start + extent.entry_len();
+        entries.push((extent, entry_start + ENTRY_HEADER_LEN..entry_end));
+        entry_start = entry_end;
     }
-    (at == end).then_some(Block { header, entries })
+    (entry_start == end).then_some(Block { header, entries })
 }

@@ -7,12 +7,13 @@ use crate::disk::{AnyDisk, Disk, OpenMode, if_exists, is_resource_exhausted};
 
 const SUFFIX: &str = ".journal-id";
 
-/// A number that stands for one replica for as long as its segments only grow. A new replica begins
-/// with a random one.
+/// The id of a replica in the journal. It is valid for as long as the replica's segments only grow.
+/// A new replica begins with a random one.
 ///
-/// It is the name of an empty file in the partition's directory, and a replay applies only entries
-/// whose file it finds. A log takes the next number before a truncation or a compaction. If a copy
-/// of the directory still has an earlier file, the numbers reveal that.
+/// The id is the name of an empty file in the partition's directory, and a replay applies only the
+/// entries whose file it finds. Before a truncation or a compaction, a log therefore *revokes* its
+/// entries by renaming that file to the next number. If a copy of the directory still has an
+/// earlier file as well, the order of the numbers shows which one is obsolete.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct LogId(pub u64);
 
@@ -29,7 +30,10 @@ impl LogId {
 
     /// Returns whether this id is a later one of the same replica.
     pub(crate) fn succeeds(self, other: Self) -> bool {
-        (1..1 << 32).contains(&self.0.wrapping_sub(other.0))
+        // The ids of unrelated replicas are random 64-bit numbers, so they are hardly ever this
+        // close.
+        let distance = self.0.wrapping_sub(other.0);
+        (1..1 << 32).contains(&distance)
     }
 
     pub(crate) fn file_name(self) -> String {
@@ -45,8 +49,8 @@ impl LogId {
         disk.open(&self.path(folder), OpenMode::Create).map(drop)
     }
 
-    /// Gives the file the next id, or removes it if the disk is too full for that. The caller must
-    /// sync the directory.
+    /// Makes a replay ignore the entries with this id: renames its file to the next id, or removes
+    /// it if the disk is too full for that. The caller must sync the directory.
     pub(crate) fn revoke(self, disk: &AnyDisk, folder: &Path) -> io::Result<()> {
         match if_exists(disk.rename(&self.path(folder), &self.next().path(folder))) {
             Err(error) if is_resource_exhausted(&error) => disk.remove_file(&self.path(folder)),

@@ -8,18 +8,36 @@
 //! seconds later        journal.begin_checkpoint(..), a flush of each log, journal.finish_checkpoint(..)
 //!                      journal.erase(..)                       zeros the copies that are no longer needed
 //! ```
+//! The journal is only an optimization. Whenever it does not accept an append, an ordinary flush
+//! makes that append durable. It exists from the first append until a clean shutdown, and
+//! `meta.properties` has its salt for that time.
 //!
-//! The journal only saves time. Whenever it does not take an append, an ordinary flush makes that
-//! append durable. It exists from the first append until a clean shutdown, and `meta.properties`
-//! names it for that time.
+//! # Structure
+//!
+//! The journal is a sequence of numbered *blocks* in a ring of preallocated files. A block is one
+//! write. Each of its *entries* has a copy of some bytes of a segment, their position, and the
+//! [id](LogId) of their log. Each block also states the *tail*: the oldest block with bytes that
+//! may not be synced in their segment yet. A *checkpoint* syncs segments, and thus advances the
+//! tail, so that the files before it can be reused.
+//!
+//! # After a crash
+//!
+//! 1. [`Journal::open`] finds the newest intact block, and collects the entries from its tail on.
+//!    A missing block in that range, or a missing file, is [damage](Journal::damage).
+//! 2. [`Log::open_journaled`](crate::log::Log::open_journaled) writes the entries of one log back
+//!    into its segments, syncs them, and revokes the log's id, so that they are never applied
+//!    again. The log's ordinary recovery follows. If entries may be missing, the log is marked as
+//!    [suspect](crate::log::Log::suspect_from).
+//! 3. [`Journal::discard`] removes the old journal once all logs are open. Until then, the journal
+//!    accepts no appends. After another crash, these steps are simply repeated.
 
 mod backlog;
 mod block;
 mod eraser;
+mod file_pool;
 mod log_id;
-mod naming;
-mod pool;
 mod replay;
+mod salt;
 mod target;
 mod writer;
 
@@ -32,8 +50,8 @@ use self::backlog::Backlog;
 pub use self::backlog::DirtyLog;
 use self::block::{ALIGNMENT, HEADER_LEN};
 pub use self::block::{Block, Extent, Header, blocks};
+use self::file_pool::FilePool;
 pub use self::log_id::LogId;
-use self::pool::Pool;
 use self::replay::Replay;
 pub(crate) use self::replay::Replayed;
 use self::writer::Writer;
@@ -47,6 +65,9 @@ pub const DIR_NAME: &str = "sapwood-journal";
 
 /// The maximum number of files that one call erases.
 const FILES_ERASED_MAX: usize = 4;
+
+/// The maximum number of files that are created ahead of their use.
+const SPARE_FILES_MAX: u64 = 8;
 
 /// The bounds of a journal.
 #[derive(Clone, Copy, Debug)]
@@ -78,7 +99,7 @@ impl Limits {
 
 /// The bytes of a log that are not durable yet.
 #[derive(Debug)]
-#[must_use = "nothing is durable until the journal has taken it"]
+#[must_use = "nothing is durable until the journal has written it"]
 pub struct JournalTask {
     pub(crate) extent: Extent,
     pub(crate) segment: Arc<AnyFile>,
@@ -91,9 +112,8 @@ pub struct Journaled(pub(crate) Extent);
 
 /// The journal of one log dir. `T` is the caller's handle for a log. One thread may append while
 /// another runs checkpoints.
-///
-/// All methods that take the dir block. After any error, the caller must [fail](crate::dir::Health)
-/// the dir.
+/// Each method with a `dir` argument may block. After any error, the caller must
+/// [fail](crate::dir::Health) the dir.
 #[derive(Debug)]
 pub struct Journal<T> {
     limits: Limits,
@@ -101,7 +121,7 @@ pub struct Journal<T> {
     /// The journal of the last process, which must not be overwritten until every log has been
     /// restored.
     replay: Mutex<Option<Arc<Replay>>>,
-    pool: Pool,
+    pool: FilePool,
     /// Locked before `backlog`, and during writes.
     writer: Mutex<Option<Writer>>,
     backlog: Mutex<Backlog<T>>,
@@ -114,19 +134,24 @@ impl<T: Clone> Journal<T> {
     /// # Panics
     /// If the largest extent does not fit into a file.
     pub fn open(dir: &LogDir, limits: Limits, salt: u64) -> Result<Self, OpenError> {
-        assert!(limits.extent_bytes_max as usize + 2 * ALIGNMENT <= limits.file_bytes);
-        let read =
-            |salt| Replay::read(dir.disk(), dir.path().join(DIR_NAME), salt, limits.file_bytes);
-        let replay = naming::salt(dir)?.map(read).transpose().map_err(|error| OpenError::Io {
-            path: dir.path().into(),
-            doing: "read its journal",
-            error,
-        })?;
+        // One page is for the headers, and one is reserved at the end of each file.
+        assert!(
+            limits.extent_bytes_max as usize + 2 * ALIGNMENT <= limits.file_bytes,
+            "the largest extent fits into a file"
+        );
+        let mut replay = None;
+        if let Some(old_salt) = salt::recover(dir)? {
+            let path = dir.path().join(DIR_NAME);
+            let unreadable =
+                |error| OpenError::Io { path: dir.path().into(), doing: "read its journal", error };
+            let old_journal = Replay::read(dir.disk(), path, old_salt, limits.file_bytes);
+            replay = Some(Arc::new(old_journal.map_err(unreadable)?));
+        }
         Ok(Self {
             limits,
             salt,
-            replay: Mutex::new(replay.map(Arc::new)),
-            pool: Pool::new(limits),
+            replay: Mutex::new(replay),
+            pool: FilePool::new(limits),
             writer: Mutex::default(),
             backlog: Mutex::new(Backlog::new()),
         })
@@ -143,7 +168,7 @@ impl<T: Clone> Journal<T> {
     }
 
     /// Returns whether the journal of the last process still exists. Until [`Journal::discard`],
-    /// this one takes no appends.
+    /// this one accepts no appends.
     pub fn is_replaying(&self) -> bool {
         lock(&self.replay).is_some()
     }
@@ -160,16 +185,22 @@ impl<T: Clone> Journal<T> {
         replay.is_some_and(|replay| replay.has_entries_for(disk, folder))
     }
 
+    /// Applies the journal of the last process, if there is one, to the log in this directory.
     pub(crate) fn replay(&self, files: &OpenFiles, folder: &Path) -> io::Result<Replayed> {
+        // The lock is released first, so that logs can be replayed in parallel.
         let replay = lock(&self.replay).clone();
-        replay.map_or(Ok(Replayed::default()), |replay| replay.apply(files, folder))
+        match replay {
+            Some(replay) => replay.apply(files, folder),
+            None => Ok(Replayed::default()),
+        }
     }
 
     /// Removes the journal from the disk. Call this when all logs have been opened after a crash,
     /// or closed.
     pub fn discard(&self, dir: &LogDir) -> io::Result<()> {
+        // The salt is removed first. Otherwise, a crash could leave a journal that seems damaged.
         if self.is_replaying() || self.pool.files() > 0 {
-            naming::detach(dir)?;
+            salt::detach(dir)?;
         }
         if_exists(remove_tree(dir.disk(), &dir.path().join(DIR_NAME)))?;
         *lock(&self.replay) = None;
@@ -184,28 +215,31 @@ impl<T: Clone> Journal<T> {
         tasks: &[(T, JournalTask)],
     ) -> io::Result<Vec<Option<Journaled>>> {
         let mut writer = lock(&self.writer);
+        // The first append creates the journal, unless it would overwrite that of the last process.
         if writer.is_none() && !self.is_replaying() && self.pool.grow_to(dir, 1)? {
             *writer = unless_exhausted(self.begin(dir))?;
         }
         let mut results = Vec::with_capacity(tasks.len());
-        while let (Some(writer), rest @ [_, ..]) = (&mut *writer, &tasks[results.len()..]) {
-            // A file system that copies on write can be too full to overwrite a file.
-            let Some(block) = unless_exhausted(self.append_block(dir, writer, rest))?.flatten()
-            else {
-                break;
-            };
-            results.extend(block);
+        if let Some(writer) = &mut *writer {
+            while results.len() < tasks.len() {
+                let remaining = &tasks[results.len()..];
+                // A file system that copies on write can be too full to overwrite a file.
+                let written = unless_exhausted(self.append_block(dir, writer, remaining))?;
+                let Some(Some(block_results)) = written else { break };
+                results.extend(block_results);
+            }
         }
+        // The remaining tasks have found no space in the journal.
         results.resize(tasks.len(), None);
         Ok(results)
     }
 
-    /// Writes a first block before the dir names the journal, so that a journal without blocks is a
-    /// damaged one.
+    /// Creates the writer. It writes a first block before it stores the salt, so that a replay can
+    /// take a journal without blocks for a damaged one.
     fn begin(&self, dir: &LogDir) -> io::Result<Writer> {
-        let mut writer = Writer::new((dir, &self.pool), self.salt, self.limits.file_bytes)?;
+        let mut writer = Writer::new(dir, &self.pool, self.salt, self.limits.file_bytes)?;
         writer.write_empty(&self.pool, None)?;
-        naming::attach(dir, self.salt)?;
+        salt::attach(dir, self.salt)?;
         Ok(writer)
     }
 
@@ -217,26 +251,31 @@ impl<T: Clone> Journal<T> {
         writer: &mut Writer,
         tasks: &[(T, JournalTask)],
     ) -> io::Result<Option<Vec<Option<Journaled>>>> {
-        let least = HEADER_LEN + tasks[0].1.extent.entry_len();
-        if !writer.make_room((dir, &self.pool), least, self.tail())? {
+        let (_, first_task) = &tasks[0];
+        let block_bytes_min = HEADER_LEN + first_task.extent.entry_len();
+        if !writer.ensure_space(dir, &self.pool, block_bytes_min, self.tail())? {
             return Ok(None);
         }
         writer.block.begin();
         let mut results = Vec::with_capacity(tasks.len());
-        for (owner, task @ JournalTask { extent, segment }) in tasks {
-            if writer.block.len() + extent.entry_len() > writer.room() {
+        for (owner, task) in tasks {
+            let JournalTask { extent, segment } = task;
+            if writer.block.len() + extent.entry_len() > writer.free_bytes() {
                 break;
             }
+            // The log enters the backlog before the block is written, so that the tail in the
+            // block's own header covers this entry.
             let is_admitted =
                 lock(&self.backlog).add(owner, task, writer.sequence, self.limits.logs_max);
-            // A read fails if the log was truncated meanwhile.
-            let is_taken =
+            // An empty extent is durable already. A read fails if the log was truncated meanwhile.
+            let is_journaled =
                 is_admitted && (extent.len == 0 || writer.block.push(extent, segment).is_ok());
-            results.push(is_taken.then_some(Journaled(*extent)));
+            results.push(is_journaled.then_some(Journaled(*extent)));
         }
-        if writer.block.len() > HEADER_LEN {
+        let has_entries = writer.block.len() > HEADER_LEN;
+        if has_entries {
             let bytes = writer.write(&self.pool, self.tail())?;
-            lock(&self.backlog).written += bytes as u64;
+            lock(&self.backlog).journal_bytes += bytes as u64;
         }
         Ok(Some(results))
     }
@@ -247,19 +286,24 @@ impl<T: Clone> Journal<T> {
 
     /// Returns whether no log waits for a checkpoint, and all records are erased.
     pub fn is_idle(&self) -> bool {
-        self.tail().is_none() && lock(&self.writer).as_ref().is_none_or(|it| it.eraser.is_done())
+        self.tail().is_none()
+            && lock(&self.writer).as_ref().is_none_or(|writer| writer.eraser.is_done())
     }
 
     /// Adds the files that the next appends may need, so that they do not have to wait for them.
     /// Call this before each checkpoint.
     pub fn grow_ahead(&self, dir: &LogDir) -> io::Result<()> {
-        let Some(live) = lock(&self.writer).as_ref().map(Writer::live_files) else { return Ok(()) };
-        let spare = 1 + 3 * lock(&self.backlog).recent_bytes() / self.limits.file_bytes as u64;
-        self.pool.grow_to(dir, live + spare.min(8) as u32).map(drop)
+        let live_files = lock(&self.writer).as_ref().map(Writer::live_files);
+        let Some(live_files) = live_files else { return Ok(()) };
+        // The spare files allow for three times the appends since the last checkpoint.
+        let recent_bytes = lock(&self.backlog).recent_bytes();
+        let spare_files = 1 + 3 * recent_bytes / self.limits.file_bytes as u64;
+        self.pool.grow_to(dir, live_files + spare_files.min(SPARE_FILES_MAX) as u32)?;
+        Ok(())
     }
 
-    /// Writes some segments, `elapsed` after the previous call. Returns the logs that must now be
-    /// flushed or [synced](DirtyLog::sync). This blocks.
+    /// Starts the writeback of the segments that are due, `elapsed` after the previous call.
+    /// Returns the logs that must now be flushed or [synced](DirtyLog::sync). This blocks.
     pub fn begin_checkpoint(&self, elapsed: Duration) -> Vec<DirtyLog<T>> {
         let segments = lock(&self.backlog).advance(elapsed, self.pool.capacity_bytes());
         for segment in segments.iter() {
@@ -268,7 +312,8 @@ impl<T: Clone> Journal<T> {
         lock(&self.backlog).take_due()
     }
 
-    /// Releases the entries of those logs. Never call this after a sync in the dir has failed.
+    /// Releases the entries of the logs from [`Journal::begin_checkpoint`], once all are synced.
+    /// Never call this after a sync in the dir has failed.
     ///
     /// If nothing was appended during the checkpoint, it writes an empty block. That shortens a
     /// replay, and proves that the previous block was not torn.
@@ -282,14 +327,17 @@ impl<T: Clone> Journal<T> {
         if !is_quiet || writer.is_sealed_at(tail) {
             return Ok(());
         }
-        let mut seal = || {
-            if writer.make_room((dir, &self.pool), HEADER_LEN, tail)? {
-                writer.write_empty(&self.pool, tail)
-            } else {
-                Ok(())
-            }
-        };
-        unless_exhausted(seal()).map(drop)
+        // The empty block is optional, so a lack of space is no error.
+        unless_exhausted(self.seal(dir, writer, tail))?;
+        Ok(())
+    }
+
+    /// Writes an empty block with this tail, unless the journal is full.
+    fn seal(&self, dir: &LogDir, writer: &mut Writer, tail: Option<u64>) -> io::Result<()> {
+        if writer.ensure_space(dir, &self.pool, HEADER_LEN, tail)? {
+            writer.write_empty(&self.pool, tail)?;
+        }
+        Ok(())
     }
 
     /// Erases some of the records that were released a while ago, `elapsed` after the previous
@@ -300,9 +348,10 @@ impl<T: Clone> Journal<T> {
         }
         let path = dir.path().join(DIR_NAME);
         for _ in 0..FILES_ERASED_MAX {
-            // Appends wait for one file at most.
+            // The lock is taken for each file, so that appends wait for one file at most.
             let Some(writer) = &mut *lock(&self.writer) else { break };
-            if unless_exhausted(writer.eraser.erase_next(dir.disk(), &path))? != Some(true) {
+            let erased = unless_exhausted(writer.eraser.erase_next(dir.disk(), &path))?;
+            if erased != Some(true) {
                 break;
             }
         }

@@ -15,7 +15,7 @@ use bytes::Bytes;
 use protocol::ids::{Offset, TopicId};
 
 use super::block::{Block, Extent, Header, blocks};
-use super::target::Target;
+use super::target::ReplayTarget;
 use super::{LogId, file_name};
 use crate::checkpoint::partition_metadata;
 use crate::disk::{AnyDisk, Disk, DiskFile, OpenMode, if_exists, read_exact_at};
@@ -52,7 +52,7 @@ struct Entry {
 struct Contents {
     /// The numbers of the files that have their full length.
     complete_files: Vec<u32>,
-    /// Each intact block with the number of its file, including stale ones from earlier laps.
+    /// Each intact block with the number of its file, including stale ones in reused files.
     blocks_by_sequence: BTreeMap<u64, (u32, Block)>,
 }
 
@@ -202,7 +202,7 @@ impl Replay {
             }
             let next_base = base_offsets.range(base..).nth(1).copied();
             let allows_holes = self.damage.is_some();
-            let mut target = Target::open(files, folder, (base, next_base), allows_holes)?;
+            let mut target = ReplayTarget::open(files, folder, base, next_base, allows_holes)?;
             let fits = self.restore_segment(files.disk(), &mut target, of_segment)?;
             // Even a part must be durable, because the caller revokes all entries of the log.
             target.sync()?;
@@ -218,7 +218,7 @@ impl Replay {
     fn restore_segment(
         &self,
         disk: &AnyDisk,
-        target: &mut Target,
+        target: &mut ReplayTarget,
         entries: &[Entry],
     ) -> io::Result<bool> {
         for adjacent in entries.chunk_by(are_adjacent) {

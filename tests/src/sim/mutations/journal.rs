@@ -14,7 +14,7 @@ pub(super) const MUTATIONS: &[Mutation] = &[
         description: "the journal reuses the space of logs that are not synced yet",
         by: By::Journal,
         file: "storage/src/journal/backlog.rs",
-        place: "self.tail = «self.logs.values().map(|log| log.since).min()»;",
+        place: "self.tail = «self.logs.values().map(|log| log.first_block).min()»;",
         wrong: "None",
     },
     Mutation {

@@ -17,15 +17,16 @@ const FREE_SPACE_FACTOR: u64 = 16;
 
 /// The files, which are numbered from 0.
 #[derive(Debug)]
-pub(super) struct Pool {
+pub(super) struct FilePool {
     limits: Limits,
     files: AtomicU32,
-    /// The number of files for which the disk had room at the last attempt to grow.
+    /// The number of files that the free space allowed at the last attempt to grow.
     capacity: AtomicU32,
+    /// Held while a file is added, since both appends and checkpoints add files.
     growing: Mutex<()>,
 }
 
-impl Pool {
+impl FilePool {
     pub(super) fn new(limits: Limits) -> Self {
         let capacity = limits.files_max.into();
         Self { limits, files: 0.into(), capacity, growing: Mutex::default() }
@@ -43,15 +44,20 @@ impl Pool {
     pub(super) fn grow_to(&self, dir: &LogDir, wanted: u32) -> io::Result<bool> {
         while self.files() < wanted {
             let _growing = lock(&self.growing);
-            if self.files() < wanted && unless_exhausted(self.add_file(dir))? != Some(true) {
+            // Another thread may have added the file while this one waited for the lock.
+            if self.files() >= wanted {
+                break;
+            }
+            let is_added = unless_exhausted(self.add_file(dir))?.unwrap_or(false);
+            if !is_added {
                 return Ok(false);
             }
         }
         Ok(true)
     }
 
-    /// Opens a file whose blocks no replay needs. Creates it again if someone has removed it. This
-    /// blocks.
+    /// Opens a file whose blocks no replay needs. Creates it again if it was removed from outside.
+    /// This blocks.
     pub(super) fn open(&self, dir: &LogDir, number: u32) -> io::Result<AnyFile> {
         let disk = dir.disk();
         let path = dir.path().join(DIR_NAME);
@@ -64,12 +70,14 @@ impl Pool {
         disk.open(&file, OpenMode::Write)
     }
 
+    /// Adds a file. Returns `false` if the limits or the free space do not allow it.
     fn add_file(&self, dir: &LogDir) -> io::Result<bool> {
         let disk = dir.disk();
         let path = dir.path().join(DIR_NAME);
         let number = self.files();
-        let room = disk.free_bytes(dir.path())? / FREE_SPACE_FACTOR / self.limits.file_bytes as u64;
-        let capacity = room.clamp(number.into(), self.limits.files_max.into()) as u32;
+        let affordable_bytes = disk.free_bytes(dir.path())? / FREE_SPACE_FACTOR;
+        let affordable_files = affordable_bytes / self.limits.file_bytes as u64;
+        let capacity = affordable_files.clamp(number.into(), self.limits.files_max.into()) as u32;
         self.capacity.store(capacity, Ordering::Relaxed);
         // A single file could never be reused.
         if capacity <= number.max(1) {
@@ -80,10 +88,13 @@ impl Pool {
             disk.sync_dir(dir.path())?;
         }
         self.create(disk, &path, number)?;
+        // The file is counted only once it is durable. Each block states the count, and a replay
+        // reports a missing file as damage.
         self.files.store(number + 1, Ordering::Release);
         Ok(true)
     }
 
+    /// Creates a file of zeros, atomically and durably.
     fn create(&self, disk: &AnyDisk, path: &Path, number: u32) -> io::Result<()> {
         let name = file_name(number);
         replace(disk, path, &name, &vec![0; self.limits.file_bytes])?;
