@@ -1,17 +1,32 @@
-//! Deletion: the only code that advances the start of a log, as far as [the rule](super::retention)
-//! allows.
+//! Deletion: the only code that advances the start of a log. [`super::retention`] decides how far.
 //!
-//! A deletion is complete once no possible leader can bring the records back.
+//! # A local log (KIP-107)
 //!
-//! The leader advances its log start at once. Its followers learn it from their next fetch
-//! response, after `replica.fetch.wait.max.ms` at the latest, write it to their checkpoint, and
-//! report it with a later fetch. The *low watermark* is the lowest log start offset that the
-//! in-sync and eligible replicas have on disk. Once it reaches the new start, the deletion survives
-//! any crash or election: no replica with a lower start can join the ISR.
+//! 1. The leader advances its log start at once ([`Partition::delete`]).
+//! 2. Its followers learn the new start from their next fetch response, after
+//!    `replica.fetch.wait.max.ms` at the latest. They write it to their checkpoints
+//!    ([`Partition::start_written`]), and report it with a later fetch.
+//! 3. The *low watermark* is the lowest log start that the in-sync and eligible replicas have on
+//!    disk. Once it reaches the new start, the deletion is complete: it survives any crash or
+//!    election, because no replica with a lower start can join the ISR.
 //!
-//! The start of an [uploaded](super::tier) log is in the metadata. Its leader first proposes the
-//! new one, and deletes nothing before it is committed. A compacted log is the exception: the
-//! metadata only follows its local start.
+//! # A log with remote segments (KIP-405)
+//!
+//! The start of such a log is in the metadata, and no code here deletes an object.
+//!
+//! 1. [`Partition::delete`] only records the new start in the [`Tier`](super::Tier).
+//! 2. The leader proposes it to the controller ([`Partition::remote_update`]), which commits it
+//!    unless the leader epoch has changed.
+//! 3. The leader sees it in the metadata ([`Partition::follow_remote`]), and only then advances its
+//!    local start. The followers continue as above.
+//! 4. The remote segments that end at or before the new start no longer belong to the remote log
+//!    ([`Image::needs_remote_segment`](crate::metadata::Image::needs_remote_segment)). The broker's
+//!    garbage collection deletes them from the store once no backup needs them either.
+//!
+//! A compacted log is deleted like a local one, and the metadata follows its local start.
+//!
+//! An *offload* ([`Partition::offload`]) deletes no records. It removes the local copies of records
+//! that committed remote segments have, and leaves the log start alone.
 
 #![expect(clippy::disallowed_methods, reason = "each deletion here asks the rule first")]
 
@@ -30,8 +45,8 @@ use super::retention::{
 use super::{Partition, Role, TruncationError, Waiter, WaiterId, Watch};
 use crate::machine::Instant;
 
-/// The pause after which the reports of a replica no longer belong to one period of pressure. It
-/// reports every second.
+/// A replica repeats its report of disk pressure every second. A gap of this length ends the period
+/// of pressure.
 const REPORT_PAUSE_MAX: Duration = Duration::from_secs(4);
 
 /// A period in which the disk of a replica has been under pressure.
@@ -45,7 +60,7 @@ pub(super) struct Pressure {
 /// A deletion that may not be complete yet.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Deletion {
-    /// The leadership under which the records were deleted.
+    /// The leader epoch in which the records were deleted.
     epoch: LeaderEpoch,
     /// The first remaining offset.
     start: Offset,
@@ -54,7 +69,7 @@ pub struct Deletion {
 /// The result of an [offload](Partition::offload).
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Offloaded {
-    /// The offsets whose local copies are gone.
+    /// The offsets whose local copies were removed.
     pub removed: Range<Offset>,
     /// The offsets that only wait for the confirmation of their remote segments.
     pub unconfirmed: Range<Offset>,
@@ -66,21 +81,22 @@ impl<W: Waiter> Partition<W> {
     pub fn deletable(
         &self,
         reason: DeletionReason,
-        broker: &RetentionContext,
+        context: &RetentionContext,
     ) -> Result<Offset, ErrorCode> {
-        deletable(reason, &self.facts(broker), || self.segment_ages())
+        deletable(reason, &self.retention_inputs(context), || self.segment_ages())
     }
 
     /// Returns a time before which retention has nothing to delete, unless the partition or its
-    /// settings change. Blocks likewise.
-    pub fn next_deletion(&self, broker: &RetentionContext) -> Option<TimestampMs> {
-        next_deletion(&self.facts(broker), || self.segment_ages())
+    /// settings change. `None` stands for never. Blocks if it needs the ages of segments.
+    pub fn next_deletion(&self, context: &RetentionContext) -> Option<TimestampMs> {
+        next_deletion(&self.retention_inputs(context), || self.segment_ages())
     }
 
-    /// Returns a time before which local retention has nothing to remove, likewise.
-    pub fn next_offload(&self, broker: &RetentionContext) -> Option<TimestampMs> {
-        broker.policy.local_retention?;
-        next_offload((&self.facts(broker), self.log.size_bytes()), || self.log.segment_ages())
+    /// Like [`Self::next_deletion`], for the local retention of a tiered topic.
+    pub fn next_offload(&self, context: &RetentionContext) -> Option<TimestampMs> {
+        context.policy.local_retention?;
+        let inputs = self.retention_inputs(context);
+        next_offload(&inputs, self.log.size_bytes(), || self.log.segment_ages())
     }
 
     /// Returns the highest local start that an [offload](Self::offload) could reach without another
@@ -90,99 +106,128 @@ impl<W: Waiter> Partition<W> {
         self.tier().map_or(local_start, |tier| tier.covered_from(local_start))
     }
 
-    fn facts(&self, broker: &RetentionContext) -> RetentionInputs {
+    fn retention_inputs(&self, context: &RetentionContext) -> RetentionInputs {
         let offsets = self.offsets();
+        let origin = match self.leader() {
+            Ok(_) if self.is_linked() => LogOrigin::Linked,
+            Ok(_) => LogOrigin::Original,
+            Err(code) => LogOrigin::Follower(code),
+        };
+        let is_damaged = self.log.suspect_from().is_some();
+        // The size is a sum over all remote segments, so compute it only if a limit needs it.
+        let bytes = if context.policy.retention_bytes.is_some() { self.size_bytes() } else { 0 };
         let has_remote_only_records = offsets.start < offsets.local_start;
-        RetentionInputs {
-            broker: *broker,
-            origin: match self.leader() {
-                Ok(_) if self.is_linked() => LogOrigin::Linked,
-                Ok(_) => LogOrigin::Original,
-                Err(code) => LogOrigin::Follower(code),
-            },
-            is_damaged: self.log.suspect_from().is_some(),
-            offsets,
-            // Only a limit needs the sum over all remote segments.
-            bytes: broker.policy.retention_bytes.map_or(0, |_| self.size_bytes()),
-            is_unlisted: has_remote_only_records
-                && self.tier().is_some_and(|tier| !tier.is_listed()),
-        }
+        let is_unlisted =
+            has_remote_only_records && self.tier().is_some_and(|tier| !tier.is_listed());
+        RetentionInputs { context: *context, origin, is_damaged, offsets, bytes, is_unlisted }
     }
 
-    /// Deletes the records that a reason allows, and returns their offsets. Their files stay until
-    /// the log is told to delete them.
+    /// Advances the log start as far as `reason` allows, and returns the deleted offsets. Their
+    /// files stay until [`Log::delete_before_start`](storage::log::Log::delete_before_start).
+    ///
+    /// # Errors
+    ///
+    /// The code for a client, if the reason cannot apply to this log or names an offset outside it.
     pub fn delete(
         &mut self,
         reason: DeletionReason,
-        broker: &RetentionContext,
+        context: &RetentionContext,
     ) -> Result<Range<Offset>, ErrorCode> {
-        let allowed = self.deletable(reason, broker)?;
-        let start = self.decided_start();
-        if allowed > start {
-            match self.used_tier() {
-                Some(tier) => tier.wanted_start = allowed,
-                None => self.advance_local_start(allowed),
-            }
-            if matches!(reason, DeletionReason::Pressure(_)) {
-                // Each replica must report again that this was not enough.
-                self.pressures.clear();
-            }
+        let new_start = self.deletable(reason, context)?;
+        let old_start = self.decided_start();
+        if new_start <= old_start {
+            return Ok(old_start..old_start);
         }
-        Ok(start..allowed.max(start))
+
+        assert!(new_start <= self.log.end_offset(), "a deletion must end within the log");
+        if !matches!(reason, DeletionReason::Leader(_)) {
+            assert!(self.leader().is_ok(), "only a leader decides on a deletion");
+            assert!(new_start <= self.high_watermark, "only committed records may be deleted");
+        }
+        match self.tier_owning_log_start() {
+            // The next leader takes the log start from the metadata, so that must have it first.
+            Some(tier) => tier.wanted_start = new_start,
+            None => self.advance_local_start(new_start),
+        }
+        if matches!(reason, DeletionReason::Pressure(_)) {
+            // This may have freed enough space, so another deletion needs new reports.
+            self.pressures.clear();
+        }
+        Ok(old_start..new_start)
     }
 
-    /// Returns the log start, including the deletions that wait for the metadata.
+    /// Returns the log start, including a deletion that the metadata does not have yet.
     pub fn decided_start(&self) -> Offset {
-        self.offsets().start.max(self.tier().map(|tier| tier.wanted_start).unwrap_or_default())
+        let proposed_start = self.tier().map_or(Offset::ZERO, |tier| tier.wanted_start);
+        self.offsets().start.max(proposed_start)
     }
 
-    /// Removes the local copies of the uploaded records that a reason asks for, as far as their
-    /// remote segments are `confirmed`: the leader has just read them back. The upload of the other
-    /// records becomes urgent. Blocks.
+    /// Removes the local copies of the records that `reason` selects, as far as the store is known
+    /// to have them, and makes the upload of the others urgent. `confirmed` is the offset up to
+    /// which the leader has just read the remote segments back from the store. Blocks.
     pub fn offload(
         &mut self,
         reason: OffloadReason,
-        broker: &RetentionContext,
+        context: &RetentionContext,
         confirmed: Offset,
     ) -> Offloaded {
-        let local_start = self.log.start_offset();
-        let facts = (&self.facts(broker), self.log.size_bytes());
-        let wanted = wanted_local_start(reason, facts, || self.log.segment_ages());
-        if wanted > local_start
-            && let Some(tier) = self.begin_tier()
+        let old_start = self.log.start_offset();
+        let inputs = self.retention_inputs(context);
+        let local_bytes = self.log.size_bytes();
+        let wanted = wanted_local_start(reason, &inputs, local_bytes, || self.log.segment_ages());
+        if wanted > old_start
+            && let Some(tier) = self.tier_or_create()
         {
             tier.awaited = tier.awaited.max(wanted);
         }
+
+        // Afterwards the store has the only copy. So the remote segments must be committed, or the
+        // garbage collection may delete them, and they must be known to be readable.
         let covered = self.offloadable();
-        let target = self.local_start_within(wanted, covered);
-        let allowed = self.local_start_within(wanted, covered.min(confirmed));
-        self.advance_local_start(allowed);
-        Offloaded { removed: local_start..allowed, unconfirmed: allowed..target }
+        let new_start = self.local_start_within(wanted, covered.min(confirmed));
+        let start_once_confirmed = self.local_start_within(wanted, covered);
+        if covered > old_start {
+            let is_committed = self.tier().is_some_and(|tier| covered <= tier.log().end());
+            assert!(is_committed, "only committed remote segments may replace local records");
+        }
+        assert!(new_start <= self.high_watermark, "only committed records may be offloaded");
+        self.advance_local_start(new_start);
+        Offloaded { removed: old_start..new_start, unconfirmed: new_start..start_once_confirmed }
     }
 
-    /// Returns `wanted`, or else the last local start up to `limit` that frees space: a part of a
-    /// segment frees none.
+    /// Returns `wanted` if that does not exceed `limit`. Otherwise returns the last segment
+    /// boundary up to `limit`, because removing a part of a segment frees no space.
     fn local_start_within(&self, wanted: Offset, limit: Offset) -> Offset {
-        let bases = self.log.segments().map(|segment| segment.base_offset);
-        let whole = bases.take_while(|base| *base <= limit).last().unwrap_or_default();
-        let start = if wanted <= limit { wanted } else { whole };
-        start.max(self.log.start_offset())
+        let local_start = self.log.start_offset();
+        if wanted <= limit {
+            return wanted.max(local_start);
+        }
+        let mut last_boundary = Offset::ZERO;
+        for segment in self.log.segments() {
+            if segment.base_offset > limit {
+                break;
+            }
+            last_boundary = segment.base_offset;
+        }
+        last_boundary.max(local_start)
     }
 
-    /// Moves the start of the local log forward. The caller has asked the rule, or follows a log
-    /// start that the rule has allowed.
+    /// Moves the start of the local log forward. `start` must come from [`super::retention`],
+    /// either directly or by way of the metadata.
     pub(super) fn advance_local_start(&mut self, start: Offset) {
         let start = start.min(self.log.end_offset());
-        if start > self.log.start_offset() {
-            self.log.advance_start(start).expect("it is within the log");
-            self.high_watermark = self.high_watermark.max(start);
-            self.advance_and_wake();
+        if start <= self.log.start_offset() {
+            return;
         }
+        self.log.advance_start(start).expect("it is within the log");
+        // A start that another replica has decided on may be ahead of this high watermark.
+        self.high_watermark = self.high_watermark.max(start);
+        self.advance_and_wake();
     }
 
-    /// Discards the whole log of a replica that is about to lead, if it
-    /// [conflicts](Self::conflicts_with) with the remote log. It then begins where that ends.
-    /// Blocks.
+    /// Prepares a replica that is about to lead. If its log [conflicts](Self::conflicts_with) with
+    /// the remote log, the remote log wins: the whole local log is discarded, and begins again
+    /// where the remote log ends. Blocks. For `lower_checkpoints` see [`Partition::truncate`].
     pub fn continue_remote(
         &mut self,
         remote: &RemoteLog,
@@ -195,7 +240,9 @@ impl<W: Waiter> Partition<W> {
             // Another broker has led in an epoch that this one never saw.
             self.go_offline(ErrorCode::NotLeaderOrFollower);
         }
+        assert!(!remote.is_compacted, "the backup of a compacted log never replaces that log");
         let restarted = self.log.truncate_fully_and_start_at(remote.end(), lower_checkpoints);
+        // A failed truncation may have changed the log too, so the error is returned last.
         self.high_watermark = self.log.start_offset();
         self.clamp_offsets_to_log();
         Ok(restarted?)
@@ -207,7 +254,8 @@ impl<W: Waiter> Partition<W> {
         Ok(Deletion { epoch: self.leader()?.epoch(), start })
     }
 
-    /// Deletes the records that the original of this copy has deleted. Its log begins at `start`.
+    /// Deletes the records before `start`, which is the log start of the log that this one copies:
+    /// the leader's, or that at the source of a link.
     pub(super) fn follow_start(&mut self, start: Offset) {
         if start > self.decided_start() {
             let deleted = self.delete(DeletionReason::Leader(start), &RetentionContext::default());
@@ -215,56 +263,70 @@ impl<W: Waiter> Partition<W> {
         }
     }
 
-    /// Discards the whole log of a copy, because the original's begins at `start`. Blocks.
+    /// Discards the whole log, because the log that it copies begins at `start`, at or beyond its
+    /// end. Returns the new log end offset. Blocks.
     pub(super) fn start_over(
         &mut self,
         start: Offset,
         lower_checkpoints: impl FnOnce(Offset) -> io::Result<()>,
     ) -> Result<Offset, TruncationError> {
+        // `start` comes from a peer, so check that it really makes every local record obsolete.
         let allowed = self.deletable(DeletionReason::Leader(start), &RetentionContext::default());
         if allowed != Ok(self.log.end_offset()) {
             return Err(TruncationError::NotFollowing(ErrorCode::OffsetOutOfRange));
         }
         let restarted = self.log.truncate_fully_and_start_at(start, lower_checkpoints);
-        self.high_watermark = self.log.start_offset();
+
+        // A failed truncation may have changed the log too, so the error is returned last.
         let local_start = self.log.start_offset();
-        if let Some(tier) = self.used_tier() {
+        self.high_watermark = local_start;
+        if let Some(tier) = self.tier_owning_log_start() {
             tier.wanted_start = tier.wanted_start.max(local_start);
         }
         self.advance_and_wake();
-        Ok(restarted.map(|()| start)?)
+        restarted?;
+        Ok(start)
     }
 
-    /// Notes that the disk of a replica is under pressure. Returns whether the partition [lacks
-    /// room](RetentionContext::lacks_headroom).
+    /// Records that the disk of a replica is under pressure. Returns whether the partition [lacks
+    /// headroom](RetentionContext::lacks_headroom), which allows a deletion.
     ///
     /// A replica on a full disk leaves the ISR, so records are deleted only if too few others would
-    /// remain. A replica that is down counts as one with room, or a restart could cost records,
-    /// unless no replica with room is in sync.
+    /// remain. A replica that is down counts as having free space, or else a restart could cost
+    /// records. The exception is that every in-sync replica is under pressure.
     pub fn record_pressure(&mut self, replica: NodeId, min_in_sync: i32, now: Instant) -> bool {
         self.pressures.retain(|pressure| now.since(pressure.last_report) < REPORT_PAUSE_MAX);
-        let own = self.pressures.extract_if(.., |it| it.replica == replica).next();
-        let first_report = own.map_or(now, |own| own.first_report);
+        let mut first_report = now;
+        if let Some(index) = self.pressures.iter().position(|pressure| pressure.replica == replica)
+        {
+            first_report = self.pressures.remove(index).first_report;
+        }
         self.pressures.push(Pressure { replica, first_report, last_report: now });
-        // A disk that has recovered before this one came under pressure has room.
-        let pressed = || self.pressures.iter().filter(|it| it.last_report >= first_report);
-        let is_pressed = |id: &NodeId| pressed().any(|it| it.replica == *id);
-        self.leader().is_ok_and(|leader| {
-            pressed().count() > leader.spare_replicas(min_in_sync)
-                || leader.replicas().in_sync().iter().all(is_pressed)
-        })
+
+        let Ok(leader) = self.leader() else { return false };
+        // A disk whose last report precedes this period of pressure may have recovered since.
+        let mut under_pressure = Vec::new();
+        for pressure in &self.pressures {
+            if pressure.last_report >= first_report {
+                under_pressure.push(pressure.replica);
+            }
+        }
+        if under_pressure.len() > leader.spare_replicas(min_in_sync) {
+            return true;
+        }
+        leader.replicas().in_sync().iter().all(|id| under_pressure.contains(id))
     }
 
     /// Returns the lowest log start that the possible leaders have on disk, or this broker's own if
     /// it is not the leader.
     pub fn low_watermark(&self) -> Offset {
-        match &self.role {
-            Role::Leader(leader) => {
-                let start = self.tier().map_or(Offset(i64::MAX), |_| self.offsets().start);
-                leader.lowest_start(self.start_on_disk()).min(start)
-            }
-            Role::Follower(_) | Role::Offline(_) => self.start_on_disk(),
+        let Role::Leader(leader) = &self.role else { return self.start_on_disk() };
+        let lowest_on_disk = leader.lowest_start(self.start_on_disk());
+        if self.tier.is_some() {
+            // An offload advances the local starts, but the records before them are not deleted.
+            return lowest_on_disk.min(self.offsets().start);
         }
+        lowest_on_disk
     }
 
     /// Returns the log start offset that would survive a crash.
@@ -275,13 +337,18 @@ impl<W: Waiter> Partition<W> {
     /// Returns the low watermark once the deletion is complete, or `None` while replicas are
     /// behind.
     pub fn deletion_outcome(&self, deletion: &Deletion) -> Option<Result<Offset, ErrorCode>> {
-        match self.leader() {
-            Ok(leader) if !leader.has_led_since(deletion.epoch) => {
-                Some(Err(ErrorCode::NotLeaderOrFollower))
-            }
-            Ok(_) => Some(self.low_watermark()).filter(|low| *low >= deletion.start).map(Ok),
-            Err(code) => Some(Err(code)),
+        let leader = match self.leader() {
+            Ok(leader) => leader,
+            Err(code) => return Some(Err(code)),
+        };
+        if !leader.has_led_since(deletion.epoch) {
+            return Some(Err(ErrorCode::NotLeaderOrFollower));
         }
+        let low_watermark = self.low_watermark();
+        if low_watermark < deletion.start {
+            return None;
+        }
+        Some(Ok(low_watermark))
     }
 
     /// Parks `waiter` until the outcome may have changed.

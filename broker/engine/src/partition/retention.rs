@@ -1,17 +1,18 @@
-//! The one rule that decides how far a log may be deleted (docs/decisions/deletion.md).
+//! Retention: pure functions that decide how far a log may be deleted (docs/decisions/deletion.md).
 //!
 //! | reason | deletes | waits for |
 //! |---|---|---|
 //! | age | the segments that are older than `retention.ms` | a trusted clock, a repair, and the hour after an undelete |
 //! | size | the oldest segments beyond `retention.bytes` | a repair, and `retention.min.ms` |
 //! | budget | up to an offset, if the topic has a budget | the same, and open transactions |
-//! | pressure | up to an offset, if the topic has `retention.min.ms` | the same, and a lack of replicas with room |
+//! | pressure | up to an offset, if the topic has `retention.min.ms` | the same, and too few replicas with free space |
 //! | request | up to an offset | nothing |
 //! | leader | the records that the original has deleted | nothing |
 //!
-//! The last reason applies only to copies: followers, and leaders that copy over a link. The others
-//! apply only to the original, need `delete` in `cleanup.policy`, and end at the high watermark.
-//! Ages are those of the records' timestamps, as in Kafka.
+//! The last reason applies only to *copies*: followers, and leaders that copy over a link. The
+//! others apply only to the *original*, which is the log of any other leader. They need `delete` in
+//! `cleanup.policy`, and end at the high watermark. Ages are those of the records' timestamps, as
+//! in Kafka.
 //!
 //! The remote segments of an uploaded log count like segments, so a deletion that needs ages or
 //! sizes waits until they are listed. An [`OffloadReason`] removes only the local copies of
@@ -22,6 +23,9 @@ use protocol::ids::{Offset, TimestampMs};
 use storage::log::SegmentAge;
 
 use super::Offsets;
+
+/// A due time that has always passed.
+const DUE_NOW: TimestampMs = TimestampMs(0);
 
 /// A reason to delete the oldest records of a log. An offset is the first one to keep.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -58,7 +62,7 @@ pub struct LocalRetention {
     pub bytes: Option<i64>,
 }
 
-/// The choices of a topic's owner. `None` stands for −1.
+/// The retention settings of a topic. `None` stands for −1, which is no limit.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct RetentionPolicy {
     /// True if `cleanup.policy` contains `delete`.
@@ -75,27 +79,27 @@ pub struct RetentionPolicy {
     pub local_retention: Option<LocalRetention>,
 }
 
-/// The facts that only the broker knows.
+/// The inputs to a retention decision that the partition does not have itself.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct RetentionContext {
     /// The topic's settings.
     pub policy: RetentionPolicy,
-    /// The time; `None` while the clock is not trusted.
+    /// The wall clock time; `None` while the clock is not trusted.
     pub date: Option<TimestampMs>,
     /// True if the topic has just left the trash, and its owner has had no chance to raise
     /// `retention.ms`.
     pub is_undeleted: bool,
     /// True if this broker's disk is nearly full, or another broker's is full.
     pub is_space_short: bool,
-    /// True if the partition will take no writes once the disks that are under pressure have filled
-    /// up.
+    /// True if the partition will accept no writes once the disks that are under pressure have
+    /// filled up.
     pub lacks_headroom: bool,
 }
 
 /// The relation of a log to the original.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum LogOrigin {
-    /// It is the original: this broker leads, and takes records from producers.
+    /// It is the original: this broker leads, and accepts records from producers.
     Original,
     /// This broker leads, but copies its records over a link.
     Linked,
@@ -103,10 +107,10 @@ pub(super) enum LogOrigin {
     Follower(ErrorCode),
 }
 
-/// All facts that the rule needs, apart from the segments.
+/// All inputs to a retention decision, apart from the segments.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct RetentionInputs {
-    pub(super) broker: RetentionContext,
+    pub(super) context: RetentionContext,
     pub(super) origin: LogOrigin,
     /// True if the log is suspect, so that its sizes and timestamps may be wrong.
     pub(super) is_damaged: bool,
@@ -120,7 +124,16 @@ pub(super) struct RetentionInputs {
 impl RetentionInputs {
     /// Returns the size beyond `retention.bytes`, if the log has reached that limit.
     fn excess_bytes(&self) -> Option<u64> {
-        self.bytes.checked_sub(self.broker.policy.retention_bytes? as u64)
+        self.bytes.checked_sub(self.context.policy.retention_bytes? as u64)
+    }
+
+    /// Returns the limits on the local records. A follower has none: it adopts its leader's local
+    /// start.
+    fn local_retention(&self) -> Option<LocalRetention> {
+        match self.origin {
+            LogOrigin::Original | LogOrigin::Linked => self.context.policy.local_retention,
+            LogOrigin::Follower(_) => None,
+        }
     }
 }
 
@@ -133,138 +146,237 @@ impl RetentionInputs {
 /// offset outside of it.
 pub(super) fn deletable<S: Iterator<Item = SegmentAge>>(
     reason: DeletionReason,
-    facts: &RetentionInputs,
+    inputs: &RetentionInputs,
     segments: impl Fn() -> S,
 ) -> Result<Offset, ErrorCode> {
-    let RetentionInputs { broker, origin, is_damaged, is_unlisted, offsets, .. } = *facts;
-    let RetentionContext { policy, date, is_undeleted, is_space_short, lacks_headroom } = broker;
-    let Offsets { start, last_stable, high_watermark, end, .. } = offsets;
-    let older_than = |ms: i64| end_of_older(segments(), start, date?.get().saturating_sub(ms));
-    let keeping_young = |wanted: Offset| match policy.min_ms {
-        Some(ms) if ms > 0 && wanted > start => Some(wanted.min(older_than(ms)?)),
-        _ => Some(wanted),
-    };
-    let allowed = match (reason, origin) {
-        (DeletionReason::Leader(_), LogOrigin::Original) => None,
+    let Offsets { start, high_watermark, .. } = inputs.offsets;
+    if let DeletionReason::Leader(leader_start) = reason {
+        return Ok(start_of_copy(leader_start, inputs));
+    }
+
+    // All other reasons are decisions, which only the original makes.
+    match inputs.origin {
+        LogOrigin::Original => {}
+        LogOrigin::Linked => return Err(ErrorCode::PolicyViolation),
+        LogOrigin::Follower(code) => return Err(code),
+    }
+    if !inputs.context.policy.deletes {
+        return Err(ErrorCode::PolicyViolation);
+    }
+
+    // A request names its offset, so it does not depend on sizes, timestamps or the clock.
+    if let DeletionReason::Request(wanted) = reason {
+        if wanted < Offset::ZERO || wanted > high_watermark {
+            return Err(ErrorCode::OffsetOutOfRange);
+        }
+        return Ok(wanted.clamp(start, high_watermark));
+    }
+
+    match start_for_limit(reason, inputs, segments) {
+        Some(wanted) => Ok(wanted.clamp(start, high_watermark)),
+        None => Ok(start),
+    }
+}
+
+/// Returns the log start of a copy whose original starts at `original_start`.
+fn start_of_copy(original_start: Offset, inputs: &RetentionInputs) -> Offset {
+    let Offsets { start, high_watermark, end, .. } = inputs.offsets;
+    match inputs.origin {
+        LogOrigin::Original => start,
         // A linked leader keeps the records that its followers lack, unless the whole log must
         // start over.
-        (DeletionReason::Leader(theirs), LogOrigin::Linked) if theirs <= end => {
-            Some(theirs.min(high_watermark))
+        LogOrigin::Linked if original_start <= end => original_start.clamp(start, high_watermark),
+        LogOrigin::Linked | LogOrigin::Follower(_) => original_start.clamp(start, end),
+    }
+}
+
+/// Returns the log start that a limit on age, size or disk usage asks for, or `None` if it deletes
+/// nothing now.
+fn start_for_limit<S: Iterator<Item = SegmentAge>>(
+    reason: DeletionReason,
+    inputs: &RetentionInputs,
+    segments: impl Fn() -> S,
+) -> Option<Offset> {
+    let RetentionInputs { context, is_damaged, is_unlisted, offsets, .. } = *inputs;
+    let RetentionContext { policy, is_undeleted, is_space_short, lacks_headroom, .. } = context;
+    // The sizes and timestamps of the segments may be wrong, or are not all known.
+    if is_damaged || is_unlisted {
+        return None;
+    }
+    match reason {
+        DeletionReason::Age => {
+            // The owner first gets a chance to raise `retention.ms`, unless the disks are filling.
+            if is_undeleted && !is_space_short {
+                return None;
+            }
+            end_of_expired(policy.retention_ms?, inputs, segments)
         }
-        (DeletionReason::Leader(theirs), _) => return Ok(theirs.clamp(start, end)),
-        (_, LogOrigin::Follower(code)) => return Err(code),
-        (_, LogOrigin::Linked) => return Err(ErrorCode::PolicyViolation),
-        _ if !policy.deletes => return Err(ErrorCode::PolicyViolation),
-        (DeletionReason::Request(wanted), _)
-            if (Offset::ZERO..=high_watermark).contains(&wanted) =>
-        {
-            Some(wanted)
+        DeletionReason::Size => {
+            let excess_bytes = inputs.excess_bytes()?;
+            let wanted = end_within(segments(), excess_bytes)?;
+            limit_by_min_age(wanted, inputs, segments)
         }
-        (DeletionReason::Request(_), _) => return Err(ErrorCode::OffsetOutOfRange),
-        _ if is_damaged || is_unlisted => None,
-        (DeletionReason::Age, _) if is_undeleted && !is_space_short => None,
-        (DeletionReason::Age, _) => policy.retention_ms.and_then(older_than),
-        (DeletionReason::Size, _) => {
-            let excess = facts.excess_bytes();
-            excess.and_then(|excess| end_within(segments(), excess)).and_then(keeping_young)
+        // The topic must have opted in to these two. Neither deletes from an open transaction.
+        DeletionReason::Budget(wanted) if policy.budget_bytes.is_some() => {
+            limit_by_min_age(wanted.min(offsets.last_stable), inputs, segments)
         }
-        (DeletionReason::Budget(wanted), _) if policy.budget_bytes.is_some() => {
-            keeping_young(wanted.min(last_stable))
+        DeletionReason::Pressure(wanted) if policy.min_ms.is_some() && lacks_headroom => {
+            limit_by_min_age(wanted.min(offsets.last_stable), inputs, segments)
         }
-        (DeletionReason::Pressure(wanted), _) if policy.min_ms.is_some() && lacks_headroom => {
-            keeping_young(wanted.min(last_stable))
-        }
-        (DeletionReason::Budget(_) | DeletionReason::Pressure(_), _) => None,
-    };
-    Ok(allowed.map_or(start, |allowed| allowed.clamp(start, high_watermark)))
+        DeletionReason::Budget(_)
+        | DeletionReason::Pressure(_)
+        | DeletionReason::Request(_)
+        | DeletionReason::Leader(_) => None,
+    }
+}
+
+/// Lowers `wanted` so that the records younger than `retention.min.ms` stay. Returns `None` if no
+/// segment is known to be older.
+fn limit_by_min_age<S: Iterator<Item = SegmentAge>>(
+    wanted: Offset,
+    inputs: &RetentionInputs,
+    segments: impl Fn() -> S,
+) -> Option<Offset> {
+    let min_ms = inputs.context.policy.min_ms.unwrap_or(0);
+    if min_ms <= 0 || wanted <= inputs.offsets.start {
+        return Some(wanted);
+    }
+    let expired_end = end_of_expired(min_ms, inputs, segments)?;
+    Some(wanted.min(expired_end))
+}
+
+/// Returns the end of the leading segments that are older than `age_ms`. `None` if there are none,
+/// or the clock is not trusted.
+fn end_of_expired<S: Iterator<Item = SegmentAge>>(
+    age_ms: i64,
+    inputs: &RetentionInputs,
+    segments: impl Fn() -> S,
+) -> Option<Offset> {
+    let segments = segments();
+    let now = inputs.context.date?;
+    end_of_older(segments, inputs.offsets.start, now.get().saturating_sub(age_ms))
 }
 
 /// Returns the local start that `reason` asks for, whether or not those records are uploaded yet.
 /// `segments` lists the local segments, whose size is `local_bytes`.
 pub(super) fn wanted_local_start<S: Iterator<Item = SegmentAge>>(
     reason: OffloadReason,
-    (facts, local_bytes): (&RetentionInputs, u64),
+    inputs: &RetentionInputs,
+    local_bytes: u64,
     segments: impl Fn() -> S,
 ) -> Offset {
-    let RetentionInputs { broker, origin, is_damaged, offsets, .. } = *facts;
-    let Offsets { local_start, high_watermark, .. } = offsets;
-    let local_retention =
-        broker.policy.local_retention.filter(|_| !matches!(origin, LogOrigin::Follower(_)));
-    let wanted = local_retention.and_then(|local_retention| match reason {
-        OffloadReason::Before(wanted) => Some(wanted),
-        OffloadReason::Retention if is_damaged => None,
+    let Offsets { local_start, high_watermark, .. } = inputs.offsets;
+    let Some(limits) = inputs.local_retention() else { return local_start };
+    let mut wanted = local_start;
+    match reason {
+        OffloadReason::Before(offset) => wanted = offset,
+        // The sizes and timestamps of the segments may be wrong.
+        OffloadReason::Retention if inputs.is_damaged => {}
         OffloadReason::Retention => {
-            let time =
-                broker.date.zip(local_retention.ms).map(|(date, ms)| date.get().saturating_sub(ms));
-            let excess =
-                local_retention.bytes.and_then(|limit| local_bytes.checked_sub(limit as u64));
-            let by_age = time.and_then(|time| end_of_older(segments(), local_start, time));
-            by_age.max(excess.and_then(|excess| end_within(segments(), excess)))
+            if let Some(now) = inputs.context.date
+                && let Some(age_ms) = limits.ms
+                && let Some(end) =
+                    end_of_older(segments(), local_start, now.get().saturating_sub(age_ms))
+            {
+                wanted = wanted.max(end);
+            }
+            if let Some(bytes_max) = limits.bytes
+                && let Some(excess_bytes) = local_bytes.checked_sub(bytes_max as u64)
+                && let Some(end) = end_within(segments(), excess_bytes)
+            {
+                wanted = wanted.max(end);
+            }
         }
-    });
-    wanted.map_or(local_start, |wanted| wanted.clamp(local_start, high_watermark))
+    }
+    wanted.clamp(local_start, high_watermark)
 }
 
 /// Returns a time before which local retention asks for no more, like [`next_deletion`].
 pub(super) fn next_offload<S: Iterator<Item = SegmentAge>>(
-    (facts, local_bytes): (&RetentionInputs, u64),
+    inputs: &RetentionInputs,
+    local_bytes: u64,
     segments: impl Fn() -> S,
 ) -> Option<TimestampMs> {
-    let is_leader = !matches!(facts.origin, LogOrigin::Follower(_));
-    let local_retention = facts.broker.policy.local_retention.filter(|_| is_leader)?;
-    let local_start = facts.offsets.local_start;
-    if wanted_local_start(OffloadReason::Retention, (facts, local_bytes), &segments) > local_start {
-        return Some(TimestampMs(0));
+    let limits = inputs.local_retention()?;
+    let local_start = inputs.offsets.local_start;
+    if wanted_local_start(OffloadReason::Retention, inputs, local_bytes, &segments) > local_start {
+        return Some(DUE_NOW);
     }
-    let ms = local_retention.ms?;
-    let oldest = segments().find(|it| it.end > local_start)?;
-    Some(TimestampMs(oldest.youngest.map_or(0, |time| time.get().saturating_add(ms))))
+    let age_ms = limits.ms?;
+    let oldest_segment = segments().find(|segment| segment.end > local_start)?;
+    match oldest_segment.youngest {
+        Some(timestamp) => Some(TimestampMs(timestamp.get().saturating_add(age_ms))),
+        None => Some(DUE_NOW),
+    }
 }
 
 /// Returns a time before which neither age nor size deletes anything, unless the log or its
 /// settings change. `None` stands for never. A time in the past means that the deletion waits for
 /// something else, such as a trusted clock.
 pub(super) fn next_deletion<S: Iterator<Item = SegmentAge>>(
-    facts: &RetentionInputs,
+    inputs: &RetentionInputs,
     segments: impl Fn() -> S,
 ) -> Option<TimestampMs> {
-    let policy = facts.broker.policy;
-    let Offsets { start, end, .. } = facts.offsets;
-    let excess = facts.excess_bytes();
-    let is_limited = policy.deletes && (policy.retention_ms.is_some() || excess.is_some());
-    if facts.origin != LogOrigin::Original || !is_limited || start == end {
+    let policy = inputs.context.policy;
+    let Offsets { start, end, .. } = inputs.offsets;
+    let excess_bytes = inputs.excess_bytes();
+    let is_limited = policy.deletes && (policy.retention_ms.is_some() || excess_bytes.is_some());
+    if inputs.origin != LogOrigin::Original || !is_limited || start == end {
         return None;
     }
-    let oldest = segments().find(|it| it.end > start).filter(|_| !facts.is_unlisted);
-    let Some(youngest) = oldest.and_then(|it| it.youngest) else {
-        return Some(TimestampMs(0));
+
+    // Both limits delete the oldest segment first. While its age is unknown, keep checking.
+    let Some(oldest_segment) = segments().find(|segment| segment.end > start) else {
+        return Some(DUE_NOW);
     };
-    let is_too_large = excess.and_then(|excess| end_within(segments(), excess)) > Some(start);
-    let after = |ms: i64| TimestampMs(youngest.get().saturating_add(ms));
-    let by_size =
-        is_too_large.then(|| policy.min_ms.filter(|ms| *ms > 0).map_or(TimestampMs(0), after));
-    policy.retention_ms.map(after).into_iter().chain(by_size).min()
+    let Some(timestamp) = oldest_segment.youngest else { return Some(DUE_NOW) };
+    if inputs.is_unlisted {
+        return Some(DUE_NOW);
+    }
+    let reaches_age = |age_ms: i64| TimestampMs(timestamp.get().saturating_add(age_ms));
+
+    let due_by_age = policy.retention_ms.map(reaches_age);
+    let is_too_large = excess_bytes.and_then(|bytes| end_within(segments(), bytes)) > Some(start);
+    if !is_too_large {
+        return due_by_age;
+    }
+    let due_by_size = match policy.min_ms {
+        Some(min_ms) if min_ms > 0 => reaches_age(min_ms),
+        _ => DUE_NOW,
+    };
+    Some(due_by_age.map_or(due_by_size, |due_by_age| due_by_age.min(due_by_size)))
 }
 
 /// Returns the end of the leading segments whose records all predate `time`. A segment of unknown
-/// age goes with the next one.
+/// age is included only if a later one is.
 fn end_of_older(
     segments: impl Iterator<Item = SegmentAge>,
     start: Offset,
     time: i64,
 ) -> Option<Offset> {
-    let dated = segments.filter_map(|it| Some((it.end, it.youngest?)));
-    let old = dated.take_while(|(end, youngest)| *end <= start || youngest.get() < time);
-    old.last().map(|(end, _)| end)
+    let mut end = None;
+    for segment in segments {
+        let Some(timestamp) = segment.youngest else { continue };
+        // A segment before the log start is deleted already, so its timestamp protects nothing.
+        if segment.end > start && timestamp.get() >= time {
+            break;
+        }
+        end = Some(segment.end);
+    }
+    end
 }
 
 /// Returns the end of the leading segments that together have at most `bytes`.
 fn end_within(segments: impl Iterator<Item = SegmentAge>, mut bytes: u64) -> Option<Offset> {
-    let fitting = segments.map_while(|segment| {
-        bytes = bytes.checked_sub(segment.bytes)?;
-        Some(segment.end)
-    });
-    fitting.last()
+    let mut end = None;
+    for segment in segments {
+        if segment.bytes > bytes {
+            break;
+        }
+        bytes -= segment.bytes;
+        end = Some(segment.end);
+    }
+    end
 }
 
 #[cfg(test)]
@@ -292,8 +404,8 @@ mod tests {
         })
     }
 
-    /// Returns facts with which each reason of the original deletes up to offset 60.
-    fn willing() -> RetentionInputs {
+    /// Returns inputs with which each reason of the original deletes up to offset 60.
+    fn permissive_inputs() -> RetentionInputs {
         let policy = RetentionPolicy {
             local_retention: Some(LocalRetention { ms: Some(125), bytes: Some(45) }),
             deletes: true,
@@ -305,7 +417,7 @@ mod tests {
         let date = Some(TimestampMs(200));
         let [last_stable, high_watermark, end] = [Offset(100); 3];
         RetentionInputs {
-            broker: RetentionContext {
+            context: RetentionContext {
                 policy,
                 date,
                 lacks_headroom: true,
@@ -319,7 +431,7 @@ mod tests {
         }
     }
 
-    /// The refusals in [`TABLE`].
+    /// The errors in [`TABLE`].
     const POLICY: i64 = -(ErrorCode::PolicyViolation as i64);
     const ROLE: i64 = -(NOT_LEADER as i64);
     const RANGE: i64 = -(ErrorCode::OffsetOutOfRange as i64);
@@ -330,34 +442,34 @@ mod tests {
     #[rustfmt::skip]
     const TABLE: &[Fact] = &[
         ("none", |_| {}, [60, 60, 60, 60, 60, 0]),
-        ("a follower", |it| it.origin = LogOrigin::Follower(NOT_LEADER), [ROLE, ROLE, ROLE, ROLE, ROLE, 60]),
-        ("a link", |it| it.origin = LogOrigin::Linked, [POLICY, POLICY, POLICY, POLICY, POLICY, 60]),
-        ("damage", |it| it.is_damaged = true, [0, 0, 0, 0, 60, 0]),
-        ("unlisted remote segments", |it| it.is_unlisted = true, [0, 0, 0, 0, 60, 0]),
-        ("a history", |it| it.offsets.local_start = Offset(20), [60, 60, 60, 60, 60, 0]),
-        ("an undelete", |it| it.broker.is_undeleted = true, [0, 60, 60, 60, 60, 0]),
-        ("an undelete on a full disk", |it| (it.broker.is_undeleted, it.broker.is_space_short) = (true, true), [60, 60, 60, 60, 60, 0]),
-        ("a transaction", |it| it.offsets.last_stable = Offset(25), [60, 60, 25, 25, 60, 0]),
-        ("a slow follower", |it| (it.offsets.last_stable, it.offsets.high_watermark) = (Offset(45), Offset(45)), [45, 45, 45, 45, RANGE, 0]),
-        ("a clock in doubt", |it| it.broker.date = None, [0, 0, 0, 0, 60, 0]),
-        ("the same without a minimum", |it| (it.broker.date, it.broker.policy.min_ms) = (None, None), [0, 60, 60, 0, 60, 0]),
-        ("young records", |it| it.broker.policy.min_ms = Some(165), [60, 30, 30, 30, 60, 0]),
-        ("replicas with room", |it| it.broker.lacks_headroom = false, [60, 60, 60, 0, 60, 0]),
-        ("no limits", |it| it.broker.policy = RetentionPolicy { deletes: true, ..RetentionPolicy::default() }, [0, 0, 0, 0, 60, 0]),
-        ("only compaction", |it| it.broker.policy.deletes = false, [POLICY, POLICY, POLICY, POLICY, POLICY, 0]),
-        ("a size of zero", |it| it.broker.policy.retention_bytes = Some(0), [60, 100, 60, 60, 60, 0]),
+        ("a follower", |inputs| inputs.origin = LogOrigin::Follower(NOT_LEADER), [ROLE, ROLE, ROLE, ROLE, ROLE, 60]),
+        ("a link", |inputs| inputs.origin = LogOrigin::Linked, [POLICY, POLICY, POLICY, POLICY, POLICY, 60]),
+        ("damage", |inputs| inputs.is_damaged = true, [0, 0, 0, 0, 60, 0]),
+        ("unlisted remote segments", |inputs| inputs.is_unlisted = true, [0, 0, 0, 0, 60, 0]),
+        ("remote-only records", |inputs| inputs.offsets.local_start = Offset(20), [60, 60, 60, 60, 60, 0]),
+        ("an undelete", |inputs| inputs.context.is_undeleted = true, [0, 60, 60, 60, 60, 0]),
+        ("an undelete on a full disk", |inputs| (inputs.context.is_undeleted, inputs.context.is_space_short) = (true, true), [60, 60, 60, 60, 60, 0]),
+        ("a transaction", |inputs| inputs.offsets.last_stable = Offset(25), [60, 60, 25, 25, 60, 0]),
+        ("a slow follower", |inputs| (inputs.offsets.last_stable, inputs.offsets.high_watermark) = (Offset(45), Offset(45)), [45, 45, 45, 45, RANGE, 0]),
+        ("an untrusted clock", |inputs| inputs.context.date = None, [0, 0, 0, 0, 60, 0]),
+        ("the same without a minimum", |inputs| (inputs.context.date, inputs.context.policy.min_ms) = (None, None), [0, 60, 60, 0, 60, 0]),
+        ("young records", |inputs| inputs.context.policy.min_ms = Some(165), [60, 30, 30, 30, 60, 0]),
+        ("replicas with free space", |inputs| inputs.context.lacks_headroom = false, [60, 60, 60, 0, 60, 0]),
+        ("no limits", |inputs| inputs.context.policy = RetentionPolicy { deletes: true, ..RetentionPolicy::default() }, [0, 0, 0, 0, 60, 0]),
+        ("only compaction", |inputs| inputs.context.policy.deletes = false, [POLICY, POLICY, POLICY, POLICY, POLICY, 0]),
+        ("a size of zero", |inputs| inputs.context.policy.retention_bytes = Some(0), [60, 100, 60, 60, 60, 0]),
     ];
 
-    fn decide(reason: DeletionReason, facts: &RetentionInputs) -> i64 {
-        deletable(reason, facts, segments).map_or_else(|code| -(code as i64), Offset::get)
+    fn decide(reason: DeletionReason, inputs: &RetentionInputs) -> i64 {
+        deletable(reason, inputs, segments).map_or_else(|code| -(code as i64), Offset::get)
     }
 
     #[test]
     fn every_reason_meets_every_fact() {
         for (fact, change, expected) in TABLE {
-            let mut facts = willing();
-            change(&mut facts);
-            assert_eq!(REASONS.map(|reason| decide(reason, &facts)), *expected, "{fact}");
+            let mut inputs = permissive_inputs();
+            change(&mut inputs);
+            assert_eq!(REASONS.map(|reason| decide(reason, &inputs)), *expected, "{fact}");
         }
     }
 
@@ -368,23 +480,23 @@ mod tests {
     #[rustfmt::skip]
     const OFFLOAD_TABLE: &[OffloadFact] = &[
         ("none", |_| {}, [70, 90]),
-        ("no tiering", |it| it.broker.policy.local_retention = None, [0, 0]),
-        ("a follower", |it| it.origin = LogOrigin::Follower(NOT_LEADER), [0, 0]),
-        ("a link", |it| it.origin = LogOrigin::Linked, [70, 90]),
-        ("damage", |it| it.is_damaged = true, [0, 90]),
-        ("a clock in doubt", |it| it.broker.date = None, [50, 90]),
-        ("a slow follower", |it| it.offsets.high_watermark = Offset(45), [45, 45]),
-        ("an earlier offload", |it| it.offsets.local_start = Offset(80), [80, 90]),
-        ("young records", |it| it.broker.policy.min_ms = Some(165), [70, 90]),
-        ("no limits", |it| it.broker.policy.local_retention = Some(LocalRetention::default()), [0, 90]),
+        ("no tiering", |inputs| inputs.context.policy.local_retention = None, [0, 0]),
+        ("a follower", |inputs| inputs.origin = LogOrigin::Follower(NOT_LEADER), [0, 0]),
+        ("a link", |inputs| inputs.origin = LogOrigin::Linked, [70, 90]),
+        ("damage", |inputs| inputs.is_damaged = true, [0, 90]),
+        ("an untrusted clock", |inputs| inputs.context.date = None, [50, 90]),
+        ("a slow follower", |inputs| inputs.offsets.high_watermark = Offset(45), [45, 45]),
+        ("an earlier offload", |inputs| inputs.offsets.local_start = Offset(80), [80, 90]),
+        ("young records", |inputs| inputs.context.policy.min_ms = Some(165), [70, 90]),
+        ("no limits", |inputs| inputs.context.policy.local_retention = Some(LocalRetention::default()), [0, 90]),
     ];
 
     #[test]
     fn every_offload_meets_every_fact() {
         for (fact, change, expected) in OFFLOAD_TABLE {
-            let mut facts = willing();
-            change(&mut facts);
-            let wanted = |reason| wanted_local_start(reason, (&facts, 100), segments).get();
+            let mut inputs = permissive_inputs();
+            change(&mut inputs);
+            let wanted = |reason| wanted_local_start(reason, &inputs, 100, segments).get();
             let reasons = [OffloadReason::Retention, OffloadReason::Before(Offset(90))];
             assert_eq!(reasons.map(wanted), *expected, "{fact}");
         }
@@ -393,37 +505,37 @@ mod tests {
     #[test]
     fn no_combination_of_facts_lets_the_broker_delete_what_one_of_them_forbids() {
         for chosen in 0..1_u32 << TABLE.len() {
-            let mut facts = willing();
+            let mut inputs = permissive_inputs();
             let rows = TABLE.iter().enumerate().filter(|(row, _)| chosen >> row & 1 == 1);
             for (_, (_, change, _)) in rows {
-                change(&mut facts);
+                change(&mut inputs);
             }
-            let RetentionInputs { broker, offsets, .. } = facts;
-            let [age, size, budget, pressure, ..] = REASONS.map(|reason| decide(reason, &facts));
+            let RetentionInputs { context, offsets, .. } = inputs;
+            let [age, size, budget, pressure, ..] = REASONS.map(|reason| decide(reason, &inputs));
             let most = age.max(size).max(budget).max(pressure);
-            assert!(most <= offsets.high_watermark.get(), "{facts:?}");
-            assert!(budget.max(pressure) <= offsets.last_stable.get(), "{facts:?}");
+            assert!(most <= offsets.high_watermark.get(), "{inputs:?}");
+            assert!(budget.max(pressure) <= offsets.last_stable.get(), "{inputs:?}");
             let is_barred =
-                facts.is_damaged || facts.is_unlisted || facts.origin != LogOrigin::Original;
-            assert!(most <= 0 || (!is_barred && broker.policy.deletes), "{facts:?}");
-            assert!(age.max(pressure) <= 0 || broker.date.is_some(), "{facts:?}");
-            let young_from = broker.policy.min_ms.map_or(100, |ms| 200 - ms);
-            assert!(size.max(budget).max(pressure) <= young_from, "{facts:?}");
+                inputs.is_damaged || inputs.is_unlisted || inputs.origin != LogOrigin::Original;
+            assert!(most <= 0 || (!is_barred && context.policy.deletes), "{inputs:?}");
+            assert!(age.max(pressure) <= 0 || context.date.is_some(), "{inputs:?}");
+            let young_from = context.policy.min_ms.map_or(100, |ms| 200 - ms);
+            assert!(size.max(budget).max(pressure) <= young_from, "{inputs:?}");
         }
     }
 
     #[test]
     fn neither_age_nor_size_deletes_before_the_next_deletion() {
-        assert_eq!(next_deletion(&willing(), segments), Some(TimestampMs(11)));
+        assert_eq!(next_deletion(&permissive_inputs(), segments), Some(TimestampMs(11)));
         for (fact, change, _) in TABLE {
             for retention_bytes in [None, Some(35), Some(95)] {
-                let mut facts = willing();
-                facts.broker.policy.retention_bytes = retention_bytes;
-                change(&mut facts);
-                for now in 0..next_deletion(&facts, segments).map_or(1000, TimestampMs::get) {
-                    facts.broker.date = Some(TimestampMs(now));
-                    let most = decide(DeletionReason::Age, &facts)
-                        .max(decide(DeletionReason::Size, &facts));
+                let mut inputs = permissive_inputs();
+                inputs.context.policy.retention_bytes = retention_bytes;
+                change(&mut inputs);
+                for now in 0..next_deletion(&inputs, segments).map_or(1000, TimestampMs::get) {
+                    inputs.context.date = Some(TimestampMs(now));
+                    let most = decide(DeletionReason::Age, &inputs)
+                        .max(decide(DeletionReason::Size, &inputs));
                     assert!(most <= 0, "{fact}, with {retention_bytes:?} at {now}");
                 }
             }
@@ -440,9 +552,9 @@ mod tests {
                 Offset(30) => SegmentAge { youngest, ..it },
                 _ => it,
             };
-            let mut facts = willing();
-            facts.offsets.start = Offset(start);
-            let allowed = deletable(DeletionReason::Age, &facts, || segments().map(change));
+            let mut inputs = permissive_inputs();
+            inputs.offsets.start = Offset(start);
+            let allowed = deletable(DeletionReason::Age, &inputs, || segments().map(change));
             assert_eq!(allowed, Ok(Offset(expected)), "{third:?} from {start}");
         }
     }

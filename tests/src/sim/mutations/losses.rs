@@ -21,7 +21,7 @@ pub(super) const MUTATIONS: &[Mutation] = &[
         description: "the disk of one follower costs all replicas their records (was a real bug)",
         by: By::Losses,
         file: "broker/engine/src/partition/deletion.rs",
-        place: "pressed().count() > «leader.spare_replicas(min_in_sync)»",
+        place: "under_pressure.len() > «leader.spare_replicas(min_in_sync)»",
         wrong: "0",
     },
     Mutation {
@@ -56,7 +56,7 @@ pub(super) const MUTATIONS: &[Mutation] = &[
         description: "no limit applies to an undeleted topic (was a real bug)",
         by: By::Losses,
         file: "broker/engine/src/partition/retention.rs",
-        place: "_ if «is_damaged» || is_unlisted => None",
+        place: "if «is_damaged» || is_unlisted {",
         wrong: "is_damaged || is_undeleted",
     },
     Mutation {
@@ -140,7 +140,7 @@ pub(super) const MUTATIONS: &[Mutation] = &[
         description: "a disk that has just recovered still counts as under pressure",
         by: By::Losses,
         file: "broker/engine/src/partition/deletion.rs",
-        place: "«it.last_report >= first_report»",
+        place: "«pressure.last_report >= first_report»",
         wrong: "true",
     },
     Mutation {

@@ -14,7 +14,7 @@ pub(super) const MUTATIONS: &[Mutation] = &[
         description: "a new leader compares only the length of its log with the remote one",
         by: By::Tiers,
         file: "broker/engine/src/partition/tier.rs",
-        place: "is_comparable && «epoch != remote.last_epoch»",
+        place: "Some(local_epoch) => «local_epoch != remote.last_epoch»",
         wrong: "false",
     },
     Mutation {
@@ -35,8 +35,8 @@ pub(super) const MUTATIONS: &[Mutation] = &[
         description: "retention.bytes counts records twice that are both local and in the store (KAFKA-20732)",
         by: By::Tiers,
         file: "broker/engine/src/partition/tier.rs",
-        place: "{ remote_segment.bytes } else { «0» }",
-        wrong: "remote_segment.bytes",
+        place: "{ segment.bytes } else { «0» }",
+        wrong: "segment.bytes",
     },
     Mutation {
         description: "a remote segment reaches beyond the last stable offset",

@@ -1,5 +1,5 @@
-//! The uploads of a compacted log. Its remote segments serve only the backup, so it has no history,
-//! and its leader never lists them.
+//! The uploads of a compacted log. Its remote segments serve only the backup, so all its records
+//! are local, and its leader never lists them.
 //!
 //! The remote segments are like a consumer that is behind: they have old values, and so the cleaner
 //! must keep the tombstones and markers that they still lack. A *full copy* reads the log from its
@@ -8,7 +8,7 @@
 //! then replaces all epoch ranges.
 
 use protocol::ids::{LeaderEpoch, Offset};
-use storage::remote::{Generation, RemoteLog, RemoteSegment, RemoteUpdate};
+use storage::remote::{Generation, RemoteLog, RemoteUpdate};
 
 use super::Tier;
 use crate::partition::{Partition, PendingRecords, Waiter};
@@ -18,7 +18,7 @@ const REPLACED_BYTES_MIN: u64 = 64 << 10;
 
 impl Tier {
     /// Returns the state of a leader that has no use for these remote segments. It skips a
-    /// generation, so that they do not look like news.
+    /// generation, so that the old ones in the metadata do not look newer than its own.
     pub(super) fn replacing(epoch: LeaderEpoch, old: &RemoteLog, log_end: Offset) -> Self {
         let generation = Generation { number: old.generation.number.saturating_add(1), bytes: 0 };
         let log = RemoteLog { is_compacted: true, generation, ..RemoteLog::default() };
@@ -36,48 +36,50 @@ impl Tier {
     /// tombstone precedes that end, and another replica may have removed both.
     fn begin_copy(&mut self, log_end: Offset) {
         self.abandon_epoch_range();
-        (self.copy_end, self.awaited) = (Some(log_end), log_end);
+        self.copy_end = Some(log_end);
+        self.awaited = log_end;
     }
 
-    /// Returns whether a full copy has begun, and does not count yet.
+    /// Returns whether a full copy has begun, and is not committed yet.
     pub fn is_copying(&self) -> bool {
         self.copy_end.is_some()
     }
 
-    /// Returns the generation that the log has once the uploaded remote segments count.
+    /// Returns the generation that the log has once the uploaded remote segments are committed.
     pub(super) fn uploaded_generation(&self) -> Generation {
         let Generation { number, bytes } = self.log.generation;
-        let uploaded: u64 = self.uploaded.iter().map(|remote_segment| remote_segment.bytes).sum();
+        let uploaded: u64 = self.uploaded.iter().map(|segment| segment.bytes).sum();
         match self.copy_end {
             Some(_) => Generation { number: number.saturating_add(1), bytes: uploaded },
             None => Generation { number, bytes: bytes + uploaded },
         }
     }
 
+    /// Returns the change that the metadata lacks, given the local log start.
     pub(super) fn compacted_update(&self, start: Offset) -> Option<RemoteUpdate> {
-        let counts = |remote_segment: &&RemoteSegment| {
-            remote_segment.end > start && self.copy_end.is_none_or(|end| remote_segment.end >= end)
-        };
-        let epoch_range = self.epoch_range.zip(
-            self.uploaded.last().filter(counts).map(|remote_segment| remote_segment.last_epoch),
-        );
-        let generation = epoch_range.map(|_| self.uploaded_generation());
-        let has_moved = !self.log.epoch_ranges.is_empty() && start > self.log.start;
-        (epoch_range.is_some() || has_moved).then_some(RemoteUpdate {
-            start,
-            epoch_range,
-            generation,
-        })
+        if let Some(range) = self.epoch_range
+            && let Some(last_upload) = self.uploaded.last()
+            && last_upload.end > start
+            // A full copy replaces all committed remote segments, so it must be complete.
+            && self.copy_end.is_none_or(|copy_end| last_upload.end >= copy_end)
+        {
+            let epoch_range = Some((range, last_upload.last_epoch));
+            let generation = Some(self.uploaded_generation());
+            return Some(RemoteUpdate { start, epoch_range, generation });
+        }
+        if !self.log.epoch_ranges.is_empty() && start > self.log.start {
+            return Some(RemoteUpdate::start_at(start));
+        }
+        None
     }
 
+    /// Adopts a newer version of the remote log. A new generation is the commit of the full copy.
     pub(super) fn follow_compacted(&mut self, log: &RemoteLog) {
         if log.generation.number > self.log.generation.number {
             self.copy_end = None;
         }
         self.log = log.clone();
-        self.uploaded.retain(|remote_segment| {
-            remote_segment.end > log.start && !log.contains(remote_segment)
-        });
+        self.uploaded.retain(|segment| segment.end > log.start && !log.contains(segment));
     }
 }
 
@@ -88,8 +90,8 @@ impl<W: Waiter> Partition<W> {
         let end = self.log.end_offset();
         let size = self.log.size_bytes();
         if let Some(tier) = &mut self.tier {
-            let is_bloated = tier.log.generation.bytes >= REPLACED_BYTES_MIN.max(2 * size);
-            if is_bloated && tier.copy_end.is_none() {
+            let is_mostly_obsolete = tier.log.generation.bytes >= REPLACED_BYTES_MIN.max(2 * size);
+            if is_mostly_obsolete && tier.copy_end.is_none() {
                 tier.begin_copy(end);
             }
         } else if let Some(upload) = self.next_upload() {
@@ -111,8 +113,15 @@ impl<W: Waiter> Partition<W> {
     /// Returns the offset from which the backup still needs the tombstones and markers of this
     /// replica. `remote` is from the metadata.
     pub fn backed_up_to(&self, remote: Option<&RemoteLog>) -> Offset {
-        let counted = remote.filter(|log| self.continues(log)).map_or(Offset::ZERO, RemoteLog::end);
-        self.tier().map_or(counted, |tier| counted.min(tier.position(self.log.start_offset())))
+        let committed_end = match remote {
+            Some(log) if self.continues(log) => log.end(),
+            _ => Offset::ZERO,
+        };
+        match self.tier() {
+            // A full copy reads the log again, so it may be behind the committed remote segments.
+            Some(tier) => committed_end.min(tier.upload_position(self.log.start_offset())),
+            None => committed_end,
+        }
     }
 
     /// Makes the upload of a compacted log urgent up to an offset, because the cleaner keeps its

@@ -1,4 +1,4 @@
-//! Deletion: gathers the facts for the engine's [rule](engine::partition::Reason), applies it, and
+//! Deletion: gathers the facts for the engine's [rule](engine::partition::DeletionReason), applies it, and
 //! logs the result.
 //!
 //! Other brokers only propose deletions for budgets and disks. The leader checks each one itself,
