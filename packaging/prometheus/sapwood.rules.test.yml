@@ -545,7 +545,7 @@ tests:
       - {series: 'sapwood_network_reads_paused_total{job="sapwood", instance="a"}', values: 0x19 0+120x39}
     promql_expr_test:
       - *silent_at_first
-      - {expr: *fired, eval_time: 56m, exp_samples: [{labels: '{alertname="SapwoodMemoryForRequestsTaken", instance="a"}', value: 1}]}
+      - {expr: *fired, eval_time: 56m, exp_samples: [{labels: '{alertname="SapwoodRequestMemoryExhausted", instance="a"}', value: 1}]}
 
   - name: file descriptors run out
     interval: 1m

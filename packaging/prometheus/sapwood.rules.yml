@@ -440,14 +440,14 @@ groups:
           description: Clients have kept reaching this limit for ten minutes.
           runbook_url: '{{ range printf `topk(1, sapwood_http_info{job="sapwood",namespace=%q,cluster=%q,scheme=~"https?"})` $labels.namespace $labels.cluster | query }}{{ .Labels.scheme }}://{{ .Labels.instance }}/runbooks#sapwoodconnectionsrefused{{ end }}'
 
-      - alert: SapwoodMemoryForRequestsTaken
+      - alert: SapwoodRequestMemoryExhausted
         expr: rate(sapwood_network_reads_paused_total[5m]) > 1
         for: 10m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} delays clients because too many requests are in progress"
           description: A tenant has used up its share of client.memory.max.bytes.
-          runbook_url: '{{ range printf `topk(1, sapwood_http_info{job="sapwood",namespace=%q,cluster=%q,scheme=~"https?"})` $labels.namespace $labels.cluster | query }}{{ .Labels.scheme }}://{{ .Labels.instance }}/runbooks#sapwoodmemoryforrequeststaken{{ end }}'
+          runbook_url: '{{ range printf `topk(1, sapwood_http_info{job="sapwood",namespace=%q,cluster=%q,scheme=~"https?"})` $labels.namespace $labels.cluster | query }}{{ .Labels.scheme }}://{{ .Labels.instance }}/runbooks#sapwoodrequestmemoryexhausted{{ end }}'
 
       - alert: SapwoodFewFileDescriptorsLeft
         expr: process_open_fds{job="sapwood"} / process_max_fds{job="sapwood"} > 0.8

@@ -11,7 +11,7 @@ use std::time::Duration;
 use server::Broker;
 use server::telemetry::foreign::{HANDLER_IDLE, NETWORK_IDLE, RAFT_APPENDS, REQUEST_TIMES};
 use server::telemetry::rows::{SERVING_THREADS, THREADS_BUSY};
-use server::telemetry::{Compat, Page, Recent, quantile};
+use server::telemetry::{Compat, Page, RecentSamples, quantile};
 use tokio::runtime::Handle;
 
 /// The quantiles that the JMX exporter shows, in its notation.
@@ -30,9 +30,9 @@ type Durations = BTreeMap<String, Vec<(f64, u64)>>;
 /// Earlier values, to calculate differences from.
 #[derive(Debug, Default)]
 pub(crate) struct Derived {
-    durations: Recent<Durations>,
-    busy: Recent<Duration>,
-    decided: Recent<Option<i64>>,
+    durations: RecentSamples<Durations>,
+    busy: RecentSamples<Duration>,
+    decided: RecentSamples<Option<i64>>,
 }
 
 /// The threads that serve clients, and their total busy time.

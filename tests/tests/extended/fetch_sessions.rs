@@ -19,7 +19,7 @@ use sapwood_tests::test_client::{TestClient, partition};
 const LIMIT: Duration = Duration::from_secs(60);
 const VERSION: i16 = 12;
 const IDLE: i32 = 200;
-const VISITS: &str = "sapwood_fetch_partition_visits_total";
+const VISITS: &str = "sapwood_fetch_partition_checks_total";
 
 /// A consumer's session with the first partitions of the topic `logs`.
 struct Session {

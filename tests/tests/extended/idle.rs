@@ -66,7 +66,7 @@ impl Fixture {
 
     fn visits(&self) -> f64 {
         let samples = Samples::of(self.http).expect("the metrics");
-        samples.get("sapwood_partition_visits_total").expect("the number of visits")
+        samples.get("sapwood_maintenance_partition_checks_total").expect("the number of visits")
     }
 
     /// Waits until the periodic tasks have visited the partitions, and then left them alone for a

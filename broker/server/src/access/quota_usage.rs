@@ -8,7 +8,7 @@ use engine::metadata::{EntityName, Quota, QuotaEntity, QuotaKey, Quotas};
 use protocol::extension::QuotaUsage;
 
 use super::Access;
-use crate::logs::{Partitions, StorageLedger};
+use crate::logs::{Partitions, StorageUsage};
 
 /// The maximum number of quotas that are reported. A default quota applies to as many entities as
 /// clients invent.
@@ -22,14 +22,14 @@ pub(super) async fn run(access: Arc<Access>, partitions: Arc<Partitions>) {
     let workers = &access.node.platform.workers;
     let mut images = access.node.controller.subscribe();
     while images.wait_for(|image| image.quotas().has_any(QuotaKey::Storage)).await.is_ok() {
-        let mut next = Some(StorageLedger::default());
-        while let Some(mut ledger) = next {
+        let mut next = Some(StorageUsage::default());
+        while let Some(mut usage) = next {
             tokio::time::sleep(STORAGE_CHECK).await;
             let access = Arc::clone(&access);
             let partitions = Arc::clone(&partitions);
             let measure = move || {
-                partitions.check_storage_quotas(&mut ledger, &access.quotas.stored);
-                ledger.has_quotas().then_some(ledger)
+                partitions.check_storage_quotas(&mut usage, &access.quotas.stored);
+                usage.has_quotas().then_some(usage)
             };
             next = workers.run(measure).await.unwrap_or_else(|failure| {
                 platform::propagate_panic(failure);

@@ -49,7 +49,7 @@ impl ReadAccess {
     }
 }
 
-/// Lists the backups, and notes whether the bucket is [confirmed](Bucket::is_own).
+/// Lists the backups, and notes whether the bucket is [confirmed](Bucket::is_confirmed).
 pub(super) async fn check(broker: &Broker, bucket: &Bucket) -> Result<Listing, ApiError> {
     // Checks take turns, so that an older listing never overrules a newer one.
     let mut access = broker.backups.read_access.lock().await;
@@ -58,9 +58,9 @@ pub(super) async fn check(broker: &Broker, bucket: &Bucket) -> Result<Listing, A
     if let Some(backup) = backup {
         access.refresh(bucket, backup).await;
     }
-    let was_own = bucket.is_own();
+    let was_own = bucket.is_confirmed();
     let is_own = backup.is_some() && matches!(*access, ReadAccess::Granted(_));
-    bucket.set_own(is_own);
+    bucket.set_confirmed(is_own);
     if is_own && !was_own {
         info!("the object store has a backup of this cluster");
     }

@@ -91,7 +91,7 @@ impl Broker {
             &[],
             self.image().remote().damaged_partitions().len() as f64,
         );
-        let is_unconfirmed = bucket_of(self).is_some_and(|bucket| !bucket.is_own());
+        let is_unconfirmed = bucket_of(self).is_some_and(|bucket| !bucket.is_confirmed());
         page.sample(&STORE_UNCONFIRMED, &[], f64::from(is_unconfirmed));
     }
 }

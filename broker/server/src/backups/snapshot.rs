@@ -201,7 +201,7 @@ async fn report(
     ConsistentSnapshot { earlier, hosted, logs, mut report, .. }: ConsistentSnapshot,
 ) -> Result<Bytes, ApiError> {
     // The first backup of the cluster may have arrived since the last listing.
-    if !bucket.is_own() {
+    if !bucket.is_confirmed() {
         confirmation::check(broker, bucket).await?;
     }
     // An older image only lacks some new partitions.

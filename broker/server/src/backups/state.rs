@@ -18,7 +18,7 @@ impl Broker {
         let Some(bucket) = bucket_of(self) else {
             return self
                 .partitions
-                .leads_a_history()
+                .leads_offloaded_log()
                 .then(|| StoreState { is_absent: true, ..StoreState::default() });
         };
         let config = self.config();
@@ -27,11 +27,11 @@ impl Broker {
         Some(StoreState {
             is_absent: false,
             is_read_only: bucket.is_read_only(),
-            is_confirmed: bucket.is_own(),
+            is_confirmed: bucket.is_confirmed(),
             foreign_backups: self.backups.foreign.load(Ordering::Relaxed) as i64,
             unrelated_backups: self.backups.unrelated.load(Ordering::Relaxed) as i64,
             damaged_partitions: self.image().remote().damaged_partitions().len() as i64,
-            backup_age_ms: self.backup_age_ms().filter(|_| bucket.is_own()),
+            backup_age_ms: self.backup_age_ms().filter(|_| bucket.is_confirmed()),
             backup_interval_ms: config.remote.backup_interval.as_millis() as i64,
             local_bytes: led.iter().map(|it| it.local_bytes).sum(),
             remote_bytes: led.iter().filter_map(|it| it.remote_bytes).sum(),

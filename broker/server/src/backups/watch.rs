@@ -86,7 +86,7 @@ impl BucketMonitor {
         if let Err(error) = &worked {
             debug!(error = %error.message, "the work on backups will be retried");
         }
-        if self.bucket.is_own() && (worked.is_ok() || self.backup_coordinator.is_none()) {
+        if self.bucket.is_confirmed() && (worked.is_ok() || self.backup_coordinator.is_none()) {
             self.retry = RETRY_MIN;
             return self
                 .backup_coordinator
@@ -98,7 +98,7 @@ impl BucketMonitor {
     }
 
     async fn work(&mut self) -> Result<(), ApiError> {
-        let was_own = self.bucket.is_own();
+        let was_own = self.bucket.is_confirmed();
         let listing = confirmation::check(&self.broker, &self.bucket).await?;
         self.record_own(&listing, was_own);
         self.record_foreign(&listing);

@@ -469,7 +469,7 @@ impl<M: PartitionMachine + 'static> RunningCoordinator<M> {
         {
             // No request waits for the records that a timer writes, such as the tombstones of
             // expired ids.
-            self.flush_queue.note(&self.hosted);
+            self.flush_queue.enqueue_lazy(&self.hosted);
         }
         drop(partition);
         self.metrics.totals.group_rebalances.add(state.term.generations() - generations);

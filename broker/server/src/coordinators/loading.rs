@@ -24,6 +24,6 @@ pub(super) fn read<M: PartitionMachine>(
         let plan = loader.plan(&*lock()?)?;
         let at = loader.position();
         let Some(plan) = plan else { return Ok(loader) };
-        loader.replay(plan.load()).inspect_err(|_| checks.insist(hosted, Some(at)))?;
+        loader.replay(plan.load()).inspect_err(|_| checks.force_inspection(hosted, Some(at)))?;
     }
 }

@@ -74,7 +74,7 @@ impl Coordinators {
         }))
         .await?;
         let config = self.partitions.resolve_topic(&self.node.image(), &hosted.id.topic);
-        let circumstances = self.partitions.circumstances(hosted, &config);
+        let circumstances = self.partitions.retention_context(hosted, &config);
         let mut partition = hosted.lock()?;
         if partition.compactable() < end || partition.leader()?.epoch() != coordinator.epoch {
             return Err(ErrorCode::NotEnoughReplicas);

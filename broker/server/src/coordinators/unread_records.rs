@@ -142,7 +142,7 @@ impl Coordinators {
                 .and_then(|bytes| (bytes - later_bytes).saturating_mul(1000).checked_div(rate))
                 .map(|ms| ms.max(kept.unwrap_or(0)));
             let by_pressure =
-                kept.filter(|_| self.partitions.dirs[hosted.log_dir()].space.is_squeezed());
+                kept.filter(|_| self.partitions.dirs[hosted.log_dir()].space.is_deleting_early());
             FirstUnread {
                 offset: unread.offset.get(),
                 timestamp: unread.timestamp.get(),

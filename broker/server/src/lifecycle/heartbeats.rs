@@ -77,7 +77,7 @@ async fn send_heartbeats(
         let interval = broker.config().node.broker_heartbeat_interval;
         let caught_up = *serves.borrow_and_update();
         let sent = broker.node.platform.clock.instant();
-        logged.disks(!broker.partitions.takes_records());
+        logged.disks(!broker.partitions.accepts_records());
         let answer = beat(&broker, caught_up, false, interval).await;
         let outcome = match answer {
             // The reply says only that the broker is not fenced. Its partitions can still be moved,
@@ -168,7 +168,7 @@ async fn beat(
         want_fence,
         is_stopping: broker.queues.is_stopping(),
         want_shut_down,
-        read_only: !broker.partitions.takes_records(),
+        read_only: !broker.partitions.accepts_records(),
     };
     broker.node.controller.submit_within(heartbeat, wait).await
 }

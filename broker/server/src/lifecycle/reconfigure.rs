@@ -30,7 +30,7 @@ impl Reconciler {
         if may_hasten_maintenance(&old, &new)
             || differs_beyond_retention(&before, self.broker.settings().broker())
         {
-            self.broker.partitions.review_all();
+            self.broker.partitions.force_all_dirty();
         }
         if may_delete_more(&old, &new) {
             self.broker.partitions.want_retention();
@@ -69,7 +69,7 @@ impl Reconciler {
             self.broker.partitions.registry.configure(&topic, own);
             if may_hasten_maintenance(&previous, &config) {
                 for hosted in topic.partitions.iter().flatten() {
-                    hosted.review();
+                    hosted.force_dirty();
                 }
             }
             if may_delete_more(&previous, &config) || is_just_undeleted(image, name) {
@@ -85,7 +85,7 @@ impl Reconciler {
                             || (!old.wants_flushes() && new.wants_flushes())
                         {
                             // Earlier appends now need a sync that they have not requested.
-                            self.broker.partitions.flush_queue.note(hosted);
+                            self.broker.partitions.flush_queue.enqueue_lazy(hosted);
                         }
                         if *old != new {
                             partition.log_mut().set_config(new);

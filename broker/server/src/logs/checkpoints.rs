@@ -55,10 +55,10 @@ impl Partitions {
         // One at a time, so that older offsets do not overwrite newer ones.
         let guard = self.dirs[log_dir].lock_checkpoints();
         let mut due = self.by_dir.take_changed(log_dir);
-        if is_last || guard.wants_sweep() {
+        if is_last || guard.wants_full_checkpoint() {
             due.extend(self.registry.partitions_in(log_dir));
             let live = due.iter().filter(|it| !it.is_retired()).map(|it| it.id.clone());
-            guard.sweep(&live.chain(self.dirs.unopened()).collect());
+            guard.begin_full_checkpoint(&live.chain(self.dirs.unopened()).collect());
         }
         if is_last {
             guard.stop_appending();
@@ -68,7 +68,7 @@ impl Partitions {
             // A partition that is out of service keeps its previous offsets.
             let Ok(partition) = hosted.lock_blocking() else { continue };
             let offsets = partition.take_checkpoint();
-            guard.note(&hosted.id, &offsets);
+            guard.record(&hosted.id, &offsets);
             if partition.has_unwritten_start() {
                 moved.push((hosted, offsets.local_start));
             }

@@ -6,11 +6,11 @@
 //! | after a change | every maintenance task | its [guard](super::hosted::PartitionGuard) was used mutably |
 //! | after a read | idle eviction | its log is still warm when the guard is dropped |
 //! | at a deadline | one maintenance task | the last [`WorkItem`] has named that time |
-//! | after a [review](HostedPartition::review) | every maintenance task | it is new, has moved, or has new settings |
+//! | after a [review](HostedPartition::force_dirty) | every maintenance task | it is new, has moved, or has new settings |
 //!
 //! The dirty set only chooses whom to visit: each visit decides from the partition's own state, so
 //! a needless one does no harm. Deadlines are dates, and therefore follow a jump of the clock. A
-//! slow [round of reviews](run_reviews) limits the delay that a missed event could cause.
+//! slow [round of reviews](run_resync) limits the delay that a missed event could cause.
 
 use std::cell::Cell;
 use std::collections::BTreeMap;
@@ -28,13 +28,13 @@ use super::dirs::LogDirId;
 use super::hosted::HostedPartition;
 
 /// The pause between two rounds of reviews.
-const ROUND_PAUSE: Duration = Duration::from_secs(600);
+const PASS_PAUSE: Duration = Duration::from_secs(600);
 
 /// The number of partitions that a round reviews at once.
-const REVIEWED_AT_ONCE: usize = 128;
+const RESYNC_BATCH_SIZE: usize = 128;
 
 /// The pause after each of those batches.
-const REVIEW_PAUSE: Duration = Duration::from_secs(10);
+const BATCH_PAUSE: Duration = Duration::from_secs(10);
 
 /// The dirty sets of all log dirs.
 #[derive(Debug)]
@@ -112,7 +112,7 @@ pub(super) struct Membership {
     pub(super) hosted: Weak<HostedPartition>,
     /// The maintenance tasks that need not hear of a change: they have listed or dismissed the
     /// partition.
-    informed: AtomicU16,
+    suppressed: AtomicU16,
 }
 
 /// A maintenance task's visit to a partition. Unless the visit is ended, the partition stays due.
@@ -137,7 +137,7 @@ impl DirtySets {
             dirty_sets: Arc::clone(self),
             number: self.next_number.fetch_add(1, Ordering::Relaxed),
             hosted: Weak::clone(hosted),
-            informed: AtomicU16::new(0),
+            suppressed: AtomicU16::new(0),
         }
     }
 
@@ -169,7 +169,7 @@ impl DirtySets {
         // A move lists the partition in its new dir.
         due.retain(|hosted| hosted.log_dir() == log_dir && !hosted.is_retired());
         for hosted in &due {
-            hosted.membership.informed.fetch_and(!task.bit(), Ordering::SeqCst);
+            hosted.membership.suppressed.fetch_and(!task.bit(), Ordering::SeqCst);
         }
         due
     }
@@ -218,34 +218,34 @@ impl HostedPartition {
     /// Makes the partition due after a change. This only reads a flag until a maintenance task has
     /// visited it.
     pub(crate) fn record_change(&self) {
-        self.inform(LOG_TASKS);
+        self.mark_dirty(LOG_TASKS);
     }
 
     /// Makes the partition due for one maintenance task.
-    pub(super) fn note_for(&self, task: MaintenanceTask) {
-        self.inform(task.bit());
+    pub(super) fn mark_dirty_for(&self, task: MaintenanceTask) {
+        self.mark_dirty(task.bit());
     }
 
     /// Makes the partition due for every maintenance task, even for those that have dismissed it.
-    pub(crate) fn review(&self) {
+    pub(crate) fn force_dirty(&self) {
         self.list(ALL_TASKS);
     }
 
-    /// Like [`Self::review`], for one maintenance task.
-    pub(super) fn review_for(&self, task: MaintenanceTask) {
+    /// Like [`Self::force_dirty`], for one maintenance task.
+    pub(super) fn force_dirty_for(&self, task: MaintenanceTask) {
         self.list(task.bit());
     }
 
-    fn inform(&self, tasks: u16) {
-        let uninformed = tasks & !self.membership.informed.load(Ordering::SeqCst);
-        if uninformed != 0 {
-            self.list(uninformed);
+    fn mark_dirty(&self, tasks: u16) {
+        let unsuppressed = tasks & !self.membership.suppressed.load(Ordering::SeqCst);
+        if unsuppressed != 0 {
+            self.list(unsuppressed);
         }
     }
 
     fn list(&self, tasks: u16) {
-        let Membership { dirty_sets, number, hosted, informed } = &self.membership;
-        informed.fetch_or(tasks, Ordering::SeqCst);
+        let Membership { dirty_sets, number, hosted, suppressed } = &self.membership;
+        suppressed.fetch_or(tasks, Ordering::SeqCst);
         for (index, listed) in self.dirty_set().listed.lock().iter_mut().enumerate() {
             if tasks & dirty_sets.tasks & (1 << index) != 0 {
                 listed.insert(*number, Weak::clone(hosted));
@@ -277,41 +277,45 @@ impl WorkItem {
     /// apply.
     pub(super) fn dismiss(&self) {
         self.has_ended.set(true);
-        self.hosted.membership.informed.fetch_or(self.task.bit(), Ordering::SeqCst);
+        self.hosted.membership.suppressed.fetch_or(self.task.bit(), Ordering::SeqCst);
     }
 }
 
 impl Drop for WorkItem {
     fn drop(&mut self) {
         if !self.has_ended.get() {
-            self.hosted.review_for(self.task);
+            self.hosted.force_dirty_for(self.task);
         }
     }
 }
 
 impl Partitions {
     /// Begins the visits that are due in a log dir.
-    pub(super) fn visits(&self, task: MaintenanceTask, log_dir: LogDirId) -> Vec<WorkItem> {
+    pub(super) fn take_work_items(
+        &self,
+        task: MaintenanceTask,
+        log_dir: LogDirId,
+    ) -> Vec<WorkItem> {
         if self.dirty_sets.take_outdated(task, log_dir) {
             for hosted in self.registry.partitions_in(log_dir).iter() {
-                hosted.review_for(task);
+                hosted.force_dirty_for(task);
             }
         }
         let due = self.dirty_sets.take(task, log_dir, self.dirty_set_date());
         // Loaded afterwards, so that newer settings are always followed by another visit.
         let topics = self.registry.topics();
-        let mut visits = Vec::with_capacity(due.len());
+        let mut work_items = Vec::with_capacity(due.len());
         for hosted in due {
             match topics.by_id(hosted.topic_id).filter(|_| topics.contains(&hosted)) {
                 Some(topic) => {
-                    visits.push(WorkItem::new(task, hosted, Arc::clone(&topic.config())))
+                    work_items.push(WorkItem::new(task, hosted, Arc::clone(&topic.config())))
                 }
                 // It is about to enter the registry.
-                None => hosted.review_for(task),
+                None => hosted.force_dirty_for(task),
             }
         }
-        self.node.metrics.totals.partition_visits.add(visits.len() as u64);
-        visits
+        self.node.metrics.totals.maintenance_partition_checks.add(work_items.len() as u64);
+        work_items
     }
 
     /// Returns the date that deadlines are compared with. Some work goes by this node's clock, and
@@ -321,13 +325,13 @@ impl Partitions {
     }
 
     /// Begins the visits that are due in any log dir.
-    pub(super) fn all_visits(&self, task: MaintenanceTask) -> Vec<WorkItem> {
-        self.dirs.ids().flat_map(|log_dir| self.visits(task, log_dir)).collect()
+    pub(super) fn take_all_work_items(&self, task: MaintenanceTask) -> Vec<WorkItem> {
+        self.dirs.ids().flat_map(|log_dir| self.take_work_items(task, log_dir)).collect()
     }
 
     /// Lets each maintenance task review every partition in its next pass. Call it after the
     /// broker's settings have changed, once the registry has the new defaults.
-    pub(crate) fn review_all(&self) {
+    pub(crate) fn force_all_dirty(&self) {
         for dirty_set in &self.dirty_sets.by_dir {
             dirty_set.outdated.store(LOG_TASKS, Ordering::SeqCst);
         }
@@ -335,15 +339,15 @@ impl Partitions {
 }
 
 /// Reviews all partitions at a fixed rate, until it is aborted.
-pub(super) async fn run_reviews(partitions: Arc<Partitions>) {
+pub(super) async fn run_resync(partitions: Arc<Partitions>) {
     loop {
-        sleep(ROUND_PAUSE).await;
+        sleep(PASS_PAUSE).await;
         let all: Vec<_> = partitions.registry.partitions().iter().map(Arc::downgrade).collect();
-        for batch in all.chunks(REVIEWED_AT_ONCE) {
+        for batch in all.chunks(RESYNC_BATCH_SIZE) {
             for hosted in batch.iter().filter_map(Weak::upgrade) {
-                hosted.review();
+                hosted.force_dirty();
             }
-            sleep(REVIEW_PAUSE).await;
+            sleep(BATCH_PAUSE).await;
         }
     }
 }

@@ -211,17 +211,17 @@ impl Source {
 
     /// Reports a partition to the leader at once.
     pub(crate) fn report(&self, key: Key) {
-        self.note(key);
+        self.report_later(key);
         self.notify.notify_one();
     }
 
     /// Reports a partition to the leader with the next fetch.
-    pub(crate) fn note(&self, key: Key) {
+    pub(crate) fn report_later(&self, key: Key) {
         self.state.lock().changed.insert(key);
     }
 
     /// Reports all partitions to the leader with the next fetch.
-    pub(crate) fn record_all(&self) {
+    pub(crate) fn report_all_later(&self) {
         let mut state = self.state.lock();
         let State { followed, changed, .. } = &mut *state;
         changed.extend(followed.keys().copied());

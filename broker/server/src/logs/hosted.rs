@@ -84,7 +84,7 @@ pub struct PartitionGuard<'a> {
     hosted: &'a HostedPartition,
     access: Access,
     /// The offsets for the checkpoints, when it was locked. They cannot change without a guard, so
-    /// no change goes unnoticed.
+    /// no change goes untracked_mut.
     checkpointed: [Offset; 3],
 }
 
@@ -119,7 +119,7 @@ impl PartitionGuard<'_> {
 
     /// Returns the partition for a periodic task, whose visit must not cause the next one. Only the
     /// dirty set misses its changes, so the task calls [`HostedPartition::record_change`] itself.
-    pub(super) fn unnoticed(&mut self) -> &mut Partition {
+    pub(super) fn untracked_mut(&mut self) -> &mut Partition {
         self.access = self.access.max(Access::MaintenanceTask);
         &mut self.partition
     }
@@ -145,7 +145,7 @@ impl Drop for PartitionGuard<'_> {
         if let Some(poisoned) = self.poisoned.filter(|_| panicking()) {
             poisoned.store(true, Ordering::Relaxed);
             self.hosted.subscribers.release_all();
-            self.hosted.review();
+            self.hosted.force_dirty();
             return;
         }
         if self.access != Access::Read {
@@ -154,7 +154,7 @@ impl Drop for PartitionGuard<'_> {
         if self.access == Access::Write {
             self.hosted.record_change();
         } else if self.partition.log().is_warm() {
-            self.hosted.note_for(MaintenanceTask::IdleEviction);
+            self.hosted.mark_dirty_for(MaintenanceTask::IdleEviction);
         }
         // A log start offset stays due until a checkpoint has succeeded.
         let is_due = self.partition.checkpointed_offsets() != self.checkpointed
@@ -214,7 +214,7 @@ impl HostedPartition {
         });
         by_dir.counts()[log_dir.index()] += 1;
         hosted.await_checkpoint();
-        hosted.review();
+        hosted.force_dirty();
         hosted
     }
 
@@ -250,7 +250,7 @@ impl HostedPartition {
         }
         drop(counts);
         self.await_checkpoint();
-        self.review();
+        self.force_dirty();
     }
 
     /// Waits for a sync of the log's own files, and prevents any other until the guard is dropped.
@@ -346,13 +346,13 @@ impl HostedPartition {
     pub(crate) fn close_retired(&self) -> Option<(partition::Offsets, CloseState)> {
         let partition = self.monitor().lock(&self.partition, LockTimeout::Endless);
         let mut partition = partition.filter(|_| !self.is_poisoned())?;
-        let closure = match partition.close() {
+        let state = match partition.close() {
             _ if partition.log().suspect_from().is_some() => CloseState::Incomplete,
             Ok(_) => CloseState::Clean,
             Err(_) if partition.log_mut().close_for_recovery().is_ok() => CloseState::Recoverable,
             Err(_) => CloseState::Incomplete,
         };
-        Some((partition.offsets(), closure))
+        Some((partition.offsets(), state))
     }
 
     /// Returns the size of a retired partition's batches, or `None` if it stays locked. Blocks.

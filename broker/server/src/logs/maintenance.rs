@@ -61,34 +61,34 @@ pub(super) async fn run(partitions: Arc<Partitions>, log_dir: LogDirId) {
                 let is_wanted = std::mem::replace(&mut seen, count) != count;
                 manage_space(&partitions, log_dir, is_wanted).await;
                 if dir.journal.is_replaying() {
-                    partitions.round(move |partitions| partitions.dirs.finish_replay(log_dir)).await;
+                    partitions.run_pass(move |partitions| partitions.dirs.finish_replay(log_dir)).await;
                 }
                 space.reset_at(partitions.ticks.after(tokio::time::Instant::now(), SPACE_CHECK));
             }
             // Everything that waits for the disk runs on threads that may block.
             _ = retention.tick() => {
-                partitions.round(move |partitions| {
+                partitions.run_pass(move |partitions| {
                     partitions.delete_old_segments(log_dir);
                     partitions.measure_logs(log_dir);
                 }).await;
             }
-            _ = idle_eviction.tick() => partitions.round(move |partitions| partitions.evict_idle_logs(log_dir)).await,
-            () = dir.checkpoints_wanted() => partitions.round(move |partitions| {
+            _ = idle_eviction.tick() => partitions.run_pass(move |partitions| partitions.evict_idle_logs(log_dir)).await,
+            () = dir.checkpoints_wanted() => partitions.run_pass(move |partitions| {
                 partitions.write_checkpoints_in(log_dir);
             }).await,
-            _ = renewal.tick() => dir.want_sweep(),
-            _ = checkpoint.tick() => partitions.round(move |partitions| {
+            _ = renewal.tick() => dir.request_full_checkpoint(),
+            _ = checkpoint.tick() => partitions.run_pass(move |partitions| {
                 partitions.sync_remaining(log_dir);
                 partitions.write_checkpoints_in(log_dir);
             }).await,
             _ = high_watermarks.tick(), if partitions.image().brokers().len() > 1 => {
-                partitions.round(move |partitions| {
+                partitions.run_pass(move |partitions| {
                     partitions.write_checkpoints_in(log_dir);
                 }).await;
                 high_watermarks.reset();
             }
             _ = generation.tick(), if partitions.dirs.len() > 1 => {
-                partitions.round(move |partitions| partitions.dirs.next_generation(log_dir)).await;
+                partitions.run_pass(move |partitions| partitions.dirs.next_generation(log_dir)).await;
             }
         }
     }
@@ -106,11 +106,11 @@ impl Partitions {
             producers_max: PRODUCERS_MAX,
         };
         let after = |wait: Duration| TimestampMs(now.wall.get() + wait.as_millis() as i64);
-        for work_item in self.visits(MaintenanceTask::IdleEviction, log_dir) {
+        for work_item in self.take_work_items(MaintenanceTask::IdleEviction, log_dir) {
             let hosted = &work_item.hosted;
             let traffic_expiry = hosted.traffic.expire(now.instant).map(after);
             let Ok(mut partition) = hosted.lock() else { continue };
-            let mut log = partition.unnoticed().log_mut();
+            let mut log = partition.untracked_mut().log_mut();
             let forgotten = log.producers_mut().forget(now.wall, &limits);
             // A log that is still warm returns to the dirty set when it is unlocked.
             log.evict_idle();
@@ -118,7 +118,7 @@ impl Partitions {
             if !log.is_flushed() {
                 hosted.record_change();
             }
-            self.settle_producers(hosted, partition.unnoticed(), forgotten);
+            self.reconcile_producers(hosted, partition.untracked_mut(), forgotten);
             if !hosted.producer_reservations.lock().has_refusal() {
                 let expiry = partition.log().producers().next_expiry(expiration_ms);
                 work_item.end(expiry.into_iter().chain(traffic_expiry).min());
@@ -130,7 +130,7 @@ impl Partitions {
     /// acknowledged records. Otherwise a restart would read all of it again, and the files of full
     /// segments would stay open.
     fn sync_remaining(&self, log_dir: LogDirId) {
-        for work_item in self.visits(MaintenanceTask::Sync, log_dir) {
+        for work_item in self.take_work_items(MaintenanceTask::Sync, log_dir) {
             let hosted = &work_item.hosted;
             let Ok(partition) = hosted.lock() else { continue };
             // A closed log rejects appends like a failed log, but that is not a failure.

@@ -68,8 +68,8 @@ use self::notices::Notices;
 use self::remote::Remote;
 use self::remote::proposals::Proposals;
 use self::space::cleaner::Compactions;
-use self::space::expendable::Expendable;
-pub(crate) use self::space::{StorageLedger, StoredBytes};
+use self::space::evictable::EvictableTopics;
+pub(crate) use self::space::{StorageUsage, StoredBytes};
 use self::sync::flush_queue::FlushQueue;
 use self::sync::wake_queue::WakeQueue;
 use self::ticks::Ticks;
@@ -84,7 +84,7 @@ pub struct Partitions {
     pub(crate) dirs: LogDirs,
     dirty_sets: Arc<DirtySets>,
     ticks: Ticks,
-    expendable: Mutex<Expendable>,
+    evictable: Mutex<EvictableTopics>,
     /// True while partitions may still be opened, created and removed. Locked during such a change,
     /// so that a shutdown cannot run at the same time.
     pub(crate) may_change: RwLock<bool>,
@@ -136,7 +136,7 @@ impl Partitions {
             dirty_sets,
             proposals: Proposals::default(),
             ticks: Ticks::default(),
-            expendable: Mutex::default(),
+            evictable: Mutex::default(),
             dirs,
             may_change: RwLock::new(true),
             pending_folders: Mutex::default(),
@@ -164,7 +164,7 @@ impl Partitions {
             });
         }
         tasks.spawn_restartable("the lazy syncs", &self.flush_queue, FlushQueue::run_lazy_syncs);
-        tasks.spawn_restartable("the reviews of partitions", self, dirty_set::run_reviews);
+        tasks.spawn_restartable("the reviews of partitions", self, dirty_set::run_resync);
         tasks.spawn_restartable("the eviction of producers", self, producer_eviction::run);
         tasks.spawn_restartable("the mover", self, dirs::mover::run);
         space::start(self, tasks, stored);
@@ -199,7 +199,7 @@ impl Partitions {
     }
 
     /// Like [`Self::blocking`], for a round of a periodic task. A panic ends only that round.
-    async fn round(self: &Arc<Self>, work: impl FnOnce(&Self) + Send + 'static) {
+    async fn run_pass(self: &Arc<Self>, work: impl FnOnce(&Self) + Send + 'static) {
         if self.blocking(|partitions| work(partitions)).await.is_err() {
             tracing::warn!("a round of housekeeping failed");
         }
@@ -236,7 +236,7 @@ impl Partitions {
     }
 
     /// Returns whether any log dir accepts records: it has free space, and its disk responds.
-    pub(crate) fn takes_records(&self) -> bool {
+    pub(crate) fn accepts_records(&self) -> bool {
         self.dirs.iter().any(|dir| dir.condition() == Condition::Healthy)
     }
 

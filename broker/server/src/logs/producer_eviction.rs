@@ -19,7 +19,7 @@ use super::producer_reservations::PRODUCER_BYTES;
 use crate::scheduling::Tenant;
 
 /// The pause between two rounds.
-const ROUND_PAUSE: Duration = Duration::from_millis(500);
+const PASS_PAUSE: Duration = Duration::from_millis(500);
 
 /// A set of producer ids that may be evicted, and the usage at which they are.
 struct Stage {
@@ -45,15 +45,15 @@ const STAGES: [Stage; 2] = [
 pub(super) async fn run(partitions: Arc<Partitions>) {
     loop {
         let tenants = partitions.node.stored_state.next_under_pressure().await;
-        partitions.round(move |partitions| partitions.evict_producers(&tenants)).await;
-        tokio::time::sleep(ROUND_PAUSE).await;
+        partitions.run_pass(move |partitions| partitions.evict_producers(&tenants)).await;
+        tokio::time::sleep(PASS_PAUSE).await;
     }
 }
 
 impl Partitions {
     /// Releases the reservations and the snapshots of producers that a locked partition has just
     /// forgotten. Blocks.
-    pub(super) fn settle_producers(
+    pub(super) fn reconcile_producers(
         &self,
         hosted: &HostedPartition,
         partition: &mut Partition,
@@ -122,14 +122,14 @@ impl Partitions {
             for (idle_ms, id) in evictable(hosted, &partition) {
                 if idle_ms >= idle_ms_min && evicted < left {
                     evicted +=
-                        usize::from(partition.unnoticed().log_mut().producers_mut().evict(id));
+                        usize::from(partition.untracked_mut().log_mut().producers_mut().evict(id));
                 }
             }
             left -= evicted;
             self.node.metrics.totals.producers_evicted.add(evicted as u64);
-            self.settle_producers(hosted, partition.unnoticed(), evicted);
+            self.reconcile_producers(hosted, partition.untracked_mut(), evicted);
             if !partition.log().is_flushed() {
-                self.flush_queue.note(hosted);
+                self.flush_queue.enqueue_lazy(hosted);
             }
         }
     }

@@ -23,7 +23,7 @@ use super::remote::cache::{Cache, LoadCompletion, NotRead};
 use crate::scheduling::Tenant;
 
 /// The size up to which a batch is decompressed to copy some of its records.
-pub(crate) const OPENED_BYTES_MAX: usize = 64 << 20;
+pub(crate) const DECOMPRESSED_BYTES_MAX: usize = 64 << 20;
 
 /// Consecutive batches of a log.
 #[derive(Debug, Default)]
@@ -62,7 +62,7 @@ pub(crate) async fn load_cold(
     match run_cold(partitions, tenant, hosted.log_dir(), move || plan.load()).await? {
         Ok(chunks) => Ok(joined(chunks)),
         Err(error) => {
-            partitions.read_checks.suspect(hosted, Some(from));
+            partitions.read_checks.request_inspection(hosted, Some(from));
             // The segment was probably deleted or moved before it was read. The next read finds its
             // successor.
             if error.kind() == ErrorKind::NotFound { Ok(Bytes::new()) } else { Err(error) }
@@ -101,7 +101,7 @@ pub(crate) fn check(
     let is_compacted =
         topics.by_id(hosted.topic_id).is_none_or(|it| it.config().cleanup_policy.compact);
     let passes =
-        bytes.is_empty() || partitions.read_checks.pass(hosted, (from, bytes), is_compacted);
+        bytes.is_empty() || partitions.read_checks.verify(hosted, (from, bytes), is_compacted);
     if passes || !has_source(partitions, hosted) {
         Ok(())
     } else {
@@ -137,7 +137,7 @@ pub(super) fn cache_for<'a>(
             &hosted.id,
             &format_args!("no remote segment has offset {}", plan.from),
         );
-    } else if remote.bucket.is_own() && !remote.uploads.has_failed_listing() {
+    } else if remote.bucket.is_confirmed() && !remote.uploads.has_failed_listing() {
         // The listing is on its way. Otherwise the store is away, which empty responses would hide.
         return Err(NotRead::Pending(LoadCompletion::default()));
     }
@@ -166,12 +166,12 @@ pub(crate) async fn read(
 ) -> Result<Chunk, ErrorCode> {
     let deadline = Instant::now() + partitions.config().remote.fetch_max_wait;
     loop {
-        let arrival = match try_read(partitions, tenant, place, bytes_max, isolation).await {
+        let completion = match try_read(partitions, tenant, place, bytes_max, isolation).await {
             Ok(chunk) => return Ok(chunk),
             Err(NotRead::Failed(code)) => return Err(code),
-            Err(NotRead::Pending(arrival)) => arrival,
+            Err(NotRead::Pending(completion)) => completion,
         };
-        timeout_at(deadline, arrival.wait()).await.map_err(|_| ErrorCode::RequestTimedOut)?;
+        timeout_at(deadline, completion.wait()).await.map_err(|_| ErrorCode::RequestTimedOut)?;
     }
 }
 
@@ -227,7 +227,7 @@ pub(crate) async fn try_read(
         Ok(aborted) => Ok(Chunk { bytes, batches, aborted }),
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(Chunk::default()),
         Err(error) => {
-            partitions.read_checks.insist(hosted, Some(from));
+            partitions.read_checks.force_inspection(hosted, Some(from));
             Err(failed(error).into())
         }
     }

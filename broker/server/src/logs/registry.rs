@@ -154,7 +154,7 @@ impl Registry {
                 topics.put(topic);
             }
             for topic in topics.extended(&outdated, config) {
-                topics.put_yielding(topic);
+                topics.put_unless_name_taken(topic);
             }
         });
     }
@@ -228,12 +228,12 @@ impl Topics {
         let mut rest = Arc::unwrap_or_clone(known);
         rest.partitions[id.partition.get().unsigned_abs() as usize] = None;
         if rest.partitions.iter().rev().any(Option::is_some) {
-            self.put_yielding(Arc::new(rest));
+            self.put_unless_name_taken(Arc::new(rest));
         }
     }
 
     /// Like [`Self::put`], but leaves the name to another topic that has it.
-    fn put_yielding(&mut self, topic: Arc<HostedTopic>) {
+    fn put_unless_name_taken(&mut self, topic: Arc<HostedTopic>) {
         if self.by_name.get(&topic.name).is_none_or(|holder| holder.id == topic.id) {
             self.put(topic);
         } else {

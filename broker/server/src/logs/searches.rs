@@ -34,15 +34,15 @@ pub(crate) struct Search<'a> {
     pub(crate) tenant: &'a Tenant,
     /// The queue for the work that blocks or decompresses.
     pub(crate) queue: &'a WorkQueue,
-    pub(crate) bill: Option<QuotaCharge>,
+    pub(crate) time_charge: Option<QuotaCharge>,
 }
 
 /// Charges the time of a job to the client that has caused it.
 pub(crate) type QuotaCharge = Arc<dyn Fn(Duration) + Send + Sync>;
 
 /// The place at which a search continues.
-enum Place {
-    Run(RemotePlan),
+enum SearchTarget {
+    RemoteSegment(RemotePlan),
     Segments(TimestampSearch),
 }
 
@@ -78,17 +78,19 @@ impl Search<'_> {
     async fn first_in_whole_log(&self, time: TimestampMs) -> Found {
         let mut from = Offset::ZERO;
         loop {
-            let place =
+            let target =
                 self.as_leader(|partition| match partition.plan_remote_search(time, from) {
-                    Some(plan) => Place::Run(plan),
-                    None => Place::Segments(partition.log().offset_for_timestamp(time)),
+                    Some(plan) => SearchTarget::RemoteSegment(plan),
+                    None => SearchTarget::Segments(partition.log().offset_for_timestamp(time)),
                 })?;
-            match place {
-                Place::Segments(search) => return self.in_segments(search).await,
-                Place::Run(plan) => match self.in_remote_segment(plan, time).await? {
-                    ControlFlow::Break(found) => return Ok(Some(found)),
-                    ControlFlow::Continue(next) => from = next,
-                },
+            match target {
+                SearchTarget::Segments(search) => return self.in_segments(search).await,
+                SearchTarget::RemoteSegment(plan) => {
+                    match self.in_remote_segment(plan, time).await? {
+                        ControlFlow::Break(found) => return Ok(Some(found)),
+                        ControlFlow::Continue(next) => from = next,
+                    }
+                }
             }
         }
     }
@@ -118,10 +120,10 @@ impl Search<'_> {
         Ok(best)
     }
 
-    fn as_leader<T>(&self, look: impl FnOnce(&Partition) -> T) -> Result<T, ErrorCode> {
+    fn as_leader<T>(&self, read: impl FnOnce(&Partition) -> T) -> Result<T, ErrorCode> {
         let partition = self.hosted.lock_briefly()?;
         partition.leader()?;
-        Ok(look(&partition))
+        Ok(read(&partition))
     }
 
     /// Searches the first remote segment of a plan. Without a result, returns the offset at which
@@ -160,17 +162,17 @@ impl Search<'_> {
     /// Runs a job in the tenant's turn. The job charges its own time, because it continues if the
     /// client disconnects.
     async fn run<T: Send + 'static>(&self, job: impl FnOnce() -> T + Send + 'static) -> T {
-        let bill = self.bill.clone();
+        let time_charge = self.time_charge.clone();
         let clock = self.partitions.node.platform.clock;
-        let billed = move || {
+        let charged_job = move || {
             let began = clock.instant();
             let result = job();
-            if let Some(bill) = bill {
-                bill(clock.instant().since(began));
+            if let Some(time_charge) = time_charge {
+                time_charge(clock.instant().since(began));
             }
             result
         };
-        self.queue.run(self.tenant, billed).await
+        self.queue.run(self.tenant, charged_job).await
     }
 
     fn failed(&self, error: &dyn std::error::Error) -> ErrorCode {
@@ -184,8 +186,8 @@ async fn or_wait<T>(read: Result<T, NotRead>) -> Result<Option<T>, ErrorCode> {
     match read {
         Ok(result) => Ok(Some(result)),
         Err(NotRead::Failed(code)) => Err(code),
-        Err(NotRead::Pending(arrival)) => {
-            arrival.wait().await;
+        Err(NotRead::Pending(completion)) => {
+            completion.wait().await;
             Ok(None)
         }
     }

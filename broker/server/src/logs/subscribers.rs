@@ -28,14 +28,14 @@ pub(crate) struct Subscribers(Mutex<State>);
 struct State {
     /// The fetch state that the subscribers know. It is outdated while there are none.
     fetch_state: Option<FetchState>,
-    lists: BTreeMap<Ticket, Arc<ReadyList>>,
+    lists: BTreeMap<SubscriptionKey, Arc<ReadyList>>,
     /// Woken by any change.
-    alarm: Option<Waker>,
+    waker: Option<Waker>,
 }
 
 /// Identifies a subscription.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-struct Ticket {
+struct SubscriptionKey {
     interest: Interest,
     list: u64,
     /// A session has far fewer partitions than this type can count.
@@ -53,32 +53,32 @@ impl Subscribers {
     ) {
         let mut state = self.0.lock();
         // A fetch changes only the progress of its follower, and what follows from that.
-        state.lists.remove(&Ticket::new(Interest::Any, list, slot));
+        state.lists.remove(&SubscriptionKey::new(Interest::Any, list, slot));
         state.publish(locked);
         for interest in interests {
-            let ticket = Ticket::new(*interest, list, slot);
-            state.lists.entry(ticket).or_insert_with(|| Arc::clone(list));
+            let key = SubscriptionKey::new(*interest, list, slot);
+            state.lists.entry(key).or_insert_with(|| Arc::clone(list));
         }
     }
 
     /// Wakes `alarm` at the next change, instead of an earlier alarm.
-    pub(crate) fn set_alarm(&self, locked: &Partition, alarm: Waker) {
+    pub(crate) fn set_waker(&self, locked: &Partition, waker: Waker) {
         let mut state = self.0.lock();
         state.publish(locked);
-        state.alarm = Some(alarm);
+        state.waker = Some(waker);
     }
 
     pub(super) fn remove(&self, list: &ReadyList, slot: usize) {
         let mut state = self.0.lock();
         for interest in Interest::ALL {
-            state.lists.remove(&Ticket::new(interest, list, slot));
+            state.lists.remove(&SubscriptionKey::new(interest, list, slot));
         }
     }
 
     /// Releases the subscribers that are interested in the changes since the last call.
     pub(super) fn publish(&self, locked: &Partition) {
         let mut state = self.0.lock();
-        if !state.lists.is_empty() || state.alarm.is_some() {
+        if !state.lists.is_empty() || state.waker.is_some() {
             state.publish(locked);
         }
     }
@@ -100,7 +100,7 @@ impl State {
     }
 
     fn release(&mut self, is_met: impl Fn(Interest) -> bool) {
-        self.alarm.take().into_iter().for_each(Waker::wake);
+        self.waker.take().into_iter().for_each(Waker::wake);
         for interest in Interest::ALL.into_iter().filter(|interest| is_met(*interest)) {
             while let Some((slot, list)) = self.pop(interest) {
                 list.push(slot);
@@ -113,13 +113,13 @@ impl State {
     }
 
     fn pop(&mut self, interest: Interest) -> Option<(usize, Arc<ReadyList>)> {
-        let first = self.lists.range(Ticket { interest, list: 0, slot: 0 }..).next();
-        let ticket = first.map(|(ticket, _)| *ticket).filter(|it| it.interest == interest)?;
-        Some((ticket.slot as usize, self.lists.remove(&ticket)?))
+        let first = self.lists.range(SubscriptionKey { interest, list: 0, slot: 0 }..).next();
+        let key = first.map(|(key, _)| *key).filter(|it| it.interest == interest)?;
+        Some((key.slot as usize, self.lists.remove(&key)?))
     }
 }
 
-impl Ticket {
+impl SubscriptionKey {
     fn new(interest: Interest, list: &ReadyList, slot: usize) -> Self {
         Self { interest, list: list.number, slot: slot as u32 }
     }
@@ -174,7 +174,7 @@ mod tests {
     fn a_change_by_a_periodic_task_releases_the_subscribers() {
         let changed = after(|hosted, _| {
             let mut locked = hosted.lock().expect("the lock is free");
-            locked.unnoticed().go_offline(ErrorCode::KafkaStorageError);
+            locked.untracked_mut().go_offline(ErrorCode::KafkaStorageError);
         });
         assert_eq!(changed, (vec![7], 1));
     }

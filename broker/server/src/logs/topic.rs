@@ -47,7 +47,7 @@ pub(crate) fn produce_rules(
 pub(crate) const BUDGET_SEGMENT_BYTES_MIN: usize = 1 << 20;
 
 /// The time below which local retention does not shorten the life of an active segment.
-const TAIL_SEGMENT_MS_MIN: i64 = 10_000;
+const TIERED_SEGMENT_MS_MIN: i64 = 10_000;
 
 /// The value of `local.retention.*` that stands for the limit of the whole log.
 const AS_RETENTION: i64 = -2;
@@ -83,7 +83,8 @@ impl LogSettings {
         // Only whole segments leave the disk, so a short tail needs small ones. A batch must still
         // fit.
         let LocalRetention { ms, bytes } = local_retention(topic).unwrap_or_default();
-        let segment_ms = segment_ms.min(ms.map_or(i64::MAX, |ms| TAIL_SEGMENT_MS_MIN.max(ms / 4)));
+        let segment_ms =
+            segment_ms.min(ms.map_or(i64::MAX, |ms| TIERED_SEGMENT_MS_MIN.max(ms / 4)));
         let least = BUDGET_SEGMENT_BYTES_MIN.max(topic.max_message_bytes);
         let quarter = bytes.map_or(usize::MAX, |bytes| least.max(bytes as usize / 4));
         let common = LogConfig {

@@ -40,7 +40,7 @@ impl Partitions {
             self.fail_log_dir(hosted.log_dir(), "truncate", failure);
         }
         if let Err(TruncationError::Log(storage::log::TruncateError::Damaged(_))) = truncated {
-            self.read_checks.suspect(hosted, None);
+            self.read_checks.request_inspection(hosted, None);
         }
         truncated.map_err(|error| error.to_string())
     }

@@ -130,7 +130,7 @@ async fn first_offset(queues: &Arc<Queues>, share: &SharePartition) -> Result<i6
                 hosted: &share.hosted,
                 tenant: memory_pool.tenant(),
                 queue,
-                bill: None,
+                time_charge: None,
             };
             let limit = queues.node.config().remote.list_offsets_timeout;
             let found = timeout(limit, Box::pin(search.first_at(since))).await;

@@ -10,7 +10,7 @@ use protocol::ids::Offset;
 
 use super::Queues;
 use super::partition::SharePartition;
-use crate::logs::reads::{self, OPENED_BYTES_MAX};
+use crate::logs::reads::{self, DECOMPRESSED_BYTES_MAX};
 use crate::scheduling::Reservation;
 
 /// The number of bytes that one write reads, and the decompressed size after which it opens no
@@ -72,7 +72,7 @@ impl Originals {
         let topic = &share.hosted.id.topic;
         let largest =
             queues.partitions.resolve_topic(&queues.node.image(), topic).max_message_bytes;
-        largest.clamp(READ_BYTES_MAX, OPENED_BYTES_MAX)
+        largest.clamp(READ_BYTES_MAX, DECOMPRESSED_BYTES_MAX)
     }
 
     /// Reads the records at the first of these offsets, which ascend. `reservation` is the
@@ -118,8 +118,8 @@ impl Originals {
                 self.end = batch.header().base_offset.get();
                 break;
             }
-            let size = batch.walk(OPENED_BYTES_MAX, |_| {});
-            unpacked += size.as_ref().unwrap_or(&OPENED_BYTES_MAX);
+            let size = batch.walk(DECOMPRESSED_BYTES_MAX, |_| {});
+            unpacked += size.as_ref().unwrap_or(&DECOMPRESSED_BYTES_MAX);
             let offsets = batch.header().base_offset.get()..batch.header().next_offset().get();
             match size {
                 Ok(size) => {
@@ -141,7 +141,7 @@ impl Originals {
         let opened = self
             .batches
             .into_iter()
-            .filter_map(|batch| batch.records_within(OPENED_BYTES_MAX).ok());
+            .filter_map(|batch| batch.records_within(DECOMPRESSED_BYTES_MAX).ok());
         let mut records = opened
             .flat_map(|records| records.with_headers_max(HEADERS_MAX + 1).map_while(Result::ok))
             .peekable();

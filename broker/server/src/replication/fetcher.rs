@@ -352,7 +352,7 @@ impl Fetcher {
         }
         // The leader repeats its log start until the follower has reported the same one.
         if has_new_start || (bytes == 0 && leader.start > Offset::ZERO) {
-            self.source.note(hosted.key());
+            self.source.report_later(hosted.key());
         }
         if bytes > 0 {
             self.count(hosted, bytes as u64);
@@ -360,11 +360,11 @@ impl Fetcher {
             let lag = distance(new_end, leader.high_watermark);
             pause = self.held_back(hosted, Some(Copied { bytes, offsets, lag }));
             if pause.is_none() {
-                self.source.note(hosted.key());
+                self.source.report_later(hosted.key());
             }
             match is_awaited {
                 true => awaited.push(Arc::clone(hosted)),
-                false if wants_sync => self.replication.partitions.flush_queue.note(hosted),
+                false if wants_sync => self.replication.partitions.flush_queue.enqueue_lazy(hosted),
                 false => {}
             }
         }
@@ -400,7 +400,7 @@ impl Fetcher {
         match truncating.await {
             Ok(end) => {
                 info!(partition = %hosted.id, ?truncation, end = end.get(), "truncated a replica to where it matches its leader");
-                self.source.note(hosted.key());
+                self.source.report_later(hosted.key());
                 if let Truncation::StartAt(_) = truncation {
                     self.replication.partitions.dirs[hosted.log_dir()].want_checkpoints();
                 }

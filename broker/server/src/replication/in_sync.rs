@@ -79,7 +79,7 @@ pub(super) async fn run(replication: Arc<Replication>) {
                     active.insert(hosted.key(), Arc::downgrade(&hosted));
                 } else if held.has_others_in_sync() {
                     let alarm = replication.candidates.alarm(&hosted);
-                    hosted.subscribers.set_alarm(&held, alarm);
+                    hosted.subscribers.set_waker(&held, alarm);
                 }
                 proposal
             });

@@ -167,10 +167,10 @@ impl Session {
         source: &Source,
         turn: usize,
     ) -> Result<FetchResponse, PeerError> {
-        source.record_all();
+        source.report_all_later();
         let mut changes = self.take_changes(replication, source);
         for (key, _) in split_off_rest(&mut changes, turn) {
-            source.note(key);
+            source.report_later(key);
         }
         let response = self.send(replication, FetchKind::First, &changes).await?;
         Ok(response.await?)
@@ -196,16 +196,16 @@ impl Session {
     /// Returns the partitions that have changed or leave the session, sorted by topic.
     fn take_changes(&mut self, replication: &Replication, source: &Source) -> Vec<Change> {
         let space = &replication.partitions.dirs[source.log_dir].space;
-        let is_squeezed = space.is_squeezed();
-        let has_space = (space.has_space(), is_squeezed);
+        let is_deleting_early = space.is_deleting_early();
+        let has_space = (space.has_space(), is_deleting_early);
         if std::mem::replace(&mut self.had_space, has_space) != has_space {
-            source.record_all();
+            source.report_all_later();
         }
         let bytes_max = replication.node.config().replication.replica_fetch_max_bytes.max(1);
         let request_of = |hosted: &HostedPartition| {
             // A follower on a full disk still needs the log start offset, which lets it free space.
             // A move onto a disk under pressure would push out the records of other topics.
-            let is_paused = is_squeezed
+            let is_paused = is_deleting_early
                 && replication.partitions.is_adding_replica(&hosted.id, replication.node.id);
             let bytes_max =
                 if replication.partitions.may_copy(hosted) && !is_paused { bytes_max } else { 0 };

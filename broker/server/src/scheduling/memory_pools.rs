@@ -361,7 +361,7 @@ impl MemoryPool {
         let PoolState { memory_pools, total, kept, by_category, .. } = &*self.0;
         let by = to.wrapping_sub(from);
         by_category[category.index()].fetch_add(by, Relaxed);
-        memory_pools.metrics.totals.held_bytes.of(category).add(by as i64);
+        memory_pools.metrics.totals.memory_pool_bytes.of(category).add(by as i64);
         if category.is_stored() {
             memory_pools.stored.fetch_add(by, Relaxed);
             return;

@@ -96,7 +96,7 @@ async fn load(
         // The segment was compacted or moved meanwhile. The next attempt finds its successor.
         Err(error) if error.kind() == ErrorKind::NotFound => Err(ErrorCode::OffsetNotAvailable),
         Ok(_) | Err(_) => {
-            broker.partitions.read_checks.insist(hosted, Some(from));
+            broker.partitions.read_checks.force_inspection(hosted, Some(from));
             Err(ErrorCode::KafkaStorageError)
         }
     }

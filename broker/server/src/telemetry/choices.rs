@@ -47,7 +47,7 @@ choices! {
         Idle = "idle",
         /// It sent no complete request within `connection.first.request.timeout.ms` while the
         /// broker was close to its connection limit.
-        NoRequest = "unspoken",
+        NoRequest = "no_request",
         /// It made no progress for `connection.stall.timeout.ms`, while connection slots were
         /// scarce or its tenant had no room.
         Stalled = "stalled",

@@ -5,7 +5,7 @@
 
 use std::sync::atomic::{AtomicI64, AtomicU64, AtomicUsize, Ordering};
 
-/// The number of shards in a [`Sharded`] counter. It exceeds the usual number of threads that
+/// The number of shards in a [`ShardedCounter`] counter. It exceeds the usual number of threads that
 /// update a counter concurrently.
 const SHARDS: usize = 8;
 
@@ -71,7 +71,7 @@ impl Drop for GaugeGuard<'_> {
 /// A counter that every thread updates on every request. Threads rarely share a cache line, so the
 /// cost of an update does not grow with the number of cores.
 #[derive(Debug, Default)]
-pub struct Sharded([Shard; SHARDS]);
+pub struct ShardedCounter([Shard; SHARDS]);
 
 /// A shard. Its alignment keeps it on its own pair of cache lines, since processors fetch them in
 /// pairs.
@@ -79,7 +79,7 @@ pub struct Sharded([Shard; SHARDS]);
 #[repr(align(128))]
 struct Shard(AtomicU64);
 
-impl Sharded {
+impl ShardedCounter {
     /// Adds `count`.
     pub fn add(&self, count: u64) {
         self.0[shard()].0.fetch_add(count, Ordering::Relaxed);
@@ -111,7 +111,7 @@ mod tests {
 
     #[test]
     fn counts_of_several_threads_add_up() {
-        let sharded = Sharded::default();
+        let sharded = ShardedCounter::default();
         let plain = Counter::default();
         std::thread::scope(|scope| {
             for _ in 0..2 * SHARDS {

@@ -9,7 +9,7 @@ use std::marker::PhantomData;
 use protocol::ApiKey;
 use protocol::error::ErrorCode;
 
-use super::counter::{Counter, Gauge, Sharded};
+use super::counter::{Counter, Gauge, ShardedCounter};
 use super::histogram::Histogram;
 use super::page::Page;
 use super::row::{MetricKind, MetricRow};
@@ -60,7 +60,7 @@ impl Metric for Counter {
     }
 }
 
-impl Metric for Sharded {
+impl Metric for ShardedCounter {
     const KIND: MetricKind = MetricKind::Counter;
 
     fn is_used(&self) -> bool {
@@ -164,10 +164,10 @@ impl<T> ByApi<T> {
     }
 }
 
-impl ByApi<Sharded> {
+impl ByApi<ShardedCounter> {
     /// Returns the sum over all APIs.
     pub fn sum(&self) -> u64 {
-        self.0.iter().map(Sharded::get).sum()
+        self.0.iter().map(ShardedCounter::get).sum()
     }
 }
 

@@ -37,14 +37,14 @@ pub mod rows;
 mod software;
 mod traffic;
 
-pub use counter::{Counter, Gauge, Sharded};
+pub use counter::{Counter, Gauge, ShardedCounter};
 pub use family::{ByApi, ByChoice, ByError, Choice, Metric};
 pub use histogram::{Histogram, quantile};
 pub use metrics::{Metrics, PageLimits};
 pub use page::{OTHERS, Page};
 pub use process::observe_process;
 pub use queues::QueueMetrics;
-pub use recent::Recent;
+pub use recent::RecentSamples;
 pub use registry::Registry;
 pub use row::{Alias, Compat, MetricKind, MetricRow};
 pub use rows::{LinkMetrics, ListenerMetrics, TopicMetrics, Totals};

@@ -37,7 +37,7 @@ observed! {
     /// The sessions that members of share groups have with this broker.
     SHARE_SESSIONS: Gauge [] = "sapwood_share_sessions", jmx("kafka_server_sharesessioncache_sharesessionscount");
     /// Records that members of a share group hold, in the partitions that this broker leads.
-    SHARE_HELD: Gauge ["group", "topic"] = "sapwood_share_held_records";
+    SHARE_HELD: Gauge ["group", "topic"] = "sapwood_share_acquired_records";
     /// Records that wait for the end of a retry backoff or a delivery delay.
     SHARE_WAITING: Gauge ["group", "topic"] = "sapwood_share_waiting_records";
     /// Records that wait for an earlier record with the same key.

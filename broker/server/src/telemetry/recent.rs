@@ -17,9 +17,9 @@ const STEP: Duration = Duration::from_secs(30);
 
 /// The samples of the last few minutes with their times, oldest first.
 #[derive(Debug, Default)]
-pub struct Recent<T>(Mutex<VecDeque<(Duration, T)>>);
+pub struct RecentSamples<T>(Mutex<VecDeque<(Duration, T)>>);
 
-impl<T: Clone + Default> Recent<T> {
+impl<T: Clone + Default> RecentSamples<T> {
     /// Returns an earlier value and its age, and stores `now` if the last sample is old enough.
     /// `at` is the time since startup. The value at startup is taken to be `T::default()`.
     pub fn since(&self, at: Duration, now: &T) -> (Duration, T) {
@@ -45,7 +45,7 @@ mod tests {
 
     #[test]
     fn a_difference_covers_the_time_since_the_start_and_later_some_minutes() {
-        let recent = Recent::default();
+        let recent = RecentSamples::default();
         let baseline_at = |second: u64| {
             let (ago, was) = recent.since(Duration::from_secs(second), &second);
             (ago.as_secs(), was)

@@ -6,7 +6,7 @@
 use protocol::extension::Limit;
 
 use super::choices::{CloseReason, MemoryCategory, RefuseReason};
-use super::counter::{Counter, Gauge, Sharded};
+use super::counter::{Counter, Gauge, ShardedCounter};
 use super::family::{ByApi, ByChoice, ByError, Metric};
 use super::foreign::FOREIGN;
 use super::histogram::Histogram;
@@ -65,9 +65,9 @@ counted! {
     /// none.
     certificate_expiry: Gauge = "sapwood_certificate_expiry_timestamp_seconds";
     /// Bytes read from connections.
-    bytes_received: Sharded = "sapwood_network_received_bytes_total";
+    bytes_received: ShardedCounter = "sapwood_network_received_bytes_total";
     /// Bytes written to connections.
-    bytes_sent: Sharded = "sapwood_network_sent_bytes_total";
+    bytes_sent: ShardedCounter = "sapwood_network_sent_bytes_total";
     /// Refused connections, by the limit that was reached.
     connections_refused: ByChoice<RefuseReason, Counter> = "sapwood_connections_refused_total";
     /// Closed connections, by reason.
@@ -98,14 +98,14 @@ counted! {
     Totals, &[];
 
     /// Requests received, by API.
-    requests: ByApi<Sharded> = "sapwood_requests_total", jmx_as("kafka_network_requestmetrics_requests_total", &["request"]);
+    requests: ByApi<ShardedCounter> = "sapwood_requests_total", jmx_as("kafka_network_requestmetrics_requests_total", &["request"]);
     /// The duration of requests by API, from the last byte received until the response is handed to
     /// the socket. Long polls are slow by design.
     request_seconds: ByApi<Histogram> = "sapwood_request_seconds";
     /// Errors in responses, by code. A response counts once for each partition with an error.
     errors: ByError<Counter> = "sapwood_response_errors_total", jmx("kafka_network_requestmetrics_errors_total");
     /// The memory that the memory pools of all tenants hold, by purpose.
-    held_bytes: ByChoice<MemoryCategory, Gauge> = "sapwood_memory_pool_bytes";
+    memory_pool_bytes: ByChoice<MemoryCategory, Gauge> = "sapwood_memory_pool_bytes";
     /// Requests and connections that a limit on memory or connections has refused. `sapwood doctor`
     /// names the tenant and the remedy.
     limit_refusals: ByChoice<Limit, Counter> = "sapwood_limit_refusals_total";
@@ -129,7 +129,7 @@ counted! {
     journal_misses: Counter = "sapwood_journal_misses_total";
     /// The number of times that a fetch has looked at a partition. A fetch session does not look at
     /// idle partitions.
-    fetch_visits: Sharded = "sapwood_fetch_partition_visits_total";
+    fetch_partition_checks: ShardedCounter = "sapwood_fetch_partition_checks_total";
     /// Attempts to read from the object store that found their piece or index in the cache.
     remote_cache_hits: Counter = "sapwood_remote_cache_hits_total";
     /// Attempts to read from the object store that had to wait for a load, or found that it had
@@ -142,7 +142,7 @@ counted! {
     /// damaged in the object store.
     remote_repaired_segments: Counter = "sapwood_remote_repaired_segments_total";
     /// Reads from memory.
-    resident_reads: Sharded = "sapwood_reads_resident_total";
+    resident_reads: ShardedCounter = "sapwood_reads_resident_total";
     /// Reads from disk.
     cold_reads: Counter = "sapwood_reads_cold_total";
     /// Produce requests that were rejected because less than `storage.min.free.bytes` was free.
@@ -160,7 +160,7 @@ counted! {
     segments_deleted: Counter = "sapwood_segments_deleted_total";
     /// Visits to partitions by periodic tasks, such as retention and the cleaner. They skip idle
     /// partitions.
-    partition_visits: Counter = "sapwood_partition_visits_total";
+    maintenance_partition_checks: Counter = "sapwood_maintenance_partition_checks_total";
     /// Segments that were found damaged on disk. A segment counts again in each round of
     /// verification until it is repaired.
     damaged_segments: Counter = "sapwood_damaged_segments_total";
@@ -191,9 +191,9 @@ counted! {
     /// The duration of requests to the object store, and of its listings.
     remote_request_seconds: Histogram = "sapwood_remote_request_seconds";
     /// Bytes of record batches that this broker copied from leaders.
-    replication_bytes_in: Sharded = "sapwood_replication_bytes_in_total", jmx("kafka_server_brokertopicmetrics_replicationbytesin_total");
+    replication_bytes_in: ShardedCounter = "sapwood_replication_bytes_in_total", jmx("kafka_server_brokertopicmetrics_replicationbytesin_total");
     /// Bytes of record batches that this broker sent to followers.
-    replication_bytes_out: Sharded = "sapwood_replication_bytes_out_total", jmx("kafka_server_brokertopicmetrics_replicationbytesout_total");
+    replication_bytes_out: ShardedCounter = "sapwood_replication_bytes_out_total", jmx("kafka_server_brokertopicmetrics_replicationbytesout_total");
     /// The part of `sapwood_replication_bytes_in_total` that was copied to replicas that a
     /// reassignment is adding.
     reassignment_bytes_in: Counter = "sapwood_reassignment_bytes_in_total", jmx("kafka_server_brokertopicmetrics_reassignmentbytesin_total");

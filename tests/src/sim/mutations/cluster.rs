@@ -224,7 +224,7 @@ pub(super) const MUTATIONS: &[Mutation] = &[
         description: "records that a coordinator's timer writes are not synced (found by a seed)",
         by: By::Broker,
         file: "broker/server/src/coordinators/coordinator_map.rs",
-        place: "«self.flush_queue.note(&self.hosted);»",
+        place: "«self.flush_queue.enqueue_lazy(&self.hosted);»",
         wrong: "",
     },
     Mutation {
@@ -250,7 +250,7 @@ pub(super) const MUTATIONS: &[Mutation] = &[
                 let is_old = |at: protocol::ids::TimestampMs| now - at.get() > config.retention_ms; \
                 let old = partition.log().segment_ages().take_while(|it| it.youngest.is_some_and(is_old)); \
                 let end = old.last().filter(|_| config.cleanup_policy.delete && config.retention_ms >= 0); \
-                end.is_some_and(|it| partition.delete(DeletionReason::Leader(it.end), &circumstances).is_ok())",
+                end.is_some_and(|it| partition.delete(DeletionReason::Leader(it.end), &context).is_ok())",
     },
     Mutation {
         description: "a follower compacts its log with records that the leader has not synced (found by a seed)",

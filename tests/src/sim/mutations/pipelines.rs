@@ -14,8 +14,8 @@ pub(super) const MUTATIONS: &[Mutation] = &[
         description: "a disk under pressure relies on a clock that is unverified",
         by: By::Budgets,
         file: "broker/server/src/logs/space/deletion.rs",
-        place: "lacks_headroom, ..«self.circumstances(hosted, config)» }",
-        wrong: "RetentionContext { date: Some(self.node.platform.clock.wall()), ..self.circumstances(hosted, config) }",
+        place: "lacks_headroom, ..«self.retention_context(hosted, config)» }",
+        wrong: "RetentionContext { date: Some(self.node.platform.clock.wall()), ..self.retention_context(hosted, config) }",
     },
     Mutation {
         description: "a budget deletes the segment that the topic needs to fill it",

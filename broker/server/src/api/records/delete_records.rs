@@ -166,7 +166,7 @@ fn delete(
     let topic = TopicRef::Name(topic);
     let hosted = broker.partitions.find(&topics, topic, index)?;
     let config = topics.topic(topic).ok_or(ErrorCode::UnknownTopicOrPartition)?.config();
-    let circumstances = broker.partitions.circumstances(hosted, &config);
+    let circumstances = broker.partitions.retention_context(hosted, &config);
     let mut partition = hosted.lock()?;
     // A leader that may have been replaced must not delete.
     partition.leader_under(&broker.node.peers.lease.current())?;

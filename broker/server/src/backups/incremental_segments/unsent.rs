@@ -79,7 +79,7 @@ impl Unsent {
         let end = match batches.last().map(|batch| batch.header().next_offset()) {
             // No checksum covers the offsets.
             Some(end) if end <= first || end > self.offsets.end => {
-                partitions.read_checks.suspect(&self.hosted, Some(first));
+                partitions.read_checks.request_inspection(&self.hosted, Some(first));
                 return None;
             }
             Some(end) if self.bytes() > 0 => end,
@@ -102,7 +102,7 @@ impl Unsent {
             return None;
         }
         if read.is_err() {
-            partitions.read_checks.suspect(&self.hosted, Some(self.offsets.start));
+            partitions.read_checks.request_inspection(&self.hosted, Some(self.offsets.start));
         }
         read.ok()
     }

@@ -224,7 +224,7 @@ impl Copier {
                 hosted.metrics.bytes_in.add(bytes as u64);
                 hosted.traffic.bytes_in.add(bytes as u64);
                 if wants_sync {
-                    self.broker.partitions.flush_queue.note(hosted);
+                    self.broker.partitions.flush_queue.enqueue_lazy(hosted);
                 }
             }
             Err(CopyError::LaterEpoch(epoch)) => self.state(key).seen_epoch = Some(epoch),

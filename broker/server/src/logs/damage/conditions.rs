@@ -30,7 +30,7 @@ impl Partitions {
         unverified_reason: Option<UnverifiedReason>,
     ) {
         let before = std::mem::replace(&mut *hosted.unverified_reason.lock(), unverified_reason);
-        hosted.review_for(MaintenanceTask::Condition);
+        hosted.force_dirty_for(MaintenanceTask::Condition);
         self.events.conditions_changed.notify_one();
         match unverified_reason {
             Some(_) => self.events.verification_began.notify_one(),
@@ -55,7 +55,7 @@ impl Partitions {
             None => dirs[hosted.log_dir().index()],
         };
         let hosted = if dirs.iter().all(|dir| *dir == Condition::Healthy) {
-            self.troubled_partitions()
+            self.unhealthy_partitions()
         } else {
             self.registry.partitions()
         };
@@ -86,9 +86,9 @@ impl Partitions {
 
     /// Returns the partitions that are unverified or poisoned. They stay on the dirty set until
     /// that ends.
-    fn troubled_partitions(&self) -> Vec<Arc<HostedPartition>> {
+    fn unhealthy_partitions(&self) -> Vec<Arc<HostedPartition>> {
         let mut troubled = Vec::new();
-        for work_item in self.all_visits(MaintenanceTask::Condition) {
+        for work_item in self.take_all_work_items(MaintenanceTask::Condition) {
             if work_item.hosted.unverified_reason().is_some() || work_item.hosted.is_poisoned() {
                 troubled.push(Arc::clone(&work_item.hosted))
             } else {

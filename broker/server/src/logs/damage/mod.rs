@@ -5,7 +5,7 @@
 //! is one of the [`conditions`] that the controller hears of.
 
 pub(crate) mod conditions;
+mod pass;
 pub(crate) mod read_checks;
 pub(crate) mod repair;
-mod round;
 pub(super) mod scrubber;

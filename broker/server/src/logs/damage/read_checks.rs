@@ -45,14 +45,14 @@ pub(crate) struct ReadChecks {
     second: AtomicU64,
     /// The bytes that were verified in that second.
     spent: AtomicUsize,
-    suspicions: SharedMutex<IndexMap<Key, SuspectSegment>>,
-    raised: Notify,
+    suspects: SharedMutex<IndexMap<Key, SuspectSegment>>,
+    added: Notify,
 }
 
 impl ReadChecks {
     /// Returns whether records that were read from this offset look intact. If not, alerts the
     /// scrubber.
-    pub(crate) fn pass(
+    pub(crate) fn verify(
         &self,
         hosted: &Arc<HostedPartition>,
         (from, records): (Offset, &Bytes),
@@ -61,7 +61,7 @@ impl ReadChecks {
         let is_thorough = match *hosted.verification.lock() {
             ReadVerification::Off => return true,
             ReadVerification::All => true,
-            ReadVerification::Sample => self.spend(records.len()),
+            ReadVerification::Sample => self.try_consume_budget(records.len()),
         };
         let mut next = from;
         let mut epoch = LeaderEpoch::NONE;
@@ -88,12 +88,12 @@ impl ReadChecks {
             && size > 0
             && (!is_thorough || size == records.len());
         if !passes {
-            self.suspect(hosted, Some(from));
+            self.request_inspection(hosted, Some(from));
         }
         passes
     }
 
-    fn spend(&self, bytes: usize) -> bool {
+    fn try_consume_budget(&self, bytes: usize) -> bool {
         let second = self.began.get_or_init(Instant::now).elapsed().as_secs();
         // All fetches share these counters, so the loads come first: most fetches then change
         // neither.
@@ -106,23 +106,23 @@ impl ReadChecks {
 
     /// Asks the scrubber to inspect the segment with this offset, unless it has found a flaw that
     /// it cannot repair.
-    pub(crate) fn suspect(&self, hosted: &Arc<HostedPartition>, offset: Option<Offset>) {
+    pub(crate) fn request_inspection(&self, hosted: &Arc<HostedPartition>, offset: Option<Offset>) {
         let verification = *hosted.verification.lock();
         if verification == ReadVerification::Sample {
-            self.insist(hosted, offset);
+            self.force_inspection(hosted, offset);
         }
     }
 
     /// Asks the scrubber in any case, for a reader that cannot continue without a repair.
-    pub(crate) fn insist(&self, hosted: &Arc<HostedPartition>, offset: Option<Offset>) {
+    pub(crate) fn force_inspection(&self, hosted: &Arc<HostedPartition>, offset: Option<Offset>) {
         *hosted.verification.lock() = ReadVerification::All;
-        self.suspicions.lock().insert(hosted.key(), (Arc::clone(hosted), offset));
-        self.raised.notify_one();
+        self.suspects.lock().insert(hosted.key(), (Arc::clone(hosted), offset));
+        self.added.notify_one();
     }
 
     /// Waits for suspicious reads, and takes them.
     pub(crate) async fn next(&self) -> Vec<SuspectSegment> {
-        self.raised.notified().await;
-        std::mem::take(&mut *self.suspicions.lock()).into_values().collect()
+        self.added.notified().await;
+        std::mem::take(&mut *self.suspects.lock()).into_values().collect()
     }
 }

@@ -40,7 +40,7 @@ pub(crate) enum RepairError {
     #[error("the other replica has no records at or after offset {0}")]
     NoRecords(Offset),
     #[error(transparent)]
-    Mending(#[from] SegmentRepairError),
+    Rewrite(#[from] SegmentRepairError),
     #[error("the log has changed in the meantime")]
     Changed,
     #[error("cannot replace the segment: {0}")]
@@ -85,11 +85,11 @@ async fn repair_from(
     let connection = partitions.node.peers.connect(source.id, "repair").await;
     let connection = connection.map_err(|error| RepairError::Unreachable(source.id, error))?;
     let damaged = segment.clone();
-    let mut mending =
+    let mut rewrite =
         partitions.blocking(move |_| damaged.repair()).await?.map_err(SegmentRepairError::from)?;
-    while !mending.is_complete() {
-        match copy(partitions, hosted, &connection, source, mending).await? {
-            (copied, Ok(())) => mending = copied,
+    while !rewrite.is_complete() {
+        match copy(partitions, hosted, &connection, source, rewrite).await? {
+            (copied, Ok(())) => rewrite = copied,
             (failed, Err(error)) => {
                 partitions.blocking(move |_| failed.discard()).await?;
                 return Err(error);
@@ -98,7 +98,7 @@ async fn repair_from(
     }
     let held = Arc::clone(hosted);
     let finish = move |partitions: &Arc<Partitions>| {
-        let swap = mending.finish().map_err(SegmentRepairError::from)?;
+        let swap = rewrite.finish().map_err(SegmentRepairError::from)?;
         swap_in(partitions, &held, &swap, truncations)
     };
     partitions.blocking(finish).await??;
@@ -145,17 +145,17 @@ async fn copy(
     hosted: &HostedPartition,
     connection: &Connection,
     source: Source,
-    mut mending: SegmentRepair,
+    mut rewrite: SegmentRepair,
 ) -> Result<(SegmentRepair, Result<(), RepairError>), RepairError> {
-    let from = mending.next();
+    let from = rewrite.next();
     let records = match fetch(connection, &request(partitions, hosted, source, from)).await {
         Ok(records) => records,
-        Err(error) => return Ok((mending, Err(error))),
+        Err(error) => return Ok((rewrite, Err(error))),
     };
     let add = move |_: &Arc<Partitions>| {
-        let added = mending.add(records).map_err(RepairError::from);
-        let is_stuck = added.is_ok() && mending.next() == from;
-        (mending, if is_stuck { Err(RepairError::NoRecords(from)) } else { added })
+        let added = rewrite.add(records).map_err(RepairError::from);
+        let is_stuck = added.is_ok() && rewrite.next() == from;
+        (rewrite, if is_stuck { Err(RepairError::NoRecords(from)) } else { added })
     };
     Ok(partitions.blocking(add).await?)
 }
@@ -213,7 +213,7 @@ pub(crate) fn swap_in(
         swap.discard(partition.log().disk()).map_err(SegmentRepairError::from)?;
         return Err(RepairError::Changed);
     };
-    partitions.dirs[hosted.log_dir()].removals.note(
+    partitions.dirs[hosted.log_dir()].removals.schedule(
         partitions.node.platform.clock.instant(),
         &hosted.id.topic,
         removal,

@@ -22,9 +22,9 @@ use storage::log::{Damage, SegmentSnapshot};
 use tokio::time::{Instant, sleep};
 use tracing::{error, info, warn};
 
+use super::pass::{ALL_OFFSETS, ScrubPass};
 use super::read_checks::ReadVerification;
 use super::repair::{self, RepairError};
-use super::round::{ALL_OFFSETS, ScrubPass};
 use crate::logs::Partitions;
 use crate::logs::dirs::LogDirId;
 use crate::logs::hosted::HostedPartition;
@@ -60,7 +60,7 @@ async fn scrub_suspects(scrubber: Scrubber) {
     // A panic drops the suspicions that this task has taken, and reads do not raise them again.
     for hosted in scrubber.partitions.registry.partitions() {
         if *hosted.verification.lock() == ReadVerification::All {
-            scrubber.partitions.read_checks.insist(&hosted, None);
+            scrubber.partitions.read_checks.force_inspection(&hosted, None);
         }
     }
     loop {
@@ -86,11 +86,11 @@ async fn scrub_regularly(scrubber: Scrubber, log_dir: LogDirId) {
             continue;
         }
         next = Instant::now() + interval;
-        let Some((mut round, turns)) = ScrubPass::begin(&scrubber.partitions, log_dir).await else {
+        let Some((mut pass, ranges)) = ScrubPass::begin(&scrubber.partitions, log_dir).await else {
             continue;
         };
-        for (hosted, offsets) in turns {
-            scrubber.scrub(&hosted, offsets, Some(&mut round)).await;
+        for (hosted, offsets) in ranges {
+            scrubber.scrub(&hosted, offsets, Some(&mut pass)).await;
         }
     }
 }
@@ -106,19 +106,21 @@ impl Scrubber {
         &self,
         hosted: &Arc<HostedPartition>,
         offsets: Range<Offset>,
-        mut round: Option<&mut ScrubPass>,
+        mut pass: Option<&mut ScrubPass>,
     ) -> bool {
         let Some((mut segments, truncations)) = self.segments(hosted) else { return false };
         self.repair_txn_indexes(hosted, segments.clone()).await;
         segments.retain(|one| offsets.start < one.end() && one.base() < offsets.end);
-        let mut is_flawed = false;
+        let mut is_beyond_repair = false;
         for segment in segments {
-            if let Some(round) = round.as_deref_mut() {
-                round
-                    .reach(ScrubPosition { partition: hosted.id.clone(), offset: segment.base() })
-                    .await;
+            if let Some(pass) = pass.as_deref_mut() {
+                pass.record_position(ScrubPosition {
+                    partition: hosted.id.clone(),
+                    offset: segment.base(),
+                })
+                .await;
             }
-            let damage = match self.inspect(&segment, round.as_deref_mut()).await {
+            let damage = match self.inspect(&segment, pass.as_deref_mut()).await {
                 Ok(None) => continue,
                 Ok(Some(gap)) => match repair::has_records(&self.partitions, hosted, &gap).await {
                     Ok(true) => Damage::Missing(gap.start),
@@ -127,7 +129,7 @@ impl Scrubber {
                         let from = gap.start.get();
                         let to = gap.end.get();
                         warn!(%partition, from, to, "no in-sync replica has these offsets; unless the topic was compacted once, their records are lost");
-                        is_flawed = true;
+                        is_beyond_repair = true;
                         continue;
                     }
                     Err(_) => continue,
@@ -139,7 +141,7 @@ impl Scrubber {
                 return false;
             }
             if !segment.is_retired() && !self.repair(hosted, &segment, truncations, &damage).await {
-                is_flawed = true;
+                is_beyond_repair = true;
                 if let Ok(mut partition) = hosted.lock_briefly() {
                     partition.log_mut().mark_beyond_repair(&segment);
                     // Retention offloads the segment if the store has its records.
@@ -149,7 +151,7 @@ impl Scrubber {
                 }
             }
         }
-        is_flawed
+        is_beyond_repair
     }
 
     /// Rebuilds the damaged transaction indexes. A fetch may need those of all later segments.
@@ -193,7 +195,7 @@ impl Scrubber {
     async fn inspect(
         &self,
         segment: &SegmentSnapshot,
-        mut round: Option<&mut ScrubPass>,
+        mut pass: Option<&mut ScrubPass>,
     ) -> Result<Option<Range<Offset>>, Damage> {
         let begun = segment.clone();
         let failed = |error| Damage::Unreadable(std::io::Error::other(error));
@@ -207,8 +209,8 @@ impl Scrubber {
             };
             let (read, outcome) = self.partitions.blocking(read).await.map_err(failed)?;
             let has_more = outcome?;
-            if let Some(round) = round.as_deref_mut() {
-                round.pace(read.position() - before).await;
+            if let Some(pass) = pass.as_deref_mut() {
+                pass.throttle(read.position() - before).await;
             }
             if !has_more {
                 return Ok(read.gap());
@@ -230,14 +232,14 @@ impl Scrubber {
         let base = segment.base().get();
         partitions.node.metrics.totals.damaged_segments.increment();
         warn!(%partition, base, %damage, "found a damaged segment");
-        let Some(_reserved) = partitions.compactions.reserve(hosted) else {
+        let Some(_reserved) = partitions.compactions.pause(hosted) else {
             info!(%partition, base, "the log is being compacted or moved; the next round repairs it");
             return true;
         };
         // Otherwise the segment's other files or the leader epochs may be affected too.
         let is_confined = segment.is_sealed() && matches!(damage, Damage::Batch { .. });
         if !is_confined && repair::has_source(partitions, hosted) {
-            self.give_up(hosted, segment.base()).await;
+            self.mark_unverified(hosted, segment.base()).await;
             return true;
         }
         match repair::repair(partitions, hosted, segment, truncations).await {
@@ -256,7 +258,7 @@ impl Scrubber {
                 !matches!(
                     why,
                     RepairError::NoOtherReplica
-                        | RepairError::Mending(_)
+                        | RepairError::Rewrite(_)
                         | RepairError::Refused(KafkaStorageError)
                 )
             }
@@ -264,7 +266,7 @@ impl Scrubber {
     }
 
     /// Marks the replica as unverified from this offset on.
-    async fn give_up(&self, hosted: &Arc<HostedPartition>, from: Offset) {
+    async fn mark_unverified(&self, hosted: &Arc<HostedPartition>, from: Offset) {
         let hosted = Arc::clone(hosted);
         let mark = move |partitions: &Arc<Partitions>| {
             let Ok(mut partition) = hosted.lock() else { return };

@@ -79,7 +79,7 @@ impl CheckpointOffsets {
     }
 
     /// Records the offsets of a partition.
-    pub(super) fn note(&mut self, id: &TopicPartition, offsets: &engine::partition::Offsets) {
+    pub(super) fn record(&mut self, id: &TopicPartition, offsets: &engine::partition::Offsets) {
         debug_assert!(
             offsets.flushed.max(offsets.high_watermark) <= offsets.end,
             "a checkpoint of {id} lies beyond the log end: {offsets:?}"

@@ -40,7 +40,7 @@ pub(super) struct Checkpoints {
     /// Their files, in [`ORDER`]. Only the holder of `write_lock` uses them.
     files: Mutex<[CheckpointFile; 4]>,
     /// True if the next checkpoint must visit every log, and replace the files.
-    wants_sweep: AtomicBool,
+    wants_full_checkpoint: AtomicBool,
     /// True if the last checkpoint of the partitions' offsets has failed.
     is_failing: AtomicBool,
     /// Notified when they should be written early.
@@ -83,7 +83,7 @@ impl Checkpoints {
             write_lock: Mutex::new(()),
             points: Mutex::new(points),
             files: Mutex::new(files),
-            wants_sweep: AtomicBool::new(true),
+            wants_full_checkpoint: AtomicBool::new(true),
             is_failing: AtomicBool::new(false),
             wanted: Notify::new(),
             are_starts_intact,
@@ -116,7 +116,7 @@ impl CheckpointGuard<'_> {
     ) -> io::Result<()> {
         let cleaner_point = source.dir.points().get(Checkpoint::Cleaner, id);
         self.dir.points().set(Checkpoint::Cleaner, id, cleaner_point);
-        self.note(id, offsets);
+        self.record(id, offsets);
         self.save()
     }
 
@@ -138,23 +138,23 @@ impl CheckpointGuard<'_> {
     }
 
     /// Records the offsets of a log for the next save.
-    pub(crate) fn note(&self, id: &TopicPartition, offsets: &engine::partition::Offsets) {
-        self.dir.points().note(id, offsets);
+    pub(crate) fn record(&self, id: &TopicPartition, offsets: &engine::partition::Offsets) {
+        self.dir.points().record(id, offsets);
     }
 
-    /// Returns whether [`Self::sweep`] is due.
-    pub(crate) fn wants_sweep(&self) -> bool {
-        self.dir.checkpoints.wants_sweep.load(Ordering::Relaxed)
+    /// Returns whether [`Self::begin_full_checkpoint`] is due.
+    pub(crate) fn wants_full_checkpoint(&self) -> bool {
+        self.dir.checkpoints.wants_full_checkpoint.load(Ordering::Relaxed)
     }
 
     /// Removes all logs except the `kept` ones, and makes the next save replace the files. The
     /// cleaner's may not be needed at all.
-    pub(crate) fn sweep(&self, kept: &BTreeSet<TopicPartition>) {
+    pub(crate) fn begin_full_checkpoint(&self, kept: &BTreeSet<TopicPartition>) {
         self.dir.points().keep_only(kept);
         let mut files = self.dir.checkpoints.files.lock();
         let needed = files.iter_mut().filter(|file| file.checkpoint() != Checkpoint::Cleaner);
         needed.for_each(CheckpointFile::outdate);
-        self.dir.checkpoints.wants_sweep.store(false, Ordering::Relaxed);
+        self.dir.checkpoints.wants_full_checkpoint.store(false, Ordering::Relaxed);
     }
 
     /// Records whether a checkpoint has failed, and returns whether the previous one had.
@@ -195,8 +195,8 @@ impl LogDir {
     }
 
     /// Makes the next checkpoint visit every log, and replace the files.
-    pub(crate) fn want_sweep(&self) {
-        self.checkpoints.wants_sweep.store(true, Ordering::Relaxed);
+    pub(crate) fn request_full_checkpoint(&self) {
+        self.checkpoints.wants_full_checkpoint.store(true, Ordering::Relaxed);
     }
 
     /// Waits until the checkpoints are requested early.

@@ -152,10 +152,11 @@ impl DiskMonitor {
     }
 
     /// Looks at the calls in progress, and returns the age of the oldest.
-    pub(super) fn look(&self) -> Option<Duration> {
-        let look =
-            |shard: &Shard| shard.0.lock().watched.iter_mut().filter_map(Watched::look).max();
-        let oldest = self.shards.iter().filter_map(look).max();
+    pub(super) fn check_calls(&self) -> Option<Duration> {
+        let check_calls = |shard: &Shard| {
+            shard.0.lock().watched.iter_mut().filter_map(Watched::check_calls).max()
+        };
+        let oldest = self.shards.iter().filter_map(check_calls).max();
         self.is_stalled.store(oldest.is_some_and(|age| age >= STALL), Relaxed);
         oldest
     }
@@ -169,7 +170,7 @@ impl DiskMonitor {
     }
 
     fn is_stuck_for(&self, time: Duration) -> bool {
-        self.look().is_some_and(|age| age >= time)
+        self.check_calls().is_some_and(|age| age >= time)
     }
 
     /// Runs a write to the page cache, which blocks only if the disk is stuck.
@@ -235,7 +236,7 @@ impl Drop for InlineWrite<'_> {
 
 impl Watched {
     /// Returns the time since the call in progress was first seen.
-    fn look(&mut self) -> Option<Duration> {
+    fn check_calls(&mut self) -> Option<Duration> {
         let call = self.calls.as_ref().map_or(Some(0), DiskCalls::in_progress)?;
         let now = Instant::now();
         let since = self.seen.filter(|(seen, _)| *seen == call).map_or(now, |(_, since)| since);

@@ -37,21 +37,19 @@ const RETRY_DELAY: Duration = Duration::from_millis(100);
 pub(in crate::logs) async fn run(partitions: Arc<Partitions>) {
     loop {
         let pending = partitions.moves.next().await;
-        if let Err(error) = carry_out(&partitions, &pending).await {
-            drop(
-                partitions.blocking(move |partitions| give_up(partitions, &pending, &error)).await,
-            );
+        if let Err(error) = execute(&partitions, &pending).await {
+            drop(partitions.blocking(move |partitions| abort(partitions, &pending, &error)).await);
         }
     }
 }
 
 /// Returns when the move has ended or was cancelled. After an error, the move is still pending.
-async fn carry_out(partitions: &Arc<Partitions>, pending: &Arc<PendingMove>) -> io::Result<()> {
+async fn execute(partitions: &Arc<Partitions>, pending: &Arc<PendingMove>) -> io::Result<()> {
     let is_pending = || partitions.moves.is_pending(pending);
     // A compaction would rewrite segments that are already copied. A move that begins during a
     // pause does not hold it up yet.
     let _reserved = loop {
-        match rate(partitions).and_then(|_| partitions.compactions.reserve(&pending.hosted)) {
+        match rate(partitions).and_then(|_| partitions.compactions.pause(&pending.hosted)) {
             Some(reserved) => break reserved,
             None if is_pending() => sleep(RETRY_DELAY).await,
             None => return Ok(()),
@@ -99,7 +97,7 @@ fn rate(partitions: &Partitions) -> Option<u64> {
 }
 
 /// Cancels a move after an error.
-fn give_up(partitions: &Partitions, pending: &PendingMove, error: &io::Error) {
+fn abort(partitions: &Partitions, pending: &PendingMove, error: &io::Error) {
     let hosted = &pending.hosted;
     let has_failed =
         hosted.lock_blocking().map(|held| held.is_in_service() && held.log().is_failed());

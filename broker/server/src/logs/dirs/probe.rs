@@ -65,7 +65,7 @@ pub(crate) fn start_watchdog(partitions: &Partitions, tasks: &Tasks) -> io::Resu
     let watch = async move {
         while let Some(all) = monitors.upgrade() {
             for monitor in all.iter() {
-                monitor.look();
+                monitor.check_calls();
             }
             if all.iter().any(|monitor| monitor.is_busy()) {
                 network.spawn(async {});

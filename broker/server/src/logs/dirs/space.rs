@@ -31,7 +31,7 @@ pub struct DiskSpace {
     /// True if writes may stop soon.
     is_nearly_full: AtomicBool,
     /// True if the pressure deletes the records of topics with `retention.min.ms`.
-    is_squeezed: AtomicBool,
+    is_deleting_early: AtomicBool,
     growth: Mutex<Growth>,
 }
 
@@ -43,7 +43,7 @@ impl DiskSpace {
             enough: AtomicBool::new(true),
             is_under_pressure: AtomicBool::new(false),
             is_nearly_full: AtomicBool::new(false),
-            is_squeezed: AtomicBool::new(false),
+            is_deleting_early: AtomicBool::new(false),
             growth: Mutex::default(),
         }
     }
@@ -81,12 +81,12 @@ impl DiskSpace {
     }
 
     /// Returns whether the pressure on the dir is deleting records early.
-    pub fn is_squeezed(&self) -> bool {
-        self.is_squeezed.load(Ordering::Relaxed)
+    pub fn is_deleting_early(&self) -> bool {
+        self.is_deleting_early.load(Ordering::Relaxed)
     }
 
-    pub(crate) fn set_squeezed(&self, is_squeezed: bool) {
-        self.is_squeezed.store(is_squeezed, Ordering::Relaxed);
+    pub(crate) fn set_deleting_early(&self, is_deleting_early: bool) {
+        self.is_deleting_early.store(is_deleting_early, Ordering::Relaxed);
     }
 
     /// Returns the bytes and the inodes of the dir if it is under pressure, and logs when that
@@ -111,7 +111,7 @@ impl DiskSpace {
         let was = self.is_under_pressure.swap(is, Ordering::Relaxed);
         self.is_nearly_full
             .store(capacities.iter().any(Capacity::is_nearly_full), Ordering::Relaxed);
-        self.is_squeezed.fetch_and(is, Ordering::Relaxed);
+        self.is_deleting_early.fetch_and(is, Ordering::Relaxed);
         let path = self.path.display();
         if is && !was {
             info!(log_dir = %path, free_bytes, free_inodes, "a disk is under pressure: if it helps, deleted topics are purged, and topics with retention.min.ms lose their oldest records");

@@ -41,7 +41,7 @@ impl Fixture {
 fn many_changes_cause_one_visit_and_a_look_causes_none() {
     let fixture = Fixture::new(MaintenanceTask::Retention);
     fixture.hosted.lock().expect("the lock").offsets();
-    fixture.hosted.lock().expect("the lock").unnoticed().advance_and_wake();
+    fixture.hosted.lock().expect("the lock").untracked_mut().advance_and_wake();
     assert!(!fixture.is_due(i64::MAX));
     for _ in 0..3 {
         fixture.change();
@@ -78,7 +78,7 @@ fn only_a_review_brings_back_a_dismissed_partition() {
     assert!(fixture.visit(0, WorkItem::dismiss));
     fixture.change();
     assert!(!fixture.is_due(0));
-    fixture.hosted.review();
+    fixture.hosted.force_dirty();
     assert!(fixture.is_due(0));
 }
 
@@ -86,7 +86,7 @@ fn only_a_review_brings_back_a_dismissed_partition() {
 fn a_broker_without_a_store_lists_nothing_for_uploads_or_backups() {
     let fixture = Fixture::new(MaintenanceTask::Retention);
     fixture.change();
-    fixture.hosted.review();
+    fixture.hosted.force_dirty();
     for task in [MaintenanceTask::Upload, MaintenanceTask::Backup] {
         assert!(!fixture.hosted.membership.dirty_sets.has_listed(task, LogDirId(0)));
     }
@@ -96,7 +96,7 @@ fn a_broker_without_a_store_lists_nothing_for_uploads_or_backups() {
 fn a_log_that_was_read_is_cooled_twice() {
     let fixture = Fixture::new(MaintenanceTask::IdleEviction);
     let evict_idle = |work_item: &WorkItem| {
-        work_item.hosted.lock().expect("the lock").unnoticed().log_mut().evict_idle();
+        work_item.hosted.lock().expect("the lock").untracked_mut().log_mut().evict_idle();
         work_item.end(None);
     };
     let coolings = || (0..10).filter(|_| fixture.visit(0, evict_idle)).count();

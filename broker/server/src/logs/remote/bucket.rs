@@ -27,7 +27,7 @@ pub(crate) struct Bucket {
     controller: Arc<RaftHost>,
     metrics: Arc<Metrics>,
     is_read_only: bool,
-    is_own: AtomicBool,
+    is_confirmed: AtomicBool,
     warned_at: Mutex<Option<Instant>>,
 }
 
@@ -38,25 +38,25 @@ impl Bucket {
             controller: Arc::clone(&node.controller),
             metrics: Arc::clone(&node.metrics),
             is_read_only: node.settings.load().broker().remote.store_read_only,
-            is_own: AtomicBool::new(false),
+            is_confirmed: AtomicBool::new(false),
             warned_at: Mutex::new(None),
         }
     }
 
     /// Returns whether a backup of this cluster was last seen and read there, so that listings can
     /// be trusted. Otherwise the URL may be wrong, the folder not mounted, or a permission missing.
-    pub(crate) fn is_own(&self) -> bool {
-        self.is_own.load(Ordering::Relaxed)
+    pub(crate) fn is_confirmed(&self) -> bool {
+        self.is_confirmed.load(Ordering::Relaxed)
     }
 
     /// Notes the result of a check for a backup of this cluster.
-    pub(crate) fn set_own(&self, is_own: bool) {
-        self.is_own.store(is_own, Ordering::Relaxed);
+    pub(crate) fn set_confirmed(&self, is_confirmed: bool) {
+        self.is_confirmed.store(is_confirmed, Ordering::Relaxed);
     }
 
     /// Returns whether this broker may upload remote segments.
-    pub(crate) fn takes_uploads(&self) -> bool {
-        self.is_own()
+    pub(crate) fn accepts_uploads(&self) -> bool {
+        self.is_confirmed()
             && !self.is_read_only
             && self.controller.peek_image().features().level(REMOTE_VERSION) > 0
     }

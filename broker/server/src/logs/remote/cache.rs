@@ -17,8 +17,8 @@
 //! | `loader` | the requests to the store |
 //! | `chunk` | the batches of a chunk |
 
-mod arrival;
 mod chunk;
+mod completion;
 mod inventory;
 mod loader;
 mod lookup;
@@ -39,7 +39,7 @@ use protocol::ids::{Offset, TimestampMs};
 use storage::remote::RemoteSegmentName;
 use tokio::sync::Notify;
 
-pub(crate) use self::arrival::LoadCompletion;
+pub(crate) use self::completion::LoadCompletion;
 use self::inventory::{Inventory, Limits, Priority};
 use self::lookup::{Key, Lookup, Slot};
 use self::streams::Streams;
@@ -133,7 +133,7 @@ impl Cache {
                 state.streams.advance(tenant, plan.partition, plan.from..end, copy.bytes.len());
             }
             if is_last || end >= chunk.end() {
-                state.inventory.claim(key, tenant, Priority::Passed, now);
+                state.inventory.touch(key, tenant, Priority::Consumed, now);
                 self.changed.notify_one();
             }
         }
@@ -173,8 +173,8 @@ impl Cache {
     ) -> Result<T, NotRead> {
         let mut state = self.state.lock();
         let now = self.clock.instant();
-        let pace = state.streams.visit(tenant, plan.partition, plan.from, now);
-        let window = pace.window(self.limits(&state).share, plan.limits.max_bytes);
+        let activity = state.streams.record_read(tenant, plan.partition, plan.from, now);
+        let window = activity.window(self.limits(&state).share, plan.limits.max_bytes);
         let found = find(&mut Lookup { inventory: &mut state.inventory, tenant, window, now });
         if state.inventory.has_queued() {
             self.changed.notify_one();

@@ -38,7 +38,7 @@ impl Partitions {
     /// only the partitions that were changed or reviewed. Blocks.
     pub(crate) fn take_changes(&self) -> bool {
         let mut has_moved = false;
-        for work_item in self.all_visits(MaintenanceTask::Backup) {
+        for work_item in self.take_all_work_items(MaintenanceTask::Backup) {
             let Ok(offsets) = work_item.hosted.lock_briefly().map(|it| it.offsets()) else {
                 continue;
             };

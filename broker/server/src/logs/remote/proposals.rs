@@ -38,19 +38,19 @@ pub(in crate::logs) struct Proposals {
     /// No other lock is taken under this one.
     waiting: Mutex<BTreeSet<Key>>,
     added: Notify,
-    hurried: Notify,
+    expedited: Notify,
 }
 
 impl Proposals {
     /// Adds a partition to the next round.
-    pub(in crate::logs) fn want(&self, key: Key) {
+    pub(in crate::logs) fn enqueue(&self, key: Key) {
         self.waiting.lock().insert(key);
         self.added.notify_one();
     }
 
     /// Begins the next round early, because a client waits for it.
-    pub(in crate::logs) fn hurry(&self) {
-        self.hurried.notify_one();
+    pub(in crate::logs) fn expedite(&self) {
+        self.expedited.notify_one();
     }
 
     fn is_empty(&self) -> bool {
@@ -87,9 +87,9 @@ pub(in crate::logs) async fn run(partitions: Arc<Partitions>) {
             warn!(%why, "cannot commit uploaded remote segments and log starts; trying again every second");
         }
         is_failing = submitted.is_err();
-        partitions.round(|it| drop(it.collect_proposals())).await;
+        partitions.run_pass(|it| drop(it.collect_proposals())).await;
         sleep_until(began + SHORT_PAUSE).await;
-        _ = timeout_at(began + PAUSE, queue.hurried.notified()).await;
+        _ = timeout_at(began + PAUSE, queue.expedited.notified()).await;
     }
 }
 
@@ -106,7 +106,7 @@ impl Partitions {
     /// Proposes the new remote segments and the new log start of a locked leader, if it has any.
     pub(crate) fn propose_update(&self, hosted: &HostedPartition, partition: &Partition) {
         if partition.remote_update().is_some() {
-            self.proposals.want(hosted.key());
+            self.proposals.enqueue(hosted.key());
         }
     }
 
@@ -118,7 +118,7 @@ impl Partitions {
         config: &TopicConfig,
     ) {
         if self.proposal(hosted, partition, config).is_some() {
-            self.proposals.want(hosted.key());
+            self.proposals.enqueue(hosted.key());
         }
     }
 
@@ -155,7 +155,7 @@ impl Partitions {
         let (hosted, config) = self.hosted_with_config(key)?;
         let Ok(mut partition) = hosted.lock_briefly() else {
             if !hosted.is_poisoned() {
-                self.proposals.want(key);
+                self.proposals.enqueue(key);
             }
             return None;
         };
@@ -172,6 +172,6 @@ impl Partitions {
                 self.want_retention();
             }
         }
-        self.proposal(&hosted, &partition, &config).inspect(|_| self.proposals.want(key))
+        self.proposal(&hosted, &partition, &config).inspect(|_| self.proposals.enqueue(key))
     }
 }

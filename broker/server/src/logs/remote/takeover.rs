@@ -50,7 +50,7 @@ impl Partitions {
     ) {
         let had_tier = partition.tier().is_some();
         partition.take_over_remote(image.remote().log(hosted.key()));
-        hosted.review_for(MaintenanceTask::Upload);
+        hosted.force_dirty_for(MaintenanceTask::Upload);
         self.propose_update(hosted, partition);
         if (had_tier || partition.tier().is_some()) && partition.has_unwritten_start() {
             self.dirs[hosted.log_dir()].want_checkpoints();

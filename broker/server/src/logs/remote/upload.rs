@@ -81,7 +81,7 @@ impl Uploads {
     /// Looks for the remote segments that a reader needs, and that the leader does not know.
     pub(crate) fn seek(&self, hosted: &HostedPartition, seek: Seek) {
         if hosted.upload.want_seek(seek) {
-            self.listings.sought.push(hosted.key());
+            self.listings.seeks.push(hosted.key());
         }
     }
 
@@ -103,7 +103,7 @@ pub(super) fn start(partitions: &Arc<Partitions>, remote: &Arc<Remote>, tasks: &
     let uploader = Uploader { partitions: Arc::clone(partitions), remote: Arc::clone(remote) };
     for log_dir in partitions.dirs.ids() {
         tasks.spawn_restartable("the choice of uploads", &uploader, move |it| {
-            it.visit_regularly(log_dir)
+            it.examine_regularly(log_dir)
         });
     }
     tasks.spawn_restartable("the uploads", &uploader, transfer::run);
@@ -139,7 +139,7 @@ impl Partitions {
         };
         let has_failed =
             backoff.has_failed_long() || remote.uploads.confirmations.backoff.has_failed_long();
-        let works = (remote.is_starting(self) || remote.bucket.takes_uploads()) && !has_failed;
+        let works = (remote.is_starting(self) || remote.bucket.accepts_uploads()) && !has_failed;
         works && config.remote_storage_enable && is_uploaded(&hosted.id.topic, config)
     }
 }
@@ -190,8 +190,8 @@ impl Uploader {
 
     /// Waits until the bucket is confirmed. In a wrong one, or a folder that is not mounted, all
     /// remote segments would seem to be missing.
-    async fn await_own_bucket(&self) {
-        while !self.remote.bucket.is_own() {
+    async fn await_confirmed_bucket(&self) {
+        while !self.remote.bucket.is_confirmed() {
             self.partitions.ticks.wait(TICK).await;
         }
     }
@@ -200,26 +200,27 @@ impl Uploader {
     pub(crate) async fn await_outage(&self) {
         let bucket = &self.remote.bucket;
         let backoff = &self.remote.uploads.backoff;
-        while bucket.takes_uploads() && backoff.rest(Instant::now()) <= SHORT_PAUSE {
+        while bucket.accepts_uploads() && backoff.remaining(Instant::now()) <= SHORT_PAUSE {
             sleep(TICK).await;
         }
     }
 
     /// Runs until it is aborted.
-    async fn visit_regularly(self, log_dir: LogDirId) {
+    async fn examine_regularly(self, log_dir: LogDirId) {
         loop {
             self.partitions.ticks.wait(TICK).await;
-            let visits = self.partitions.visits(MaintenanceTask::Upload, log_dir);
-            if !visits.is_empty() {
+            let work_items = self.partitions.take_work_items(MaintenanceTask::Upload, log_dir);
+            if !work_items.is_empty() {
                 let uploader = self.clone();
-                let round = move |_: &Partitions| visits.iter().for_each(|it| uploader.visit(it));
-                self.partitions.round(round).await;
+                let round =
+                    move |_: &Partitions| work_items.iter().for_each(|it| uploader.examine(it));
+                self.partitions.run_pass(round).await;
             }
         }
     }
 
     /// Queues a partition for each step that it needs. Blocks.
-    fn visit(&self, work_item: &WorkItem) {
+    fn examine(&self, work_item: &WorkItem) {
         let hosted = &work_item.hosted;
         let config = &*work_item.config;
         let partitions = &self.partitions;

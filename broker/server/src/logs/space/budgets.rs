@@ -65,7 +65,7 @@ fn collect_budgets(partitions: &Partitions) -> Budgets {
         let config = partitions.resolve_topic(&image, &topic.name);
         Some((topic.id, partitions.policy(&topic.name, &config).budget_bytes?))
     };
-    let limited = partitions.expendable_topics(&image, |policy| policy.budget_bytes.is_some());
+    let limited = partitions.evictable_topics(&image, |policy| policy.budget_bytes.is_some());
     limited.into_iter().filter_map(budget).collect()
 }
 

@@ -51,7 +51,7 @@ const SLEEP_MIN: Duration = Duration::from_millis(1);
 pub(crate) struct Compactions {
     stopping: AtomicBool,
     /// The logs that are being compacted, or are reserved.
-    taken: Mutex<HashSet<Key>>,
+    busy: Mutex<HashSet<Key>>,
     /// The logs in which a round has found damage.
     damaged: Mutex<HashSet<Key>>,
 }
@@ -74,8 +74,8 @@ impl Truncations {
 }
 
 impl Oversized {
-    fn mark(&self, cuts: Truncations) {
-        *self.0.lock() = Some(cuts);
+    fn mark(&self, truncations: Truncations) {
+        *self.0.lock() = Some(truncations);
     }
 
     fn applies_to(&self, log: &Log) -> bool {
@@ -85,14 +85,14 @@ impl Oversized {
 
 /// A guard that prevents the compaction of a log until it is dropped.
 #[derive(Debug)]
-pub(in crate::logs) struct Reserved<'a> {
+pub(in crate::logs) struct CompactionPause<'a> {
     compactions: &'a Compactions,
     log: Key,
 }
 
-impl Drop for Reserved<'_> {
+impl Drop for CompactionPause<'_> {
     fn drop(&mut self) {
-        self.compactions.taken.lock().remove(&self.log);
+        self.compactions.busy.lock().remove(&self.log);
         self.compactions.damaged.lock().remove(&self.log);
     }
 }
@@ -108,7 +108,7 @@ struct Job {
     config: Arc<TopicConfig>,
     compaction: Compaction,
     /// As of the start of the round.
-    cuts: Truncations,
+    truncations: Truncations,
     /// Likewise.
     keeps_expired_from: Offset,
     dirty_range: DirtyRange,
@@ -128,10 +128,10 @@ impl Compactions {
     /// Prevents the compaction of a log while its segments are repaired or moved. Dropping the
     /// guard also clears the log's damaged mark. Returns `None` if the log is being compacted or is
     /// already reserved.
-    pub(in crate::logs) fn reserve(&self, hosted: &HostedPartition) -> Option<Reserved<'_>> {
+    pub(in crate::logs) fn pause(&self, hosted: &HostedPartition) -> Option<CompactionPause<'_>> {
         let log = hosted.key();
-        let is_free = self.taken.lock().insert(log);
-        is_free.then(|| Reserved { compactions: self, log })
+        let is_free = self.busy.lock().insert(log);
+        is_free.then(|| CompactionPause { compactions: self, log })
     }
 
     /// Asks all rounds to stop. Segments that they have already rewritten stay in place.
@@ -147,27 +147,27 @@ impl Compactions {
 /// Runs until it is aborted.
 pub(super) async fn run(partitions: Arc<Partitions>) {
     let config = || partitions.config();
-    let mut rounds = JoinSet::new();
+    let mut running = JoinSet::new();
     loop {
-        while rounds.len() < config().log.cleaner_threads
+        while running.len() < config().log.cleaner_threads
             && let Ok(Some(job)) =
                 partitions.blocking(|partitions| Cleaner { partitions }.dirtiest()).await
         {
             let partitions = Arc::clone(&partitions);
-            let round = move |partitions: &Arc<Partitions>| Cleaner { partitions }.round(&job);
-            rounds.spawn(async move { partitions.blocking(round).await });
+            let compact = move |partitions: &Arc<Partitions>| Cleaner { partitions }.compact(&job);
+            running.spawn(async move { partitions.blocking(compact).await });
         }
-        let rest = config().log.cleaner_backoff.max(Duration::from_millis(1));
+        let backoff = config().log.cleaner_backoff.max(Duration::from_millis(1));
         tokio::select! {
             biased;
-            Some(ended) = rounds.join_next() => match ended.and_then(|ended| ended) {
+            Some(ended) = running.join_next() => match ended.and_then(|ended| ended) {
                 Ok(Outcome::Compacted) => {}
-                Ok(Outcome::Postponed | Outcome::Damaged) => tokio::time::sleep(rest).await,
+                Ok(Outcome::Postponed | Outcome::Damaged) => tokio::time::sleep(backoff).await,
                 Err(failure) => {
                     error!(%failure, "a compaction failed; its log is not compacted until the broker is restarted");
                 }
             },
-            () = tokio::time::sleep(rest) => {}
+            () = tokio::time::sleep(backoff) => {}
         }
     }
 }
@@ -206,7 +206,7 @@ impl Cleaner<'_> {
         }
         let image = self.partitions.image();
         let mut jobs = Vec::new();
-        for work_item in self.partitions.all_visits(MaintenanceTask::Compaction) {
+        for work_item in self.partitions.take_all_work_items(MaintenanceTask::Compaction) {
             if !work_item.config.cleanup_policy.compact {
                 work_item.dismiss();
                 continue;
@@ -226,7 +226,7 @@ impl Cleaner<'_> {
         let dirty_range: Vec<DirtyRange> = jobs.iter().map(|job| job.dirty_range).collect();
         let job = jobs.swap_remove(schedule::choose(&dirty_range)?);
         // The log may have been reserved since it was examined.
-        let is_free = self.partitions.compactions.taken.lock().insert(job.hosted.key());
+        let is_free = self.partitions.compactions.busy.lock().insert(job.hosted.key());
         is_free.then_some(job)
     }
 
@@ -235,12 +235,12 @@ impl Cleaner<'_> {
     fn job(&self, work_item: &WorkItem) -> Option<Job> {
         let hosted = &work_item.hosted;
         let config = &work_item.config;
-        if self.partitions.compactions.taken.lock().contains(&hosted.key())
+        if self.partitions.compactions.busy.lock().contains(&hosted.key())
             || self.partitions.compactions.damaged.lock().contains(&hosted.key())
         {
             return None;
         }
-        let (compaction, cuts, keeps_expired_from) = {
+        let (compaction, truncations, keeps_expired_from) = {
             let partition = hosted.lock_briefly().ok()?;
             let log = partition.log();
             if !partition.is_in_service() || hosted.oversized.applies_to(log) {
@@ -257,7 +257,7 @@ impl Cleaner<'_> {
                 hosted: Arc::clone(hosted),
                 config: Arc::clone(config),
                 compaction,
-                cuts,
+                truncations,
                 keeps_expired_from,
                 dirty_range,
             }),
@@ -275,25 +275,30 @@ impl Cleaner<'_> {
     }
 
     /// Compacts one log.
-    fn round(&self, job: &Job) -> Outcome {
+    fn compact(&self, job: &Job) -> Outcome {
         let began = self.partitions.node.platform.clock.instant();
         let read = Cell::new(0);
         let left = Cell::new(0);
         let throttle = Throttle::new(self.partitions);
-        let pace = |bytes| {
-            throttle.pass(bytes)?;
+        let throttle_step = |bytes| {
+            throttle.acquire(bytes)?;
             is_served(&job.hosted).map_or(ControlFlow::Break(()), ControlFlow::Continue)
         };
         let rules = self.rules(job);
         let swap_in = |swap: &Swap| {
             read.set(read.get() + swap.stats().bytes_before);
             left.set(left.get() + swap.stats().bytes_after);
-            self.put_in_place(job, swap)
+            self.swap_in(job, swap)
         };
         let now = self.partitions.node.platform.clock.wall();
-        let result =
-            job.compaction.run(job.dirty_range, now, rules, ThrottleFn::new(&pace), swap_in);
-        let ended = self.settle(job, result);
+        let result = job.compaction.run(
+            job.dirty_range,
+            now,
+            rules,
+            ThrottleFn::new(&throttle_step),
+            swap_in,
+        );
+        let ended = self.handle_result(job, result);
         if matches!(ended, Outcome::Compacted) {
             let took = self.partitions.node.platform.clock.instant().since(began);
             info!(
@@ -304,20 +309,21 @@ impl Cleaner<'_> {
         if matches!(ended, Outcome::Damaged) {
             self.partitions.compactions.damaged.lock().insert(job.hosted.key());
         }
-        self.partitions.compactions.taken.lock().remove(&job.hosted.key());
+        self.partitions.compactions.busy.lock().remove(&job.hosted.key());
         if matches!(ended, Outcome::Damaged) {
             // The repair needs the log to be free.
-            self.partitions.read_checks.suspect(&job.hosted, None);
+            self.partitions.read_checks.request_inspection(&job.hosted, None);
         }
         ended
     }
 
     /// Replaces the original segments with the rewritten one.
-    fn put_in_place(&self, job: &Job, swap: &Swap) -> ControlFlow<()> {
+    fn swap_in(&self, job: &Job, swap: &Swap) -> ControlFlow<()> {
         let hosted = &job.hosted;
         let Ok(mut partition) = hosted.lock() else { return ControlFlow::Break(()) };
-        let was_cut = partition.log().truncations() != job.cuts.truncations;
-        if was_cut || !partition.is_in_service() || self.partitions.compactions.is_stopping() {
+        let was_truncated = partition.log().truncations() != job.truncations.truncations;
+        if was_truncated || !partition.is_in_service() || self.partitions.compactions.is_stopping()
+        {
             return ControlFlow::Break(());
         }
         // A replica may have left the ISR since the round began, or a full copy may have begun.
@@ -328,7 +334,7 @@ impl Cleaner<'_> {
         match partition.log_mut().swap_in(swap) {
             Ok(Some(removal)) => {
                 let now = self.partitions.node.platform.clock.instant();
-                self.partitions.dirs[hosted.log_dir()].removals.note(
+                self.partitions.dirs[hosted.log_dir()].removals.schedule(
                     now,
                     &hosted.id.topic,
                     removal,
@@ -346,10 +352,12 @@ impl Cleaner<'_> {
     }
 
     /// Records how far the log is clean now, or handles the error.
-    fn settle(&self, job: &Job, result: Result<Option<Offset>, CompactError>) -> Outcome {
+    fn handle_result(&self, job: &Job, result: Result<Option<Offset>, CompactError>) -> Outcome {
         let hosted = &job.hosted;
         match is_served(hosted).and(result) {
-            Ok(Some(point)) if point > job.dirty_range.from => self.note(job, point),
+            Ok(Some(point)) if point > job.dirty_range.from => {
+                self.record_cleaner_point(job, point)
+            }
             Ok(_) | Err(CompactError::Stopped) => Outcome::Postponed,
             // Retention has deleted the segment in the meantime.
             Err(CompactError::Io(error)) if error.kind() == ErrorKind::NotFound => {
@@ -360,7 +368,7 @@ impl Cleaner<'_> {
                 Outcome::Postponed
             }
             Err(CompactError::Io(error)) if error.kind() == ErrorKind::InvalidData => {
-                self.partitions.read_checks.insist(hosted, Some(job.dirty_range.from));
+                self.partitions.read_checks.force_inspection(hosted, Some(job.dirty_range.from));
                 Outcome::Postponed
             }
             Err(CompactError::Io(error)) => {
@@ -375,7 +383,7 @@ impl Cleaner<'_> {
                     partition = %hosted.id, limit,
                     "a batch decompresses to more bytes than the limit, so its log is served but not compacted; delete the records up to that batch, or raise client.memory.max.bytes (the limit is half of it, and at most 256 MiB)"
                 );
-                hosted.oversized.mark(job.cuts);
+                hosted.oversized.mark(job.truncations);
                 Outcome::Postponed
             }
             Err(CompactError::Batch(error)) => {
@@ -388,7 +396,7 @@ impl Cleaner<'_> {
         }
     }
 
-    fn note(&self, Job { hosted, config, .. }: &Job, point: Offset) -> Outcome {
+    fn record_cleaner_point(&self, Job { hosted, config, .. }: &Job, point: Offset) -> Outcome {
         match hosted.lock() {
             Ok(mut partition) if partition.is_in_service() => {
                 // The next round can then remove the tombstones that this one has seen.
@@ -458,7 +466,7 @@ struct Throttle<'a> {
     partitions: &'a Partitions,
     bytes_per_second: f64,
     began: Instant,
-    passed: Cell<u64>,
+    bytes: Cell<u64>,
 }
 
 impl<'a> Throttle<'a> {
@@ -470,14 +478,14 @@ impl<'a> Throttle<'a> {
             partitions,
             bytes_per_second,
             began: partitions.node.platform.clock.instant(),
-            passed: Cell::new(0),
+            bytes: Cell::new(0),
         }
     }
 
     #[expect(clippy::disallowed_methods, reason = "a round has its own thread, which may block")]
-    fn pass(&self, bytes: u64) -> ControlFlow<()> {
-        self.passed.set(self.passed.get() + bytes);
-        let due = self.passed.get() as f64 / self.bytes_per_second;
+    fn acquire(&self, bytes: u64) -> ControlFlow<()> {
+        self.bytes.set(self.bytes.get() + bytes);
+        let due = self.bytes.get() as f64 / self.bytes_per_second;
         loop {
             if self.partitions.compactions.is_stopping() {
                 return ControlFlow::Break(());

@@ -67,7 +67,7 @@ impl Partitions {
     }
 
     /// Returns the logs in the trash of a log dir that no topic needs any more.
-    pub(crate) fn needless_trash(&self, log_dir: LogDirId) -> Vec<TrashedCopy> {
+    pub(crate) fn obsolete_trash(&self, log_dir: LogDirId) -> Vec<TrashedCopy> {
         let mut copies = self.dirs.trashed();
         let image = self.image();
         copies.retain(|copy| copy.log_dir == log_dir && !self.is_needed(&image, copy));
@@ -75,7 +75,7 @@ impl Partitions {
     }
 
     /// Returns whether the trash still has a log of an undeleted topic.
-    pub(super) fn has_returning_logs(&self) -> bool {
+    pub(super) fn has_logs_to_restore(&self) -> bool {
         let image = self.image();
         self.dirs.trashed().iter().any(|copy| image.trash().restored(copy.log.topic_id).is_some())
     }

@@ -37,7 +37,7 @@ impl Partitions {
     pub fn policy(&self, name: &TopicName, config: &TopicConfig) -> RetentionPolicy {
         let deletes = config.cleanup_policy.delete;
         let set = |value: i64| (deletes && value >= 0).then_some(value);
-        let is_own = || {
+        let is_system_topic = || {
             SystemTopic::named(name).is_some()
                 || name.as_str() == self.config().audit.audit_log_topic
         };
@@ -45,15 +45,15 @@ impl Partitions {
             deletes,
             retention_ms: set(config.retention_ms),
             retention_bytes: set(config.retention_bytes),
-            budget_bytes: set(config.retention_topic_bytes).filter(|_| !is_own()),
-            min_ms: set(config.retention_min_ms).filter(|_| !is_own()),
+            budget_bytes: set(config.retention_topic_bytes).filter(|_| !is_system_topic()),
+            min_ms: set(config.retention_min_ms).filter(|_| !is_system_topic()),
             local_retention: local_retention(config).filter(|_| !self.image().is_own_topic(name)),
         }
     }
 
     /// Returns the circumstances of a partition whose topic has this configuration. Only
     /// [`Self::free_space`] knows if it lacks room.
-    pub fn circumstances(
+    pub fn retention_context(
         &self,
         hosted: &HostedPartition,
         config: &TopicConfig,
@@ -76,13 +76,13 @@ impl Partitions {
         &self,
         (hosted, partition): (&HostedPartition, &mut Partition),
         reason: DeletionReason,
-        circumstances: &RetentionContext,
+        context: &RetentionContext,
     ) -> Result<Range<Offset>, ErrorCode> {
-        let deleted = partition.delete(reason, circumstances)?;
+        let deleted = partition.delete(reason, context)?;
         if !deleted.is_empty() && partition.tier().is_some() {
-            self.proposals.want(hosted.key());
+            self.proposals.enqueue(hosted.key());
             if matches!(reason, DeletionReason::Request(_)) {
-                self.proposals.hurry();
+                self.proposals.expedite();
             }
         }
         let id = &hosted.id;
@@ -108,11 +108,11 @@ impl Partitions {
         &self,
         (hosted, partition): (&HostedPartition, &mut Partition),
         reason: OffloadReason,
-        circumstances: &RetentionContext,
+        context: &RetentionContext,
     ) {
         // Without the feature, the controller would refuse each new log start of a partition that
         // waits for uploads.
-        if circumstances.policy.local_retention.is_none() || !self.has_remote_logs() {
+        if context.policy.local_retention.is_none() || !self.has_remote_logs() {
             return;
         }
         // The settings may be newer than this leader epoch, which ends when the remote log is
@@ -120,7 +120,7 @@ impl Partitions {
         if current_epoch(&self.image(), hosted, partition).is_none() {
             return;
         }
-        let removed = self.offload_confirmed((hosted, &mut *partition), reason, circumstances);
+        let removed = self.offload_confirmed((hosted, &mut *partition), reason, context);
         if !removed.is_empty() {
             let from = removed.start;
             let to = removed.end;
@@ -128,7 +128,7 @@ impl Partitions {
             self.dirs[hosted.log_dir()].want_checkpoints();
         }
         if partition.next_upload().is_some_and(|upload| upload.is_awaited) {
-            hosted.note_for(MaintenanceTask::Upload);
+            hosted.mark_dirty_for(MaintenanceTask::Upload);
         }
     }
 
@@ -145,9 +145,9 @@ impl Partitions {
     ) -> Vec<(Arc<HostedPartition>, Arc<TopicConfig>)> {
         let topics = self.registry.topics();
         let image = self.image();
-        let expendable = self.expendable_topics(&image, &is_wanted).into_iter();
-        let expendable = expendable.filter_map(|topic| topics.by_id(topic.id));
-        let wanted = expendable.filter(|it| is_wanted(self.policy(&it.name, &it.config())));
+        let evictable = self.evictable_topics(&image, &is_wanted).into_iter();
+        let evictable = evictable.filter_map(|topic| topics.by_id(topic.id));
+        let wanted = evictable.filter(|it| is_wanted(self.policy(&it.name, &it.config())));
         let partitions = wanted.flat_map(|topic| {
             let hosted = topic.partitions.iter().flatten();
             hosted.map(|hosted| (Arc::clone(hosted), Arc::clone(&topic.config())))
@@ -160,10 +160,9 @@ impl Partitions {
     pub(crate) fn describe_segments(&self) -> Vec<PartitionSegments> {
         let describe = |(hosted, config): (Arc<HostedPartition>, Arc<TopicConfig>)| {
             let partition = hosted.lock_briefly().ok()?;
-            let circumstances = self.circumstances(&hosted, &config);
-            let limit = partition
-                .deletable(DeletionReason::Budget(Offset(i64::MAX)), &circumstances)
-                .ok()?;
+            let context = self.retention_context(&hosted, &config);
+            let limit =
+                partition.deletable(DeletionReason::Budget(Offset(i64::MAX)), &context).ok()?;
             let all = Vec::from_iter(partition.segment_ages());
             let deletable = all.iter().take_while(|it| it.end <= limit);
             Some(PartitionSegments {
@@ -182,10 +181,10 @@ impl Partitions {
     pub(crate) fn trim_to_budget(&self, request: &TrimToBudget) {
         for wanted in &request.partitions {
             self.with_leader(wanted, |hosted, partition, config| {
-                let circumstances = self.circumstances(hosted, config);
-                circumstances.policy.budget_bytes.filter(|budget| *budget == request.budget)?;
+                let context = self.retention_context(hosted, config);
+                context.policy.budget_bytes.filter(|budget| *budget == request.budget)?;
                 let reason = DeletionReason::Budget(Offset(wanted.start));
-                self.delete_records((hosted, partition), reason, &circumstances).ok()
+                self.delete_records((hosted, partition), reason, &context).ok()
             });
         }
     }
@@ -217,16 +216,15 @@ impl Partitions {
                 let lacks_headroom =
                     partition.record_pressure(replica, config.min_insync_replicas, now)
                         && !awaits_upload;
-                let circumstances =
-                    RetentionContext { lacks_headroom, ..self.circumstances(hosted, config) };
+                let context =
+                    RetentionContext { lacks_headroom, ..self.retention_context(hosted, config) };
                 let reason = DeletionReason::Pressure(Offset(wanted.start));
-                let deleted =
-                    self.delete_records((hosted, partition), reason, &circumstances).ok()?;
+                let deleted = self.delete_records((hosted, partition), reason, &context).ok()?;
                 if !deleted.is_empty() {
                     self.report_early_deletion(hosted, deleted, replica);
                 }
                 let limit =
-                    partition.deletable(DeletionReason::Pressure(Offset(i64::MAX)), &circumstances);
+                    partition.deletable(DeletionReason::Pressure(Offset(i64::MAX)), &context);
                 Some(NewStart { start: limit.ok()?.get(), ..*wanted })
             })
         };
@@ -236,10 +234,10 @@ impl Partitions {
     /// Offloads a partition up to a local start. Returns the highest one that it can reach soon.
     fn offload_before(&self, wanted: &NewStart) -> Option<NewStart> {
         self.with_leader(wanted, |hosted, partition, config| {
-            let circumstances = self.circumstances(hosted, config);
+            let context = self.retention_context(hosted, config);
             let reason = OffloadReason::Before(Offset(wanted.start));
-            self.offload((hosted, &mut *partition), reason, &circumstances);
-            let limit = self.offload_limit((hosted, &*partition), config, &circumstances);
+            self.offload((hosted, &mut *partition), reason, &context);
+            let limit = self.offload_limit((hosted, &*partition), config, &context);
             Some(NewStart { start: limit.get(), ..*wanted })
         })
     }

@@ -6,13 +6,13 @@
 
 mod budgets;
 pub(super) mod cleaner;
+mod deleted_logs;
 mod deleted_topics;
 mod deletion;
-pub(super) mod expendable;
+pub(super) mod evictable;
 mod pressure;
 mod quotas;
 mod reclaim;
-mod remains;
 pub(super) mod removals;
 pub(super) mod retention;
 mod stored;
@@ -24,7 +24,7 @@ use std::time::Duration;
 
 use platform::Tasks;
 
-pub(crate) use self::quotas::StorageLedger;
+pub(crate) use self::quotas::StorageUsage;
 pub(crate) use self::stored::StoredBytes;
 use super::Partitions;
 

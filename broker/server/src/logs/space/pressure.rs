@@ -19,8 +19,8 @@ use protocol::extension::{FreeSpace, NewStart, SegmentSize};
 use protocol::ids::{NodeId, PartitionIndex, TopicId};
 
 use super::budgets::call;
+use super::deleted_logs::DeletedLogs;
 use super::deletion::{ONLY_OFFLOADS, segment_size};
-use super::remains::DeletedLogs;
 use super::{SPACE_CHECK, trash};
 use crate::logs::Partitions;
 use crate::logs::dirs::LogDirId;
@@ -30,7 +30,7 @@ use crate::logs::topic::BUDGET_SEGMENT_BYTES_MIN;
 
 /// The number of checks after which a disk that stays under pressure is relieved again, unless that
 /// is urgent.
-const PRESSURE_ROUNDS: u64 = 5;
+const CHECKS_PER_PASS: u64 = 5;
 
 /// Partitions, each with its leader.
 type Starts = Vec<(NodeId, NewStart)>;
@@ -43,57 +43,57 @@ type Offloaded = BTreeMap<Key, i64>;
 pub(super) async fn run(partitions: Arc<Partitions>, log_dir: LogDirId) {
     let partitions = &partitions;
     let dir = &partitions.dirs[log_dir];
-    let mut eraser = trash::Eraser::default();
+    let mut trash_collector = trash::TrashCollector::default();
     let measure = || {
         let percent_max = partitions.config().log.dir_usage_max_percent.unsigned_abs().into();
         dir.monitor.write(|| dir.space.measure_pressure(percent_max, partitions.free_bytes_min()))
     };
-    for round in 0_u64.. {
+    for check in 0_u64.. {
         partitions.ticks.wait(SPACE_CHECK).await;
         if dir.has_failed() {
             return;
         }
-        eraser.erase(partitions, log_dir).await;
-        let is_due = round % PRESSURE_ROUNDS == 0 || dir.space.is_squeezed();
+        trash_collector.erase(partitions, log_dir).await;
+        let is_due = check % CHECKS_PER_PASS == 0 || dir.space.is_deleting_early();
         if is_due && partitions.dirty_sets.has_listed(MaintenanceTask::Rolling, log_dir) {
-            partitions.round(move |partitions| partitions.roll_expendable(log_dir)).await;
+            partitions.run_pass(move |partitions| partitions.roll_evictable(log_dir)).await;
         }
         let has_begun = !dir.space.is_under_pressure();
         let Some([bytes, _]) = measure() else { continue };
         if !(is_due || has_begun || dir.space.is_nearly_full()) {
             if bytes.is_short() {
-                report(partitions, log_dir).await;
+                report_pressure(partitions, log_dir).await;
             }
             continue;
         }
         let retain = move |partitions: &Partitions| {
             if has_begun {
-                partitions.give_back_space(log_dir);
+                partitions.release_preallocated_space(log_dir);
             }
             partitions.delete_old_segments(log_dir);
             let now = partitions.node.platform.clock.instant();
             Partitions::remove_files(partitions.dirs[log_dir].removals.due(now, |_| true));
         };
-        partitions.round(retain).await;
+        partitions.run_pass(retain).await;
         let Some(measured) = measure() else { continue };
-        let Ok(remains) = partitions.blocking(move |it| it.remains(log_dir)).await else {
+        let Ok(deleted_logs) = partitions.blocking(move |it| it.deleted_logs(log_dir)).await else {
             continue;
         };
-        let [bytes, inodes] = remains.after_erasure(measured);
+        let [bytes, inodes] = deleted_logs.after_erasure(measured);
         if inodes.is_short() {
-            free_inodes(partitions, inodes, &remains).await;
+            free_inodes(partitions, inodes, &deleted_logs).await;
         }
         if bytes.is_short() {
-            Box::pin(free_bytes(partitions, log_dir, bytes, &remains)).await;
+            Box::pin(free_bytes(partitions, log_dir, bytes, &deleted_logs)).await;
         }
     }
 }
 
 /// Gives up deleted topics, beginning with those that have the fewest records for their files.
-async fn free_inodes(partitions: &Partitions, inodes: Capacity, remains: &DeletedLogs) {
+async fn free_inodes(partitions: &Partitions, inodes: Capacity, deleted_logs: &DeletedLogs) {
     let image = partitions.image();
-    let mut trash_usages = remains.trash_usages(&image, |headroom| headroom.inodes);
-    trash_usages.sort_by_key(|(it, inodes)| remains.of(it.topic.id).written / inodes);
+    let mut trash_usages = deleted_logs.trash_usages(&image, |usage| usage.inodes);
+    trash_usages.sort_by_key(|(it, inodes)| deleted_logs.of(it.topic.id).written / inodes);
     let excess = inodes.amount_to_free(trash_usages.iter().map(|(_, inodes)| inodes).sum());
     let why = format!("a disk of broker {} is short of inodes", partitions.node.id);
     trash::drop_copies(partitions, &eviction::choose(&image, &trash_usages, excess), &why).await;
@@ -103,22 +103,21 @@ async fn free_bytes(
     partitions: &Arc<Partitions>,
     log_dir: LogDirId,
     bytes: Capacity,
-    remains: &DeletedLogs,
+    deleted_logs: &DeletedLogs,
 ) {
-    let limits = report(partitions, log_dir).await;
+    let limits = report_pressure(partitions, log_dir).await;
     let (bytes, offloaded) = Box::pin(offload(partitions, log_dir, bytes)).await;
-    let expendable =
-        partitions.blocking(move |it| it.expendable_segments(limits, &offloaded)).await;
-    let Ok((limits, logs)) = expendable else { return };
+    let evictable = partitions.blocking(move |it| it.evictable_segments(limits, &offloaded)).await;
+    let Ok((limits, logs)) = evictable else { return };
     let image = partitions.image();
-    let trash_usages = remains.trash_usages(&image, |headroom| headroom.bytes);
+    let trash_usages = deleted_logs.trash_usages(&image, |usage| usage.bytes);
     let in_trash: u64 = trash_usages.iter().map(|(_, bytes)| bytes).sum();
     let excess = bytes.amount_to_free(in_trash + size_of_all(&logs));
     let why = format!("a disk of broker {} is under pressure", partitions.node.id);
     trash::drop_copies(partitions, &eviction::choose(&image, &trash_usages, excess), &why).await;
 
     let wanted = oldest_starts(limits, &logs, excess.saturating_sub(in_trash));
-    partitions.dirs[log_dir].space.set_squeezed(!wanted.is_empty());
+    partitions.dirs[log_dir].space.set_deleting_early(!wanted.is_empty());
     ask_leaders(partitions, partitions.node.id, wanted).await;
 }
 
@@ -136,8 +135,7 @@ async fn offload(
         .blocking(move |it| it.opted_in(log_dir, |it| it.local_retention.is_some()))
         .await;
     let limits = ask_leaders(partitions, ONLY_OFFLOADS, tiered.unwrap_or_default()).await;
-    let uploaded =
-        partitions.blocking(|it| it.expendable_segments(limits, &Offloaded::new())).await;
+    let uploaded = partitions.blocking(|it| it.evictable_segments(limits, &Offloaded::new())).await;
     let (limits, logs) = uploaded.unwrap_or_default();
     let excess = bytes.amount_to_free(u64::MAX);
     let in_store = size_of_all(&logs);
@@ -182,7 +180,7 @@ fn oldest_starts(limits: Starts, logs: &[Vec<SegmentSize>], excess: u64) -> Star
 
 /// Reports the pressure to the leaders of the partitions that have opted in, and returns the
 /// highest log starts that they would accept.
-async fn report(partitions: &Arc<Partitions>, log_dir: LogDirId) -> Starts {
+async fn report_pressure(partitions: &Arc<Partitions>, log_dir: LogDirId) -> Starts {
     let opted_in =
         partitions.blocking(move |it| it.opted_in(log_dir, |it| it.min_ms.is_some())).await;
     ask_leaders(partitions, partitions.node.id, opted_in.unwrap_or_default()).await
@@ -205,8 +203,8 @@ async fn ask_leaders(partitions: &Arc<Partitions>, replica: NodeId, starts: Star
 impl Partitions {
     /// Keeps the active segments of topics with `retention.min.ms` small, because only a whole
     /// segment grows old. Blocks.
-    fn roll_expendable(&self, log_dir: LogDirId) {
-        for work_item in self.visits(MaintenanceTask::Rolling, log_dir) {
+    fn roll_evictable(&self, log_dir: LogDirId) {
+        for work_item in self.take_work_items(MaintenanceTask::Rolling, log_dir) {
             if self.policy(&work_item.hosted.id.topic, &work_item.config).min_ms.is_none() {
                 work_item.dismiss();
                 continue;
@@ -261,7 +259,7 @@ impl Partitions {
 
     /// Returns the partitions that are open here, and for each one the local segments below its
     /// limit that are not offloaded. Blocks.
-    fn expendable_segments(
+    fn evictable_segments(
         &self,
         limits: Starts,
         offloaded: &Offloaded,

@@ -33,7 +33,7 @@ const FILES_OF_ANY_LOG: u64 = 16;
 
 /// The space that counts against each storage quota, as of the last round.
 #[derive(Debug, Default)]
-pub(crate) struct StorageLedger {
+pub(crate) struct StorageUsage {
     /// `None` if none of them limits storage.
     quotas: Option<Quotas>,
     /// A snapshot that has every log in `footprints`.
@@ -64,41 +64,41 @@ struct QuotaUsage {
 impl Partitions {
     /// Publishes the needed bytes for each storage quota, and has the log dirs free the spare space
     /// that exceeds one. Blocks.
-    pub(crate) fn check_storage_quotas(&self, ledger: &mut StorageLedger, stored: &StoredBytes) {
-        let is_new = self.follow_quotas(ledger);
-        let mut changed = std::mem::take(&mut ledger.exceeded);
-        let visits = self.all_visits(MaintenanceTask::Quota);
+    pub(crate) fn check_storage_quotas(&self, storage: &mut StorageUsage, stored: &StoredBytes) {
+        let is_new = self.follow_quotas(storage);
+        let mut changed = std::mem::take(&mut storage.exceeded);
+        let work_items = self.take_all_work_items(MaintenanceTask::Quota);
         // Loaded in between, so that it has every log that a visit can still lock.
         let topics = Topics::clone(&self.registry.topics());
-        for removed in topics.removed_since(&ledger.topics) {
-            changed.extend(ledger.record(&removed.id, None));
+        for removed in topics.removed_since(&storage.topics) {
+            changed.extend(storage.record(&removed.id, None));
         }
-        ledger.topics = topics.clone();
-        for work_item in visits {
+        storage.topics = topics.clone();
+        for work_item in work_items {
             let hosted = &work_item.hosted;
-            if ledger.limits(&hosted.id.topic).is_empty() {
+            if storage.limits(&hosted.id.topic).is_empty() {
                 work_item.dismiss();
             } else if let Ok(footprint) = hosted.lock_briefly().map(|it| it.log().footprint()) {
-                changed.extend(ledger.record(&hosted.id, Some(footprint)));
+                changed.extend(storage.record(&hosted.id, Some(footprint)));
                 work_item.end(None);
             }
         }
-        if ledger.trash.advance(self) {
-            changed.extend(ledger.record_trash(&self.trash_usages(&self.image(), trashed_bytes)));
+        if storage.trash.advance(self) {
+            changed.extend(storage.record_trash(&self.trash_usages(&self.image(), trashed_bytes)));
         }
         if is_new {
-            stored.replace(ledger.usages.iter().map(|(entity, it)| (entity.clone(), it.needed)));
+            stored.replace(storage.usages.iter().map(|(entity, it)| (entity.clone(), it.needed)));
         }
         for entity in &changed {
-            if ledger.usages.get(entity).is_some_and(|it| it.logs == 0 && it.trashed == 0) {
-                ledger.usages.remove(entity);
+            if storage.usages.get(entity).is_some_and(|it| it.logs == 0 && it.trashed == 0) {
+                storage.usages.remove(entity);
             }
-            stored.update(entity, ledger.usages.get(entity).map(|it| it.needed));
+            stored.update(entity, storage.usages.get(entity).map(|it| it.needed));
         }
-        stored.end_round();
+        stored.end_pass();
         let removals = self.dirs.iter().flat_map(|dir| dir.removals.pending_bytes());
         let removals = removals.filter(|(topic, _)| topics.by_name(topic).is_some());
-        let over_quota = Arc::new(ledger.over_quota(changed, removals));
+        let over_quota = Arc::new(storage.over_quota(changed, removals));
         for dir in self.dirs.iter() {
             dir.over_quota.store(Arc::clone(&over_quota));
         }
@@ -106,17 +106,17 @@ impl Partitions {
 
     /// Notes the current quotas. If those for storage have changed, empties the ledger, puts the
     /// logs with a quota on the dirty set, and returns `true`.
-    fn follow_quotas(&self, ledger: &mut StorageLedger) -> bool {
+    fn follow_quotas(&self, storage: &mut StorageUsage) -> bool {
         let image = self.image();
         let quotas = image.quotas();
         let is_new =
-            ledger.quotas.as_ref().is_none_or(|old| quotas.have_changed(QuotaKey::Storage, old));
-        ledger.quotas = quotas.has_any(QuotaKey::Storage).then(|| quotas.clone());
+            storage.quotas.as_ref().is_none_or(|old| quotas.have_changed(QuotaKey::Storage, old));
+        storage.quotas = quotas.has_any(QuotaKey::Storage).then(|| quotas.clone());
         if is_new {
-            *ledger = StorageLedger { quotas: ledger.quotas.take(), ..StorageLedger::default() };
+            *storage = StorageUsage { quotas: storage.quotas.take(), ..StorageUsage::default() };
             for hosted in self.registry.partitions() {
-                if !ledger.limits(&hosted.id.topic).is_empty() {
-                    hosted.review_for(MaintenanceTask::Quota);
+                if !storage.limits(&hosted.id.topic).is_empty() {
+                    hosted.force_dirty_for(MaintenanceTask::Quota);
                 }
             }
         }
@@ -124,7 +124,7 @@ impl Partitions {
     }
 }
 
-impl StorageLedger {
+impl StorageUsage {
     /// Returns whether the last round has found a storage quota.
     pub(crate) fn has_quotas(&self) -> bool {
         self.quotas.is_some()

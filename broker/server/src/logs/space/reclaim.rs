@@ -27,13 +27,13 @@ fn is_rewritten(live: &Range<u64>, free: u64) -> bool {
 
 /// The reason to rewrite a segment.
 #[derive(Clone, Copy, Debug)]
-pub(super) enum Shortage {
+pub(super) enum ReclaimReason {
     FullDisk,
     /// The topic has exceeded a storage quota, against which its deleted records count.
     Quota,
 }
 
-impl Shortage {
+impl ReclaimReason {
     /// Returns whether it justifies rewriting a segment of which only the `live` bytes remain.
     fn justifies(self, live: &Range<u64>, free: u64) -> bool {
         let live_bytes = live.end - live.start;
@@ -59,13 +59,17 @@ impl Partitions {
     /// Frees the deleted records in the oldest segment of a partition, if its other records fit
     /// into half of the free space. The active segment needs two calls. Returns `None` if it does
     /// nothing.
-    pub(super) fn reclaim(&self, hosted: &Arc<HostedPartition>, shortage: Shortage) -> Option<()> {
+    pub(super) fn reclaim(
+        &self,
+        hosted: &Arc<HostedPartition>,
+        reason: ReclaimReason,
+    ) -> Option<()> {
         let mut partition = hosted.lock_blocking().ok().filter(|it| !it.has_unwritten_start())?;
         let mut log = partition.log_mut();
         let oldest = log.segment_snapshots().next().filter(|it| it.base() < log.start_offset())?;
         let live = oldest.live_bytes().ok()?;
         let free = log.disk().free_bytes(log.dir()).ok()?;
-        if !shortage.justifies(&live, free) {
+        if !reason.justifies(&live, free) {
             return None;
         }
         if !oldest.is_sealed() {
@@ -77,7 +81,7 @@ impl Partitions {
         }
         let truncations = log.truncations();
         drop(partition);
-        let _reserved = self.compactions.reserve(hosted)?;
+        let _reserved = self.compactions.pause(hosted)?;
         let swap = oldest.without_deleted().ok()?;
         swap_in(self, hosted, &swap, truncations).ok()
     }

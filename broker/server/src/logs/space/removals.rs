@@ -10,10 +10,10 @@ use storage::log::Removal;
 /// The files to remove, each after `file.delete.delay.ms`. The monotonic clock is used because the
 /// wall clock may be set back, which would keep the files longer.
 #[derive(Debug, Default)]
-pub(crate) struct Removals(Mutex<Vec<Due>>);
+pub(crate) struct Removals(Mutex<Vec<PendingRemoval>>);
 
 #[derive(Debug)]
-struct Due {
+struct PendingRemoval {
     at: Instant,
     topic: TopicName,
     removal: Removal,
@@ -21,8 +21,12 @@ struct Due {
 
 impl Removals {
     /// Schedules the removal of a topic's files.
-    pub(crate) fn note(&self, now: Instant, topic: &TopicName, removal: Removal) {
-        self.0.lock().push(Due { at: now.after(removal.delay), topic: topic.clone(), removal });
+    pub(crate) fn schedule(&self, now: Instant, topic: &TopicName, removal: Removal) {
+        self.0.lock().push(PendingRemoval {
+            at: now.after(removal.delay),
+            topic: topic.clone(),
+            removal,
+        });
     }
 
     /// Returns the space that each pending removal will free, with its topic.
@@ -33,8 +37,8 @@ impl Removals {
     /// Takes the removals that are due. If space `is_scarce` for a topic, all of its are: a reader
     /// whose file is gone tries again.
     pub(crate) fn due(&self, now: Instant, is_scarce: impl Fn(&TopicName) -> bool) -> Vec<Removal> {
-        let mut noted = self.0.lock();
-        let due = noted.extract_if(.., |due| is_scarce(&due.topic) || due.at <= now);
+        let mut pending = self.0.lock();
+        let due = pending.extract_if(.., |due| is_scarce(&due.topic) || due.at <= now);
         due.map(|due| due.removal).collect()
     }
 }

@@ -11,7 +11,7 @@ use protocol::ids::TimestampMs;
 use storage::log::{AppendError, Removal};
 use tracing::{info, warn};
 
-use super::reclaim::Shortage;
+use super::reclaim::ReclaimReason;
 use crate::logs::Partitions;
 use crate::logs::dirs::LogDirId;
 use crate::logs::dirty_set::MaintenanceTask;
@@ -32,7 +32,7 @@ pub(in crate::logs) async fn manage_space(
     let mut has_changed = dir.monitor.write(check);
     let is_full = !dir.space.has_space();
     if has_changed && is_full {
-        partitions.round(move |partitions| partitions.give_back_space(log_dir)).await;
+        partitions.run_pass(move |partitions| partitions.release_preallocated_space(log_dir)).await;
     }
     let is_scarce = is_full || partitions.image().brokers().active().any(|other| other.read_only);
     if is_scarce || is_wanted {
@@ -40,11 +40,11 @@ pub(in crate::logs) async fn manage_space(
             partitions.delete_old_segments(log_dir);
             if is_full {
                 for hosted in partitions.registry.partitions_in(log_dir) {
-                    partitions.reclaim(&hosted, Shortage::FullDisk);
+                    partitions.reclaim(&hosted, ReclaimReason::FullDisk);
                 }
             }
         };
-        partitions.round(free).await;
+        partitions.run_pass(free).await;
     }
     let over_quota = dir.over_quota.swap(Arc::default());
     if !over_quota.is_empty() {
@@ -55,15 +55,15 @@ pub(in crate::logs) async fn manage_space(
             let chosen = chosen.flat_map(|topic| topic.partitions.iter().flatten());
             for hosted in chosen.filter(|hosted| hosted.log_dir() == log_dir) {
                 release_preallocated(hosted);
-                partitions.reclaim(hosted, Shortage::Quota);
+                partitions.reclaim(hosted, ReclaimReason::Quota);
             }
         };
-        partitions.round(release).await;
+        partitions.run_pass(release).await;
     }
     let now = partitions.node.platform.clock.instant();
     let due = dir.removals.due(now, |topic| is_scarce || over_quota.contains(topic));
     if !due.is_empty() {
-        partitions.round(|_| Partitions::remove_files(due)).await;
+        partitions.run_pass(|_| Partitions::remove_files(due)).await;
     }
     has_changed |= is_full && dir.monitor.write(check);
     if has_changed {
@@ -73,7 +73,7 @@ pub(in crate::logs) async fn manage_space(
 
 impl Partitions {
     /// Releases preallocated space, because other logs need it when a disk runs low.
-    pub(super) fn give_back_space(&self, log_dir: LogDirId) {
+    pub(super) fn release_preallocated_space(&self, log_dir: LogDirId) {
         for it in self.registry.partitions_in(log_dir).iter() {
             release_preallocated(it);
         }
@@ -87,14 +87,14 @@ impl Partitions {
             let start = partition.decided_start();
             (start, log.start_offset(), log.size_bytes(), log.active_bytes(), log.is_flushed())
         };
-        for work_item in self.visits(MaintenanceTask::Retention, log_dir) {
+        for work_item in self.take_work_items(MaintenanceTask::Retention, log_dir) {
             let hosted = &work_item.hosted;
             let Ok(mut partition) = hosted.lock_blocking() else { continue };
             if self.dirs[hosted.log_dir()].has_failed() {
                 continue;
             }
             let before = state(&partition);
-            match self.retain(hosted, partition.unnoticed(), &work_item.config) {
+            match self.retain(hosted, partition.untracked_mut(), &work_item.config) {
                 Ok(deadline) if state(&partition) == before => work_item.end(deadline),
                 Ok(_) => hosted.record_change(),
                 Err(error) => {
@@ -122,10 +122,10 @@ impl Partitions {
         partition: &mut Partition,
         config: &TopicConfig,
     ) -> Result<Option<TimestampMs>, AppendError> {
-        let circumstances = self.circumstances(hosted, config);
+        let context = self.retention_context(hosted, config);
         for reason in [DeletionReason::Age, DeletionReason::Size] {
             // A copy refuses both.
-            _ = self.delete_records((hosted, &mut *partition), reason, &circumstances);
+            _ = self.delete_records((hosted, &mut *partition), reason, &context);
         }
         self.record_proposal(hosted, partition, config);
         if partition.log().suspect_from().is_some() {
@@ -138,7 +138,7 @@ impl Partitions {
         for reason in
             replaced.map(OffloadReason::Before).into_iter().chain([OffloadReason::Retention])
         {
-            self.offload((hosted, &mut *partition), reason, &circumstances);
+            self.offload((hosted, &mut *partition), reason, &context);
         }
         partition.log_mut().roll_if_due(self.node.platform.clock.wall())?;
         let retained = partition.log_mut().delete_before_start()?;
@@ -155,7 +155,7 @@ impl Partitions {
         }
         if let Some(removal) = retained.removal {
             let now = self.node.platform.clock.instant();
-            self.dirs[hosted.log_dir()].removals.note(now, &hosted.id.topic, removal);
+            self.dirs[hosted.log_dir()].removals.schedule(now, &hosted.id.topic, removal);
         }
         let log = partition.log();
         // A disk without room for a new segment keeps the active one.
@@ -163,8 +163,7 @@ impl Partitions {
         if awaits_roll || partition.has_unwritten_start() {
             return Ok(Some(NEXT_PASS));
         }
-        let limits =
-            [partition.next_deletion(&circumstances), partition.next_offload(&circumstances)];
+        let limits = [partition.next_deletion(&context), partition.next_offload(&context)];
         Ok(limits.into_iter().flatten().chain(log.next_roll()).min())
     }
 }

@@ -16,7 +16,7 @@ pub(crate) struct StoredBytes(Arc<Shared>);
 struct Shared {
     by_entity: ArcSwap<ChunkedMap<QuotaEntity, Arc<AtomicU64>>>,
     changes: AtomicU64,
-    rounds: AtomicU64,
+    passes: AtomicU64,
 }
 
 impl StoredBytes {
@@ -37,13 +37,13 @@ impl StoredBytes {
     }
 
     /// Returns the number of rounds of measurements that have ended.
-    pub(super) fn rounds(&self) -> u64 {
-        self.0.rounds.load(Ordering::Acquire)
+    pub(super) fn passes(&self) -> u64 {
+        self.0.passes.load(Ordering::Acquire)
     }
 
     /// Ends a round, once all of its measurements are stored.
-    pub(super) fn end_round(&self) {
-        self.0.rounds.fetch_add(1, Ordering::Release);
+    pub(super) fn end_pass(&self) {
+        self.0.passes.fetch_add(1, Ordering::Release);
     }
 
     /// Replaces all measurements.

@@ -104,11 +104,11 @@ impl Expiry {
         self.ages.follow(now, deletions.iter().map(|(it, _)| *it));
         let seen_ms = |it: &Deletion| self.ages.first_seen[it].0.as_millis() as i64;
         let inherited = deletions.iter().filter(|(it, _)| self.inherited.contains(it));
-        let witnessed = deletions.iter().filter(|(it, _)| !self.inherited.contains(it));
+        let observed = deletions.iter().filter(|(it, _)| !self.inherited.contains(it));
         let firsts = [
             deletions.iter().min_by_key(|(it, _)| seen_ms(it)),
             inherited.min_by_key(|(_, at)| *at),
-            witnessed.min_by_key(|(it, at)| at.get().saturating_sub(seen_ms(it))),
+            observed.min_by_key(|(it, at)| at.get().saturating_sub(seen_ms(it))),
         ];
         self.firsts = firsts.into_iter().flatten().copied().collect();
         self.deletions = deletions;
@@ -177,15 +177,15 @@ pub(super) async fn run(partitions: Arc<Partitions>, stored: StoredBytes) {
     let mut must_limit = false;
     // The count of changes to the stored bytes at which the trash was within all storage quotas.
     let mut fitted_at = None;
-    let mut trashed_in_round = BTreeMap::new();
+    let mut first_seen_in_pass = BTreeMap::new();
     loop {
         partitions.ticks.wait(INTERVAL).await;
-        let has_news = revision.advance(partitions);
+        let has_changed = revision.advance(partitions);
         let image = partitions.image();
         let config = partitions.config();
         let now = platform.clock.instant();
         let delay = Duration::from_millis(config.topics.topic_delete_delay_ms.unsigned_abs());
-        if has_news {
+        if has_changed {
             expiry.follow(deletions(&image), now);
             (must_limit, fitted_at) = (true, None);
         }
@@ -216,7 +216,8 @@ pub(super) async fn run(partitions: Arc<Partitions>, stored: StoredBytes) {
             }
         }
         let changes = Some(stored.changes());
-        if fitted_at != changes && !limit_storage(partitions, &stored, &mut trashed_in_round).await
+        if fitted_at != changes
+            && !limit_storage(partitions, &stored, &mut first_seen_in_pass).await
         {
             fitted_at = changes;
         }
@@ -225,26 +226,26 @@ pub(super) async fn run(partitions: Arc<Partitions>, stored: StoredBytes) {
 
 /// Keeps the trash within the storage quotas. Returns whether it may still exceed one.
 ///
-/// `trashed_in_round` remembers [`StoredBytes::rounds`] at the first sight of each deleted topic.
+/// `first_seen_in_pass` remembers [`StoredBytes::rounds`] at the first sight of each deleted topic.
 async fn limit_storage(
     partitions: &Partitions,
     stored: &StoredBytes,
-    trashed_in_round: &mut BTreeMap<Deletion, u64>,
+    first_seen_in_pass: &mut BTreeMap<Deletion, u64>,
 ) -> bool {
-    let known = std::mem::take(trashed_in_round);
+    let known = std::mem::take(first_seen_in_pass);
     let image = partitions.image();
     if !image.quotas().has_any(QuotaKey::Storage) {
         return false;
     }
     let mut trash_usages = partitions.trash_usages(&image, trashed_bytes);
-    let rounds = stored.rounds();
+    let passes = stored.passes();
     for deletion in keys(&trash_usages) {
-        trashed_in_round.insert(deletion, known.get(&deletion).copied().unwrap_or(rounds));
+        first_seen_in_pass.insert(deletion, known.get(&deletion).copied().unwrap_or(passes));
     }
     // Until a whole round of measurements has followed its deletion, a topic may also count as
     // live. Counted twice, it would be purged although it fits.
-    trash_usages.retain(|(it, _)| rounds >= trashed_in_round[&(it.topic.id, it.deleted_at)] + 2);
-    let has_unmeasured = trash_usages.len() < trashed_in_round.len();
+    trash_usages.retain(|(it, _)| passes >= first_seen_in_pass[&(it.topic.id, it.deleted_at)] + 2);
+    let has_unmeasured = trash_usages.len() < first_seen_in_pass.len();
     let used = |entity: &QuotaEntity| stored.of(entity).unwrap_or(0);
     let beyond = eviction::beyond_quotas(&image, QuotaKey::Storage, &trash_usages, used);
     drop_copies(partitions, &beyond, "its tenant has reached its storage quota").await;
@@ -319,35 +320,36 @@ fn report(partitions: &Partitions, topics: Vec<DeletedTopic>, why: &str) {
 
 /// Erases the files that a log dir still has of purged topics.
 #[derive(Debug, Default)]
-pub(super) struct Eraser {
+pub(super) struct TrashCollector {
     revision: TrashRevision,
     /// The last purge for which the strays were searched.
-    swept: u64,
+    last_purge_seen: u64,
     /// True if the last call has found logs that it may have failed to erase, or that a
     /// reassignment can make needless.
     has_found: bool,
 }
 
-impl Eraser {
+impl TrashCollector {
     pub(super) async fn erase(&mut self, partitions: &Arc<Partitions>, log_dir: LogDirId) {
         if !self.revision.advance(partitions) && !self.has_found {
             return;
         }
-        let needless = partitions.needless_trash(log_dir);
-        self.has_found = !needless.is_empty() || partitions.has_returning_logs();
+        let obsolete = partitions.obsolete_trash(log_dir);
+        self.has_found = !obsolete.is_empty() || partitions.has_logs_to_restore();
         let image = partitions.image();
-        let has_news = std::mem::replace(&mut self.swept, image.trash().last_purge()) != self.swept;
-        if needless.is_empty() && !has_news {
+        let has_changed = std::mem::replace(&mut self.last_purge_seen, image.trash().last_purge())
+            != self.last_purge_seen;
+        if obsolete.is_empty() && !has_changed {
             return;
         }
         let erase = move |partitions: &Partitions| {
             let dirs = &partitions.dirs;
-            let erased = needless.iter().try_for_each(|copy| dirs.erase(log_dir, copy.log.key()));
+            let erased = obsolete.iter().try_for_each(|copy| dirs.erase(log_dir, copy.log.key()));
             if let Err(error) = erased.and(dirs.erase_strays(log_dir, image.trash())) {
                 warn!(log_dir = %dirs[log_dir].store.path().display(), %error, "cannot remove the files of a purged topic");
             }
         };
-        partitions.round(erase).await;
+        partitions.run_pass(erase).await;
     }
 }
 
@@ -365,18 +367,18 @@ mod tests {
     #[test]
     fn a_starting_broker_waits_until_a_witness_has_corrected_the_date() {
         let misdated = [(DELETION, LAST_WEEK)];
-        let mut witness = Expiry::new(&[]);
+        let mut observer = Expiry::new(&[]);
         let mut starting = Expiry::new(&misdated);
         let start = Instant::default();
-        witness.follow(misdated.to_vec(), start);
+        observer.follow(misdated.to_vec(), start);
         starting.follow(misdated.to_vec(), start);
-        assert_eq!(witness.expired(start, Some(TODAY), DELAY), []);
+        assert_eq!(observer.expired(start, Some(TODAY), DELAY), []);
         assert_eq!(starting.expired(start, Some(TODAY), DELAY), []);
 
         // The witness needs a round, and another if the controller does not respond.
         let late = start.after(2 * (INTERVAL + CONTROLLER_WAIT));
         assert_eq!(starting.expired(late, Some(TODAY), DELAY), []);
-        let corrected = witness.misdated(start, TODAY);
+        let corrected = observer.misdated(start, TODAY);
         assert_eq!(corrected, [(DELETION, TODAY)]);
         let after_the_wait = start.after(CORRECTION_WAIT);
         starting.follow(corrected, after_the_wait);

@@ -17,7 +17,7 @@ pub(super) async fn run(partitions: Arc<Partitions>) {
     loop {
         while !partitions.undeleted.lock().is_empty() {
             tokio::time::sleep(INTERVAL).await;
-            partitions.round(Partitions::revisit_undeleted).await;
+            partitions.run_pass(Partitions::revisit_undeleted).await;
         }
         partitions.events.undeleted_waits.notified().await;
     }

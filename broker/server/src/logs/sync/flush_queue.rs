@@ -27,9 +27,9 @@ pub(crate) struct FlushQueue {
     /// By log dir.
     wakes: Vec<Arc<WakeQueue>>,
     /// The partitions with appends that no request waits for. They are still synced soon.
-    noted: SharedMutex<Vec<Arc<HostedPartition>>>,
+    lazy: SharedMutex<Vec<Arc<HostedPartition>>>,
     /// Notified when the first of them is noted.
-    first_noted: Notify,
+    first_lazy: Notify,
     is_closed: watch::Sender<bool>,
 }
 
@@ -37,9 +37,9 @@ pub(crate) struct FlushQueue {
 #[derive(Debug, Default)]
 pub(crate) struct DirQueue {
     /// For the journal writer, which sees every request first.
-    new: Lane,
+    new: RequestQueue,
     /// For the segment flushers.
-    flushes: Lane,
+    flushes: RequestQueue,
     /// Wakes the checkpointer, because the journal has new entries or the queue is closed.
     pub(super) checkpoints_wanted: Notify,
     saturation: SharedMutex<Saturation>,
@@ -53,21 +53,21 @@ pub(crate) struct SyncRequest {
 }
 
 #[derive(Debug)]
-struct Lane {
+struct RequestQueue {
     waiting: SharedMutex<RoundRobinQueue<SyncRequest>>,
     /// Has one permit for each request. Closed with the queue.
     count: Semaphore,
 }
 
-impl Default for Lane {
+impl Default for RequestQueue {
     fn default() -> Self {
         Self { waiting: SharedMutex::default(), count: Semaphore::new(0) }
     }
 }
 
-impl Lane {
-    fn push(&self, turn: QueuePosition, request: SyncRequest) {
-        self.waiting.lock().push(turn, request);
+impl RequestQueue {
+    fn push(&self, position: QueuePosition, request: SyncRequest) {
+        self.waiting.lock().push(position, request);
         self.count.add_permits(1);
     }
 
@@ -91,8 +91,8 @@ impl FlushQueue {
         Self {
             queues,
             wakes,
-            noted: SharedMutex::default(),
-            first_noted: Notify::new(),
+            lazy: SharedMutex::default(),
+            first_lazy: Notify::new(),
             is_closed: watch::Sender::new(false),
         }
     }
@@ -106,13 +106,13 @@ impl FlushQueue {
     }
 
     /// Schedules a lazy sync for an append that no request waits for.
-    pub(crate) fn note(&self, hosted: &Arc<HostedPartition>) {
+    pub(crate) fn enqueue_lazy(&self, hosted: &Arc<HostedPartition>) {
         if hosted.record_lazy_sync() {
-            let mut noted = self.noted.lock();
-            if noted.is_empty() {
-                self.first_noted.notify_one();
+            let mut lazy = self.lazy.lock();
+            if lazy.is_empty() {
+                self.first_lazy.notify_one();
             }
-            noted.push(Arc::clone(hosted));
+            lazy.push(Arc::clone(hosted));
         }
     }
 
@@ -120,12 +120,12 @@ impl FlushQueue {
     pub(crate) async fn run_lazy_syncs(self: Arc<Self>) {
         let began = Instant::now();
         loop {
-            let noted = std::mem::take(&mut *self.noted.lock());
-            for hosted in noted {
+            let lazy = std::mem::take(&mut *self.lazy.lock());
+            for hosted in lazy {
                 hosted.clear_lazy_sync();
                 self.enqueue(&hosted);
             }
-            self.first_noted.notified().await;
+            self.first_lazy.notified().await;
             let phase = began.elapsed().as_millis() % LAZY_SYNC.as_millis();
             sleep(LAZY_SYNC - Duration::from_millis(phase as u64)).await;
         }
@@ -162,14 +162,14 @@ impl FlushQueue {
     /// topics take turns, and those that share the quotas of a prefix count as one.
     pub(crate) fn request_flush(&self, request: SyncRequest, image: &Image) {
         let topic = &request.hosted.id.topic;
-        let turn = match image.quotas().prefixes_of(topic).next() {
+        let position = match image.quotas().prefixes_of(topic).next() {
             _ if image.is_own_topic(topic) => QueuePosition::Priority,
             Some(prefix) => QueuePosition::Tenant(prefix.clone()),
             None => {
                 QueuePosition::Tenant(QuotaEntity::Topic(EntityName::Name(topic.as_str().into())))
             }
         };
-        self.of(&request.hosted).flushes.push(turn, request);
+        self.of(&request.hosted).flushes.push(position, request);
     }
 
     /// Ends a request, and queues the partition again if more was appended during its sync.
@@ -191,12 +191,12 @@ impl FlushQueue {
 
 impl DirQueue {
     /// Waits for new requests, and takes all of them. Returns `None` once the queue is closed.
-    pub(super) async fn next_round(&self) -> Option<Vec<SyncRequest>> {
+    pub(super) async fn next_batch(&self) -> Option<Vec<SyncRequest>> {
         self.new.take(usize::MAX).await
     }
 
     /// Returns whether there are such requests.
-    pub(super) fn has_next_round(&self) -> bool {
+    pub(super) fn has_next_batch(&self) -> bool {
         self.new.count.available_permits() > 0
     }
 

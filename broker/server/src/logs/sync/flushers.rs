@@ -36,9 +36,9 @@ const SEGMENT_FLUSHERS: usize = 4;
 const STALL: Duration = Duration::from_millis(20);
 /// The interval between writes to the journal of such a disk, which then gets fewer and larger
 /// ones.
-const PACE: Duration = Duration::from_millis(1);
+const THROTTLED_INTERVAL: Duration = Duration::from_millis(1);
 /// The time for which that applies.
-const PACED_FOR: Duration = Duration::from_secs(30);
+const THROTTLED_FOR: Duration = Duration::from_secs(30);
 
 /// The pause between two checkpoints. It is short, so that none of them occupies the disk for long.
 const CHECKPOINT_PAUSE: Duration = Duration::from_millis(100);
@@ -101,18 +101,18 @@ impl Flusher {
     }
 
     async fn run_journal(&self) {
-        let mut paced_until = Instant::now();
-        while let Some(requests) = self.dir().syncs.next_round().await {
+        let mut throttled_until = Instant::now();
+        while let Some(requests) = self.dir().syncs.next_batch().await {
             let began = Instant::now();
             self.write_journal(requests).await;
             if began.elapsed() >= STALL {
-                paced_until = began + PACED_FOR;
+                throttled_until = began + THROTTLED_FOR;
             }
             // A single producer that waits for each acknowledgement would gain nothing from a
             // pause.
-            let is_paced = began < paced_until && self.dir().syncs.has_next_round();
-            if is_paced && began.elapsed() < PACE {
-                sleep_until(began + PACE).await;
+            let is_throttled = began < throttled_until && self.dir().syncs.has_next_batch();
+            if is_throttled && began.elapsed() < THROTTLED_INTERVAL {
+                sleep_until(began + THROTTLED_INTERVAL).await;
             }
         }
     }
@@ -168,7 +168,7 @@ impl Flusher {
             followers.extend(following.map(|it| (it.leader, Arc::clone(&request.hosted))));
             self.queue().finish(request);
         }
-        self.queue().wakes(self.log_dir).hand_over(released);
+        self.queue().wakes(self.log_dir).submit(released);
         for (leader, hosted) in followers {
             self.partitions.following.has_synced(leader, &hosted);
         }
@@ -244,7 +244,7 @@ impl Flusher {
         let released = partition.flushed(flushed);
         let following = partition.following();
         drop(partition);
-        self.queue().wakes(self.log_dir).hand_over(released);
+        self.queue().wakes(self.log_dir).submit(released);
         if let Some(Following { leader, .. }) = following {
             self.partitions.following.has_synced(leader, hosted);
         }
@@ -257,7 +257,7 @@ impl Flusher {
             // Nothing is lost, but acknowledgements may have to wait until there is space.
             // Housekeeping requests the sync again.
             warn!(partition = %hosted.id, %failure, "cannot sync a log until there is more disk space");
-            self.queue().note(hosted);
+            self.queue().enqueue_lazy(hosted);
         } else {
             let why = io::Error::other(failure.to_string());
             self.partitions.fail_log_dir(hosted.log_dir(), "sync", &why);

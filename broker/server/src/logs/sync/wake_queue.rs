@@ -43,7 +43,7 @@ impl WakeQueue {
     }
 
     /// Asks the runtime to wake these tasks.
-    pub(crate) fn hand_over(&self, wakers: Vec<Waker>) {
+    pub(crate) fn submit(&self, wakers: Vec<Waker>) {
         if wakers.is_empty() {
             return;
         }
@@ -86,7 +86,7 @@ mod tests {
             let other = Signal::after(1);
             let wakes = Arc::clone(&wakes);
             let due = vec![one.waker(), other.waker()];
-            let thread = std::thread::Builder::new().spawn(move || wakes.hand_over(due));
+            let thread = std::thread::Builder::new().spawn(move || wakes.submit(due));
             one.fired().await;
             other.fired().await;
             thread.expect("a thread").join().expect("it ends");

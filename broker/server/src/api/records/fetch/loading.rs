@@ -105,7 +105,10 @@ impl FetchContext {
                 && let Err(error) = records.find_aborted(&self.broker.partitions)
             {
                 tracing::error!(partition = %records.hosted.id, %error, "cannot read the aborted transactions");
-                self.broker.partitions.read_checks.insist(&records.hosted, Some(records.from));
+                self.broker
+                    .partitions
+                    .read_checks
+                    .force_inspection(&records.hosted, Some(records.from));
                 result.outcome = Err(ErrorCode::KafkaStorageError);
             }
         }

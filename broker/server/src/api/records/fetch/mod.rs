@@ -293,7 +293,7 @@ impl FetchContext {
             }
         };
         let AttemptState { pass, results, pauses, has_revoked, .. } = visits;
-        self.broker.node.metrics.totals.fetch_visits.add(results.len() as u64);
+        self.broker.node.metrics.totals.fetch_partition_checks.add(results.len() as u64);
         let needs_store =
             pass.is_empty() && results.iter().any(|result| result.arrival().is_some());
         Attempt {

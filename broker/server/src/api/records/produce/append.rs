@@ -135,7 +135,7 @@ impl ProduceContext {
         // A sync that the response waits for is requested later, for all partitions together.
         let awaits_sync = awaited.is_some_and(|awaited| awaited.needs_sync);
         if wants_sync && !awaits_sync {
-            broker.partitions.flush_queue.note(&hosted);
+            broker.partitions.flush_queue.enqueue_lazy(&hosted);
         }
         if let Some(awaited) = awaited {
             debug_assert!(waits_for_replicas, "a pending append has the request's waker");

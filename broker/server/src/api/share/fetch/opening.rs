@@ -18,7 +18,7 @@ use protocol::ids::{Offset, TimestampMs};
 
 use crate::Broker;
 use crate::api::meter::QuotaOwner;
-use crate::logs::reads::{Chunk, OPENED_BYTES_MAX, joined};
+use crate::logs::reads::{Chunk, DECOMPRESSED_BYTES_MAX, joined};
 use crate::queues::partition::SharePartition;
 
 /// The most that reduced batches, which are not compressed, may add to the records of a partition.
@@ -84,7 +84,7 @@ pub(super) async fn describe(
         add_records(&batches, described, from, name, |record| facts(&source, &settings, record))
     };
     quota_owner.run(&broker.records.decompressions, open).await.map_err(|offset| {
-        broker.partitions.read_checks.insist(&share.hosted, Some(offset));
+        broker.partitions.read_checks.force_inspection(&share.hosted, Some(offset));
         ErrorCode::KafkaStorageError
     })
 }
@@ -185,7 +185,7 @@ pub(super) async fn select(
             _ => joined(selected.into_iter().map(|(batch, ..)| batch.into_bytes()).collect()),
         };
     }
-    let len_max = broker.decompression_limits().held_len_max().min(OPENED_BYTES_MAX);
+    let len_max = broker.decompression_limits().held_len_max().min(DECOMPRESSED_BYTES_MAX);
     let rebuild = move || {
         let mut growth_left = GROWTH_BYTES_MAX;
         let reduced = |(batch, _, sparse): (RecordBatch, _, Option<Vec<_>>)| {

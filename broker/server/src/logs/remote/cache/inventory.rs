@@ -19,7 +19,7 @@ use engine::machine::Instant;
 
 use crate::scheduling::Tenant;
 
-/// The time for which a claim protects an item, or keeps its load in the queue.
+/// The time for which a priority protects an item, or keeps its load in the queue.
 const HOLD: Duration = Duration::from_secs(5);
 /// The time after which an unused item is freed.
 const IDLE_MAX: Duration = Duration::from_secs(60);
@@ -32,7 +32,7 @@ const QUEUED_MAX: usize = 512;
 #[derive(Debug)]
 pub(super) struct Inventory<K, V> {
     items: BTreeMap<K, Item<V>>,
-    holders: BTreeMap<Tenant, TenantItems<K>>,
+    tenants: BTreeMap<Tenant, TenantItems<K>>,
     /// The memory of the items that are loading or ready.
     used: usize,
     queued: usize,
@@ -45,7 +45,7 @@ pub(super) struct Inventory<K, V> {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Priority {
     /// Its last reader has gone beyond it.
-    Passed,
+    Consumed,
     /// A reader will probably need it.
     Ahead,
     /// A reader is within it.
@@ -67,8 +67,8 @@ struct Item<V> {
     owner: Tenant,
     bytes: usize,
     stage: Stage,
-    claim: Priority,
-    claimed_at: Instant,
+    priority: Priority,
+    touched_at: Instant,
     /// Its place in the queue.
     number: u64,
 }
@@ -85,28 +85,28 @@ enum Stage {
 struct TenantItems<K> {
     items: usize,
     queued: BTreeSet<(Reverse<Priority>, u64, K)>,
-    /// The ready items for each claim, oldest first.
+    /// The ready items for each priority, oldest first.
     ready: [BTreeSet<(Instant, K)>; 4],
     /// The memory that counts against its share.
     held: usize,
     /// The step at which its last load has started.
-    turn: u64,
+    last_load_step: u64,
 }
 
 /// The outcome of making room for a load.
 enum EvictionOutcome {
-    Made,
+    Fits,
     /// The load must wait, and others may pass it.
     Refused,
     /// The load gets the next free memory.
-    Reserved,
+    Blocking,
 }
 
 impl<K, V> Default for Inventory<K, V> {
     fn default() -> Self {
         let items = BTreeMap::new();
-        let holders = BTreeMap::new();
-        Self { items, holders, used: 0, queued: 0, loading: 0, steps: 0 }
+        let tenants = BTreeMap::new();
+        Self { items, tenants, used: 0, queued: 0, loading: 0, steps: 0 }
     }
 }
 
@@ -140,36 +140,36 @@ impl<K: Copy + Ord, V> Inventory<K, V> {
         &mut self,
         (key, value, bytes): (K, V, usize),
         tenant: &Tenant,
-        claim: Priority,
+        priority: Priority,
         now: Instant,
     ) {
-        let limit = if claim == Priority::Awaited { QUEUED_MAX } else { QUEUED_MAX / 2 };
+        let limit = if priority == Priority::Awaited { QUEUED_MAX } else { QUEUED_MAX / 2 };
         if self.queued_by(tenant) < limit && !self.items.contains_key(&key) {
             self.steps += 1;
             let owner = tenant.clone();
             let stage = Stage::Queued;
             let number = self.steps;
-            self.link(key, Item { value, owner, bytes, stage, claim, claimed_at: now, number });
+            self.link(key, Item { value, owner, bytes, stage, priority, touched_at: now, number });
         }
     }
 
     /// Notes a tenant's interest in an item.
-    pub(super) fn claim(&mut self, key: K, tenant: &Tenant, claim: Priority, now: Instant) {
+    pub(super) fn touch(&mut self, key: K, tenant: &Tenant, priority: Priority, now: Instant) {
         let Some(item) = self.items.get(&key) else { return };
         // Read-ahead must not prolong the protection of an item that nobody collects.
-        if claim == Priority::Ahead && item.claim == Priority::Awaited {
+        if priority == Priority::Ahead && item.priority == Priority::Awaited {
             return;
         }
         // A reader must not wait in the long queue of another tenant.
         let takes_over = match item.stage {
             Stage::Queued => self.queued_by(tenant) + 1 < self.queued_by(&item.owner),
-            Stage::Loading | Stage::Ready => item.claim == Priority::Passed,
+            Stage::Loading | Stage::Ready => item.priority == Priority::Consumed,
         };
         self.change(key, |item| {
-            item.claimed_at = now;
-            item.claim = match (claim, item.stage) {
-                (Priority::Ahead, _) => item.claim.max(claim),
-                (_, Stage::Ready) => claim,
+            item.touched_at = now;
+            item.priority = match (priority, item.stage) {
+                (Priority::Ahead, _) => item.priority.max(priority),
+                (_, Stage::Ready) => priority,
                 (_, Stage::Queued | Stage::Loading) => Priority::Awaited,
             };
             if takes_over {
@@ -183,20 +183,22 @@ impl<K: Copy + Ord, V> Inventory<K, V> {
         if self.queued == 0 || self.loading >= LOADS_MAX {
             return None;
         }
-        let first_of = |holder: &TenantItems<K>| Some((holder.turn, holder.queued.first()?.2));
-        for (_, key) in BTreeSet::from_iter(self.holders.values().filter_map(first_of)) {
-            let Item { owner, bytes, claim, .. } = &self.items[&key];
+        let first_of = |tenant_items: &TenantItems<K>| {
+            Some((tenant_items.last_load_step, tenant_items.queued.first()?.2))
+        };
+        for (_, key) in BTreeSet::from_iter(self.tenants.values().filter_map(first_of)) {
+            let Item { owner, bytes, priority, .. } = &self.items[&key];
             let owner = owner.clone();
             let bytes = *bytes;
-            let is_awaited = *claim == Priority::Awaited;
-            match self.make_room((&owner, bytes, is_awaited), limits, now) {
-                EvictionOutcome::Made => {}
+            let is_awaited = *priority == Priority::Awaited;
+            match self.evict_for((&owner, bytes, is_awaited), limits, now) {
+                EvictionOutcome::Fits => {}
                 EvictionOutcome::Refused => continue,
-                EvictionOutcome::Reserved => return None,
+                EvictionOutcome::Blocking => return None,
             }
             self.change(key, |item| item.stage = Stage::Loading);
             self.steps += 1;
-            self.holders.get_mut(&owner)?.turn = self.steps;
+            self.tenants.get_mut(&owner)?.last_load_step = self.steps;
             return Some((key, bytes));
         }
         None
@@ -205,7 +207,7 @@ impl<K: Copy + Ord, V> Inventory<K, V> {
     /// Ends a load, whose item takes this many bytes from now on.
     pub(super) fn finish(&mut self, key: K, bytes: usize, now: Instant, fill: impl FnOnce(&mut V)) {
         self.change(key, |item| {
-            (item.stage, item.bytes, item.claimed_at) = (Stage::Ready, bytes, now);
+            (item.stage, item.bytes, item.touched_at) = (Stage::Ready, bytes, now);
             fill(&mut item.value);
         });
     }
@@ -214,35 +216,35 @@ impl<K: Copy + Ord, V> Inventory<K, V> {
     /// outdated.
     pub(super) fn expire(&mut self, now: Instant, is_outdated: impl Fn(&V) -> bool) {
         let has_expired = |item: &Item<V>| match item.stage {
-            Stage::Queued => now.since(item.claimed_at) >= HOLD,
+            Stage::Queued => now.since(item.touched_at) >= HOLD,
             Stage::Loading => false,
-            Stage::Ready => now.since(item.claimed_at) >= IDLE_MAX || is_outdated(&item.value),
+            Stage::Ready => now.since(item.touched_at) >= IDLE_MAX || is_outdated(&item.value),
         };
         let expired = self.items.iter().filter(|(_, item)| has_expired(item));
         for key in Vec::from_iter(expired.map(|(key, _)| *key)) {
             self.unlink(key);
         }
-        self.holders.retain(|_, holder| holder.items > 0);
+        self.tenants.retain(|_, tenant_items| tenant_items.items > 0);
     }
 
-    fn make_room(
+    fn evict_for(
         &mut self,
         (tenant, bytes, is_awaited): (&Tenant, usize, bool),
         Limits { capacity, share }: Limits,
         now: Instant,
     ) -> EvictionOutcome {
-        while let Some(own) = self.holders.get(tenant).filter(|it| exceeds(it.held, bytes, share)) {
+        while let Some(own) = self.tenants.get(tenant).filter(|it| exceeds(it.held, bytes, share)) {
             let victim = own.stale(now).or_else(|| own.least_needed().filter(|_| is_awaited));
             let Some((_, key)) = victim else { return EvictionOutcome::Refused };
             self.unlink(key);
         }
         while exceeds(self.used, bytes, capacity / 2)
-            && let Some((_, key)) = self.oldest_passed()
+            && let Some((_, key)) = self.oldest_consumed()
         {
             self.unlink(key);
         }
         while exceeds(self.used, bytes, capacity) {
-            let all = || self.holders.values();
+            let all = || self.tenants.values();
             let of_largest = || {
                 let yielding = all().filter(|it| is_awaited || it.held > share);
                 let offers = yielding.filter_map(|it| Some((it.held, it.least_needed()?)));
@@ -251,22 +253,25 @@ impl<K: Copy + Ord, V> Inventory<K, V> {
             let victim = all().filter_map(|it| it.stale(now)).min().or_else(of_largest);
             let Some((_, key)) = victim else {
                 return if is_awaited {
-                    EvictionOutcome::Reserved
+                    EvictionOutcome::Blocking
                 } else {
                     EvictionOutcome::Refused
                 };
             };
             self.unlink(key);
         }
-        EvictionOutcome::Made
+        EvictionOutcome::Fits
     }
 
-    fn oldest_passed(&self) -> Option<(Instant, K)> {
-        self.holders.values().filter_map(|holder| holder.oldest(Priority::Passed)).min()
+    fn oldest_consumed(&self) -> Option<(Instant, K)> {
+        self.tenants
+            .values()
+            .filter_map(|tenant_items| tenant_items.oldest(Priority::Consumed))
+            .min()
     }
 
     fn queued_by(&self, tenant: &Tenant) -> usize {
-        self.holders.get(tenant).map_or(0, |holder| holder.queued.len())
+        self.tenants.get(tenant).map_or(0, |tenant_items| tenant_items.queued.len())
     }
 
     fn change(&mut self, key: K, change: impl FnOnce(&mut Item<V>)) {
@@ -277,18 +282,18 @@ impl<K: Copy + Ord, V> Inventory<K, V> {
     }
 
     fn link(&mut self, key: K, item: Item<V>) {
-        let holder = self.holders.entry(item.owner.clone()).or_insert_with(TenantItems::new);
-        holder.items += 1;
-        holder.held += item.held_bytes();
+        let tenant_items = self.tenants.entry(item.owner.clone()).or_insert_with(TenantItems::new);
+        tenant_items.items += 1;
+        tenant_items.held += item.held_bytes();
         self.used += item.used_bytes();
         match item.stage {
             Stage::Queued => {
-                holder.queued.insert((Reverse(item.claim), item.number, key));
+                tenant_items.queued.insert((Reverse(item.priority), item.number, key));
                 self.queued += 1;
             }
             Stage::Loading => self.loading += 1,
             Stage::Ready => {
-                holder.ready[item.claim as usize].insert((item.claimed_at, key));
+                tenant_items.ready[item.priority as usize].insert((item.touched_at, key));
             }
         }
         self.items.insert(key, item);
@@ -296,18 +301,18 @@ impl<K: Copy + Ord, V> Inventory<K, V> {
 
     fn unlink(&mut self, key: K) -> Option<Item<V>> {
         let item = self.items.remove(&key)?;
-        let holder = self.holders.get_mut(&item.owner).expect("each item has a holder");
-        holder.items -= 1;
-        holder.held -= item.held_bytes();
+        let tenant_items = self.tenants.get_mut(&item.owner).expect("each item has a holder");
+        tenant_items.items -= 1;
+        tenant_items.held -= item.held_bytes();
         self.used -= item.used_bytes();
         match item.stage {
             Stage::Queued => {
-                holder.queued.remove(&(Reverse(item.claim), item.number, key));
+                tenant_items.queued.remove(&(Reverse(item.priority), item.number, key));
                 self.queued -= 1;
             }
             Stage::Loading => self.loading -= 1,
             Stage::Ready => {
-                holder.ready[item.claim as usize].remove(&(item.claimed_at, key));
+                tenant_items.ready[item.priority as usize].remove(&(item.touched_at, key));
             }
         }
         Some(item)
@@ -326,23 +331,32 @@ impl<V> Item<V> {
     }
 
     fn held_bytes(&self) -> usize {
-        if self.claim == Priority::Passed { 0 } else { self.used_bytes() }
+        if self.priority == Priority::Consumed { 0 } else { self.used_bytes() }
     }
 }
 
 impl<K: Copy + Ord> TenantItems<K> {
     fn new() -> Self {
-        Self { items: 0, queued: BTreeSet::new(), ready: Default::default(), held: 0, turn: 0 }
+        Self {
+            items: 0,
+            queued: BTreeSet::new(),
+            ready: Default::default(),
+            held: 0,
+            last_load_step: 0,
+        }
     }
 
-    fn oldest(&self, claim: Priority) -> Option<(Instant, K)> {
-        self.ready[claim as usize].first().copied()
+    fn oldest(&self, priority: Priority) -> Option<(Instant, K)> {
+        self.ready[priority as usize].first().copied()
     }
 
-    /// Returns the oldest item whose claim has lapsed.
+    /// Returns the oldest item whose priority has lapsed.
     fn stale(&self, now: Instant) -> Option<(Instant, K)> {
-        let claims = [Priority::Ahead, Priority::Read, Priority::Awaited].into_iter();
-        claims.filter_map(|claim| self.oldest(claim)).min().filter(|(at, _)| now.since(*at) >= HOLD)
+        let priorities = [Priority::Ahead, Priority::Read, Priority::Awaited].into_iter();
+        priorities
+            .filter_map(|priority| self.oldest(priority))
+            .min()
+            .filter(|(at, _)| now.since(*at) >= HOLD)
     }
 
     /// Returns an item that no reader waits for.
@@ -366,14 +380,14 @@ mod tests {
     }
 
     impl Small {
-        fn request(&mut self, user: &str, claim: Priority, keys: impl IntoIterator<Item = u32>) {
+        fn request(&mut self, user: &str, priority: Priority, keys: impl IntoIterator<Item = u32>) {
             for key in keys {
-                self.0.request((key, (), 10), &tenant(user), claim, START);
+                self.0.request((key, (), 10), &tenant(user), priority, START);
             }
         }
 
-        fn claim(&mut self, user: &str, claim: Priority, key: u32) {
-            self.0.claim(key, &tenant(user), claim, START);
+        fn touch(&mut self, user: &str, priority: Priority, key: u32) {
+            self.0.touch(key, &tenant(user), priority, START);
         }
 
         /// Starts all loads that fit, then finishes them, and returns their keys.
@@ -394,7 +408,7 @@ mod tests {
         cache.request("ada", Priority::Awaited, [0, 0, 1, 2, 3, 4, 5]);
         assert_eq!(cache.load(40, START), [0, 1, 2, 3]);
         assert!(cache.load(40, START).is_empty());
-        cache.claim("ada", Priority::Read, 2);
+        cache.touch("ada", Priority::Read, 2);
         assert_eq!(cache.load(40, START), [4]);
         assert_eq!(cache.load(40, Instant(HOLD)), [5]);
     }
@@ -405,7 +419,7 @@ mod tests {
         cache.request("ada", Priority::Ahead, 0..6);
         assert_eq!(cache.load(40, START), [0, 1, 2, 3]);
         assert!(cache.load(40, START).is_empty());
-        cache.claim("ada", Priority::Passed, 1);
+        cache.touch("ada", Priority::Consumed, 1);
         cache.request("ada", Priority::Awaited, [9]);
         assert_eq!(cache.load(40, START), [9]);
         assert_eq!(Vec::from_iter(cache.0.range(0..=3).map(|(key, ())| key)), [0, 2, 3]);
@@ -417,7 +431,7 @@ mod tests {
         for key in 0..10 {
             cache.request("ada", Priority::Awaited, [key]);
             assert_eq!(cache.load(40, START), [key]);
-            cache.claim("ada", Priority::Passed, key);
+            cache.touch("ada", Priority::Consumed, key);
         }
         assert_eq!(Vec::from_iter(cache.0.range(0..=9).map(|(key, ())| key)), [8, 9]);
     }
@@ -427,9 +441,9 @@ mod tests {
         let mut cache = Small::default();
         cache.request("eve", Priority::Awaited, 0..100);
         cache.request("ada", Priority::Awaited, [100]);
-        cache.claim("ada", Priority::Awaited, 99);
+        cache.touch("ada", Priority::Awaited, 99);
         assert_eq!(cache.load(20, START), [0, 99, 1, 100]);
-        cache.claim("ada", Priority::Read, 99);
+        cache.touch("ada", Priority::Read, 99);
         assert!(cache.load(20, START).is_empty(), "eve has her share");
     }
 
@@ -462,6 +476,6 @@ mod tests {
         cache.0.expire(Instant(HOLD), |()| false);
         assert_eq!((cache.0.has_queued(), cache.0.used_bytes()), (false, 40));
         cache.0.expire(Instant(IDLE_MAX), |()| false);
-        assert!(cache.0.is_empty() && cache.0.holders.is_empty());
+        assert!(cache.0.is_empty() && cache.0.tenants.is_empty());
     }
 }

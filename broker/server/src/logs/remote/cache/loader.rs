@@ -170,9 +170,9 @@ impl Cache {
         let key = name.key();
         let end_max = name.remote_segment.bytes + RemoteSegmentIndex::bytes_max(name);
         let bytes = self.bucket.get(&key, start..end).await?;
-        let may_be_cut =
+        let may_be_truncated =
             end > name.remote_segment.bytes && end < end_max && bytes.len() as u64 == end - start;
-        if !may_be_cut {
+        if !may_be_truncated {
             return Ok(bytes);
         }
         drop(bytes);

@@ -49,7 +49,7 @@ pub(super) enum Content {
     /// Replacing this wakes the readers.
     Pending {
         load: Box<Load>,
-        arrival: LoadCompletion,
+        completion: LoadCompletion,
         _sender: Sender<()>,
     },
     Index(Arc<RemoteSegmentIndex>),
@@ -91,7 +91,7 @@ impl Lookup<'_> {
             // has no such gap.
             let chunk = Arc::clone(chunk);
             at = extent.offsets.end;
-            self.claim(key, Priority::Read);
+            self.touch(key, Priority::Read);
             if chunk.end() > from {
                 return Ok((key, chunk));
             }
@@ -119,7 +119,7 @@ impl Lookup<'_> {
                     break 'remote_segments;
                 }
                 let key = self.locate(&name, at, Priority::Ahead);
-                self.claim(key, Priority::Ahead);
+                self.touch(key, Priority::Ahead);
                 let Some(Slot { extent: Some(extent), .. }) = self.inventory.get(key) else {
                     break 'remote_segments;
                 };
@@ -144,7 +144,7 @@ impl Lookup<'_> {
 
     /// Returns the key of the chunk with an offset, or of the index if that is needed first. Asks
     /// for the item if it is absent.
-    fn locate(&mut self, name: &RemoteSegmentName, at: Offset, claim: Priority) -> Key {
+    fn locate(&mut self, name: &RemoteSegmentName, at: Offset, priority: Priority) -> Key {
         let [index_key, here, last] =
             [None, Some(at), Some(name.remote_segment.end)].map(|it| Key::new(name, it));
         let before = self.inventory.range(index_key..=here).next_back();
@@ -154,15 +154,15 @@ impl Lookup<'_> {
         match before {
             Some((key, Some(end))) if at < end => return key,
             None if limit.is_none() && name.remote_segment.bytes <= self.window.chunk_bytes => {
-                return self.request(Load::Whole(*name), claim);
+                return self.request(Load::Whole(*name), priority);
             }
             _ => {}
         }
-        let Some(index) = self.take_index(name, claim) else { return index_key };
+        let Some(index) = self.take_index(name, priority) else { return index_key };
         let mut positions = index.range(at, self.window.chunk_bytes);
         positions.end = positions.end.min(limit.unwrap_or(u64::MAX));
         let extent = Extent::between(&name.remote_segment, &index, positions);
-        self.request(Load::CachedChunk(*name, index, extent), claim)
+        self.request(Load::CachedChunk(*name, index, extent), priority)
     }
 
     fn has_whole(&self, name: &RemoteSegmentName) -> bool {
@@ -174,18 +174,18 @@ impl Lookup<'_> {
     fn take_index(
         &mut self,
         name: &RemoteSegmentName,
-        claim: Priority,
+        priority: Priority,
     ) -> Option<Arc<RemoteSegmentIndex>> {
         let key = Key::new(name, None);
         match self.inventory.get(key).map(|slot| &slot.content) {
             Some(Content::Index(index)) => {
                 let index = Arc::clone(index);
-                self.claim(key, Priority::Read);
+                self.touch(key, Priority::Read);
                 return Some(index);
             }
-            Some(_) => self.claim(key, Priority::Ahead),
+            Some(_) => self.touch(key, Priority::Ahead),
             None => {
-                self.request(Load::Index(*name), claim);
+                self.request(Load::Index(*name), priority);
             }
         }
         None
@@ -193,33 +193,33 @@ impl Lookup<'_> {
 
     /// Returns the outcome for a reader that needs an item which is not ready.
     fn wait_for(&mut self, key: Key) -> NotRead {
-        let arrival = match self.inventory.get(key).map(|slot| &slot.content) {
+        let completion = match self.inventory.get(key).map(|slot| &slot.content) {
             Some(Content::Failed(_)) => return NotRead::Failed(ErrorCode::KafkaStorageError),
-            Some(Content::Pending { arrival, .. }) => arrival.clone(),
+            Some(Content::Pending { completion, .. }) => completion.clone(),
             // The tenant's queue is full.
             _ => LoadCompletion::default(),
         };
-        self.claim(key, Priority::Awaited);
-        NotRead::Pending(arrival)
+        self.touch(key, Priority::Awaited);
+        NotRead::Pending(completion)
     }
 
-    fn request(&mut self, load: Load, claim: Priority) -> Key {
+    fn request(&mut self, load: Load, priority: Priority) -> Key {
         let extent = load.extent();
         let bytes = load.expected_bytes();
         let key = Key::new(load.name(), extent.as_ref().map(|it| it.offsets.start));
-        let (_sender, arrival) = LoadCompletion::announce();
-        let content = Content::Pending { load: Box::new(load), arrival, _sender };
+        let (_sender, completion) = LoadCompletion::new_pending();
+        let content = Content::Pending { load: Box::new(load), completion, _sender };
         self.inventory.request(
             (key, Slot { extent, content }, bytes),
             self.tenant,
-            claim,
+            priority,
             self.now,
         );
         key
     }
 
-    fn claim(&mut self, key: Key, claim: Priority) {
-        self.inventory.claim(key, self.tenant, claim, self.now);
+    fn touch(&mut self, key: Key, priority: Priority) {
+        self.inventory.touch(key, self.tenant, priority, self.now);
     }
 }
 

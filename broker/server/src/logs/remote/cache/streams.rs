@@ -28,10 +28,10 @@ const IDLE_MAX: Duration = Duration::from_secs(5);
 
 /// The streams of all tenants.
 #[derive(Debug, Default)]
-pub(super) struct Streams(BTreeMap<Tenant, ByPlace>);
+pub(super) struct Streams(BTreeMap<Tenant, ByPosition>);
 
 /// The streams of a tenant, by their partitions and the ends of their last reads.
-type ByPlace = BTreeMap<(Key, Offset), Stream>;
+type ByPosition = BTreeMap<(Key, Offset), Stream>;
 
 #[derive(Clone, Copy, Debug)]
 struct Stream {
@@ -39,7 +39,7 @@ struct Stream {
     /// do.
     from: Offset,
     /// The bytes that it has taken in sequence.
-    earned: usize,
+    sequential_bytes: usize,
     is_sequential: bool,
     used_at: Instant,
 }
@@ -47,7 +47,7 @@ struct Stream {
 /// The standing of a stream.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct StreamActivity {
-    earned: usize,
+    sequential_bytes: usize,
     /// The number of streams of its tenant.
     streams: usize,
 }
@@ -67,7 +67,7 @@ impl Streams {
     }
 
     /// Notes an attempt to read, which continues a stream or begins one.
-    pub(super) fn visit(
+    pub(super) fn record_read(
         &mut self,
         tenant: &Tenant,
         of: Key,
@@ -75,12 +75,12 @@ impl Streams {
         now: Instant,
     ) -> StreamActivity {
         let streams = self.0.entry(tenant.clone()).or_default();
-        let new = Stream { from, earned: 0, is_sequential: false, used_at: now };
+        let new = Stream { from, sequential_bytes: 0, is_sequential: false, used_at: now };
         let (next, stream) = take(streams, of, from).unwrap_or((from, new));
         if streams.len() < STREAMS_MAX {
             streams.insert((of, next), Stream { used_at: now, ..stream });
         }
-        StreamActivity { earned: stream.earned, streams: streams.len() }
+        StreamActivity { sequential_bytes: stream.sequential_bytes, streams: streams.len() }
     }
 
     /// Notes that a stream has got these offsets. Only new ones earn anything.
@@ -90,8 +90,8 @@ impl Streams {
         if read.end > next {
             let new = (read.end.get() - next.get()) as f64;
             let new_bytes = bytes as f64 * new / (read.end.get() - read.start.get()) as f64;
-            stream.is_sequential = stream.earned > 0;
-            stream.earned = stream.earned.saturating_add(new_bytes as usize);
+            stream.is_sequential = stream.sequential_bytes > 0;
+            stream.sequential_bytes = stream.sequential_bytes.saturating_add(new_bytes as usize);
         }
         streams.insert((of, next.max(read.end)), Stream { from: read.start, ..stream });
     }
@@ -116,7 +116,7 @@ impl Streams {
 }
 
 /// Removes the stream that a read at `from` continues. Returns it after the end of its last read.
-fn take(streams: &mut ByPlace, of: Key, from: Offset) -> Option<(Offset, Stream)> {
+fn take(streams: &mut ByPosition, of: Key, from: Offset) -> Option<(Offset, Stream)> {
     let (&(partition, next), stream) = streams.range((of, from)..).next()?;
     if partition != of || stream.from > from {
         return None;
@@ -130,9 +130,9 @@ impl StreamActivity {
         // A quarter is left for indexes, and for chunks that end with a large batch.
         let headroom = (share - share / 4) / self.streams;
         let first = wanted.clamp(FIRST_BYTES_MIN, FIRST_BYTES_MAX);
-        let chunk = self.earned.saturating_mul(2).max(first).min(headroom / 3);
+        let chunk = self.sequential_bytes.saturating_mul(2).max(first).min(headroom / 3);
         let chunk = chunk.clamp(CHUNK_BYTES_MIN, CHUNK_BYTES_MAX);
-        let ahead = self.earned.saturating_mul(4).min(headroom.saturating_sub(chunk));
+        let ahead = self.sequential_bytes.saturating_mul(4).min(headroom.saturating_sub(chunk));
         Window { chunk_bytes: chunk as u64, ahead_bytes: ahead as u64 }
     }
 }
@@ -150,9 +150,9 @@ mod tests {
     fn read(streams: &mut Streams, user: &str, partition: i32, from: i64) -> Window {
         let tenant = Tenant::Principal(user.into());
         let of = (TopicId::ZERO, PartitionIndex(partition));
-        let pace = streams.visit(&tenant, of, Offset(from), Instant::default());
+        let activity = streams.record_read(&tenant, of, Offset(from), Instant::default());
         streams.advance(&tenant, of, Offset(from)..Offset(from + 10), MIB);
-        pace.window(SHARE, MIB)
+        activity.window(SHARE, MIB)
     }
 
     #[test]

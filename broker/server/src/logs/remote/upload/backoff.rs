@@ -46,7 +46,7 @@ impl Backoff {
     }
 
     /// Returns the remainder of the pause.
-    pub(super) fn rest(&self, now: Instant) -> Duration {
+    pub(super) fn remaining(&self, now: Instant) -> Duration {
         self.end().map_or(Duration::ZERO, |end| end.saturating_duration_since(now))
     }
 

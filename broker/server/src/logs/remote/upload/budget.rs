@@ -28,7 +28,7 @@ impl Default for Budget {
 impl Budget {
     /// Waits until an object of this size may be read and written.
     pub(super) async fn reserve(&self, partitions: &Partitions, bytes: u64) -> SemaphorePermit<'_> {
-        self.pace(partitions, bytes).await;
+        self.wait_for_rate_limit(partitions, bytes).await;
         self.reserve_memory(bytes).await
     }
 
@@ -39,7 +39,7 @@ impl Budget {
     }
 
     /// Waits until `remote.log.manager.copy.max.bytes.per.second` allows more bytes.
-    async fn pace(&self, partitions: &Partitions, bytes: u64) {
+    async fn wait_for_rate_limit(&self, partitions: &Partitions, bytes: u64) {
         let throttle = self.throttle.lock().await;
         loop {
             let rate = partitions.config().remote.copy_max_bytes_per_second.max(1) as f64;

@@ -39,7 +39,7 @@ async fn work(uploader: &Uploader) {
     loop {
         let claim = wanted.next().await;
         backoff.wait().await;
-        uploader.await_own_bucket().await;
+        uploader.await_confirmed_bucket().await;
         let Some((hosted, _)) = partitions.hosted_with_config(claim.key) else { continue };
         if Box::pin(confirm(uploader, &hosted)).await.is_err() {
             backoff.fail(Instant::now(), partitions.node.platform.random.seed());

@@ -31,7 +31,7 @@ pub(super) struct Listings {
     /// Those that need all pages.
     pub(super) wanted: Queue,
     /// Those whose readers wait for a seek.
-    pub(super) sought: Queue,
+    pub(super) seeks: Queue,
     pub(super) backoff: Backoff,
 }
 
@@ -62,14 +62,14 @@ async fn list_partitions(uploader: &Uploader) {
     loop {
         let claim = listings.wanted.next().await;
         listings.backoff.wait().await;
-        uploader.await_own_bucket().await;
+        uploader.await_confirmed_bucket().await;
         let Some((hosted, _)) = uploader.partitions.hosted_with_config(claim.key) else { continue };
         if Box::pin(list_all(uploader, &hosted)).await.is_err() {
             claim.requeue();
             continue;
         }
         drop(claim);
-        hosted.review_for(MaintenanceTask::Upload);
+        hosted.force_dirty_for(MaintenanceTask::Upload);
     }
 }
 
@@ -84,7 +84,7 @@ async fn list_all(uploader: &Uploader, hosted: &Arc<HostedPartition>) -> Result<
         next = list_page(uploader, hosted, epoch, &cursor, Retries::MANY).await?;
     }
     let Ok(mut partition) = hosted.lock_briefly() else { return Ok(()) };
-    if uploader.remote.bucket.is_own() {
+    if uploader.remote.bucket.is_confirmed() {
         partition.finish_listing(epoch, as_of);
     }
     drop(partition);
@@ -123,19 +123,19 @@ async fn list_page(
         // A page that is dropped would look like missing remote segments, so this waits for the
         // lock.
         if let Ok(mut partition) = hosted.lock() {
-            partition.unnoticed().record_remote_segments(epoch, remote_segments);
+            partition.untracked_mut().record_remote_segments(epoch, remote_segments);
         }
     };
-    partitions.round(note).await;
+    partitions.run_pass(note).await;
     Ok(page.next)
 }
 
 async fn serve_seeks(uploader: &Uploader) {
     let listings = &uploader.remote.uploads.listings;
     loop {
-        let claim = listings.sought.next().await;
+        let claim = listings.seeks.next().await;
         listings.backoff.wait().await;
-        uploader.await_own_bucket().await;
+        uploader.await_confirmed_bucket().await;
         let Some((hosted, _)) = uploader.partitions.hosted_with_config(claim.key) else { continue };
         if let Some(wanted) = hosted.upload.take_seek() {
             // After a failure, the reader asks again.

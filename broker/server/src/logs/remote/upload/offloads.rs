@@ -17,11 +17,11 @@ impl Partitions {
         &self,
         (hosted, partition): (&HostedPartition, &mut Partition),
         reason: OffloadReason,
-        circumstances: &RetentionContext,
+        context: &RetentionContext,
     ) -> Range<Offset> {
         let epoch = partition.leader().map(|leader| leader.epoch());
         let confirmed = epoch.map_or(Offset::ZERO, |epoch| hosted.upload.confirmed_end(epoch));
-        let offloaded = partition.offload(reason, circumstances, confirmed);
+        let offloaded = partition.offload(reason, context, confirmed);
         if let Some(remote) = self.remote.as_ref().filter(|_| !offloaded.unconfirmed.is_empty()) {
             hosted.upload.set_confirmation_target(offloaded.unconfirmed.end);
             remote.uploads.confirmations.wanted.push(hosted.key());
@@ -35,7 +35,7 @@ impl Partitions {
         &self,
         (hosted, partition): (&HostedPartition, &Partition),
         config: &TopicConfig,
-        circumstances: &RetentionContext,
+        context: &RetentionContext,
     ) -> Offset {
         let local_start = partition.offsets().local_start;
         let Some(remote) = &self.remote else { return local_start };
@@ -50,12 +50,12 @@ impl Partitions {
                 covered = covered.min(range.epoch_range.first.max(local_start));
             }
         }
-        let expects_uploads = remote.bucket.takes_uploads()
+        let expects_uploads = remote.bucket.accepts_uploads()
             && !remote.uploads.backoff.is_failing()
             && is_uploaded(&hosted.id.topic, config)
-            && circumstances.policy.local_retention.is_some()
+            && context.policy.local_retention.is_some()
             && partition.log().suspect_from().is_none()
             && partition.tier().is_none_or(|tier| covered >= tier.log().end());
-        if expects_uploads && !circumstances.is_space_short { Offset(i64::MAX) } else { covered }
+        if expects_uploads && !context.is_space_short { Offset(i64::MAX) } else { covered }
     }
 }

@@ -46,7 +46,7 @@ struct ProgressState {
     /// The last failure to read records.
     failed_at: Option<Instant>,
     /// The last small remote segment that a deletion has waited for.
-    hurried_at: Option<Instant>,
+    expedited_at: Option<Instant>,
     /// The remote segments that a reader has last waited for.
     seek: Option<Seek>,
     /// The last seek that has found nothing.
@@ -94,50 +94,50 @@ pub(super) enum UploadDecision {
 impl UploadProgress {
     /// Drops the notes of a replica that uploads nothing, unless it waits for a repair.
     pub(super) fn forget(&self) {
-        self.0.lock().take_if(|notes| notes.follower_repair.is_none());
+        self.0.lock().take_if(|state| state.follower_repair.is_none());
     }
 
     pub(super) fn record_failed_read(&self) {
-        self.with(|notes| notes.failed_at = Some(Instant::now()));
+        self.with(|state| state.failed_at = Some(Instant::now()));
     }
 
-    pub(super) fn record_hurried_remote_segment(&self) {
-        self.with(|notes| notes.hurried_at = Some(Instant::now()));
+    pub(super) fn record_expedited_upload(&self) {
+        self.with(|state| state.expedited_at = Some(Instant::now()));
     }
 
     /// Notes the remote segments that a reader needs. Returns false if a seek has just failed.
     pub(super) fn want_seek(&self, seek: Seek) -> bool {
-        self.with(|notes| {
-            notes.seek = Some(seek);
-            rest_of(SEEK_PAUSE, notes.seek_failed_at).is_zero()
+        self.with(|state| {
+            state.seek = Some(seek);
+            remaining_of(SEEK_PAUSE, state.seek_failed_at).is_zero()
         })
     }
 
     pub(super) fn take_seek(&self) -> Option<Seek> {
-        self.with(|notes| notes.seek.take())
+        self.with(|state| state.seek.take())
     }
 
     pub(super) fn record_failed_seek(&self) {
-        self.with(|notes| notes.seek_failed_at = Some(Instant::now()));
+        self.with(|state| state.seek_failed_at = Some(Instant::now()));
     }
 
     pub(super) fn set_confirmation_target(&self, target: Offset) {
-        self.with(|notes| notes.confirmation_target = target);
+        self.with(|state| state.confirmation_target = target);
     }
 
     pub(super) fn confirmation_target(&self) -> Offset {
-        self.with(|notes| notes.confirmation_target)
+        self.with(|state| state.confirmation_target)
     }
 
     pub(super) fn record_confirmed(&self, epoch: LeaderEpoch, end: Offset) {
-        self.with(|notes| {
-            notes.confirmation = Some(Confirmation { epoch, end, at: Instant::now() })
+        self.with(|state| {
+            state.confirmation = Some(Confirmation { epoch, end, at: Instant::now() })
         });
     }
 
     /// Returns the offset up to which this leader has just read its remote segments back, or 0.
     pub(super) fn confirmed_end(&self, epoch: LeaderEpoch) -> Offset {
-        let confirmation = self.0.lock().as_ref().and_then(|notes| notes.confirmation);
+        let confirmation = self.0.lock().as_ref().and_then(|state| state.confirmation);
         let valid =
             confirmation.filter(|it| it.epoch == epoch && it.at.elapsed() < CONFIRMATION_VALIDITY);
         valid.map_or(Offset::ZERO, |it| it.end)
@@ -150,18 +150,18 @@ impl UploadProgress {
     pub(super) fn set_follower_repair(&self, progress: Option<FollowerRepair>) {
         // Most followers never need notes.
         if self.follower_repair() != progress {
-            self.with(|notes| notes.follower_repair = progress);
+            self.with(|state| state.follower_repair = progress);
         }
     }
 
     fn with<T>(&self, work: impl FnOnce(&mut ProgressState) -> T) -> T {
-        let mut notes = self.0.lock();
-        work(notes.get_or_insert_default().as_mut())
+        let mut state = self.0.lock();
+        work(state.get_or_insert_default().as_mut())
     }
 }
 
 /// Returns the remainder of a pause, if one has begun.
-fn rest_of(pause: Duration, began: Option<Instant>) -> Duration {
+fn remaining_of(pause: Duration, began: Option<Instant>) -> Duration {
     began.map_or(Duration::ZERO, |began| pause.saturating_sub(began.elapsed()))
 }
 
@@ -169,7 +169,7 @@ impl HostedPartition {
     /// Returns the size of the records that wait for their upload, if this broker leads the
     /// partition.
     pub fn upload_lag_bytes(&self) -> u64 {
-        self.upload.0.lock().as_ref().map_or(0, |notes| notes.lag_bytes)
+        self.upload.0.lock().as_ref().map_or(0, |state| state.lag_bytes)
     }
 }
 
@@ -181,7 +181,7 @@ impl Partitions {
         hosted: &HostedPartition,
         config: &TopicConfig,
     ) -> UploadDecision {
-        let pause = rest_of(READ_PAUSE, hosted.upload.with(|notes| notes.failed_at));
+        let pause = remaining_of(READ_PAUSE, hosted.upload.with(|state| state.failed_at));
         if !pause.is_zero() {
             return UploadDecision::Wait(pause);
         }
@@ -189,7 +189,7 @@ impl Partitions {
             return UploadDecision::Wait(READ_PAUSE);
         }
         let decision =
-            self.judge_upload(hosted, config).unwrap_or(UploadDecision::Wait(READ_PAUSE));
+            self.decide_upload(hosted, config).unwrap_or(UploadDecision::Wait(READ_PAUSE));
         match (decision, self.purge_obsolete_values(hosted, config)) {
             (_, Some(Duration::ZERO)) => UploadDecision::Wait(Duration::ZERO),
             (UploadDecision::Nothing, Some(copy)) => UploadDecision::Wait(copy),
@@ -215,23 +215,23 @@ impl Partitions {
             return None;
         }
         let mut partition = hosted.lock_briefly().ok()?;
-        let notes = hosted.upload.with(|notes| *notes);
+        let state = hosted.upload.with(|state| *state);
         let stored_bytes =
             partition.tier().filter(|tier| !tier.is_copying())?.log().generation.bytes;
-        if stored_bytes == 0 || stored_bytes + notes.lag_bytes <= partition.log().size_bytes() {
+        if stored_bytes == 0 || stored_bytes + state.lag_bytes <= partition.log().size_bytes() {
             return None;
         }
         let lag_max = Duration::from_millis(config.max_compaction_lag_ms.unsigned_abs());
-        let wait = rest_of(lag_max.max(self.config().remote.backup_interval), notes.copied_at);
+        let wait = remaining_of(lag_max.max(self.config().remote.backup_interval), state.copied_at);
         if wait.is_zero() {
             partition.replace_remote_segments();
-            hosted.upload.with(|notes| notes.copied_at = Some(Instant::now()));
+            hosted.upload.with(|state| state.copied_at = Some(Instant::now()));
         }
         // The dirty set adds it to a date.
         Some(wait.min(PendingRecords::AGE_MAX))
     }
 
-    fn judge_upload(
+    fn decide_upload(
         &self,
         hosted: &HostedPartition,
         config: &TopicConfig,
@@ -239,17 +239,17 @@ impl Partitions {
         let mut partition =
             hosted.lock_briefly().map_err(|code| io::Error::other(code.to_string()))?;
         if config.cleanup_policy.compact && self.backs_up(hosted, config) {
-            partition.unnoticed().plan_full_copy();
+            partition.untracked_mut().plan_full_copy();
         }
         let Some(upload) =
             partition.next_upload().filter(|_| is_uploaded(&hosted.id.topic, config))
         else {
-            hosted.upload.with(|notes| notes.lag_bytes = 0);
+            hosted.upload.with(|state| state.lag_bytes = 0);
             return Ok(UploadDecision::Nothing);
         };
         let Upload { epoch, from, up_to, .. } = upload;
-        let notes = hosted.upload.with(|notes| *notes);
-        let first_seen = notes.first_seen.filter(|it| it.epoch == epoch);
+        let state = hosted.upload.with(|state| *state);
+        let first_seen = state.first_seen.filter(|it| it.epoch == epoch);
         let log = partition.log();
         let size = log.size_bytes();
         let first = log.prefix(from);
@@ -259,7 +259,7 @@ impl Partitions {
         let inherited = first_seen.is_none().then(|| log.first_unread(from, up_to));
         drop(partition);
 
-        let position = match notes.position {
+        let position = match state.position {
             // Compaction moves batches.
             Some((place, position)) if place == (epoch, from) && !upload.is_compacted => position,
             // The read meets the same damage, and reports it.
@@ -274,17 +274,18 @@ impl Partitions {
         });
         let before = first.whole_bytes + position;
         let lag_bytes = size.saturating_sub(before);
-        hosted.upload.with(|notes| {
-            notes.first_seen = Some(first_seen);
-            notes.position = Some(((epoch, from), position));
-            notes.lag_bytes = lag_bytes;
+        hosted.upload.with(|state| {
+            state.first_seen = Some(first_seen);
+            state.position = Some(((epoch, from), position));
+            state.lag_bytes = lag_bytes;
         });
 
         let settings = self.config();
         let awaited_pause = AWAITED_PAUSE.min(settings.log.retention_check_interval);
         let wait_for = |bytes| {
             let age = first_seen.age.saturating_add(first_seen.at.elapsed());
-            let awaited_in = upload.is_awaited.then(|| rest_of(awaited_pause, notes.hurried_at));
+            let awaited_in =
+                upload.is_awaited.then(|| remaining_of(awaited_pause, state.expedited_at));
             let pending = PendingRecords { bytes, age, awaited_in };
             let wait = pending.wait(settings.remote.object_bytes as u64);
             if upload.is_repeated { Duration::ZERO } else { wait }

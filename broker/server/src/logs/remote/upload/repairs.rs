@@ -110,7 +110,7 @@ fn forget_replaced_remote_segments(partitions: &Partitions, repaired: &RemoteOff
         // collection ends it.
         let Ok(mut partition) = hosted.lock_briefly() else { continue };
         if partition.record_end_of_damage(range.epoch_range.first..range.epoch_range.end) {
-            hosted.review_for(MaintenanceTask::Upload);
+            hosted.force_dirty_for(MaintenanceTask::Upload);
         }
     }
 }
@@ -149,7 +149,7 @@ async fn report_repair(partitions: &Partitions, name: &RemoteSegmentName) -> Res
 /// records on its disk.
 fn plan(uploader: &Uploader, hosted: &HostedPartition) -> Option<(LeaderEpoch, Repair)> {
     let Uploader { partitions, remote } = uploader;
-    let mut partition = hosted.lock_briefly().ok().filter(|_| remote.bucket.takes_uploads())?;
+    let mut partition = hosted.lock_briefly().ok().filter(|_| remote.bucket.accepts_uploads())?;
     let image = partitions.image();
     let epoch = current_epoch(&image, hosted, &partition)?;
     let log = image.remote().log(hosted.key())?;
@@ -157,7 +157,7 @@ fn plan(uploader: &Uploader, hosted: &HostedPartition) -> Option<(LeaderEpoch, R
     if log.is_compacted {
         damaged.next()?;
         partition.replace_remote_segments();
-        hosted.review_for(MaintenanceTask::Upload);
+        hosted.force_dirty_for(MaintenanceTask::Upload);
         return None;
     }
     let local_start = partition.offsets().local_start;
@@ -225,7 +225,7 @@ async fn upload_again(
     };
     let held = Arc::clone(hosted);
     let packed = partitions
-        .blocking(move |it| transfer::pack(it, &held, first, records, choose_epoch_range))
+        .blocking(move |it| transfer::build_object(it, &held, first, records, choose_epoch_range))
         .await;
     let Ok(Some((name, parts))) = packed else { return Ok(None) };
     uploader.put(&name.key(), parts).await?;

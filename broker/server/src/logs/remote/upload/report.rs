@@ -37,7 +37,7 @@ impl Partitions {
     }
 
     /// Returns whether this broker leads a partition with records that only the store has. Blocks.
-    pub(crate) fn leads_a_history(&self) -> bool {
+    pub(crate) fn leads_offloaded_log(&self) -> bool {
         let image = self.image();
         let mut hosted = image.remote().logs().filter_map(|(key, _)| self.hosted_with_config(*key));
         hosted.any(|(hosted, _)| {

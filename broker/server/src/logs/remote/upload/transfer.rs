@@ -64,7 +64,7 @@ async fn work(uploader: &Uploader) {
     loop {
         let claim = remote.uploads.due.next().await;
         remote.uploads.backoff.wait().await;
-        while !remote.bucket.takes_uploads() {
+        while !remote.bucket.accepts_uploads() {
             partitions.ticks.wait(TICK).await;
         }
         let Some((hosted, config)) = partitions.hosted_with_config(claim.key) else { continue };
@@ -75,7 +75,7 @@ async fn work(uploader: &Uploader) {
             claim.requeue();
         } else {
             drop(claim);
-            hosted.review_for(MaintenanceTask::Upload);
+            hosted.force_dirty_for(MaintenanceTask::Upload);
         }
     }
 }
@@ -98,7 +98,7 @@ impl Uploader {
         let choose_epoch_range =
             move |partition: &mut Partition, end| partition.begin_upload(&wanted, end, random);
         let packed = partitions
-            .blocking(move |it| pack(it, &held, wanted.from, records, choose_epoch_range))
+            .blocking(move |it| build_object(it, &held, wanted.from, records, choose_epoch_range))
             .await;
         let Ok(Some((name, parts))) = packed else {
             hosted.upload.record_failed_read();
@@ -108,13 +108,13 @@ impl Uploader {
             return;
         }
         if upload.is_awaited && name.remote_segment.bytes < object_bytes {
-            hosted.upload.record_hurried_remote_segment();
+            hosted.upload.record_expedited_upload();
         }
         // Without the lock, the next attempt repeats this one.
         if let Ok(mut partition) = hosted.lock_briefly() {
             partition.finish_upload(name.remote_segment);
         }
-        partitions.proposals.want(hosted.key());
+        partitions.proposals.enqueue(hosted.key());
     }
 }
 
@@ -200,7 +200,7 @@ pub(crate) fn check_chunk(
     let batches = verified_batches(chunk.clone()).ok();
     let batches = batches.filter(|batches| allows_gaps || !has_gap(from, batches));
     if batches.is_none() {
-        partitions.read_checks.suspect(hosted, Some(from));
+        partitions.read_checks.request_inspection(hosted, Some(from));
     }
     batches
 }
@@ -214,7 +214,7 @@ fn has_gap(from: Offset, batches: &[RecordBatch]) -> bool {
 /// Returns the name and the content of the remote segment with these records. `choose_epoch_range`
 /// gets the locked partition and the end of the remote segment, and returns `None` if the remote
 /// segment is outdated. So does this function then, or if the log cannot be read. Blocks.
-pub(super) fn pack(
+pub(super) fn build_object(
     partitions: &Partitions,
     hosted: &Arc<HostedPartition>,
     first: Offset,
@@ -232,7 +232,7 @@ pub(super) fn pack(
     drop(partition);
 
     let Ok(aborted) = search.run(end) else {
-        partitions.read_checks.suspect(hosted, Some(first));
+        partitions.read_checks.request_inspection(hosted, Some(first));
         return None;
     };
     let remote_segment =

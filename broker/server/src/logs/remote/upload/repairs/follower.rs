@@ -130,7 +130,7 @@ async fn repair(
     up_to: Offset,
 ) -> Result<(), RepairError> {
     let partitions = &uploader.partitions;
-    if !uploader.remote.bucket.takes_uploads() {
+    if !uploader.remote.bucket.accepts_uploads() {
         return Err(RepairError::NoUploads);
     }
     // A listing that begins later shows every remote segment that this log counts.

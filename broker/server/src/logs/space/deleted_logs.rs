@@ -30,21 +30,21 @@ pub(super) struct DeletedLogs {
     /// The room of each topic that a purge would free.
     kept: BTreeMap<TopicId, DiskUsage>,
     /// The room that comes free without another purge.
-    needless: DiskUsage,
+    obsolete: DiskUsage,
 }
 
 impl DeletedLogs {
-    fn add(&mut self, id: TopicId, headroom: DiskUsage, is_needed: bool) {
-        let sum = if is_needed { self.kept.entry(id).or_default() } else { &mut self.needless };
-        sum.bytes += headroom.bytes;
-        sum.inodes += headroom.inodes;
-        sum.written += headroom.written;
+    fn add(&mut self, id: TopicId, usage: DiskUsage, is_needed: bool) {
+        let sum = if is_needed { self.kept.entry(id).or_default() } else { &mut self.obsolete };
+        sum.bytes += usage.bytes;
+        sum.inodes += usage.inodes;
+        sum.written += usage.written;
     }
 
     /// Returns the bytes and the inodes of the log dir as they will be when the needless logs are
     /// erased.
     pub(super) fn after_erasure(&self, [bytes, inodes]: [Capacity; 2]) -> [Capacity; 2] {
-        [(bytes, self.needless.bytes), (inodes, self.needless.inodes)].map(|(it, freed)| Capacity {
+        [(bytes, self.obsolete.bytes), (inodes, self.obsolete.inodes)].map(|(it, freed)| Capacity {
             used: it.used.saturating_sub(freed),
             free: it.free.saturating_add(freed),
             ..it
@@ -69,7 +69,7 @@ impl DeletedLogs {
 
 impl Partitions {
     /// Measures the logs of deleted topics in a log dir. Blocks.
-    pub(super) fn remains(&self, log_dir: LogDirId) -> DeletedLogs {
+    pub(super) fn deleted_logs(&self, log_dir: LogDirId) -> DeletedLogs {
         let image = self.image();
         let store = &self.dirs[log_dir].store;
         let retired = Vec::from_iter(self.retired.lock().values().cloned());
@@ -82,21 +82,20 @@ impl Partitions {
                 files.iter().filter_map(|file| store.disk().info(&path.join(&file.name)).ok());
             let bytes = infos.map(|it| it.len).sum();
             let written = hosted.retired_bytes().unwrap_or(bytes);
-            let headroom = DiskUsage { bytes, inodes: files.len() as u64 + 1, written };
+            let usage = DiskUsage { bytes, inodes: files.len() as u64 + 1, written };
             let is_given_up = image.trash().is_purged(id) || self.has_dropped(&image, id);
-            logs.insert((id, hosted.id.partition), (headroom, !is_given_up));
+            logs.insert((id, hosted.id.partition), (usage, !is_given_up));
         }
         // The trash comes second, so that it has the logs that have moved meanwhile.
         for copy in self.dirs.trashed().iter().filter(|copy| copy.log_dir == log_dir) {
-            let headroom =
-                DiskUsage { bytes: copy.bytes, inodes: copy.inodes, written: copy.bytes };
-            logs.insert(copy.log.key(), (headroom, self.is_needed(&image, copy)));
+            let usage = DiskUsage { bytes: copy.bytes, inodes: copy.inodes, written: copy.bytes };
+            logs.insert(copy.log.key(), (usage, self.is_needed(&image, copy)));
         }
-        let mut remains = DeletedLogs::default();
-        for ((id, _), (headroom, is_needed)) in logs {
-            remains.add(id, headroom, is_needed);
+        let mut deleted_logs = DeletedLogs::default();
+        for ((id, _), (usage, is_needed)) in logs {
+            deleted_logs.add(id, usage, is_needed);
         }
-        remains
+        deleted_logs
     }
 }
 
@@ -107,14 +106,14 @@ mod tests {
     #[test]
     fn nothing_more_is_purged_while_purged_logs_will_free_enough() {
         let nearly_full = Capacity { used: 39_000, free: 1_000, reserve: 64, percent_max: 85 };
-        let headroom = DiskUsage { bytes: 400, inodes: 400, written: 400 };
+        let usage = DiskUsage { bytes: 400, inodes: 400, written: 400 };
         let relief =
             |it: &DeletedLogs| it.after_erasure([nearly_full; 2]).map(|it| it.amount_to_free(400));
-        let mut remains = DeletedLogs::default();
-        remains.add(TopicId::ZERO, headroom, true);
-        assert_eq!(relief(&remains), [400; 2]);
-        remains.add(TopicId(uuid::Uuid::from_u128(7)), headroom, false);
-        assert_eq!(relief(&remains), [0; 2]);
-        assert_eq!(remains.of(TopicId::ZERO), headroom);
+        let mut deleted_logs = DeletedLogs::default();
+        deleted_logs.add(TopicId::ZERO, usage, true);
+        assert_eq!(relief(&deleted_logs), [400; 2]);
+        deleted_logs.add(TopicId(uuid::Uuid::from_u128(7)), usage, false);
+        assert_eq!(relief(&deleted_logs), [0; 2]);
+        assert_eq!(deleted_logs.of(TopicId::ZERO), usage);
     }
 }

@@ -19,7 +19,7 @@ pub(crate) struct LoadCompletion(Option<Shared<Receiver<()>>>);
 
 impl LoadCompletion {
     /// Returns an arrival that happens when the sender is dropped.
-    pub(super) fn announce() -> (Sender<()>, Self) {
+    pub(super) fn new_pending() -> (Sender<()>, Self) {
         let (sender, receiver) = oneshot::channel();
         (sender, Self(Some(receiver.shared())))
     }
@@ -34,9 +34,9 @@ impl LoadCompletion {
         if all.is_empty() {
             return pending().await;
         }
-        let polls = all.iter().any(|arrival| arrival.0.is_none());
+        let polls = all.iter().any(|completion| completion.0.is_none());
         let limit = if polls { POLL_INTERVAL } else { WAIT_MAX };
-        let loads: Vec<_> = all.into_iter().filter_map(|arrival| arrival.0).collect();
+        let loads: Vec<_> = all.into_iter().filter_map(|completion| completion.0).collect();
         if loads.is_empty() {
             sleep(limit).await;
         } else {

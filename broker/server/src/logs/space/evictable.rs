@@ -14,13 +14,13 @@ use crate::logs::topic::local_retention;
 
 /// The expendable topics among those with overrides.
 #[derive(Debug, Default)]
-pub(in crate::logs) struct Expendable {
+pub(in crate::logs) struct EvictableTopics {
     /// The overrides that `topics` reflects.
     configs: Configs,
     topics: BTreeMap<TopicName, RetentionPolicy>,
 }
 
-impl Expendable {
+impl EvictableTopics {
     /// Moves on to `configs`, and resolves only the topics whose overrides have changed.
     fn follow(&mut self, configs: &Configs, resolve: impl Fn(&ConfigValues) -> TopicConfig) {
         for name in configs.topics_changed_since(&self.configs) {
@@ -40,7 +40,7 @@ impl Expendable {
 impl Partitions {
     /// Returns the topics that may have the wanted kind of limit. The caller checks the
     /// [policy](Self::policy) of each. Blocks.
-    pub(super) fn expendable_topics<'a>(
+    pub(super) fn evictable_topics<'a>(
         &self,
         image: &'a Image,
         is_wanted: impl Fn(RetentionPolicy) -> bool,
@@ -49,9 +49,9 @@ impl Partitions {
         if is_wanted(early_limits(&settings.topic(&ConfigValues::new()))) {
             return image.topics().iter().collect();
         }
-        let mut expendable = self.expendable.lock();
-        expendable.follow(image.configs(), |values| settings.topic(values));
-        let wanted = expendable.topics.iter().filter(|(_, limits)| is_wanted(**limits));
+        let mut evictable = self.evictable.lock();
+        evictable.follow(image.configs(), |values| settings.topic(values));
+        let wanted = evictable.topics.iter().filter(|(_, limits)| is_wanted(**limits));
         wanted.filter_map(|(name, _)| image.topic(name)).collect()
     }
 }
@@ -88,14 +88,14 @@ mod tests {
     #[test]
     fn only_the_topics_with_new_overrides_are_resolved() {
         let mut image = Image::default();
-        let mut expendable = Expendable::default();
+        let mut evictable = EvictableTopics::default();
         let mut follow = |image: &Image| {
             let resolved = Cell::new(0);
-            expendable.follow(image.configs(), |_| {
+            evictable.follow(image.configs(), |_| {
                 resolved.set(resolved.get() + 1);
                 TopicConfig { retention_topic_bytes: 1, ..TopicConfig::default() }
             });
-            (resolved.get(), expendable.topics.len())
+            (resolved.get(), evictable.topics.len())
         };
         for topic in 0..1000 {
             set_budget(&mut image, topic, Some("1"));

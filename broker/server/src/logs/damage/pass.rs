@@ -51,19 +51,19 @@ impl ScrubPass {
     ) -> Option<(Self, Vec<ScrubRange>)> {
         let plan = move |partitions: &Arc<Partitions>| {
             let hosted = partitions.registry.partitions_in(log_dir);
-            (bytes_of(&hosted), turns(hosted, partitions.dirs[log_dir].store.scrub_position()))
+            (bytes_of(&hosted), ranges(hosted, partitions.dirs[log_dir].store.scrub_position()))
         };
-        let (bytes, turns) = partitions.blocking(plan).await.ok()?;
+        let (bytes, ranges) = partitions.blocking(plan).await.ok()?;
         let partitions = Arc::clone(partitions);
         let now = Instant::now();
         Some((
             Self { partitions, log_dir, bytes, measured_at: now, due: now, saved_at: now },
-            turns,
+            ranges,
         ))
     }
 
     /// Notes the next segment, and stores its position from time to time.
-    pub(super) async fn reach(&mut self, position: ScrubPosition) {
+    pub(super) async fn record_position(&mut self, position: ScrubPosition) {
         let interval = SAVE_INTERVAL.min(self.partitions.config().log.verify_interval);
         if self.saved_at.elapsed() < interval {
             return;
@@ -79,7 +79,7 @@ impl ScrubPass {
     }
 
     /// Waits until it may read on, after it has read this number of bytes.
-    pub(super) async fn pace(&mut self, bytes: u64) {
+    pub(super) async fn throttle(&mut self, bytes: u64) {
         if self.measured_at.elapsed() >= MEASURE_INTERVAL {
             let log_dir = self.log_dir;
             let measure = move |it: &Arc<Partitions>| bytes_of(&it.registry.partitions_in(log_dir));
@@ -113,21 +113,21 @@ fn rate(bytes: u64, interval: Duration) -> f64 {
 
 /// Orders the replicas by name, beginning at the position. The earlier segments of its partition
 /// come last.
-fn turns(
+fn ranges(
     mut hosted: Vec<Arc<HostedPartition>>,
     position: Option<ScrubPosition>,
 ) -> Vec<ScrubRange> {
     hosted.sort_by(|one, other| one.id.cmp(&other.id));
-    let mut turns = Vec::from_iter(hosted.into_iter().map(|one| (one, ALL_OFFSETS)));
-    let Some(ScrubPosition { partition, offset }) = position else { return turns };
-    let earlier = turns.partition_point(|(one, _)| one.id < partition);
-    turns.rotate_left(earlier);
-    if let Some((first, offsets)) = turns.first_mut().filter(|(one, _)| one.id == partition) {
+    let mut ranges = Vec::from_iter(hosted.into_iter().map(|one| (one, ALL_OFFSETS)));
+    let Some(ScrubPosition { partition, offset }) = position else { return ranges };
+    let earlier = ranges.partition_point(|(one, _)| one.id < partition);
+    ranges.rotate_left(earlier);
+    if let Some((first, offsets)) = ranges.first_mut().filter(|(one, _)| one.id == partition) {
         offsets.start = offset;
         let last = (Arc::clone(first), Offset::ZERO..offset);
-        turns.push(last);
+        ranges.push(last);
     }
-    turns
+    ranges
 }
 
 #[cfg(test)]
