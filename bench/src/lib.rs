@@ -11,8 +11,8 @@
 //! - [`assessment`]: the verdict of `sapwood bench` without a command, and the rules that find a
 //!   cluster's limit;
 //! - [`engine`]: the threads that write and read, and the clock that they share;
-//! - [`workload`], [`pace`], [`measure`], [`verify`], [`result`], [`report`]: the parts that need
-//!   no broker, and are tested on their own;
+//! - [`workload`], [`schedule`], [`measure`], [`verify`], [`result`], [`report`]: the parts that
+//!   need no broker, and are tested on their own;
 //! - [`openmessaging`]: the workload files of OpenMessaging's benchmark;
 //! - [`machine`]: the machine on which a run takes place, and the brokers' processes on it;
 //! - [`kafka_scripts`]: Kafka's own load tools, such as `kafka-producer-perf-test.sh`;
@@ -31,12 +31,12 @@ pub mod latency;
 pub mod machine;
 pub mod measure;
 pub mod openmessaging;
-pub mod pace;
 pub mod payload;
 pub mod quantity;
 mod queue;
 pub mod report;
 pub mod result;
+pub mod schedule;
 mod screen;
 pub mod throttle;
 pub mod verify;

@@ -43,13 +43,12 @@ impl Payloads {
     pub fn from_file(path: &Path, delimiter: &str) -> io::Result<Self> {
         let text = std::fs::read(path)?;
         let text = String::from_utf8_lossy(&text);
-        let pieces = text.strip_suffix(delimiter).unwrap_or(&text).split(delimiter);
-        let pieces: Vec<Bytes> =
-            pieces.map(|piece| Bytes::copy_from_slice(piece.as_bytes())).collect();
+        let parts = text.strip_suffix(delimiter).unwrap_or(&text).split(delimiter);
+        let parts: Vec<Bytes> = parts.map(|part| Bytes::copy_from_slice(part.as_bytes())).collect();
         if text.is_empty() {
             Err(io::ErrorKind::UnexpectedEof.into())
         } else {
-            Ok(Self::of(Kind::Given(pieces)))
+            Ok(Self::of(Kind::Given(parts)))
         }
     }
 
@@ -65,7 +64,7 @@ impl Payloads {
     /// Returns the number of different payloads, if they come from a file.
     pub fn given(&self) -> Option<usize> {
         match &self.kind {
-            Kind::Given(pieces) => Some(pieces.len()),
+            Kind::Given(parts) => Some(parts.len()),
             _ => None,
         }
     }
@@ -77,9 +76,9 @@ impl Payloads {
                 let random = &mut self.random;
                 (0..*length).map(|_| random.random_range(b'A'..=b'Z')).collect()
             }
-            Kind::Given(pieces) => {
-                let at = self.random.random_range(0..pieces.len().max(1));
-                pieces.get(at).cloned().unwrap_or_default()
+            Kind::Given(parts) => {
+                let at = self.random.random_range(0..parts.len().max(1));
+                parts.get(at).cloned().unwrap_or_default()
             }
             Kind::Numbers => number.to_string().into(),
         }
@@ -92,7 +91,7 @@ pub enum Keys {
     /// No keys.
     None,
     /// The numbers below this limit, in round-robin order, as text.
-    InTurn(u64),
+    RoundRobin(u64),
     /// Random numbers below this limit, as text.
     Random(u64, SmallRng),
 }
@@ -107,7 +106,7 @@ impl Keys {
     pub fn next(&mut self, number: u64) -> Option<Bytes> {
         match self {
             Self::None => None,
-            Self::InTurn(range) => Some((number % *range).to_string().into()),
+            Self::RoundRobin(range) => Some((number % *range).to_string().into()),
             Self::Random(range, random) => Some(random.random_range(0..*range).to_string().into()),
         }
     }
@@ -119,8 +118,8 @@ mod tests {
 
     #[test]
     fn keys_stay_in_their_range_and_repeat() {
-        let mut in_turn = Keys::InTurn(3);
-        let keys: Vec<_> = (2..5).filter_map(|number| in_turn.next(number)).collect();
+        let mut round_robin = Keys::RoundRobin(3);
+        let keys: Vec<_> = (2..5).filter_map(|number| round_robin.next(number)).collect();
         assert_eq!(keys, ["2", "0", "1"]);
         let keys = |seed| {
             let mut keys = Keys::random(1000, seed);

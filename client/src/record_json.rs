@@ -87,7 +87,7 @@ fn take_chunk(rest: &mut Bytes, is_text: bool) -> String {
     if !is_text {
         return BASE64_STANDARD.encode(rest.split_to(most));
     }
-    let whole = str::from_utf8(&rest[..most]).map_or_else(|cut| cut.valid_up_to(), str::len);
+    let whole = str::from_utf8(&rest[..most]).map_or_else(|error| error.valid_up_to(), str::len);
     let quoted = Value::from(String::from_utf8_lossy(&rest.split_to(whole))).to_string();
     let quoted = printable_json(quoted);
     quoted[1..quoted.len() - 1].to_owned()

@@ -88,7 +88,7 @@ impl Broker {
             let partitions = request.i32()?;
             answer = answer.i32(partitions);
             for _ in 0..partitions {
-                answer = answer.i32(request.i32()?).i16(0).i64(self.keep(request.blob()?)?);
+                answer = answer.i32(request.i32()?).i16(0).i64(self.append(request.blob()?)?);
                 answer = if version >= 2 { answer.i64(-1) } else { answer };
                 answer = if version >= 5 { answer.i64(0) } else { answer };
             }
@@ -98,7 +98,7 @@ impl Broker {
     }
 
     /// Checks the CRC, as any broker must, and writes the batch to the page cache.
-    fn keep(&self, batch: &[u8]) -> Result<i64> {
+    fn append(&self, batch: &[u8]) -> Result<i64> {
         let crc = Reader(&batch[CRC..]).i32()?;
         anyhow::ensure!(crc32c(&batch[COVERED..]) == crc as u32, "a batch with a wrong CRC");
         (&self.file).write_all(batch)?;

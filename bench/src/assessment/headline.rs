@@ -38,8 +38,8 @@ impl Headline {
         Self { tone: if is_good { Tone::Good } else { Tone::Bad }, text }
     }
 
-    /// Adds a sentence about the brokers that went down, which ends with `place`.
-    fn with_losses(self, assessment: &Assessment, place: &str) -> Self {
+    /// Adds a sentence about the brokers that went down, which ends with `suffix`.
+    fn with_losses(self, assessment: &Assessment, suffix: &str) -> Self {
         let noun = match assessment.lost_brokers.len() {
             0 => return self,
             1 => "Broker",
@@ -48,14 +48,14 @@ impl Headline {
         let ids = Vec::from_iter(assessment.lost_brokers.iter().map(i32::to_string)).join(", ");
         Self {
             tone: if self.tone == Tone::Good { Tone::Warning } else { self.tone },
-            text: format!("{}. {noun} {ids} went down{place}", self.text),
+            text: format!("{}. {noun} {ids} went down{suffix}", self.text),
         }
     }
 }
 
 fn outcome(assessment: &Assessment) -> String {
     match assessment.sustainable_rate.map(records_per_second) {
-        Some(rate) if assessment.arrivals.is_complete() => {
+        Some(rate) if assessment.record_counts.is_complete() => {
             format!("Sustained {rate}, and every record arrived")
         }
         Some(rate) => format!("Sustained {rate}, but not every record arrived as written"),
@@ -85,7 +85,7 @@ fn comparison(one: &Assessment, other: &Assessment) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::super::{Arrivals, Limit, Setup};
+    use super::super::{Limit, RecordCounts, Setup};
     use super::*;
 
     fn passed(cluster: &str, (rate, cause): (f64, Cause)) -> Assessment {
@@ -96,7 +96,7 @@ mod tests {
             p99_limit_ms: 100.0,
             limit: Limit::without_evidence(cause),
             at_half: None,
-            arrivals: Arrivals { verified: 1, ..Arrivals::default() },
+            record_counts: RecordCounts { verified: 1, ..RecordCounts::default() },
             lost_brokers: Vec::new(),
             steps: Vec::new(),
             notes: Vec::new(),
@@ -120,7 +120,7 @@ mod tests {
     }
 
     #[test]
-    fn a_lost_broker_turns_a_good_verdict_into_a_warning() {
+    fn a_lost_broker_turns_a_good_headline_into_a_warning() {
         let measured = (100.0, Cause::Disk);
         let shrunk = Assessment { lost_brokers: vec![3], ..passed("B", measured) };
         let Headline { tone, text } = Headline::of_both(&passed("A", measured), &shrunk);

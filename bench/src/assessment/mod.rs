@@ -2,9 +2,9 @@
 //!
 //! The screen and the report both show it, and a result stores it under `assessment`.
 
-mod arrivals;
 mod headline;
 mod limit;
+mod record_counts;
 
 use std::fmt;
 
@@ -16,9 +16,9 @@ use crate::latency::Latencies;
 use crate::machine::Load;
 use crate::wording;
 
-pub use arrivals::Arrivals;
 pub use headline::Headline;
 pub use limit::{Cause, Evidence, Limit};
+pub use record_counts::RecordCounts;
 
 /// The findings about a cluster.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -37,7 +37,7 @@ pub struct Assessment {
     /// The measurements at half of the sustainable rate.
     pub at_half: Option<AtHalf>,
     /// The fate of the records of all runs.
-    pub arrivals: Arrivals,
+    pub record_counts: RecordCounts,
     /// The ids of the brokers that went down. Later figures are without them.
     #[serde(default)]
     pub lost_brokers: Vec<i32>,
@@ -55,7 +55,7 @@ impl Assessment {
 
     /// Returns whether the cluster sustained some rate, and every record arrived.
     pub fn is_passed(&self) -> bool {
-        self.sustainable_rate.is_some() && self.arrivals.is_complete()
+        self.sustainable_rate.is_some() && self.record_counts.is_complete()
     }
 }
 

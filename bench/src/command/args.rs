@@ -8,7 +8,7 @@ use cli::{AcksArg, BrokerArgs, Codec, DurationArg, Failure};
 use client::producer::{Acks, ProducerOptions};
 
 use crate::quantity::{Bytes, Count};
-use crate::verify::SEAL_LEN;
+use crate::verify::TAG_LEN;
 use crate::workload::{Content, Keys, Sizes, Workload};
 
 /// The duration of a run that has no other limit.
@@ -19,7 +19,7 @@ pub(super) const ADVANCED: &str = "Advanced";
 
 /// The limits of a run.
 #[derive(Clone, Copy, Debug, Args)]
-pub(super) struct Extent {
+pub(super) struct RunLimits {
     /// Stop after this many records, such as 50k or 2M
     #[arg(short, long, value_name = "COUNT")]
     pub(super) num: Option<Count>,
@@ -95,7 +95,7 @@ pub(super) struct ProducerArgs {
 impl RecordArgs {
     /// Returns the workload. If records are sealed (marked for verification), their values must
     /// have room for the seal.
-    pub(super) fn workload(&self, is_sealed: bool) -> Result<Workload, Failure> {
+    pub(super) fn workload(&self, is_tagged: bool) -> Result<Workload, Failure> {
         if !(0.0..=1.0).contains(&self.entropy) {
             return Err(Failure::usage(format!(
                 "--entropy {} is not between 0 and 1",
@@ -107,13 +107,13 @@ impl RecordArgs {
             Some(path) => Content::from_file(path)
                 .map_err(|error| Failure::other(&format!("read {}", path.display()), &error))?,
         };
-        if is_sealed && self.payload_file.is_none() && self.size.min() < SEAL_LEN {
+        if is_tagged && self.payload_file.is_none() && self.size.min() < TAG_LEN {
             return Err(Failure::usage(format!(
                 "values of {} are too short to be verified",
                 self.size
             ))
-            .because(format!("verification needs {SEAL_LEN} bytes per record"))
-            .advise(format!("--size {SEAL_LEN}")));
+            .because(format!("verification needs {TAG_LEN} bytes per record"))
+            .advise(format!("--size {TAG_LEN}")));
         }
         Ok(Workload { sizes: self.size, keys: self.key, content, headers: self.headers })
     }
@@ -135,7 +135,7 @@ impl ProducerArgs {
         if let Some(codec) = self.compression {
             options.compression = codec.into();
         }
-        let replace = |place: &mut usize, given: Option<usize>| *place = given.unwrap_or(*place);
+        let replace = |option: &mut usize, given: Option<usize>| *option = given.unwrap_or(*option);
         replace(&mut options.batch_bytes, self.batch.map(|bytes| bytes.0));
         replace(&mut options.buffer_bytes, self.buffer.map(|bytes| bytes.0));
         replace(&mut options.in_flight_max, self.in_flight.map(|count| count as usize));

@@ -10,7 +10,7 @@ use client::consumer::{ConsumerOptions, Isolation};
 use client::offsets::OffsetAt;
 use protocol::ids::TopicName;
 
-use super::args::{ADVANCED, Extent};
+use super::args::{ADVANCED, RunLimits};
 use super::outputs::Outputs;
 use super::session::{Session, run_id};
 use super::topic::require;
@@ -48,7 +48,7 @@ pub(super) struct Consume {
     #[arg(long, value_name = "TIME", default_value = "10s", help_heading = ADVANCED)]
     idle_timeout: DurationArg,
     #[command(flatten)]
-    extent: Extent,
+    limits: RunLimits,
     #[command(flatten)]
     outputs: Outputs,
     #[command(flatten)]
@@ -90,14 +90,14 @@ impl Consume {
             reading: Some(Reading {
                 subscriptions: vec![subscription],
                 consumers: self.clients,
-                count: self.extent.num.map(|count| count.0),
+                count: self.limits.num.map(|count| count.0),
                 options,
                 is_verified: self.verify,
                 is_from_start,
                 idle_timeout: self.idle_timeout.0.max(Duration::from_millis(500)),
             }),
-            warmup: self.extent.warmup.0,
-            duration: self.extent.duration.map(|span| span.0),
+            warmup: self.limits.warmup.0,
+            duration: self.limits.duration.map(|span| span.0),
             grace: Plan::GRACE,
             interval: self.outputs.interval(),
             backlog: None,

@@ -6,7 +6,7 @@ use clap::Args;
 use cli::{BrokerArgs, DurationArg, Failure};
 use client::offsets::OffsetAt;
 
-use super::args::{ADVANCED, DURATION, Extent, ProducerArgs, RecordArgs};
+use super::args::{ADVANCED, DURATION, ProducerArgs, RecordArgs, RunLimits};
 use super::consume::consumer_options;
 use super::outputs::Outputs;
 use super::session::{Session, run_id};
@@ -33,7 +33,7 @@ pub(super) struct EndToEnd {
     #[arg(long, value_name = "TIME", default_value = "10s", help_heading = ADVANCED)]
     idle_timeout: DurationArg,
     #[command(flatten)]
-    extent: Extent,
+    limits: RunLimits,
     #[command(flatten)]
     topic: TopicArgs,
     #[command(flatten)]
@@ -52,8 +52,8 @@ impl EndToEnd {
         let options = self.producer.options(&self.brokers)?;
         let mut session = Session::open(&self.brokers).await?;
         let topic = self.topic.ensure(&session.cluster).await?;
-        let count = self.extent.num.map(|count| count.0);
-        let duration = self.extent.duration.map(|span| span.0);
+        let count = self.limits.num.map(|count| count.0);
+        let duration = self.limits.duration.map(|span| span.0);
         let plan = Plan {
             run: run_id(),
             cluster: session.options(),
@@ -64,7 +64,7 @@ impl EndToEnd {
                 producers: self.producers,
                 count,
                 options,
-                is_sealed: true,
+                is_tagged: true,
                 transaction_length: self.producer.transaction_length(),
             }),
             reading: Some(Reading {
@@ -82,7 +82,7 @@ impl EndToEnd {
                 is_from_start: false,
                 idle_timeout: self.idle_timeout.0,
             }),
-            warmup: self.extent.warmup.0,
+            warmup: self.limits.warmup.0,
             duration: duration.or(count.is_none().then_some(DURATION)),
             grace: Plan::GRACE,
             interval: self.outputs.interval(),

@@ -5,7 +5,7 @@ use std::io::Write;
 use clap::Args;
 use cli::{BrokerArgs, Failure};
 
-use super::args::{DURATION, Extent, ProducerArgs, RecordArgs};
+use super::args::{DURATION, ProducerArgs, RecordArgs, RunLimits};
 use super::outputs::Outputs;
 use super::session::{Session, run_id};
 use super::topic::TopicArgs;
@@ -26,7 +26,7 @@ pub(super) struct Produce {
     #[arg(long)]
     verify: bool,
     #[command(flatten)]
-    extent: Extent,
+    limits: RunLimits,
     #[command(flatten)]
     topic: TopicArgs,
     #[command(flatten)]
@@ -45,8 +45,8 @@ impl Produce {
         let options = self.producer.options(&self.brokers)?;
         let mut session = Session::open(&self.brokers).await?;
         let topic = self.topic.ensure(&session.cluster).await?;
-        let count = self.extent.num.map(|count| count.0);
-        let duration = self.extent.duration.map(|span| span.0);
+        let count = self.limits.num.map(|count| count.0);
+        let duration = self.limits.duration.map(|span| span.0);
         let plan = Plan {
             run: run_id(),
             cluster: session.options(),
@@ -57,11 +57,11 @@ impl Produce {
                 producers: self.clients,
                 count,
                 options,
-                is_sealed: self.verify,
+                is_tagged: self.verify,
                 transaction_length: self.producer.transaction_length(),
             }),
             reading: None,
-            warmup: self.extent.warmup.0,
+            warmup: self.limits.warmup.0,
             duration: duration.or(count.is_none().then_some(DURATION)),
             grace: Plan::GRACE,
             interval: self.outputs.interval(),

@@ -10,7 +10,7 @@ use client::admin::{Admin, ConfigChange, Resource};
 use client::share::ShareOptions;
 use serde_json::json;
 
-use super::args::{ADVANCED, Extent};
+use super::args::{ADVANCED, RunLimits};
 use super::outputs;
 use super::session::{Session, run_id};
 use super::topic::require;
@@ -45,7 +45,7 @@ pub(super) struct Queue {
     #[arg(long, value_name = "FILE")]
     json: Option<PathBuf>,
     #[command(flatten)]
-    extent: Extent,
+    limits: RunLimits,
     #[command(flatten)]
     brokers: BrokerArgs,
 }
@@ -73,7 +73,7 @@ impl Queue {
             is_exact: self.take.is_some(),
             ..usual
         };
-        let wanted = self.extent.num.map_or(u64::MAX, |count| count.0);
+        let wanted = self.limits.num.map_or(u64::MAX, |count| count.0);
         let mut drain = Drain::start(
             &session.cluster,
             &Workers { topic, options, members: self.clients.into(), work: self.work.0, wanted },
@@ -137,13 +137,13 @@ impl Queue {
     ) -> Result<(), Failure> {
         while let Some(progress) = drain.watch(self.idle_timeout.0).await? {
             let Some((_, last)) =
-                progress.span.filter(|(first, last)| *last - *first >= self.extent.warmup.0)
+                progress.span.filter(|(first, last)| *last - *first >= self.limits.warmup.0)
             else {
                 continue;
             };
             let [from, to] = samples.get_or_insert([(last, progress.total); 2]);
             *to = (last, progress.total);
-            if self.extent.duration.is_some_and(|limit| last - from.0 >= limit.0) {
+            if self.limits.duration.is_some_and(|limit| last - from.0 >= limit.0) {
                 break;
             }
         }

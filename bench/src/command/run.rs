@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use clap::Args;
-use cli::terminal::note;
+use cli::terminal::print_note;
 use cli::{BrokerArgs, Failure, key_value};
 use client::admin::{Admin, NewTopic};
 use client::offsets::OffsetAt;
@@ -22,7 +22,7 @@ use crate::engine::{Backlog, Plan, Reading, Subscription, Writing};
 use crate::openmessaging::{Driver, InvalidFile, OmbWorkload};
 use crate::quantity::Rate;
 use crate::result::RunInfo;
-use crate::verify::SEAL_LEN;
+use crate::verify::TAG_LEN;
 use crate::workload::{Content, Sizes, Workload};
 
 /// The time for which readers wait for records that have been written but not yet read.
@@ -63,7 +63,7 @@ impl Run {
         self.producer.txn_ms = self.producer.txn_ms.or(workload.transaction_duration_ms);
         let driver = self.driver()?;
         if workload.producer_rate == 0.0 && workload.phases.is_empty() {
-            note(
+            print_note(
                 "warning: producerRate 0 is a closed loop here; `sapwood bench` finds the highest rate",
             );
         }
@@ -78,7 +78,7 @@ impl Run {
         if !self.keep_topics {
             let deleted = Admin::new(session.cluster.clone()).delete_topics(&plan.topics).await;
             if let Err(error) = deleted {
-                note(format_args!("warning: {}", Failure::from(error)));
+                print_note(format_args!("warning: {}", Failure::from(error)));
             }
         }
         result
@@ -112,7 +112,9 @@ impl Run {
                 Content::Given(vec![Bytes::from(bytes)])
             }
             Some((file, None)) => {
-                note(format_args!("warning: {file} does not exist; sending random bytes instead"));
+                print_note(format_args!(
+                    "warning: {file} does not exist; sending random bytes instead"
+                ));
                 Content::Generated { entropy: 1.0 }
             }
             None if workload.use_randomized_payloads => {
@@ -135,7 +137,7 @@ impl Run {
         // End-to-end latency is measured from the scheduled send time, which is stored in the
         // record's seal (verification mark). Values that are too short to hold a seal are sent
         // without one.
-        let is_sealed = workload.is_read() && workload.message_size >= SEAL_LEN;
+        let is_tagged = workload.is_read() && workload.message_size >= TAG_LEN;
         let group = |number| Subscription::Group(format!("sub-{number:03}-{run:016x}"));
         let phases = workload.phases();
         let has_transactions = self.producer.txn_ms.is_some();
@@ -144,7 +146,7 @@ impl Run {
             consumers: workload.consumer_per_subscription,
             count: None,
             options: consumer_options(&self.brokers, OffsetAt::Start, has_transactions)?,
-            is_verified: is_sealed,
+            is_verified: is_tagged,
             is_from_start: true,
             idle_timeout: IDLE_TIMEOUT,
         };
@@ -161,14 +163,14 @@ impl Run {
             writing: Some(Writing {
                 workload: records,
                 rate: match phases.first() {
-                    Some(phase) => Rate::PerSecond(phase.stretch.from),
+                    Some(phase) => Rate::PerSecond(phase.segment.from),
                     None if workload.producer_rate == 0.0 => Rate::Max,
                     None => Rate::PerSecond(workload.producer_rate),
                 },
                 producers: workload.producers_per_topic,
                 count: None,
                 options: self.producer.options(&self.brokers)?,
-                is_sealed,
+                is_tagged,
                 transaction_length: self.producer.transaction_length(),
             }),
             reading: workload.is_read().then_some(reading),
@@ -211,8 +213,8 @@ fn run_info(workload: &OmbWorkload, driver: &Driver) -> RunInfo {
 /// one level above the workload file.
 fn find(workload: &Path, file: &str) -> Option<PathBuf> {
     let dir = workload.parent().unwrap_or(Path::new("."));
-    let places = [PathBuf::from(file), dir.join(file), dir.join("..").join(file)];
-    places.into_iter().find(|path| path.is_file())
+    let candidates = [PathBuf::from(file), dir.join(file), dir.join("..").join(file)];
+    candidates.into_iter().find(|path| path.is_file())
 }
 
 fn read(path: &Path) -> Result<String, Failure> {
@@ -228,6 +230,6 @@ fn invalid_file(path: &Path, InvalidFile(what): InvalidFile) -> Failure {
 
 fn warn(path: &Path, unknown_keys: &[String]) {
     for key in unknown_keys {
-        note(format_args!("warning: {}: ignoring \"{key}\"", path.display()));
+        print_note(format_args!("warning: {}: ignoring \"{key}\"", path.display()));
     }
 }

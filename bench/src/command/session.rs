@@ -17,7 +17,7 @@ use crate::screen::print_summary;
 
 /// The time limit for a first connection to each broker. The run starts even if some do not
 /// respond.
-const GREETING_TIMEOUT: Duration = Duration::from_secs(3);
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// A connection to the cluster to be measured.
 pub(super) struct Session {
@@ -38,7 +38,7 @@ impl Session {
         let view = cluster.retrying(|| cluster.refresh(TopicSelection::Brokers)).await?;
         let reach = async |broker: &Broker| {
             let connection = cluster.node(broker.id, ConnectionType::Ordinary);
-            tokio::time::timeout(GREETING_TIMEOUT, connection).await.ok()?.ok()?;
+            tokio::time::timeout(CONNECT_TIMEOUT, connection).await.ok()?.ok()?;
             Some(broker.address.clone())
         };
         let reachable = join_all(view.brokers.values().map(reach)).await;
@@ -114,24 +114,24 @@ impl Session {
         print_summary(out, &outcome, brokers)?;
         out.flush()?;
         outputs.write(&document(run_info, &outcome, &environment))?;
-        verdict(&outcome)
+        check_outcome(&outcome)
     }
 }
 
 /// Fails if the run lost records, could not write or read some, or found nothing to verify.
-fn verdict(outcome: &Outcome) -> Result<(), Failure> {
+fn check_outcome(outcome: &Outcome) -> Result<(), Failure> {
     let stats = &outcome.total.stats;
-    if let Some(verdict) = outcome.verdict.filter(|verdict| !verdict.is_clean()) {
+    if let Some(integrity) = outcome.integrity.filter(|integrity| !integrity.is_clean()) {
         return Err(Failure::failed("the records read do not match the records written")
-            .because(verdict.to_string()));
+            .because(integrity.to_string()));
     }
     if !stats.errors.is_empty() {
         let errors = stats.errors.iter().map(|(why, count)| format!("{count} x {why}"));
         return Err(Failure::failed(format!("there were {} errors", stats.error_count()))
             .because(errors.collect::<Vec<_>>().join("; ")));
     }
-    match outcome.verdict {
-        Some(verdict) if verdict.verified == 0 => Err(Failure::failed("nothing was verified")
+    match outcome.integrity {
+        Some(integrity) if integrity.verified == 0 => Err(Failure::failed("nothing was verified")
             .because("none of the records read were written with `--verify`")),
         _ => Ok(()),
     }

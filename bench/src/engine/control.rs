@@ -112,7 +112,7 @@ pub(super) struct Recorder {
     /// The number of records handed to producers.
     pub(super) posted: AtomicU64,
     /// The number of posted records that have been acknowledged or have failed.
-    pub(super) settled: AtomicU64,
+    pub(super) completed: AtomicU64,
     /// The number of partitions in which the lane's readers have a position.
     pub(super) positioned: AtomicUsize,
     /// The number of records between the readers' positions and the ends of their partitions,
@@ -122,8 +122,8 @@ pub(super) struct Recorder {
 
 impl Recorder {
     /// Updates the statistics.
-    pub(super) fn note(&self, note: impl FnOnce(&mut Stats)) {
-        note(&mut self.stats.lock());
+    pub(super) fn record(&self, update: impl FnOnce(&mut Stats)) {
+        update(&mut self.stats.lock());
     }
 
     /// Returns the statistics since the last call.
@@ -133,7 +133,7 @@ impl Recorder {
 
     /// Returns the number of records in flight.
     pub(super) fn in_flight(&self) -> u64 {
-        let settled = self.settled.load(Ordering::Relaxed);
-        self.posted.load(Ordering::Relaxed).saturating_sub(settled)
+        let completed = self.completed.load(Ordering::Relaxed);
+        self.posted.load(Ordering::Relaxed).saturating_sub(completed)
     }
 }

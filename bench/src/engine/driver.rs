@@ -13,8 +13,8 @@ use super::control::{Recorder, RunControl, Start};
 use super::share::ProducerShare;
 use super::tracker::{RecordContext, name};
 use super::transactions::Transactions;
-use crate::pace::SendSchedule;
-use crate::verify::Seal;
+use crate::schedule::SendSchedule;
+use crate::verify::VerificationTag;
 use crate::workload::Source;
 
 /// The maximum time that a driver sleeps before it checks whether to continue.
@@ -33,7 +33,7 @@ pub(super) struct ProducerSlot {
     /// The template of its records: only key and value change.
     pub(super) record: Record,
     /// The run ID in the seals (verification marks) of its records, if they are sealed.
-    pub(super) seal: Option<u64>,
+    pub(super) tag: Option<u64>,
     pub(super) share: ProducerShare,
     /// The number of its next record, counted per producer.
     pub(super) next: u64,
@@ -58,7 +58,7 @@ pub(super) struct Driver {
     pub(super) control: Arc<RunControl>,
     pub(super) recorder: Arc<Recorder>,
     pub(super) slots: Vec<ProducerSlot>,
-    pub(super) pace: SendSchedule,
+    pub(super) schedule: SendSchedule,
     /// The maximum number of records across all drivers.
     pub(super) count: u64,
     pub(super) end: Option<Duration>,
@@ -96,13 +96,13 @@ impl Driver {
         if let Some(transactions) = &mut slot.transactions
             && let Err(error) = transactions.enter(&slot.producer, now)
         {
-            self.recorder.note(|stats| stats.failed(&name(&error), 1));
+            self.recorder.record(|stats| stats.failed(&name(&error), 1));
             return false;
         }
-        let note = slot.make(start, due, now);
+        let user_data = slot.make(start, due, now);
         self.recorder.posted.fetch_add(1, Ordering::Relaxed);
-        let taken = match slot.producer.try_post(&slot.record, note, start.at(now)) {
-            Ok(false) => self.wait_for_room(slot, note),
+        let taken = match slot.producer.try_post(&slot.record, user_data, start.at(now)) {
+            Ok(false) => self.wait_for_buffer(slot, user_data),
             taken => taken,
         };
         match taken {
@@ -113,7 +113,7 @@ impl Driver {
             }
             Err(error) => {
                 self.failed(&error);
-                slot.transactions.iter_mut().for_each(Transactions::spoil);
+                slot.transactions.iter_mut().for_each(Transactions::mark_failed);
                 true
             }
         }
@@ -132,11 +132,11 @@ impl Driver {
     /// accepted.
     fn report_omitted(&self, start: Start, slots: &[ProducerSlot]) {
         let Some(end) = self.end.filter(|end| start.elapsed() >= *end) else { return };
-        let due = self.pace.due_before(end).min(self.count);
+        let due = self.schedule.due_before(end).min(self.count);
         let omitted: u64 =
             slots.iter().map(|slot| slot.share.count_of(due).saturating_sub(slot.next)).sum();
         if omitted > 0 {
-            self.recorder.note(|stats| stats.failed(OMITTED, omitted));
+            self.recorder.record(|stats| stats.failed(OMITTED, omitted));
         }
     }
 
@@ -149,7 +149,7 @@ impl Driver {
         let end_due = slot.transactions.as_ref().and_then(Transactions::end_due);
         loop {
             let now = start.elapsed();
-            let due = self.pace.due(number).unwrap_or(now);
+            let due = self.schedule.due(number).unwrap_or(now);
             if !self.continues(due) {
                 return Step::Stop;
             }
@@ -172,10 +172,10 @@ impl Driver {
 
     /// Waits for room in the producer's buffer, and hands over the record. Returns `false` if the
     /// run ended first.
-    fn wait_for_room(&self, slot: &ProducerSlot, note: UserData) -> Result<bool, Error> {
+    fn wait_for_buffer(&self, slot: &ProducerSlot, user_data: UserData) -> Result<bool, Error> {
         let posted = self.runtime.block_on(async {
             tokio::select! {
-                posted = slot.producer.post(&slot.record, note) => Some(posted),
+                posted = slot.producer.post(&slot.record, user_data) => Some(posted),
                 () = self.control.writers.raised() => None,
             }
         });
@@ -189,8 +189,8 @@ impl Driver {
     }
 
     fn failed(&self, error: &Error) {
-        self.recorder.settled.fetch_add(1, Ordering::Relaxed);
-        self.recorder.note(|stats| stats.failed(&name(error), 1));
+        self.recorder.completed.fetch_add(1, Ordering::Relaxed);
+        self.recorder.record(|stats| stats.failed(&name(error), 1));
     }
 }
 
@@ -205,8 +205,10 @@ impl ProducerSlot {
         };
         self.next += 1;
         let producer = self.share.producer;
-        let value = match self.seal {
-            Some(run) => Seal { run, producer, sequence, due, is_aborted }.put(&made.value),
+        let value = match self.tag {
+            Some(run) => {
+                VerificationTag { run, producer, sequence, due, is_aborted }.put(&made.value)
+            }
             None => made.value,
         };
         let bytes = value.len() + made.key.as_ref().map_or(0, bytes::Bytes::len);
@@ -266,7 +268,7 @@ mod tests {
                 .into(),
             source: workload.source(share.producer, &workload.pool()),
             record: Record::tombstone(topic),
-            seal: None,
+            tag: None,
             share,
             next: 0,
             transactions: None,
@@ -286,7 +288,7 @@ mod tests {
             control,
             recorder: Arc::clone(&recorder),
             slots: ProducerShare::of_all(3).step_by(2).map(slot).collect(),
-            pace: SendSchedule::of(Rate::PerSecond(1e6)),
+            schedule: SendSchedule::of(Rate::PerSecond(1e6)),
             count: u64::MAX,
             end,
             runtime: Handle::current(),

@@ -92,7 +92,7 @@ pub struct Outcome {
     /// The total of each phase, if there are any.
     pub phases: Vec<(String, Total)>,
     /// The result of the verification, if there was one.
-    pub verdict: Option<IntegrityReport>,
+    pub integrity: Option<IntegrityReport>,
     /// The first missing record numbers.
     pub gaps: Vec<String>,
 }
@@ -140,9 +140,9 @@ async fn write(
 ) -> Result<Vec<writer::Running>, Failure> {
     let mut running = Vec::new();
     let mut all_ready = Vec::new();
-    for lane in writer::lanes(plan, writing, control) {
+    for shard in writer::shards(plan, writing, control) {
         let (ready, is_ready) = oneshot::channel();
-        running.push(lane.start(ready, work.clone())?);
+        running.push(shard.start(ready, work.clone())?);
         all_ready.push(is_ready);
     }
     for is_ready in all_ready {
@@ -159,11 +159,12 @@ async fn read(
     signals: &mut Signals,
 ) -> Result<ReaderPool, Failure> {
     let partitions = partitions(plan).await?;
-    let (lanes, verifiers) = reader::lanes(plan, reading, &partitions, control);
-    let lanes: Result<Vec<_>, _> = lanes.into_iter().map(|lane| lane.start(work.clone())).collect();
+    let (shards, verifiers) = reader::shards(plan, reading, &partitions, control);
+    let shards: Result<Vec<_>, _> =
+        shards.into_iter().map(|shard| shard.start(work.clone())).collect();
     drop(work);
     let expected = reading.subscriptions.len() * partitions.values().map(Vec::len).sum::<usize>();
-    let reader_pool = ReaderPool { lanes: lanes?, verifiers, partitions: expected };
+    let reader_pool = ReaderPool { shards: shards?, verifiers, partitions: expected };
     if plan.writing.is_some() {
         // A reader that starts at the end would miss records that are written before it has found
         // its position.

@@ -16,7 +16,7 @@ use super::reader_pool::ReaderPool;
 use super::writer;
 use super::{End, Observer, Outcome};
 use crate::machine::{LocalBrokers, Usage};
-use crate::measure::{Interval, Stats, Tally, Total};
+use crate::measure::{Interval, Stats, Total, Volume};
 use crate::result::Row;
 
 /// The time between two collections.
@@ -39,10 +39,10 @@ pub(super) struct RunMonitor<'a> {
     /// The total of each phase.
     of_phases: Vec<Total>,
     /// The records written since the start, including the warm-up.
-    written: Tally,
+    written: Volume,
     /// The written records that belong to aborted transactions, and are never read.
-    aborted: Tally,
-    read: Tally,
+    aborted: Volume,
+    read: Volume,
     /// The time since which readers have been waiting without receiving any records.
     silent_since: Duration,
     is_interrupted: bool,
@@ -70,9 +70,9 @@ impl<'a> RunMonitor<'a> {
             rows: Vec::new(),
             total: Total::default(),
             of_phases: vec![Total::default(); plan.phases.len()],
-            written: Tally::default(),
-            aborted: Tally::default(),
-            read: Tally::default(),
+            written: Volume::default(),
+            aborted: Volume::default(),
+            read: Volume::default(),
             silent_since: Duration::ZERO,
             is_interrupted: false,
         }
@@ -147,8 +147,8 @@ impl<'a> RunMonitor<'a> {
 
     /// Collects the lanes' measurements since the last call. `now` is the current time.
     fn collect(&mut self, now: Duration) {
-        let recorders = (self.writers.iter().map(|lane| &lane.recorder))
-            .chain(self.reader_pool.lanes.iter().map(|lane| &lane.recorder));
+        let recorders = (self.writers.iter().map(|shard| &shard.recorder))
+            .chain(self.reader_pool.shards.iter().map(|shard| &shard.recorder));
         let mut stats = Stats::default();
         let mut in_flight = 0;
         for recorder in recorders {
@@ -166,7 +166,7 @@ impl<'a> RunMonitor<'a> {
         self.written.merge(stats.written);
         self.aborted.merge(stats.aborted);
         self.read.merge(stats.read);
-        self.current.lasts(began, now);
+        self.current.set_period(began, now);
         self.current.stats.merge(&stats);
         self.current.in_flight = in_flight;
         self.current.backlog = self.left_to_read();
@@ -270,7 +270,7 @@ impl<'a> RunMonitor<'a> {
     ) -> Result<(), Failure> {
         if self.only_reads() && !self.current.is_warmup {
             // The idle time after the last read belongs to the next interval, if there is one.
-            self.current.lasts(self.current.began(), self.silent_since);
+            self.current.set_period(self.current.began(), self.silent_since);
         }
         let is_warmup = self.current.ended < self.plan.warmup;
         let next = Interval::after(self.current.ended, is_warmup);
@@ -298,18 +298,18 @@ impl<'a> RunMonitor<'a> {
 
     /// Returns the result of the run.
     pub(super) fn outcome(self, end: End) -> Outcome {
-        let mut verdict = None;
+        let mut integrity = None;
         let mut gaps = Vec::new();
         // An aborted run does not wait for its threads.
         if !matches!(end, End::Aborted(_)) {
             let written: Vec<_> =
                 self.writers.into_iter().flat_map(writer::Running::join).collect();
-            (verdict, gaps) = self.reader_pool.verify(self.plan, &written);
+            (integrity, gaps) = self.reader_pool.verify(self.plan, &written);
         }
         let is_open = self.plan.is_open();
         let names = self.plan.phases.iter().map(|phase| phase.name.clone());
         let phases = names.zip(self.of_phases).collect();
-        Outcome { end, is_open, rows: self.rows, total: self.total, phases, verdict, gaps }
+        Outcome { end, is_open, rows: self.rows, total: self.total, phases, integrity, gaps }
     }
 }
 

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::pace::Stretch;
+use crate::schedule::RateSegment;
 
 /// A phase of a run. The first phase begins after the warm-up, which runs at that phase's initial
 /// rate.
@@ -11,7 +11,7 @@ pub struct Phase {
     /// The name in the report.
     pub name: String,
     /// The duration, and the rate in records per second.
-    pub stretch: Stretch,
+    pub segment: RateSegment,
     /// True if readers pause, so that they must catch up in the next phase.
     pub pauses_readers: bool,
 }
@@ -21,7 +21,7 @@ impl Phase {
     /// warm-up, or `None` if all phases are over.
     pub(super) fn at(phases: &[Self], time: Duration) -> Option<usize> {
         let mut ends = phases.iter().scan(Duration::ZERO, |end, phase| {
-            *end += phase.stretch.lasts;
+            *end += phase.segment.duration;
             Some(*end)
         });
         ends.position(|end| time < end)
@@ -29,6 +29,6 @@ impl Phase {
 
     /// Returns the time at which a phase ends, measured from the end of the warm-up.
     pub(super) fn end(phases: &[Self], at: usize) -> Duration {
-        phases.iter().take(at + 1).map(|phase| phase.stretch.lasts).sum()
+        phases.iter().take(at + 1).map(|phase| phase.segment.duration).sum()
     }
 }

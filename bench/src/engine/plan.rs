@@ -9,8 +9,8 @@ use client::producer::{Acks, ProducerOptions};
 use protocol::ids::TopicName;
 
 use super::phase::Phase;
-use crate::pace::{Schedule, SendSchedule, Stretch};
 use crate::quantity::Rate;
+use crate::schedule::{RateProfile, RateSegment, SendSchedule};
 use crate::workload::Workload;
 
 /// The parameters of a run.
@@ -63,7 +63,7 @@ pub struct Writing {
     /// The options of producers.
     pub options: ProducerOptions,
     /// True if each record carries a seal: the run ID, its producer, its number and a checksum.
-    pub is_sealed: bool,
+    pub is_tagged: bool,
     /// The length of transactions, if there are any. Zero gives each record its own transaction,
     /// one after the other.
     pub transaction_length: Option<Duration>,
@@ -112,13 +112,13 @@ impl Plan {
     }
 
     /// Returns the due times of this plan's records.
-    pub(super) fn pace(&self, writing: &Writing) -> SendSchedule {
+    pub(super) fn schedule(&self, writing: &Writing) -> SendSchedule {
         let Some(first) = self.phases.first() else { return SendSchedule::of(writing.rate) };
-        let rate = first.stretch.from;
-        let warmup = Stretch { lasts: self.warmup, from: rate, to: rate };
-        let stretches = self.phases.iter().map(|phase| phase.stretch);
-        let all: Vec<Stretch> = std::iter::once(warmup).chain(stretches).collect();
-        SendSchedule::Scheduled(Schedule::new(&all))
+        let rate = first.segment.from;
+        let warmup = RateSegment { duration: self.warmup, from: rate, to: rate };
+        let segments = self.phases.iter().map(|phase| phase.segment);
+        let all: Vec<RateSegment> = std::iter::once(warmup).chain(segments).collect();
+        SendSchedule::Scheduled(RateProfile::new(&all))
     }
 
     /// Returns the index of the phase that is active at `time`, measured from the start of the run.

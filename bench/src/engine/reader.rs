@@ -45,7 +45,7 @@ struct ConsumerSlot {
 
 /// A lane of readers that has not started yet.
 #[derive(Debug)]
-pub(super) struct ReadingLane {
+pub(super) struct ReaderShard {
     control: Arc<RunControl>,
     recorder: Arc<Recorder>,
     cluster: ClusterOptions,
@@ -70,12 +70,12 @@ impl Running {
 }
 
 /// Distributes the plan's consumers over lanes. `partitions` contains the partitions of each topic.
-pub(super) fn lanes(
+pub(super) fn shards(
     plan: &Plan,
     reading: &Reading,
     partitions: &BTreeMap<TopicName, Vec<TopicPartition>>,
     control: &Arc<RunControl>,
-) -> (Vec<ReadingLane>, Verifiers) {
+) -> (Vec<ReaderShard>, Verifiers) {
     let only_this_run = reading.is_verified && plan.writing.is_some();
     let verifier = || if only_this_run { Verifier::of_run(plan.run) } else { Verifier::default() };
     let mut slots = Vec::new();
@@ -99,8 +99,8 @@ pub(super) fn lanes(
         }
     }
     let cpus = std::thread::available_parallelism().map_or(1, usize::from);
-    let mut lanes: Vec<ReadingLane> = (0..slots.len().clamp(1, cpus))
-        .map(|_| ReadingLane {
+    let mut shards: Vec<ReaderShard> = (0..slots.len().clamp(1, cpus))
+        .map(|_| ReaderShard {
             control: Arc::clone(control),
             recorder: Arc::default(),
             cluster: plan.cluster.clone(),
@@ -108,21 +108,21 @@ pub(super) fn lanes(
             slots: Vec::new(),
         })
         .collect();
-    let count = lanes.len();
+    let count = shards.len();
     for (at, slot) in slots.into_iter().enumerate() {
-        lanes[at % count].slots.push(slot);
+        shards[at % count].slots.push(slot);
     }
-    (lanes, verifiers)
+    (shards, verifiers)
 }
 
-impl ReadingLane {
+impl ReaderShard {
     /// Starts the lane's thread, which drops `done` when its work is finished.
     pub(super) fn start(self, done: mpsc::Sender<()>) -> Result<Running, Failure> {
         let recorder = Arc::clone(&self.recorder);
         let thread = Builder::new().name("bench-reader".into()).spawn(move || {
             match tokio::runtime::Builder::new_current_thread().enable_all().build() {
                 Ok(runtime) => runtime.block_on(self.read()),
-                Err(error) => self.recorder.note(|stats| stats.failed(&error.to_string(), 1)),
+                Err(error) => self.recorder.record(|stats| stats.failed(&error.to_string(), 1)),
             }
             drop(done);
         });
@@ -135,7 +135,7 @@ impl ReadingLane {
         let this = &self;
         join_all(slots.into_iter().map(|slot| async move {
             if let Err(error) = this.consume(slot).await {
-                this.recorder.note(|stats| stats.failed(&name(&error), 1));
+                this.recorder.record(|stats| stats.failed(&name(&error), 1));
             }
         }))
         .await;
@@ -148,9 +148,9 @@ impl ReadingLane {
             consumer.subscribe([slot.topic.clone()])?;
         } else {
             consumer.assign(slot.assigned.iter().cloned());
-            let place = slot.options.reset.unwrap_or(OffsetAt::Start);
+            let start_at = slot.options.reset.unwrap_or(OffsetAt::Start);
             for partition in slot.assigned.iter() {
-                consumer.seek_to(partition, place);
+                consumer.seek_to(partition, start_at);
             }
         }
         let mut positioned = 0;
@@ -164,7 +164,7 @@ impl ReadingLane {
                 polled = consumer.poll(timeout) => match polled {
                     Ok(records) => self.process(began, &records, slot.verifier.as_deref()),
                     Err(error) => {
-                        self.recorder.note(|stats| stats.failed(&name(&error), 1));
+                        self.recorder.record(|stats| stats.failed(&name(&error), 1));
                         tokio::time::sleep(ERROR_BACKOFF).await;
                     }
                 },
@@ -182,13 +182,13 @@ impl ReadingLane {
             return;
         }
         let now = self.control.elapsed();
-        self.recorder.note(|stats| {
+        self.recorder.record(|stats| {
             stats.received(Period { began, ended: now });
             let mut verifier = verifier.map(Mutex::lock);
             for record in records {
-                let seal = verifier.as_mut().and_then(|verifier| verifier.read(record));
-                match seal.filter(|_| self.only_this_run) {
-                    Some(seal) => stats.end_to_end.record(now.saturating_sub(seal.due)),
+                let tag = verifier.as_mut().and_then(|verifier| verifier.read(record));
+                match tag.filter(|_| self.only_this_run) {
+                    Some(tag) => stats.end_to_end.record(now.saturating_sub(tag.due)),
                     None if self.only_this_run => continue,
                     None => {}
                 }
@@ -245,11 +245,12 @@ mod tests {
     use protocol::ids::{LeaderEpoch, Offset, PartitionIndex, TimestampMs};
 
     use super::*;
-    use crate::verify::Seal;
+    use crate::verify::VerificationTag;
 
     fn record(run: u64, sequence: u64) -> Record {
         let topic = TopicName::new("t").expect("a valid name");
-        let seal = Seal { run, producer: 0, sequence, due: Duration::ZERO, is_aborted: false };
+        let tag =
+            VerificationTag { run, producer: 0, sequence, due: Duration::ZERO, is_aborted: false };
         Record {
             partition: TopicPartition { topic, partition: PartitionIndex(0) },
             offset: Offset(0),
@@ -257,14 +258,14 @@ mod tests {
             timestamp: TimestampMs(0),
             timestamp_type: TimestampType::CreateTime,
             key: None,
-            value: Some(seal.put(b"")),
+            value: Some(tag.put(b"")),
             headers: Vec::new(),
         }
     }
 
     #[test]
     fn records_of_other_runs_are_neither_read_nor_lost() {
-        let lane = ReadingLane {
+        let shard = ReaderShard {
             control: Arc::default(),
             recorder: Arc::default(),
             cluster: ClusterOptions::new(Vec::new()),
@@ -273,10 +274,10 @@ mod tests {
         };
         let verifier = Mutex::new(Verifier::of_run(1));
         let records = [record(1, 0), record(2, 5), record(2, 7), record(1, 1)];
-        lane.process(Duration::ZERO, &records, Some(&verifier));
-        let stats = lane.recorder.take();
+        shard.process(Duration::ZERO, &records, Some(&verifier));
+        let stats = shard.recorder.take();
         assert_eq!((stats.read.records, stats.end_to_end.count()), (2, 2));
-        let verdict = verifier.lock().verdict();
-        assert_eq!((verdict.verified, verdict.lost, verdict.foreign), (2, Some(0), 2));
+        let integrity = verifier.lock().report();
+        assert_eq!((integrity.verified, integrity.lost, integrity.foreign), (2, Some(0), 2));
     }
 }

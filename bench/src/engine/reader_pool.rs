@@ -12,7 +12,7 @@ const REPORTED_GAPS_MAX: usize = 10;
 /// All readers of a run. There are none if the run only writes.
 #[derive(Debug, Default)]
 pub(super) struct ReaderPool {
-    pub(super) lanes: Vec<Running>,
+    pub(super) shards: Vec<Running>,
     pub(super) verifiers: Verifiers,
     /// The number of partitions to read, counted separately for each subscription.
     pub(super) partitions: usize,
@@ -21,12 +21,12 @@ pub(super) struct ReaderPool {
 impl ReaderPool {
     /// Returns the number of partitions in which a reader has a position.
     pub(super) fn positioned(&self) -> usize {
-        self.lanes.iter().map(|lane| lane.recorder.positioned.load(Ordering::Relaxed)).sum()
+        self.shards.iter().map(|shard| shard.recorder.positioned.load(Ordering::Relaxed)).sum()
     }
 
     /// Returns the readers' lag in records, according to the brokers' last responses.
     pub(super) fn lag(&self) -> u64 {
-        self.lanes.iter().map(|lane| lane.recorder.lag.load(Ordering::Relaxed)).sum()
+        self.shards.iter().map(|shard| shard.recorder.lag.load(Ordering::Relaxed)).sum()
     }
 
     /// Blocks until the readers have finished. Then compares the records that they read with those
@@ -37,24 +37,24 @@ impl ReaderPool {
         written: &[(ProducerKey, NumberSet)],
     ) -> (Option<IntegrityReport>, Vec<String>) {
         let is_whole = self.has_read_everything(plan);
-        self.lanes.into_iter().for_each(Running::join);
-        let mut verdict = None;
+        self.shards.into_iter().for_each(Running::join);
+        let mut integrity = None;
         let mut gaps = Vec::new();
         for verifier in &self.verifiers {
             let mut verifier = verifier.lock();
             for (producer_key, numbers) in written.iter() {
                 verifier.wrote(*producer_key, numbers);
             }
-            let mut seen = verifier.verdict();
+            let mut seen = verifier.report();
             if is_whole || plan.writing.is_some() {
                 gaps.extend(verifier.gaps(REPORTED_GAPS_MAX - gaps.len()))
             } else {
                 // The missing records may be in the part that was not read.
                 seen.lost = None;
             }
-            verdict = Some(verdict.map_or(seen, |others: IntegrityReport| others.and(seen)));
+            integrity = Some(integrity.map_or(seen, |others: IntegrityReport| others.and(seen)));
         }
-        (verdict, gaps)
+        (integrity, gaps)
     }
 
     /// Returns whether every partition was read from its start to its end.

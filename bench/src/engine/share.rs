@@ -37,8 +37,8 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
-    use crate::pace::SendSchedule;
     use crate::quantity::Rate;
+    use crate::schedule::SendSchedule;
 
     proptest! {
         #[test]
@@ -55,10 +55,10 @@ mod tests {
     }
 
     #[test]
-    fn producers_share_the_rate_and_take_turns() {
-        let pace = &SendSchedule::of(Rate::PerSecond(1000.0));
+    fn producers_share_the_rate_in_round_robin_order() {
+        let schedule = &SendSchedule::of(Rate::PerSecond(1000.0));
         let mut due: Vec<Duration> = ProducerShare::of_all(4)
-            .flat_map(|share| (0..25).filter_map(move |own| pace.due(share.number(own))))
+            .flat_map(|share| (0..25).filter_map(move |own| schedule.due(share.number(own))))
             .collect();
         due.sort();
         assert_eq!(due.len(), 100);

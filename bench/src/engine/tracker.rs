@@ -9,7 +9,7 @@ use client::producer::{BatchListener, CompletedBatch, UserData};
 use parking_lot::Mutex;
 
 use super::control::{Recorder, RunControl};
-use crate::measure::Tally;
+use crate::measure::Volume;
 use crate::verify::NumberSet;
 
 /// The data that is stored with a record when it is handed over, and returned when the record is
@@ -52,14 +52,14 @@ pub(super) struct DeliveryTracker {
     /// The numbers of the acknowledged records, if they are needed.
     pub(super) written: Option<Mutex<NumberSet>>,
     /// The records acknowledged in the open transaction, if the producer uses transactions.
-    pub(super) in_transaction: Option<Mutex<Tally>>,
+    pub(super) in_transaction: Option<Mutex<Volume>>,
 }
 
 impl DeliveryTracker {
     /// Returns the records acknowledged since the last call.
-    pub(super) fn take_acknowledged(&self) -> Tally {
+    pub(super) fn take_acknowledged(&self) -> Volume {
         let acknowledged = self.in_transaction.as_ref();
-        acknowledged.map(|tally| std::mem::take(&mut *tally.lock())).unwrap_or_default()
+        acknowledged.map(|volume| std::mem::take(&mut *volume.lock())).unwrap_or_default()
     }
 }
 
@@ -78,29 +78,29 @@ impl BatchListener for DeliveryTracker {
 
     fn on_completion(&self, batch: CompletedBatch<'_>) {
         let now = self.control.elapsed();
-        self.recorder.settled.fetch_add(batch.user_data.len() as u64, Ordering::Relaxed);
+        self.recorder.completed.fetch_add(batch.user_data.len() as u64, Ordering::Relaxed);
         let contexts = batch.user_data.iter().copied().map(RecordContext::from_user_data);
         match batch.outcome {
             Err(error) => {
                 self.recorder
-                    .note(|stats| stats.failed(&name(error), batch.user_data.len() as u64));
+                    .record(|stats| stats.failed(&name(error), batch.user_data.len() as u64));
                 return;
             }
-            Ok(_) if self.is_open => self.recorder.note(|stats| {
+            Ok(_) if self.is_open => self.recorder.record(|stats| {
                 for RecordContext { due, delay, bytes, .. } in contexts.clone() {
                     stats.wrote(bytes.into(), now.saturating_sub(due), delay);
                 }
             }),
-            Ok(_) => self.recorder.note(|stats| {
+            Ok(_) => self.recorder.record(|stats| {
                 for RecordContext { due, bytes, .. } in contexts.clone() {
                     stats.wrote_without_delay(bytes.into(), now.saturating_sub(due));
                 }
             }),
         }
         if let Some(in_transaction) = &self.in_transaction {
-            let mut tally = in_transaction.lock();
+            let mut volume = in_transaction.lock();
             for context in contexts.clone() {
-                tally.add(context.bytes.into());
+                volume.add(context.bytes.into());
             }
         }
         if let Some(written) = &self.written {

@@ -45,7 +45,7 @@ struct Open {
     began: Duration,
     records: u64,
     /// True if one of its records was rejected, so that it cannot be committed.
-    is_spoiled: bool,
+    has_failed: bool,
 }
 
 /// The outcome of a transaction.
@@ -66,14 +66,14 @@ impl Transactions {
     /// Returns the time at which the open transaction must end, or `None` if none is open.
     pub(super) fn end_due(&self) -> Option<Duration> {
         let open = self.open?;
-        Some(if open.is_spoiled { open.began } else { open.began + self.length })
+        Some(if open.has_failed { open.began } else { open.began + self.length })
     }
 
     /// Adds the next record to the open transaction. If none is open, begins one at time `now`.
     pub(super) fn enter(&mut self, producer: &Producer, now: Duration) -> Result<(), Error> {
         if self.open.is_none() {
             producer.begin_transaction()?;
-            self.open = Some(Open { began: now, records: 0, is_spoiled: false });
+            self.open = Some(Open { began: now, records: 0, has_failed: false });
         }
         for open in self.open.iter_mut() {
             open.records += 1;
@@ -89,9 +89,9 @@ impl Transactions {
     }
 
     /// Marks the transaction as impossible to commit, because its last record was rejected.
-    pub(super) fn spoil(&mut self) {
+    pub(super) fn mark_failed(&mut self) {
         for open in self.open.iter_mut() {
-            open.is_spoiled = true;
+            open.has_failed = true;
         }
     }
 
@@ -120,7 +120,7 @@ impl Transactions {
         runtime: &tokio::runtime::Handle,
     ) -> bool {
         let Some(open) = self.open.take() else { return true };
-        let commits = !self.is_aborted() && !open.is_spoiled;
+        let commits = !self.is_aborted() && !open.has_failed;
         // Run this on the producer's I/O thread. Otherwise, each step would have to wake the driver
         // thread.
         let task = runtime.spawn(end(Arc::clone(producer), commits));
@@ -128,7 +128,7 @@ impl Transactions {
         let took = control.elapsed().saturating_sub(open.began);
         let acknowledged = self.tracker.take_acknowledged();
         self.ended += 1;
-        recorder.note(|stats| match &ended {
+        recorder.record(|stats| match &ended {
             // The run ended before the first record was accepted.
             Ended::Committed if open.records == 0 => {}
             Ended::Committed => stats.transaction.record(took),

@@ -29,13 +29,13 @@ use super::plan::{Plan, Writing};
 use super::share::ProducerShare;
 use super::tracker::DeliveryTracker;
 use super::transactions::Transactions;
-use crate::pace::SendSchedule;
+use crate::schedule::SendSchedule;
 use crate::verify::{NumberSet, ProducerKey};
 use crate::workload::Pool;
 
 /// A writing lane that has not started yet.
 #[derive(Debug)]
-pub(super) struct WritingLane {
+pub(super) struct WriterShard {
     control: Arc<RunControl>,
     recorder: Arc<Recorder>,
     run: u64,
@@ -45,7 +45,7 @@ pub(super) struct WritingLane {
     pool: Pool,
     /// Its producers, each with the topic to which it writes.
     producers: Vec<(ProducerShare, TopicName)>,
-    pace: SendSchedule,
+    schedule: SendSchedule,
     /// The maximum number of records across all lanes.
     count: u64,
     end: Option<Duration>,
@@ -69,33 +69,37 @@ impl Running {
 /// Distributes the plan's producers over lanes, with at most one lane per CPU. A transactional
 /// producer always gets its own lane: its driver writes nothing during a commit, and other
 /// producers should not have to wait for that.
-pub(super) fn lanes(plan: &Plan, writing: &Writing, control: &Arc<RunControl>) -> Vec<WritingLane> {
+pub(super) fn shards(
+    plan: &Plan,
+    writing: &Writing,
+    control: &Arc<RunControl>,
+) -> Vec<WriterShard> {
     let of_each = writing.producers.max(1);
-    let places = (0..of_each).flat_map(|_| plan.topics.iter().cloned());
+    let topics = (0..of_each).flat_map(|_| plan.topics.iter().cloned());
     let share = ProducerShare::of_all((of_each * plan.topics.len()) as u32);
-    let producers: Vec<(ProducerShare, TopicName)> = share.zip(places).collect();
+    let producers: Vec<(ProducerShare, TopicName)> = share.zip(topics).collect();
     let cpus = std::thread::available_parallelism().map_or(1, usize::from);
-    let lanes = match writing.transaction_length {
+    let shards = match writing.transaction_length {
         Some(_) => producers.len(),
         None => producers.len().clamp(1, cpus),
     };
     let pool = writing.workload.pool();
-    let lane = |lane| WritingLane {
+    let shard = |shard| WriterShard {
         control: Arc::clone(control),
         recorder: Arc::default(),
         run: plan.run,
         writing: writing.clone(),
         cluster: plan.cluster.clone(),
         pool: pool.clone(),
-        producers: producers.iter().skip(lane).step_by(lanes).cloned().collect(),
-        pace: plan.pace(writing),
+        producers: producers.iter().skip(shard).step_by(shards).cloned().collect(),
+        schedule: plan.schedule(writing),
         count: writing.count.unwrap_or(u64::MAX),
         end: plan.end(),
     };
-    (0..lanes).map(lane).collect()
+    (0..shards).map(shard).collect()
 }
 
-impl WritingLane {
+impl WriterShard {
     /// Starts the lane's threads. The lane signals `ready` when it can start writing, and drops
     /// `done` when its work is finished.
     pub(super) fn start(
@@ -115,7 +119,7 @@ impl WritingLane {
 }
 
 fn run_to_the_end(
-    lane: WritingLane,
+    shard: WriterShard,
     ready: oneshot::Sender<Result<(), Failure>>,
 ) -> Vec<(ProducerKey, NumberSet)> {
     let runtime = match tokio::runtime::Builder::new_current_thread().enable_all().build() {
@@ -125,10 +129,10 @@ fn run_to_the_end(
             return Vec::new();
         }
     };
-    runtime.block_on(lane.write(ready))
+    runtime.block_on(shard.write(ready))
 }
 
-impl WritingLane {
+impl WriterShard {
     async fn write(
         self,
         ready: oneshot::Sender<Result<(), Failure>>,
@@ -144,7 +148,7 @@ impl WritingLane {
             control: Arc::clone(&self.control),
             recorder: self.recorder,
             slots,
-            pace: self.pace,
+            schedule: self.schedule,
             count: self.count,
             end: self.end,
             runtime: Handle::current(),
@@ -186,8 +190,8 @@ impl WritingLane {
             let tracker = Arc::new(DeliveryTracker {
                 control: Arc::clone(&self.control),
                 recorder: Arc::clone(&self.recorder),
-                is_open: self.pace != SendSchedule::Closed,
-                written: (self.writing.is_sealed && length.is_none()).then(Mutex::default),
+                is_open: self.schedule != SendSchedule::Closed,
+                written: (self.writing.is_tagged && length.is_none()).then(Mutex::default),
                 in_transaction: length.map(|_| Mutex::default()),
             });
             let options = self.options(share.producer);
@@ -195,7 +199,7 @@ impl WritingLane {
             if length.is_some() {
                 producer.init_transactions().await?;
             }
-            let is_sealed = self.writing.is_sealed;
+            let is_tagged = self.writing.is_tagged;
             let of_producer = Arc::clone(&tracker);
             let workload = &self.writing.workload;
             let headers = workload.headers();
@@ -203,10 +207,10 @@ impl WritingLane {
                 producer: producer.into(),
                 source: workload.source(share.producer, &self.pool),
                 record: Record { headers, ..Record::tombstone(topic.clone()) },
-                seal: is_sealed.then_some(self.run),
+                tag: is_tagged.then_some(self.run),
                 share: *share,
                 next: 0,
-                transactions: length.map(|len| Transactions::new(len, is_sealed, of_producer)),
+                transactions: length.map(|len| Transactions::new(len, is_tagged, of_producer)),
             });
             trackers.push((share.producer, tracker));
         }

@@ -27,7 +27,7 @@ fn topic_name(name: &str) -> Result<TopicName, JavaException> {
 
 /// Prints the reason why a tool stopped early, and returns its exit code.
 fn exit_code(stop: Stop, parser: &Parser, output: &mut Output) -> u8 {
-    stop.settle(parser, output).unwrap_or_else(|exception| {
+    stop.handle_common(parser, output).unwrap_or_else(|exception| {
         output.error(exception.message());
         output.error(format!("{exception}\n"));
         1

@@ -77,12 +77,12 @@ mod tests {
 
     #[test]
     fn usage_of_several_periods_adds_up() {
-        let stretch = |cpu, memory| Usage {
+        let period = |cpu, memory| Usage {
             cpu: Duration::from_secs(cpu),
             memory_bytes: memory,
             memory_peak_bytes: memory,
         };
-        let both = stretch(1, 50).followed_by(stretch(2, 20));
+        let both = period(1, 50).followed_by(period(2, 20));
         assert_eq!((both.cpu.as_secs(), both.memory_bytes, both.memory_peak_bytes), (3, 20, 50));
     }
 }

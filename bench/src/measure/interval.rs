@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::{Digest, Stats, Tally};
+use super::{LatencySummary, Stats, Volume};
 use crate::machine::Usage;
 
 /// The measurements in one part of a run.
@@ -47,7 +47,7 @@ impl Interval {
     }
 
     /// Sets the start and the end.
-    pub fn lasts(&mut self, began: Duration, ended: Duration) {
+    pub fn set_period(&mut self, began: Duration, ended: Duration) {
         self.ended = ended.max(began);
         self.took = self.ended - began;
     }
@@ -103,13 +103,13 @@ impl Total {
 
     /// Returns the throughput in megabytes per second. A megabyte is 1024 · 1024 bytes, as in
     /// Kafka's tools.
-    pub fn megabytes_per_second(&self, tally: Tally) -> f64 {
-        per_second(tally.bytes, self.took) / (1024.0 * 1024.0)
+    pub fn megabytes_per_second(&self, volume: Volume) -> f64 {
+        per_second(volume.bytes, self.took) / (1024.0 * 1024.0)
     }
 
     /// Returns a digest of the response times.
-    pub fn response(&self) -> Digest {
-        Digest::of(&self.stats.response)
+    pub fn response(&self) -> LatencySummary {
+        LatencySummary::of(&self.stats.response)
     }
 }
 

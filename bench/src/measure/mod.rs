@@ -14,27 +14,27 @@
 //! client. The delay is then zero and the service time equals the response time, so only the
 //! response time is stored.
 
-mod digest;
 mod interval;
+mod summary;
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 use crate::latency::Latencies;
 
-pub use digest::{Digest, QUANTILES};
 pub use interval::{Interval, Total};
+pub use summary::{LatencySummary, QUANTILES};
 
 /// A number of records, and their size.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Tally {
+pub struct Volume {
     /// The number of records.
     pub records: u64,
     /// The size of keys and values.
     pub bytes: u64,
 }
 
-impl Tally {
+impl Volume {
     /// Adds a record.
     pub fn add(&mut self, bytes: u64) {
         self.records += 1;
@@ -68,9 +68,9 @@ impl Period {
 #[derive(Clone, Debug, Default)]
 pub struct Stats {
     /// The acknowledged records.
-    pub written: Tally,
+    pub written: Volume,
     /// The records read by consumers. Each counts once per group.
-    pub read: Tally,
+    pub read: Volume,
     /// The period from the start of the first poll that returned records to the end of the last
     /// one. Records that are not counted in `read` extend it too.
     pub reading: Option<Period>,
@@ -89,7 +89,7 @@ pub struct Stats {
     /// The number of aborted transactions.
     pub aborts: u64,
     /// The records acknowledged in aborted transactions, which are never read.
-    pub aborted: Tally,
+    pub aborted: Volume,
 }
 
 impl Stats {
@@ -176,16 +176,16 @@ mod tests {
             merged.merge(&stats(&two));
             let all = stats(&[one, two].concat());
             prop_assert_eq!(merged.written, all.written);
-            prop_assert_eq!(Digest::of(&merged.response), Digest::of(&all.response));
-            prop_assert_eq!(Digest::of(&merged.delay), Digest::of(&all.delay));
+            prop_assert_eq!(LatencySummary::of(&merged.response), LatencySummary::of(&all.response));
+            prop_assert_eq!(LatencySummary::of(&merged.delay), LatencySummary::of(&all.delay));
         }
 
         #[test]
         fn quantiles_ascend_up_to_the_maximum(records in prop::collection::vec((1u32..1_000_000, 0u32..1000), 1..50)) {
-            let digest = Digest::of(&stats(&records).response);
-            let rising: Vec<f64> = digest.quantiles.iter().copied().chain([digest.max]).collect();
+            let summary = LatencySummary::of(&stats(&records).response);
+            let rising: Vec<f64> = summary.quantiles.iter().copied().chain([summary.max]).collect();
             prop_assert!(rising.windows(2).all(|pair| pair[0] <= pair[1]), "{:?}", rising);
-            prop_assert!(digest.mean <= digest.max);
+            prop_assert!(summary.mean <= summary.max);
         }
     }
 

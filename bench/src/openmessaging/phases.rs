@@ -14,7 +14,7 @@ use serde::Deserialize;
 
 use super::InvalidFile;
 use crate::engine::Phase;
-use crate::pace::Stretch;
+use crate::schedule::RateSegment;
 
 /// A phase in a workload file.
 #[derive(Clone, Debug, Default, PartialEq, Deserialize)]
@@ -36,8 +36,8 @@ pub struct PhaseEntry {
 /// Checks the phases. `before` is the rate before the first one.
 pub(super) fn check(entries: &[PhaseEntry], before: f64) -> Result<(), InvalidFile> {
     for phase in planned(entries, before) {
-        let Stretch { lasts, from, to } = phase.stretch;
-        if lasts.is_zero() || from <= 0.0 || to <= 0.0 {
+        let RateSegment { duration, from, to } = phase.segment;
+        if duration.is_zero() || from <= 0.0 || to <= 0.0 {
             let wanted = "a durationMinutes and a producerRate above 0";
             return Err(InvalidFile(format!("the phase \"{}\" needs {wanted}", phase.name)));
         }
@@ -55,9 +55,10 @@ pub(super) fn planned(entries: &[PhaseEntry], mut before: f64) -> Vec<Phase> {
             "" => (number + 1).to_string(),
             name => name.to_owned(),
         };
-        let lasts = Duration::try_from_secs_f64(entry.duration_minutes * 60.0).unwrap_or_default();
-        let stretch = Stretch { lasts, from, to };
-        Phase { name, stretch, pauses_readers: entry.pauses_consumers }
+        let duration =
+            Duration::try_from_secs_f64(entry.duration_minutes * 60.0).unwrap_or_default();
+        let segment = RateSegment { duration, from, to };
+        Phase { name, segment, pauses_readers: entry.pauses_consumers }
     };
     entries.iter().enumerate().map(planned).collect()
 }

@@ -191,7 +191,7 @@ impl OmbWorkload {
         if self.phases.is_empty() {
             Duration::from_secs_f64(self.test_duration_minutes * 60.0)
         } else {
-            self.phases().iter().map(|phase| phase.stretch.lasts).sum()
+            self.phases().iter().map(|phase| phase.segment.duration).sum()
         }
     }
 
@@ -256,7 +256,7 @@ testDurationMinutes: 15
         let (workload, _) = OmbWorkload::read(&format!("{FILE}{phases}"), &[]).expect("phases");
         assert_eq!(workload.duration(), Duration::from_secs(105));
         let actual = workload.phases().into_iter();
-        let actual = actual.map(|p| (p.name, p.stretch.from, p.stretch.to, p.pauses_readers));
+        let actual = actual.map(|p| (p.name, p.segment.from, p.segment.to, p.pauses_readers));
         let expected = [
             ("quiet".into(), 1000.0, 1000.0, false),
             ("2".into(), 1000.0, 3000.0, false),

@@ -22,7 +22,7 @@ pub struct Chart {
     /// The title of the horizontal axis.
     pub x_axis: &'static str,
     /// The positions of the data points on the horizontal axis.
-    pub places: Vec<f64>,
+    pub positions: Vec<f64>,
     /// The labels of the positions on the horizontal axis, if they are not simply numbers.
     pub names: Option<Vec<String>>,
     /// The lines, in the order of the legend. Each has a value for every position.
@@ -91,14 +91,14 @@ impl Chart {
             .filter(|line| line.points.iter().any(|number| *number > 0.0))
             .collect();
         let count = lines.iter().map(|line| line.points.len()).max()?;
-        let mut places = result.series("time");
-        if places.len() != count {
+        let mut positions = result.series("time");
+        if positions.len() != count {
             // Results of other tools have no timestamps. Their intervals are equally long, so
             // number them instead.
-            places = (1..=count).map(|number| number as f64).collect();
+            positions = (1..=count).map(|number| number as f64).collect();
         }
         let title = title.to_owned();
-        Some(Self { title, unit, x_axis: "seconds", places, names: None, lines })
+        Some(Self { title, unit, x_axis: "seconds", positions, names: None, lines })
     }
 
     /// Returns the chart of the latency distribution. Its horizontal axis is logarithmic, so 90 %,
@@ -118,23 +118,23 @@ impl Chart {
                 points: PERCENTS.map(|p| at(&curve, p)).into(),
             })
             .collect();
-        let places = PERCENTS.map(|percent| -(1.0 - percent / 100.0).log10()).into();
+        let positions = PERCENTS.map(|percent| -(1.0 - percent / 100.0).log10()).into();
         let names = PERCENTS.map(|percent| format!("{percent}%")).into();
         (!lines.is_empty()).then(|| Self {
             title: "Latency distribution".into(),
             unit: "ms",
             x_axis: "share of the records (logarithmic)",
-            places,
+            positions,
             names: Some(names),
             lines,
         })
     }
 
     /// Returns the label of a horizontal position.
-    pub fn name_of(&self, place: usize) -> String {
+    pub fn name_of(&self, index: usize) -> String {
         match &self.names {
-            Some(names) => names.get(place).cloned().unwrap_or_default(),
-            None => self.places.get(place).map_or_else(String::new, |at| format!("{at:.1}")),
+            Some(names) => names.get(index).cloned().unwrap_or_default(),
+            None => self.positions.get(index).map_or_else(String::new, |at| format!("{at:.1}")),
         }
     }
 }

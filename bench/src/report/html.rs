@@ -78,7 +78,7 @@ fn folded(summary: &str, content: &str) -> String {
 
 fn findings(assessment: &Assessment) -> String {
     let findings = [
-        ("Records", assessment.arrivals.to_string()),
+        ("Records", assessment.record_counts.to_string()),
         ("Limit", assessment.limit.summary()),
         ("Next step", assessment.limit.advice.clone()),
         ("Sustained means", assessment.criterion()),
@@ -141,10 +141,10 @@ fn table(chart: &Chart) -> String {
         let _ = write!(out, "<th>{}</th>", escaped(&line.name));
     }
     out += "</tr>\n";
-    for place in 0..chart.places.len() {
-        let _ = write!(out, "<tr><td>{}</td>", escaped(&chart.name_of(place)));
+    for index in 0..chart.positions.len() {
+        let _ = write!(out, "<tr><td>{}</td>", escaped(&chart.name_of(index)));
         for line in &chart.lines {
-            let number = line.points.get(place).copied().unwrap_or(0.0);
+            let number = line.points.get(index).copied().unwrap_or(0.0);
             let _ = write!(out, "<td>{number:.3}</td>");
         }
         out += "</tr>\n";

@@ -34,11 +34,11 @@ fn side(page: &Page) -> String {
             names.join(" | ")
         );
         let _ = writeln!(out, "|---:|{}", "---:|".repeat(names.len()));
-        for place in 0..chart.places.len() {
+        for index in 0..chart.positions.len() {
             let numbers =
-                chart.lines.iter().map(|line| line.points.get(place).copied().unwrap_or(0.0));
+                chart.lines.iter().map(|line| line.points.get(index).copied().unwrap_or(0.0));
             let cells: Vec<String> = numbers.map(|number| format!("{number:.3}")).collect();
-            let _ = writeln!(out, "| {} | {} |", chart.name_of(place), cells.join(" | "));
+            let _ = writeln!(out, "| {} | {} |", chart.name_of(index), cells.join(" | "));
         }
     }
     out += "\n## Environment\n\n| | |\n|---|---|\n";

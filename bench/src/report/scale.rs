@@ -27,12 +27,12 @@ impl Scale {
     }
 
     /// Returns the position of a number, from 0 for the smallest to 1 for the largest.
-    pub(super) fn place(self, number: f64) -> f64 {
+    pub(super) fn position(self, number: f64) -> f64 {
         ((number - self.min) / (self.max - self.min)).clamp(0.0, 1.0)
     }
 
     /// Returns the ticks: evenly spaced round numbers.
-    pub(super) fn marks(self) -> Vec<f64> {
+    pub(super) fn ticks(self) -> Vec<f64> {
         let step = step((self.max - self.min) / 4.0);
         let first = (self.min / step).ceil() as i64;
         let last = (self.max / step + 1e-9).floor() as i64;
@@ -79,13 +79,13 @@ mod tests {
 
     proptest! {
         #[test]
-        fn every_number_has_a_place_and_marks_ascend(numbers in prop::collection::vec(0.0f64..1e12, 1..20)) {
+        fn every_number_has_a_position_and_ticks_ascend(numbers in prop::collection::vec(0.0f64..1e12, 1..20)) {
             let scale = Scale::from_zero(numbers.iter().copied());
-            prop_assert!(numbers.iter().all(|number| (0.0..=1.0).contains(&scale.place(*number))));
+            prop_assert!(numbers.iter().all(|number| (0.0..=1.0).contains(&scale.position(*number))));
             prop_assert!(numbers.iter().all(|number| *number <= scale.max));
-            let marks = scale.marks();
-            prop_assert!((2..=7).contains(&marks.len()), "{:?} {:?}", scale, marks);
-            prop_assert!(marks.windows(2).all(|pair| pair[0] < pair[1]));
+            let ticks = scale.ticks();
+            prop_assert!((2..=7).contains(&ticks.len()), "{:?} {:?}", scale, ticks);
+            prop_assert!(ticks.windows(2).all(|pair| pair[0] < pair[1]));
         }
     }
 

@@ -32,9 +32,9 @@ pub(super) fn escaped(text: &str) -> String {
 pub fn svg(chart: &Chart, is_standalone: bool) -> String {
     let points = chart.lines.iter().flat_map(|line| line.points.iter().copied());
     let up = Scale::from_zero(points);
-    let x_axis = Scale::exact(chart.places.iter().copied());
-    let x = |number| LEFT + x_axis.place(number) * (WIDTH - LEFT - RIGHT);
-    let y = |number| HEIGHT - BOTTOM - up.place(number) * (HEIGHT - TOP - BOTTOM);
+    let x_axis = Scale::exact(chart.positions.iter().copied());
+    let x = |number| LEFT + x_axis.position(number) * (WIDTH - LEFT - RIGHT);
+    let y = |number| HEIGHT - BOTTOM - up.position(number) * (HEIGHT - TOP - BOTTOM);
     let mut out = String::new();
     let (namespace, style) = if is_standalone {
         (" xmlns=\"http://www.w3.org/2000/svg\"", format!("<style>{STYLE}</style>"))
@@ -48,9 +48,9 @@ pub fn svg(chart: &Chart, is_standalone: bool) -> String {
         "<svg{namespace} viewBox=\"0 0 {WIDTH} {HEIGHT}\" role=\"img\" aria-label=\"{title}, {unit}\">{style}\
          <title>{title}, {unit}</title>"
     );
-    for mark in up.marks() {
-        let at = y(mark);
-        let text = label(mark);
+    for tick in up.ticks() {
+        let at = y(tick);
+        let text = label(tick);
         let right = WIDTH - RIGHT;
         let _ = write!(
             out,
@@ -84,9 +84,9 @@ fn draw_lines(out: &mut String, chart: &Chart, x: &dyn Fn(f64) -> f64, y: &dyn F
     let mut legend = LEFT;
     for (number, line) in chart.lines.iter().enumerate() {
         let class = number % 5;
-        let places = chart.places.iter().zip(&line.points);
+        let positions = chart.positions.iter().zip(&line.points);
         let points: Vec<String> =
-            places.map(|(at, value)| format!("{:.1},{:.1}", x(*at), y(*value))).collect();
+            positions.map(|(at, value)| format!("{:.1},{:.1}", x(*at), y(*value))).collect();
         let _ = match points.as_slice() {
             [one] => {
                 let (x, y) = one.split_once(',').unwrap_or_default();
@@ -111,7 +111,7 @@ fn draw_lines(out: &mut String, chart: &Chart, x: &dyn Fn(f64) -> f64, y: &dyn F
 /// Returns the positions and the labels of the ticks on the horizontal axis.
 fn x_ticks(chart: &Chart, x_axis: Scale) -> Vec<(f64, String)> {
     match &chart.names {
-        Some(names) => chart.places.iter().copied().zip(names.iter().cloned()).collect(),
-        None => x_axis.marks().into_iter().map(|at| (at, label(at))).collect(),
+        Some(names) => chart.positions.iter().copied().zip(names.iter().cloned()).collect(),
+        None => x_axis.ticks().into_iter().map(|at| (at, label(at))).collect(),
     }
 }

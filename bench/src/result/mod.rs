@@ -23,7 +23,7 @@ use serde_json::{Map, Value, json};
 use crate::engine::Outcome;
 use crate::latency::Latencies;
 use crate::machine::{Environment, Usage};
-use crate::measure::{Digest, QUANTILES, Total};
+use crate::measure::{LatencySummary, QUANTILES, Total};
 
 pub use row::Row;
 pub use stored::StoredResult;
@@ -33,7 +33,7 @@ pub use stored::StoredResult;
 struct Kind {
     name: &'static str,
     per_ms: f64,
-    of_row: fn(&Row) -> &Digest,
+    of_row: fn(&Row) -> &LatencySummary,
     of_run: fn(&Outcome) -> &Latencies,
 }
 
@@ -129,11 +129,11 @@ fn summary(outcome: &Outcome) -> Map<String, Value> {
     put("recordsAborted", stats.aborted.records.into());
     put("phases", outcome.phases.iter().map(phase).collect());
     put("errors", serde_json::to_value(&stats.errors).unwrap_or_default());
-    let verified = outcome.verdict.map(|verdict| {
+    let verified = outcome.integrity.map(|integrity| {
         json!({
-            "verified": verdict.verified, "lost": verdict.lost, "duplicated": verdict.duplicated,
-            "reordered": verdict.reordered, "corrupt": verdict.corrupt, "aborted": verdict.aborted,
-            "foreign": verdict.foreign,
+            "verified": integrity.verified, "lost": integrity.lost, "duplicated": integrity.duplicated,
+            "reordered": integrity.reordered, "corrupt": integrity.corrupt, "aborted": integrity.aborted,
+            "foreign": integrity.foreign,
         })
     });
     put("verified", verified.unwrap_or_default());
@@ -150,7 +150,7 @@ fn phase((name, total): &(String, Total)) -> Value {
         "recordsReadPerSecond": number(total.read_rate()),
         "errors": total.stats.error_count(),
     });
-    let Digest { mean, max, .. } = total.response();
+    let LatencySummary { mean, max, .. } = total.response();
     all["responseLatencyAvg"] = number(mean);
     for (end, share) in QUANTILES {
         all[format!("responseLatency{end}")] = number(total.response().at(share));
@@ -189,23 +189,23 @@ fn times(kind: &Kind, outcome: &Outcome) -> Map<String, Value> {
     let mut all = Map::new();
     let name = kind.name;
     let scaled = |ms: f64| ms * kind.per_ms;
-    let mut column = |end: &str, pick: &dyn Fn(&Digest) -> f64| {
+    let mut column = |end: &str, pick: &dyn Fn(&LatencySummary) -> f64| {
         let rows = outcome.rows.iter().map(|row| scaled(pick((kind.of_row)(row))));
         all.insert(format!("{name}{end}"), numbers(rows));
     };
-    column("Avg", &|digest| digest.mean);
+    column("Avg", &|summary| summary.mean);
     for (end, share) in QUANTILES {
-        column(end, &|digest| digest.at(share));
+        column(end, &|summary| summary.at(share));
     }
-    column("Max", &|digest| digest.max);
+    column("Max", &|summary| summary.max);
     let latencies = (kind.of_run)(outcome);
-    let digest = Digest::of(latencies);
+    let summary = LatencySummary::of(latencies);
     let title = aggregated(name);
-    all.insert(format!("{title}Avg"), number(scaled(digest.mean)));
+    all.insert(format!("{title}Avg"), number(scaled(summary.mean)));
     for (end, share) in QUANTILES {
-        all.insert(format!("{title}{end}"), number(scaled(digest.at(share))));
+        all.insert(format!("{title}{end}"), number(scaled(summary.at(share))));
     }
-    all.insert(format!("{title}Max"), number(scaled(digest.max)));
+    all.insert(format!("{title}Max"), number(scaled(summary.max)));
     all.insert(format!("{title}Quantiles"), quantiles(latencies, kind.per_ms));
     all
 }

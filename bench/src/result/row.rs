@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use crate::machine::Usage;
-use crate::measure::{Digest, Interval};
+use crate::measure::{Interval, LatencySummary};
 
 const MEGABYTE: f64 = 1024.0 * 1024.0;
 
@@ -31,15 +31,15 @@ pub struct Row {
     /// The resident memory of the broker at the end, if it is known.
     pub broker_megabytes: f64,
     /// The times from when records were due to their acknowledgement.
-    pub response: Digest,
+    pub response: LatencySummary,
     /// The times from when records were passed to the producer until they were acknowledged.
-    pub service: Digest,
+    pub service: LatencySummary,
     /// The times from when records were due to when they were passed to the producer.
-    pub delay: Digest,
+    pub delay: LatencySummary,
     /// The times from when records were due to when they were read.
-    pub end_to_end: Digest,
+    pub end_to_end: LatencySummary,
     /// The times from the start of a transaction to its commit.
-    pub transaction: Digest,
+    pub transaction: LatencySummary,
 }
 
 impl Row {
@@ -48,8 +48,8 @@ impl Row {
         let stats = &interval.stats;
         let megabytes = |bytes| interval.per_second(bytes) / MEGABYTE;
         let percent = |usage: Usage| usage.cpu.as_secs_f64() / interval.took.as_secs_f64() * 100.0;
-        let response = Digest::of(&stats.response);
-        let service = Digest::of(&stats.service);
+        let response = LatencySummary::of(&stats.response);
+        let service = LatencySummary::of(&stats.service);
         Self {
             ended: interval.ended.saturating_sub(warmup).as_secs_f64(),
             write_rate: interval.per_second(stats.written.records),
@@ -65,9 +65,9 @@ impl Row {
             // times are recorded.
             service: if service.count == 0 { response } else { service },
             response,
-            delay: Digest::of(&stats.delay),
-            end_to_end: Digest::of(&stats.end_to_end),
-            transaction: Digest::of(&stats.transaction),
+            delay: LatencySummary::of(&stats.delay),
+            end_to_end: LatencySummary::of(&stats.end_to_end),
+            transaction: LatencySummary::of(&stats.transaction),
         }
     }
 }

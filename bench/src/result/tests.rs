@@ -26,7 +26,7 @@ pub(crate) fn outcome() -> Outcome {
         rows,
         total,
         phases: Vec::new(),
-        verdict: None,
+        integrity: None,
         gaps: Vec::new(),
     }
 }

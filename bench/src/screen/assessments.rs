@@ -73,8 +73,8 @@ impl Screen<'_> {
             None => self.toned(Tone::Bad, "none"),
         };
         let records = |it: &Assessment| {
-            let tone = if it.arrivals.is_complete() { Tone::Good } else { Tone::Bad };
-            self.toned(tone, &it.arrivals.to_string())
+            let tone = if it.record_counts.is_complete() { Tone::Good } else { Tone::Bad };
+            self.toned(tone, &it.record_counts.to_string())
         };
         let criterion = self.assessments.first().map(Assessment::criterion).unwrap_or_default();
         [

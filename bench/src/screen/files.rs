@@ -13,7 +13,7 @@ use hdrhistogram::serialization::interval_log::{IntervalLogWriterBuilder, Tag};
 use crate::clock;
 use crate::engine::Observer;
 use crate::latency::Latencies;
-use crate::measure::{Digest, Interval, Period, QUANTILES, Stats, Total};
+use crate::measure::{Interval, LatencySummary, Period, QUANTILES, Stats, Total};
 
 /// The output files of a run.
 #[derive(Default)]
@@ -179,7 +179,7 @@ fn cells(interval: &Interval) -> Vec<String> {
 }
 
 fn times_cells(times: &Latencies) -> Vec<String> {
-    let Digest { count, mean, quantiles, max } = Digest::of(times);
+    let LatencySummary { count, mean, quantiles, max } = LatencySummary::of(times);
     let cell = |ms: f64| if count == 0 { String::new() } else { format!("{ms:.3}") };
     std::iter::once(mean).chain(quantiles).chain([max]).map(cell).collect()
 }

@@ -8,7 +8,7 @@ use cli::Failure;
 
 use crate::clock::ms;
 use crate::engine::Observer;
-use crate::measure::{Interval, Stats, Tally, Total};
+use crate::measure::{Interval, Stats, Total, Volume};
 
 const MEGABYTE: f64 = 1024.0 * 1024.0;
 
@@ -61,11 +61,14 @@ fn of_interval(interval: &Interval) -> Vec<String> {
     lines
 }
 
-fn head(tally: Tally, verb: &str, took: Duration, digits: usize) -> String {
+fn head(volume: Volume, verb: &str, took: Duration, digits: usize) -> String {
     let seconds = took.as_secs_f64().max(f64::MIN_POSITIVE);
-    let rate = tally.records as f64 / seconds;
-    let megabytes = tally.bytes as f64 / MEGABYTE / seconds;
-    format!("{} records {verb}, {rate:.digits$} records/sec ({megabytes:.2} MB/sec)", tally.records)
+    let rate = volume.records as f64 / seconds;
+    let megabytes = volume.bytes as f64 / MEGABYTE / seconds;
+    format!(
+        "{} records {verb}, {rate:.digits$} records/sec ({megabytes:.2} MB/sec)",
+        volume.records
+    )
 }
 
 /// Returns the lines that summarize the whole run.

@@ -9,7 +9,7 @@ use indicatif::{ProgressBar, ProgressStyle};
 use crate::clock::ms;
 use crate::engine::Observer;
 use crate::latency::Latencies;
-use crate::measure::{Interval, Tally, Total};
+use crate::measure::{Interval, Total, Volume};
 
 /// The number of updates that the sparkline covers.
 const HISTORY: usize = 40;
@@ -71,7 +71,7 @@ impl Drop for Panel {
 }
 
 /// Returns the records that the sparkline shows: those written, or those read if none are written.
-fn moved(interval: &Interval) -> Tally {
+fn moved(interval: &Interval) -> Volume {
     match interval.stats.written.records {
         0 => interval.stats.read,
         _ => interval.stats.written,
@@ -83,12 +83,12 @@ fn render(interval: &Interval, errors: u64, history: &VecDeque<f64>) -> String {
     let seconds = interval.ended.as_secs();
     let note = if interval.is_warmup { "  warm-up" } else { "" };
     let mut out = format!("{:02}:{:02}  {}{note}\n", seconds / 60, seconds % 60, blocks(history));
-    let mut line = |name: &str, tally: Tally, times: &Latencies| {
-        if tally.records == 0 {
+    let mut line = |name: &str, volume: Volume, times: &Latencies| {
+        if volume.records == 0 {
             return;
         }
-        let rate = interval.per_second(tally.records);
-        let bytes = interval.per_second(tally.bytes);
+        let rate = interval.per_second(volume.records);
+        let bytes = interval.per_second(volume.bytes);
         let _ = write!(out, "{name}  {rate:>9.0} records/s  {:>7.1} MB/s", bytes / MEGABYTE);
         if times.count() > 0 {
             let [p50, p99] = [0.5, 0.99].map(|share| ms(times.quantile(share)));
@@ -110,8 +110,8 @@ fn render(interval: &Interval, errors: u64, history: &VecDeque<f64>) -> String {
 fn blocks(history: &VecDeque<f64>) -> String {
     let most = history.iter().copied().fold(0.0, f64::max).max(f64::MIN_POSITIVE);
     let block = |rate: &f64| {
-        let place = (rate / most * (BLOCKS.len() - 1) as f64).round() as usize;
-        BLOCKS.get(place).copied().unwrap_or('█')
+        let index = (rate / most * (BLOCKS.len() - 1) as f64).round() as usize;
+        BLOCKS.get(index).copied().unwrap_or('█')
     };
     history.iter().map(block).collect()
 }

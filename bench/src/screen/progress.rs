@@ -4,7 +4,7 @@
 use std::ops::Range;
 use std::time::Duration;
 
-use cli::terminal::{is_colored, note, shows_progress};
+use cli::terminal::{is_colored, print_note, shows_progress};
 use client::untrusted::printable_lines;
 use indicatif::{ProgressBar, ProgressStyle};
 
@@ -36,7 +36,7 @@ impl Progress {
         bar.set_style(style.progress_chars("━╸─"));
         bar.set_prefix(printable_lines(format_args!("Testing {cluster}")));
         if bar.is_hidden() {
-            note(format_args!("testing {cluster}"))
+            print_note(format_args!("testing {cluster}"))
         } else {
             bar.enable_steady_tick(Duration::from_millis(500))
         }
@@ -64,7 +64,7 @@ impl Progress {
         let line =
             printable_lines(format_args!("{mark} {rate:>19}  p99 {p99:>7}  {}", step.result));
         if self.bar.is_hidden() {
-            note(&line);
+            print_note(&line);
         }
         self.lines += &(line + "\n");
     }

@@ -8,7 +8,7 @@ use super::summary_lines;
 use crate::engine::{End, Outcome};
 use crate::latency::Latencies;
 use crate::machine::{LocalBrokers, Usage};
-use crate::measure::{Digest, QUANTILES, Tally, Total};
+use crate::measure::{LatencySummary, QUANTILES, Total, Volume};
 use crate::wording::{self, grouped, records_per_second};
 
 /// Prints the rates, for a program in the format of Kafka's tool, followed by a table of all
@@ -28,7 +28,7 @@ pub(crate) fn print_summary(
     print_times(out, outcome)?;
     print_phases(out, &outcome.phases)?;
     let total = &outcome.total;
-    let moved = Tally {
+    let moved = Volume {
         records: total.stats.written.records + total.stats.read.records,
         bytes: total.stats.written.bytes + total.stats.read.bytes,
     };
@@ -49,10 +49,10 @@ pub(crate) fn print_summary(
 fn readable_lines(outcome: &Outcome) -> Vec<String> {
     let Total { took, stats, .. } = &outcome.total;
     let seconds = took.as_secs_f64().max(f64::MIN_POSITIVE);
-    let rates = |(verb, tally): (&str, Tally)| {
-        let rate = paint(Tone::Bold, &records_per_second(tally.records as f64 / seconds));
-        let bytes = size((tally.bytes as f64 / seconds) as u64);
-        let records = grouped(tally.records);
+    let rates = |(verb, volume): (&str, Volume)| {
+        let rate = paint(Tone::Bold, &records_per_second(volume.records as f64 / seconds));
+        let bytes = size((volume.bytes as f64 / seconds) as u64);
+        let records = grouped(volume.records);
         let took = wording::time(seconds * 1000.0);
         format!("{verb} {rate} ({bytes}/s): {records} records in {took}")
     };
@@ -61,11 +61,11 @@ fn readable_lines(outcome: &Outcome) -> Vec<String> {
     if stats.error_count() > 0 {
         lines.push(paint(Tone::Bad, &format!("✗ {} errors", grouped(stats.error_count()))));
     }
-    match outcome.verdict {
-        Some(verdict) if !verdict.is_clean() => {
+    match outcome.integrity {
+        Some(integrity) if !integrity.is_clean() => {
             lines.push(paint(Tone::Bad, "✗ The records read do not match the records written"));
         }
-        Some(verdict) if verdict.verified > 0 && verdict.lost.is_some() => {
+        Some(integrity) if integrity.verified > 0 && integrity.lost.is_some() => {
             lines.push(paint(Tone::Good, "✓ Every acknowledged record arrived, once and in order"));
         }
         _ => {}
@@ -90,7 +90,7 @@ fn print_times(out: &mut (dyn Write + Send), outcome: &Outcome) -> io::Result<()
     let headings = ["ms", "MEAN"].into_iter().chain(percents.iter().map(String::as_str));
     let mut table = Columns::new(headings.chain(["MAX"]), true).right(&[1, 2, 3, 4, 5, 6, 7, 8, 9]);
     for (name, times) in shown {
-        let Digest { mean, quantiles, max, .. } = Digest::of(times);
+        let LatencySummary { mean, quantiles, max, .. } = LatencySummary::of(times);
         let cells = std::iter::once(mean).chain(quantiles).chain([max]);
         let cells = cells.map(|ms| format!("{ms:.3}"));
         table.row(std::iter::once(name.to_owned()).chain(cells));
@@ -123,7 +123,7 @@ pub(crate) fn percent(share: f64) -> String {
     format!("{}th", text.trim_end_matches('0').trim_end_matches('.'))
 }
 
-fn used(usage: Usage, moved: Tally) -> String {
+fn used(usage: Usage, moved: Volume) -> String {
     let cpu = usage.cpu.as_secs_f64();
     let mut text = format!("{cpu:.2} CPU-s");
     if moved.bytes > 0 && moved.records > 0 {
@@ -142,8 +142,8 @@ fn print_notes(out: &mut (dyn Write + Send), outcome: &Outcome) -> io::Result<()
         write!(out, "txn     {count} committed, {rate:.1} per second; ")?;
         writeln!(out, "{} aborted, with {} records", stats.aborts, stats.aborted.records)?;
     }
-    if let Some(verdict) = outcome.verdict {
-        writeln!(out, "verify  {verdict}")?;
+    if let Some(integrity) = outcome.integrity {
+        writeln!(out, "verify  {integrity}")?;
     }
     for gap in &outcome.gaps {
         writeln!(out, "        missing: {gap}")?;

@@ -1,8 +1,8 @@
 //! Verification: checks that everything written is read once, intact and in order.
 //!
-//! Each record has a [`Seal`] with the run, the producer, the record's number, and a checksum. A
-//! [`Verifier`] keeps track of the records of each producer. The records of each partition must be
-//! passed to it in order, but partitions may be interleaved in any way.
+//! Each record has a [`VerificationTag`] with the run, the producer, the record's number, and a
+//! checksum. A [`Verifier`] keeps track of the records of each producer. The records of each
+//! partition must be passed to it in order, but partitions may be interleaved in any way.
 //!
 //! | term | meaning |
 //! |---|---|
@@ -13,7 +13,7 @@
 //! | aborted | the record was read, although its transaction was aborted |
 
 mod number_set;
-mod seal;
+mod tag;
 
 use std::collections::{BTreeMap, HashMap};
 use std::fmt;
@@ -22,7 +22,7 @@ use client::consumer::Record;
 use protocol::ids::TopicPartition;
 
 pub use number_set::NumberSet;
-pub use seal::{SEAL_LEN, Seal, SealStatus};
+pub use tag::{TAG_LEN, TagStatus, VerificationTag};
 
 /// A producer of a run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -118,27 +118,27 @@ impl Verifier {
     }
 
     /// Processes a record. Returns its seal, unless the record is foreign, corrupt or aborted.
-    pub fn read(&mut self, record: &Record) -> Option<Seal> {
-        match Seal::find(record.value.as_deref().unwrap_or_default()) {
-            SealStatus::Sealed(seal) if self.run.is_some_and(|run| run != seal.run) => {
+    pub fn read(&mut self, record: &Record) -> Option<VerificationTag> {
+        match VerificationTag::find(record.value.as_deref().unwrap_or_default()) {
+            TagStatus::Intact(tag) if self.run.is_some_and(|run| run != tag.run) => {
                 self.foreign += 1
             }
-            SealStatus::Sealed(seal) if seal.is_aborted => self.aborted += 1,
-            SealStatus::Sealed(seal) => {
-                self.saw(&record.partition, seal);
-                return Some(seal);
+            TagStatus::Intact(tag) if tag.is_aborted => self.aborted += 1,
+            TagStatus::Intact(tag) => {
+                self.saw(&record.partition, tag);
+                return Some(tag);
             }
-            SealStatus::Corrupt => self.corrupt += 1,
-            SealStatus::Foreign => self.foreign += 1,
+            TagStatus::Corrupt => self.corrupt += 1,
+            TagStatus::Foreign => self.foreign += 1,
         }
         None
     }
 
     /// Processes a seal.
-    pub fn saw(&mut self, partition: &TopicPartition, seal: Seal) {
-        let producer_key = ProducerKey { run: seal.run, producer: seal.producer };
+    pub fn saw(&mut self, partition: &TopicPartition, tag: VerificationTag) {
+        let producer_key = ProducerKey { run: tag.run, producer: tag.producer };
         let history = self.producers.entry(producer_key).or_default();
-        if !history.seen.insert(seal.sequence) {
+        if !history.seen.insert(tag.sequence) {
             history.duplicated += 1;
             return;
         }
@@ -146,8 +146,8 @@ impl Verifier {
             history.ends.insert(partition.clone(), 0);
         }
         let end = history.ends.get_mut(partition).expect("it was just inserted");
-        history.reordered += u64::from(seal.sequence < *end);
-        *end = (*end).max(seal.sequence + 1);
+        history.reordered += u64::from(tag.sequence < *end);
+        *end = (*end).max(tag.sequence + 1);
     }
 
     /// Sets which of a producer's records are known to have been written, whether or not they were
@@ -158,17 +158,17 @@ impl Verifier {
 
     /// Returns the verdict, assuming that everything was read. If a producer's acknowledgements
     /// were not tracked, every number below the highest one seen is assumed to have been written.
-    pub fn verdict(&self) -> IntegrityReport {
+    pub fn report(&self) -> IntegrityReport {
         let lost = Some(self.producers.values().map(ProducerHistory::lost).sum());
         let Self { corrupt, aborted, foreign, .. } = *self;
-        let mut verdict =
+        let mut integrity =
             IntegrityReport { lost, corrupt, aborted, foreign, ..IntegrityReport::default() };
         for history in self.producers.values() {
-            verdict.verified += history.seen.len();
-            verdict.duplicated += history.duplicated;
-            verdict.reordered += history.reordered;
+            integrity.verified += history.seen.len();
+            integrity.duplicated += history.duplicated;
+            integrity.reordered += history.reordered;
         }
-        verdict
+        integrity
     }
 
     /// Describes the first missing numbers: at most one gap for each producer, and at most `limit`

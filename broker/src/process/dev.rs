@@ -8,7 +8,7 @@ use std::io;
 use std::net::TcpListener;
 use std::path::{Path, PathBuf};
 
-use cli::terminal::note;
+use cli::terminal::print_note;
 
 use super::logging::LogFormat;
 
@@ -74,7 +74,7 @@ impl DevOptions {
     pub(super) fn avoiding_busy_registry_port(mut self) -> Self {
         let is_chosen = self.overrides.iter().any(|it| it.starts_with(REGISTRY_LISTENER));
         if !is_chosen && let Err(error) = TcpListener::bind(REGISTRY_ADDRESS) {
-            note(format!(
+            print_note(format!(
                 "warning: cannot serve the schema registry on {REGISTRY_ADDRESS}: {error}. \
                  Choose another address with --override {REGISTRY_LISTENER}HOST:PORT"
             ));

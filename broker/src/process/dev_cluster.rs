@@ -9,7 +9,7 @@ use std::net::{Ipv4Addr, TcpListener};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use cli::terminal::note;
+use cli::terminal::print_note;
 use client::address::Address;
 use client::cluster::{Cluster, ClusterOptions, TopicSelection};
 use client::error::Error;
@@ -74,7 +74,7 @@ async fn serve(
     };
     // The brokers run with `--quiet`, so they do not repeat this.
     if let Some(text) = cli::unoptimized_note() {
-        note(text);
+        print_note(text);
     }
     print!("{banner}");
     let demo = options.demo.then(|| Demo::begin(members.iter().map(Member::address).collect()));
@@ -96,7 +96,7 @@ pub(super) async fn prepare_demo(options: &DevOptions, dir: &Path) -> io::Result
     if !options.demo {
         return Ok(());
     }
-    note("writing the history of the demo");
+    print_note("writing the history of the demo");
     let mut members = Vec::new();
     for (id, port) in (1..).zip(free_ports(options.nodes)?) {
         members.push(Member::new(id, port, options, dir).hidden());

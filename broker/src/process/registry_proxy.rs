@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use cli::terminal::note;
+use cli::terminal::print_note;
 use client::admin::{Admin, ConfigChange, Resource};
 use client::error::Kind;
 use client::{Cluster, Error, ErrorCode};
@@ -59,9 +59,11 @@ pub(super) async fn run(container: RegistryContainer) -> Result<(), String> {
             format!("cannot listen on {address}: {error}. Change SCHEMA_REGISTRY_LISTENERS")
         })?;
         let version = env!("CARGO_PKG_VERSION");
-        note(format!("sapwood {version} serves the schema registry on {}", port.address()));
+        print_note(format!("sapwood {version} serves the schema registry on {}", port.address()));
     }
-    note("for tools that wait for Confluent's registry: Server started, listening for requests...");
+    print_note(
+        "for tools that wait for Confluent's registry: Server started, listening for requests...",
+    );
     stop.recv().await;
     Ok(())
 }

@@ -12,7 +12,7 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 
 use cli::Failure;
-use cli::terminal::note;
+use cli::terminal::print_note;
 use config::{ConfigError, RegistryContainer, Settings, Severity, Sources, load};
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use server::lifecycle::StartError;
@@ -143,7 +143,7 @@ pub fn run(arguments: &StartArguments) -> ExitCode {
     match RegistryContainer::of(&sources) {
         None => serve(&sources, async { Ok(()) }, |running| {
             let addresses = running.addresses();
-            note(format!("sapwood {} serves on {addresses}", env!("CARGO_PKG_VERSION")));
+            print_note(format!("sapwood {} serves on {addresses}", env!("CARGO_PKG_VERSION")));
             if sources.is_in_image() {
                 announce_as_kafka(&sources);
             }
@@ -161,7 +161,7 @@ pub fn run(arguments: &StartArguments) -> ExitCode {
 /// images.
 fn announce_as_kafka(sources: &Sources) {
     let id = load(sources).config().cluster.node_id;
-    note(format!(
+    print_note(format!(
         "for tools that wait for Kafka: [KafkaServer id={id}] started. Transitioning from RECOVERY to RUNNING. \
          [KafkaRaftServer nodeId={id}] Kafka Server started"
     ));
@@ -274,7 +274,7 @@ async fn run_until_asked(
     // watchdog's timeout.
     let _watchdog = supervisor::watchdog();
     if let Some(text) = cli::unoptimized_note() {
-        note(text);
+        print_note(text);
     }
     let demo = announce(&running);
     let why = tokio::select! {

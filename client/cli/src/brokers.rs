@@ -20,7 +20,7 @@ use crate::args::DurationArg;
 use crate::failure::Failure;
 use crate::parse::key_value;
 use crate::profiles::{Profile, Profiles};
-use crate::terminal::note;
+use crate::terminal::print_note;
 
 /// The default address of the cluster.
 const DEFAULT_BROKERS: &str = "127.0.0.1:9092";
@@ -211,7 +211,7 @@ fn are_among(some: &str, all: &str) -> bool {
 /// Prints a warning for each key in a file of client settings that no client has.
 pub(crate) fn warn_of_unknown_keys(path: &Path, settings: &Settings) {
     for key in settings.unknown() {
-        note(format!("warning: {}: unknown client setting \"{key}\"", path.display()));
+        print_note(format!("warning: {}: unknown client setting \"{key}\"", path.display()));
     }
 }
 

@@ -34,12 +34,12 @@ impl ConfirmArgs {
         self.ask_about(&format!("cluster at {}", brokers.bootstrap()?), what)
     }
 
-    /// Like [`ConfirmArgs::ask`], for a `place` that need not be a cluster.
-    pub(super) fn ask_about(self, place: &str, what: &str) -> Result<(), Failure> {
+    /// Like [`ConfirmArgs::ask`], for a `target` that need not be a cluster.
+    pub(super) fn ask_about(self, target: &str, what: &str) -> Result<(), Failure> {
         if self.yes {
             return Ok(());
         }
-        let what = &format!("{what} ({place})");
+        let what = &format!("{what} ({target})");
         let unchanged = Failure::usage("nothing was changed");
         if !io::stdin().is_terminal() {
             return Err(unchanged

@@ -173,11 +173,11 @@ impl<R: Read> DumpReader<R> {
 
 /// Decodes the records of a frame within a bounded amount of memory.
 fn decode(payload: Bytes) -> Result<Vec<Record>, String> {
-    let unpacked =
+    let decompressed =
         RecordBatch::parse(payload).and_then(|batch| batch.records_within(FRAME_BYTES_MAX));
     let mut records = Vec::new();
     let mut items = 0;
-    for record in unpacked.map_err(|error| error.to_string())?.with_headers_max(ITEMS_MAX) {
+    for record in decompressed.map_err(|error| error.to_string())?.with_headers_max(ITEMS_MAX) {
         let record = record.map_err(|error| error.to_string())?;
         items += 1 + record.headers.len();
         if items > ITEMS_MAX {
@@ -223,7 +223,7 @@ mod tests {
         for at in 0..file.len() {
             assert!(
                 count(&file[..at]).is_err_and(|damage| damage.position <= at as u64),
-                "a cut at {at}"
+                "a truncation at {at}"
             );
             for bit in 0..8 {
                 let mut damaged = file.clone();

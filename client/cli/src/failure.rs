@@ -240,7 +240,7 @@ impl Outcome {
     }
 
     /// Returns the value if `result` is `Ok`. Otherwise, adds the failure and returns `None`.
-    pub(super) fn note<T>(&mut self, result: Result<T, impl Into<Failure>>) -> Option<T> {
+    pub(super) fn record<T>(&mut self, result: Result<T, impl Into<Failure>>) -> Option<T> {
         result.map_err(|failure| self.failed(failure.into())).ok()
     }
 

@@ -6,7 +6,7 @@ use std::time::Duration;
 use indicatif::{ProgressBar, ProgressStyle};
 use tokio::time::Instant;
 
-use crate::terminal::{note, shows_progress};
+use crate::terminal::{print_note, shows_progress};
 
 /// The interval between status lines if standard error is not a terminal.
 const STATUS_INTERVAL: Duration = Duration::from_secs(10);
@@ -67,7 +67,7 @@ impl Status {
             line.bar.set_message(text);
         } else if self.printed_at.is_none_or(|at| at.elapsed() >= STATUS_INTERVAL) {
             (self.printed_at, self.withheld) = (Some(Instant::now()), None);
-            note(text);
+            print_note(text);
         } else {
             self.withheld = Some(text);
         }
@@ -76,7 +76,7 @@ impl Status {
     /// Prints the last status, unless it has been shown.
     pub fn finish(self) {
         if let Some(text) = self.withheld {
-            note(text);
+            print_note(text);
         }
     }
 }

@@ -76,7 +76,7 @@ fn uses_colors(stream: &impl IsTerminal) -> bool {
 }
 
 /// Prints a note to standard error, unless notes are disabled.
-pub fn note(text: impl Display) {
+pub fn print_note(text: impl Display) {
     if !is_quiet() {
         print_error(text);
     }

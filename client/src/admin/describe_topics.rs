@@ -113,7 +113,7 @@ impl Admin {
         loop {
             let response = connection.call(&request).await?;
             for topic in response.topics.iter() {
-                gather(&mut each, topic);
+                merge_topic(&mut each, topic);
             }
             let Some(next) = response.next_cursor else { return Ok(each) };
             let cursor = Cursor::default()
@@ -140,7 +140,7 @@ impl Admin {
 }
 
 /// Merges a topic from one response into the topics of earlier responses.
-fn gather(each: &mut ItemResults<TopicName, TopicDescription>, topic: &WireTopic) {
+fn merge_topic(each: &mut ItemResults<TopicName, TopicDescription>, topic: &WireTopic) {
     let name = topic.name.as_ref().map_or("", |name| name.as_str());
     let Ok(name) = TopicName::new(name) else { return };
     let checked = Error::check(topic.error_code, None, || format!("describe topic \"{name}\""));

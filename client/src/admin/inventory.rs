@@ -117,33 +117,35 @@ impl BrokerInventory {
         self.dirs.iter().flat_map(|dir| &dir.partitions).any(|replica| replica.is_future)
     }
 
-    /// Returns the directories that take part in balancing, with the replicas that `stays` accepts.
-    pub fn disks(&self, stays: impl Fn(&TopicPartition) -> bool) -> Vec<Disk> {
+    /// Returns the directories that take part in balancing, with the replicas that `is_included`
+    /// accepts.
+    pub fn disks(&self, is_included: impl Fn(&TopicPartition) -> bool) -> Vec<Disk> {
         let open = self.dirs.iter().filter(|dir| !dir.is_cordoned && dir.total_bytes.is_some());
-        open.map(|dir| self.disk(dir, &stays)).collect()
+        open.map(|dir| self.disk(dir, &is_included)).collect()
     }
 
-    /// Plans the moves that empty the directories that `leaves` accepts. Replicas that are on their
-    /// way out already are left alone.
+    /// Plans the moves that empty the directories that `is_draining` accepts. Replicas that are on
+    /// their way out already are left alone.
     ///
     /// # Errors
     /// A replica for which no other open directory has room.
     pub fn drain_disks(
         &self,
-        leaves: impl Fn(&str) -> bool,
+        is_draining: impl Fn(&str) -> bool,
     ) -> Result<Vec<DiskMove>, TopicPartition> {
         let (leaving, staying): (Vec<_>, Vec<_>) =
-            self.dirs.iter().partition(|dir| leaves(&dir.path));
+            self.dirs.iter().partition(|dir| is_draining(&dir.path));
         let arriving = staying.iter().flat_map(|dir| &dir.partitions).filter(|one| one.is_future);
         let arriving: BTreeSet<_> = arriving.map(|one| &one.partition).collect();
         let leaving = leaving.into_iter().map(|dir| self.disk(dir, |one| !arriving.contains(one)));
         let mut others = self.disks(|_| true);
-        others.retain(|disk| !leaves(&disk.path));
+        others.retain(|disk| !is_draining(&disk.path));
         drain_disks(&leaving.collect::<Vec<_>>(), &others)
     }
 
-    fn disk(&self, dir: &LogDir, stays: impl Fn(&TopicPartition) -> bool) -> Disk {
-        let here = dir.partitions.iter().filter(|one| !one.is_future && stays(&one.partition));
+    fn disk(&self, dir: &LogDir, is_included: impl Fn(&TopicPartition) -> bool) -> Disk {
+        let here =
+            dir.partitions.iter().filter(|one| !one.is_future && is_included(&one.partition));
         let replicas =
             here.map(|one| (one.partition.clone(), one.size_bytes.try_into().unwrap_or(0)));
         let capacity = dir.total_bytes.unwrap_or(0).unsigned_abs();

@@ -15,25 +15,25 @@ pub(crate) type Answers<A> = Vec<(TopicPartition, Result<A, Error>)>;
 /// fail.
 pub(crate) async fn call_leaders<Q: Clone, A, F>(
     cluster: &Cluster,
-    questions: &BTreeMap<TopicPartition, Q>,
+    queries: &BTreeMap<TopicPartition, Q>,
     send: impl Fn(NodeId, Vec<(TopicPartition, Q)>) -> F,
 ) -> Answers<A>
 where
     F: Future<Output = Result<Answers<A>, Error>>,
 {
     let mut by_leader: BTreeMap<NodeId, Vec<(TopicPartition, Q)>> = BTreeMap::new();
-    let mut answers = Vec::with_capacity(questions.len());
-    for (partition, question) in questions {
+    let mut answers = Vec::with_capacity(queries.len());
+    for (partition, query) in queries {
         match cluster.leader_of(partition).await {
             Ok(leader) => {
-                by_leader.entry(leader).or_default().push((partition.clone(), question.clone()));
+                by_leader.entry(leader).or_default().push((partition.clone(), query.clone()));
             }
             Err(error) => answers.push((partition.clone(), Err(error))),
         }
     }
-    let asking = by_leader.into_iter().map(|(leader, questions)| {
-        let partitions: Vec<_> = questions.iter().map(|(of, _)| of.clone()).collect();
-        let answer = send(leader, questions);
+    let asking = by_leader.into_iter().map(|(leader, queries)| {
+        let partitions: Vec<_> = queries.iter().map(|(of, _)| of.clone()).collect();
+        let answer = send(leader, queries);
         async move {
             answer.await.unwrap_or_else(|error| {
                 partitions.into_iter().map(|of| (of, Err(error.clone()))).collect()
@@ -48,7 +48,7 @@ where
 /// timeout.
 pub(crate) async fn call_leaders_with_retries<Q: Clone, A, F>(
     cluster: &Cluster,
-    questions: &BTreeMap<TopicPartition, Q>,
+    queries: &BTreeMap<TopicPartition, Q>,
     send: impl Fn(NodeId, Vec<(TopicPartition, Q)>) -> F,
 ) -> Result<BTreeMap<TopicPartition, Result<A, Error>>, Error>
 where
@@ -56,7 +56,7 @@ where
 {
     let mut attempts = cluster.attempts(cluster.options().operation_timeout);
     let mut answers = BTreeMap::new();
-    let mut missing = questions.clone();
+    let mut missing = queries.clone();
     loop {
         for (partition, result) in call_leaders(cluster, &missing, &send).await {
             if !result.as_ref().is_err_and(Error::is_retriable) {

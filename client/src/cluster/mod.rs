@@ -247,7 +247,7 @@ impl Cluster {
         match self.connection_to(&broker.address).await {
             Ok(connection) => {
                 self.shared.nodes.lock().record_reached(&broker.address);
-                self.nodes(connection_type).lock().keep(id, connection_type, connection.clone());
+                self.nodes(connection_type).lock().insert(id, connection_type, connection.clone());
                 Ok(connection)
             }
             Err(error) => Err(self.advertised(id, &broker.address, error)),
@@ -273,13 +273,13 @@ impl Cluster {
             }
             match self.connection_to(address).await {
                 Ok(connection) => {
-                    self.shared.nodes.lock().keep_bootstrap(connection.clone());
+                    self.shared.nodes.lock().set_bootstrap(connection.clone());
                     return Ok(connection);
                 }
                 Err(error) => failures.push((address, error)),
             }
         }
-        Err(Error::none_of(failures))
+        Err(Error::combine_failures(failures))
     }
 
     /// Explains a connection failure. If the client has never reached an advertised address, and
@@ -340,7 +340,7 @@ impl Error {
 
     /// Combines the failures of all addresses into one: a rejected login if there is one, or else
     /// the last error. If that is `Unreachable`, it lists every address that was tried.
-    fn none_of(mut failures: Vec<(&Address, Self)>) -> Self {
+    fn combine_failures(mut failures: Vec<(&Address, Self)>) -> Self {
         let tried: Vec<String> = failures.iter().map(|(address, _)| address.to_string()).collect();
         failures
             .sort_by_key(|(_, error)| error.code() == Some(ErrorCode::SaslAuthenticationFailed));

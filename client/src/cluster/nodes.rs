@@ -74,7 +74,7 @@ impl Nodes {
         self.reached.contains(advertised)
     }
 
-    pub(super) fn keep(
+    pub(super) fn insert(
         &mut self,
         id: NodeId,
         connection_type: ConnectionType,
@@ -83,7 +83,7 @@ impl Nodes {
         self.open.insert((id, connection_type), connection);
     }
 
-    pub(super) fn keep_bootstrap(&mut self, connection: Connection) {
+    pub(super) fn set_bootstrap(&mut self, connection: Connection) {
         self.answered = Some(connection.address().clone());
         self.bootstrap = Some(connection);
     }

@@ -47,7 +47,7 @@ fn nowhere() -> Address {
 }
 
 /// A broker without failures.
-fn honest() -> Behaviour {
+fn healthy() -> Behaviour {
     Behaviour { advertised: here(), drops: 0, drops_at: None, unready: 0 }
 }
 
@@ -160,7 +160,7 @@ fn partition() -> TopicPartition {
 
 #[tokio::test(start_paused = true)]
 async fn a_broker_at_its_advertised_address_needs_one_connection() {
-    let (cluster, connections) = cluster(honest());
+    let (cluster, connections) = cluster(healthy());
     let leader = cluster.leader_of(&partition()).await.expect("the partition has a leader");
     let node =
         cluster.node(leader, ConnectionType::Ordinary).await.expect("the connection that is open");
@@ -171,7 +171,7 @@ async fn a_broker_at_its_advertised_address_needs_one_connection() {
 
 #[tokio::test(start_paused = true)]
 async fn the_first_request_may_be_for_a_specific_broker() {
-    let (cluster, connections) = cluster(honest());
+    let (cluster, connections) = cluster(healthy());
     let node =
         cluster.node(NodeId(1), ConnectionType::Ordinary).await.expect("the address is looked up");
     assert_eq!(node.address(), &here());
@@ -182,7 +182,7 @@ async fn the_first_request_may_be_for_a_specific_broker() {
 async fn separate_group_connections_do_not_block_each_other() {
     // Regression test: with two members of a group in one process, the JoinGroup of one blocked the
     // heartbeat of the other until the request timed out.
-    let (cluster, connections) = cluster(honest());
+    let (cluster, connections) = cluster(healthy());
     let leader = cluster.leader_of(&partition()).await.expect("the partition has a leader");
     let one = cluster.with_dedicated_connections();
     let other = cluster.with_dedicated_connections();
@@ -199,7 +199,7 @@ async fn separate_group_connections_do_not_block_each_other() {
 async fn a_caller_that_stops_polling_while_connecting_blocks_no_other() {
     // Regression test: after a broker was killed, each consumer's commit waited for its own fetch,
     // which held the lock for connecting but was not polled.
-    let (cluster, _) = cluster(honest());
+    let (cluster, _) = cluster(healthy());
     let leader = cluster.leader_of(&partition()).await.expect("the partition has a leader");
     let mut kept = std::pin::pin!(cluster.node(leader, ConnectionType::Fetch));
     assert!(futures::poll!(&mut kept).is_pending(), "it is connecting");
@@ -211,7 +211,7 @@ async fn a_caller_that_stops_polling_while_connecting_blocks_no_other() {
 
 #[tokio::test(start_paused = true)]
 async fn a_broker_that_advertises_a_dead_address_is_explained() {
-    let (cluster, _) = cluster(Behaviour { advertised: nowhere(), ..honest() });
+    let (cluster, _) = cluster(Behaviour { advertised: nowhere(), ..healthy() });
     let leader = cluster.leader_of(&partition()).await.expect("the partition has a leader");
     let error =
         cluster.node(leader, ConnectionType::Ordinary).await.expect_err("nothing listens there");
@@ -230,7 +230,7 @@ async fn a_broker_that_advertises_a_dead_address_is_explained() {
 /// of them, and the consumer failed permanently.
 #[tokio::test(start_paused = true)]
 async fn a_view_without_brokers_does_not_imply_a_wrong_advertised_address() {
-    let (cluster, _) = cluster(honest());
+    let (cluster, _) = cluster(healthy());
     cluster.bootstrap().await.expect("the broker answers");
     let refused =
         Error::Unreachable { address: here().to_string(), cause: "connection refused".into() };
@@ -239,7 +239,7 @@ async fn a_view_without_brokers_does_not_imply_a_wrong_advertised_address() {
 
 #[tokio::test(start_paused = true)]
 async fn a_request_is_retried_on_a_new_connection() {
-    let (cluster, _) = cluster(Behaviour { drops: 2, ..honest() });
+    let (cluster, _) = cluster(Behaviour { drops: 2, ..healthy() });
     let once = cluster.refresh(TopicSelection::Brokers).await;
     assert!(matches!(once, Err(Error::Disconnected { .. })), "{once:?}");
     let view = cluster.retrying(|| cluster.refresh(TopicSelection::Brokers)).await;
@@ -248,7 +248,7 @@ async fn a_request_is_retried_on_a_new_connection() {
 
 #[tokio::test(start_paused = true)]
 async fn finding_a_coordinator_is_retried_and_the_result_is_cached() {
-    let (cluster, _) = cluster(Behaviour { unready: 2, ..honest() });
+    let (cluster, _) = cluster(Behaviour { unready: 2, ..healthy() });
     assert_eq!(cluster.coordinator_of(CoordinatorType::Group, "g").await, Ok(NodeId(1)));
     assert_eq!(
         cluster.shared.coordinators.lock().get(&(CoordinatorType::Group, "g".into())),
@@ -263,7 +263,7 @@ async fn finding_a_coordinator_is_retried_and_the_result_is_cached() {
 #[tokio::test(start_paused = true)]
 async fn a_lost_group_description_is_requested_again() {
     let drops_at = Some(ApiKey::ConsumerGroupDescribe);
-    let (cluster, _) = cluster(Behaviour { drops: 1, drops_at, ..honest() });
+    let (cluster, _) = cluster(Behaviour { drops: 1, drops_at, ..healthy() });
     let described = Admin::new(cluster).describe_groups(&["g"]).await.expect("one result");
     let (_, group) = described.first().expect("one was requested");
     assert_eq!(group.as_ref().map(|group| group.state.as_str()), Ok("Stable"));
@@ -282,6 +282,6 @@ async fn an_unreachable_cluster_is_reported_with_all_addresses() {
 fn a_rejected_login_is_reported_even_if_another_broker_is_down() {
     let rejected = Error::refused("log in", ErrorCode::SaslAuthenticationFailed, None);
     let down = Error::Unreachable { address: nowhere().to_string(), cause: "refused".into() };
-    let error = Error::none_of(vec![(&here(), rejected), (&nowhere(), down)]);
+    let error = Error::combine_failures(vec![(&here(), rejected), (&nowhere(), down)]);
     assert_eq!(error.code(), Some(ErrorCode::SaslAuthenticationFailed));
 }

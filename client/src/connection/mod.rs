@@ -1,7 +1,7 @@
 //! A connection: one TCP stream to one broker, with many requests in flight.
 //!
 //! ```text
-//! send ──► [room] ──► queue ──► writer task ──► socket
+//! send ──► [size] ──► queue ──► writer task ──► socket
 //!                       │                          │
 //!                       └── waiting (in order) ◄── reader task ──► the caller's response
 //! ```
@@ -105,7 +105,7 @@ pub struct Connection {
 struct Shared {
     address: Address,
     options: ConnectionOptions,
-    room: Arc<Semaphore>,
+    capacity: Arc<Semaphore>,
     correlation: AtomicI32,
     pipeline: Mutex<Pipeline>,
     last_received: LastReceived,
@@ -146,7 +146,7 @@ struct Outgoing {
 struct Waiting {
     correlation: i32,
     answer: oneshot::Sender<Result<Bytes, Error>>,
-    _room: OwnedSemaphorePermit,
+    _permit: OwnedSemaphorePermit,
 }
 
 impl Connection {
@@ -196,7 +196,7 @@ impl Connection {
         let (queue, outgoing) = mpsc::unbounded_channel();
         let shared = Arc::new(Shared {
             address,
-            room: Arc::new(Semaphore::new(options.in_flight_bytes_max)),
+            capacity: Arc::new(Semaphore::new(options.in_flight_bytes_max)),
             options,
             correlation: AtomicI32::new(0),
             pipeline: Mutex::new(Pipeline {
@@ -257,9 +257,9 @@ impl Connection {
         broker_wait: Duration,
     ) -> Result<impl Future<Output = Result<R::Response, Error>> + Send + use<R>, Error> {
         let (correlation, chunks) = self.encode(request, version)?;
-        let room = self.room_for(&chunks).await?;
+        let permit = self.acquire_capacity(&chunks).await?;
         let (answer, answered) = oneshot::channel();
-        let waiting = Waiting { correlation, answer, _room: room };
+        let waiting = Waiting { correlation, answer, _permit: permit };
         self.shared.enqueue(Outgoing { chunks, unanswered: None }, Some(waiting))?;
 
         let shared = Arc::clone(&self.shared);
@@ -285,9 +285,9 @@ impl Connection {
         version: i16,
     ) -> Result<impl Future<Output = Result<(), Error>> + Send + use<R>, Error> {
         let (_, chunks) = self.encode(request, version)?;
-        let room = self.room_for(&chunks).await?;
+        let permit = self.acquire_capacity(&chunks).await?;
         let (written, left) = oneshot::channel();
-        self.shared.enqueue(Outgoing { chunks, unanswered: Some((written, room)) }, None)?;
+        self.shared.enqueue(Outgoing { chunks, unanswered: Some((written, permit)) }, None)?;
         let shared = Arc::clone(&self.shared);
         Ok(async move { left.await.map_err(|_| shared.why_ended()) })
     }
@@ -309,14 +309,14 @@ impl Connection {
 
     /// Waits until these bytes fit within `in_flight_bytes_max`. A request larger than the limit
     /// waits until no other is in flight.
-    async fn room_for(&self, chunks: &[Bytes]) -> Result<OwnedSemaphorePermit, Error> {
+    async fn acquire_capacity(&self, chunks: &[Bytes]) -> Result<OwnedSemaphorePermit, Error> {
         let bytes: usize = chunks.iter().map(Bytes::len).sum();
-        let share = bytes.min(self.shared.options.in_flight_bytes_max);
-        let share = u32::try_from(share).unwrap_or(u32::MAX);
-        let room = Arc::clone(&self.shared.room).acquire_many_owned(share);
+        let permits = bytes.min(self.shared.options.in_flight_bytes_max);
+        let permits = u32::try_from(permits).unwrap_or(u32::MAX);
+        let permit = Arc::clone(&self.shared.capacity).acquire_many_owned(permits);
         let after = self.shared.options.request_timeout;
-        match tokio::time::timeout(after, room).await {
-            Ok(room) => room.map_err(|_| self.shared.why_ended()),
+        match tokio::time::timeout(after, permit).await {
+            Ok(permit) => permit.map_err(|_| self.shared.why_ended()),
             // No response has arrived for a whole request timeout. Report it here, since no other
             // caller may be waiting.
             Err(_) => {
@@ -395,7 +395,7 @@ impl Shared {
             pipeline.queue = None;
             std::mem::take(&mut pipeline.waiting)
         };
-        self.room.close();
+        self.capacity.close();
         self.stop_tasks();
         for request in waiting {
             let _ = request.answer.send(Err(error.clone()));

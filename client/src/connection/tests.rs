@@ -43,14 +43,14 @@ impl Script {
     }
 
     /// Answers the handshake with these APIs and versions.
-    async fn shake(&mut self, apis: &[(ApiKey, i16, i16)]) {
+    async fn handshake(&mut self, apis: &[(ApiKey, i16, i16)]) {
         let (head, _) = self.request().await.expect("the handshake comes first");
         assert_eq!(head.api_key, ApiKey::ApiVersions as i16);
         self.answer(head.version, head.correlation_id, &versions(0, apis)).await;
     }
 
     /// Answers a Heartbeat. The throttle time distinguishes the responses.
-    async fn beat(&mut self, head: &RequestHead, throttle_time_ms: i32) {
+    async fn heartbeat(&mut self, head: &RequestHead, throttle_time_ms: i32) {
         let body = HeartbeatResponse::default().with_throttle_time_ms(throttle_time_ms);
         self.answer(head.version, head.correlation_id, &body).await;
     }
@@ -86,13 +86,13 @@ fn open(options: ConnectionOptions) -> (Opening, Script) {
 
 async fn connected(options: ConnectionOptions) -> (Connection, Script) {
     let (opening, mut script) = open(options);
-    script.shake(&USUAL).await;
+    script.handshake(&USUAL).await;
     let connection = opening.await.expect("no panic").expect("the handshake was answered");
     (connection, script)
 }
 
 /// Sends a Heartbeat. Returns a future of the throttle time in the response.
-async fn beat(connection: &Connection) -> impl Future<Output = Result<i32, Error>> + use<> {
+async fn heartbeat(connection: &Connection) -> impl Future<Output = Result<i32, Error>> + use<> {
     let sent = connection.send(&HeartbeatRequest::default(), 4, Duration::ZERO).await;
     let answer = sent.expect("the connection is open");
     async move { answer.await.map(|answer| answer.throttle_time_ms) }
@@ -101,16 +101,16 @@ async fn beat(connection: &Connection) -> impl Future<Output = Result<i32, Error
 #[tokio::test]
 async fn pipelined_requests_get_their_own_responses() {
     let (connection, mut script) = connected(ConnectionOptions::default()).await;
-    let a = beat(&connection).await;
-    let b = beat(&connection).await;
-    let c = beat(&connection).await;
+    let a = heartbeat(&connection).await;
+    let b = heartbeat(&connection).await;
+    let c = heartbeat(&connection).await;
     let mut heads = Vec::new();
     for _ in 0..3 {
         heads.push(script.request().await.expect("three were sent").0);
     }
     assert!(heads.is_sorted_by_key(|head| head.correlation_id));
     for (head, mark) in heads.iter().zip([10, 20, 30]) {
-        script.beat(head, mark).await;
+        script.heartbeat(head, mark).await;
     }
     // The responses are awaited in a different order than the requests were sent.
     assert_eq!((c.await, a.await, b.await), (Ok(30), Ok(10), Ok(20)));
@@ -119,11 +119,11 @@ async fn pipelined_requests_get_their_own_responses() {
 #[tokio::test]
 async fn a_response_out_of_order_closes_the_connection() {
     let (connection, mut script) = connected(ConnectionOptions::default()).await;
-    let a = beat(&connection).await;
-    let b = beat(&connection).await;
+    let a = heartbeat(&connection).await;
+    let b = heartbeat(&connection).await;
     script.request().await.expect("a");
     let (second, _) = script.request().await.expect("b");
-    script.beat(&second, 20).await;
+    script.heartbeat(&second, 20).await;
     for answer in [a.await, b.await] {
         assert!(matches!(answer, Err(Error::Malformed { .. })), "{answer:?}");
     }
@@ -133,11 +133,11 @@ async fn a_response_out_of_order_closes_the_connection() {
 #[tokio::test]
 async fn a_response_without_a_caller_is_dropped() {
     let (connection, mut script) = connected(ConnectionOptions::default()).await;
-    drop(beat(&connection).await);
-    let b = beat(&connection).await;
+    drop(heartbeat(&connection).await);
+    let b = heartbeat(&connection).await;
     for mark in [10, 20] {
         let (head, _) = script.request().await.expect("both were sent");
-        script.beat(&head, mark).await;
+        script.heartbeat(&head, mark).await;
     }
     assert_eq!(b.await, Ok(20));
 }
@@ -145,8 +145,8 @@ async fn a_response_without_a_caller_is_dropped() {
 #[tokio::test]
 async fn a_lost_connection_fails_all_pending_requests_with_a_retriable_error() {
     let (connection, mut script) = connected(ConnectionOptions::default()).await;
-    let a = beat(&connection).await;
-    let b = beat(&connection).await;
+    let a = heartbeat(&connection).await;
+    let b = heartbeat(&connection).await;
     script.request().await.expect("a");
     drop(script);
     for answer in [a.await, b.await] {
@@ -162,8 +162,8 @@ async fn a_lost_connection_fails_all_pending_requests_with_a_retriable_error() {
 #[tokio::test(start_paused = true)]
 async fn a_request_that_times_out_fails_those_behind_it() {
     let (connection, _silent) = connected(ConnectionOptions::default()).await;
-    let a = beat(&connection).await;
-    let b = beat(&connection).await;
+    let a = heartbeat(&connection).await;
+    let b = heartbeat(&connection).await;
     let error = a.await.expect_err("there is no response");
     assert!(matches!(&error, Error::TimedOut { doing, .. } if doing.contains("Heartbeat")));
     assert_eq!(b.await, Err(error));
@@ -177,7 +177,7 @@ async fn a_request_may_ask_the_broker_to_wait_longer_than_the_timeout() {
     let answer = tokio::spawn(sent.expect("the connection is open"));
     let (head, _) = script.request().await.expect("it was sent");
     tokio::time::advance(max_wait).await;
-    script.beat(&head, 1).await;
+    script.heartbeat(&head, 1).await;
     assert!(answer.await.expect("no panic").is_ok());
 }
 
@@ -185,15 +185,15 @@ async fn a_request_may_ask_the_broker_to_wait_longer_than_the_timeout() {
 async fn the_bytes_in_flight_are_limited() {
     let options = ConnectionOptions { in_flight_bytes_max: 1, ..ConnectionOptions::default() };
     let (connection, mut script) = connected(options).await;
-    let a = beat(&connection).await;
-    let mut b = std::pin::pin!(beat(&connection));
-    assert!(futures::poll!(&mut b).is_pending(), "the first one takes all the room");
+    let a = heartbeat(&connection).await;
+    let mut b = std::pin::pin!(heartbeat(&connection));
+    assert!(futures::poll!(&mut b).is_pending(), "the first one uses the whole capacity");
     let (head, _) = script.request().await.expect("the first was sent");
-    script.beat(&head, 10).await;
+    script.heartbeat(&head, 10).await;
     assert_eq!(a.await, Ok(10));
     let b = b.await;
     let (head, _) = script.request().await.expect("now the second is sent");
-    script.beat(&head, 20).await;
+    script.heartbeat(&head, 20).await;
     assert_eq!(b.await, Ok(20));
 }
 
@@ -203,11 +203,11 @@ async fn a_request_without_a_response_does_not_delay_others() {
     let produce = ProduceRequest::default().with_acks(0);
     let left = connection.send_unanswered(&produce, 12).await.expect("the connection is open");
     assert_eq!(left.await, Ok(()));
-    let after = beat(&connection).await;
+    let after = heartbeat(&connection).await;
     let (head, _) = script.request().await.expect("the produce");
     assert_eq!(head.api_key, ApiKey::Produce as i16);
     let (head, _) = script.request().await.expect("the heartbeat");
-    script.beat(&head, 7).await;
+    script.heartbeat(&head, 7).await;
     assert_eq!(after.await, Ok(7));
 }
 
@@ -216,9 +216,9 @@ async fn the_last_handle_closes_the_socket() {
     let (connection, mut script) = connected(ConnectionOptions::default()).await;
     let other = connection.clone();
     drop(connection);
-    let answer = beat(&other).await;
+    let answer = heartbeat(&other).await;
     let (head, _) = script.request().await.expect("a clone keeps it open");
-    script.beat(&head, 1).await;
+    script.heartbeat(&head, 1).await;
     assert_eq!(answer.await, Ok(1));
     drop(other);
     assert!(script.request().await.is_none());
@@ -243,7 +243,7 @@ async fn the_handshake_is_retried_with_a_version_that_the_broker_supports() {
 #[tokio::test]
 async fn a_call_uses_the_highest_common_version() {
     let (opening, mut script) = open(ConnectionOptions::default());
-    script.shake(&[(ApiKey::ListGroups, 0, 2)]).await;
+    script.handshake(&[(ApiKey::ListGroups, 0, 2)]).await;
     let connection = opening.await.expect("no panic").expect("the handshake was answered");
     let calling = tokio::spawn({
         let connection = connection.clone();
@@ -272,7 +272,7 @@ async fn a_peer_that_does_not_speak_kafkas_protocol_is_reported() {
 #[tokio::test]
 async fn a_response_may_arrive_byte_by_byte() {
     let (connection, mut script) = connected(ConnectionOptions::default()).await;
-    let answer = beat(&connection).await;
+    let answer = heartbeat(&connection).await;
     let (head, _) = script.request().await.expect("it was sent");
     let body = HeartbeatResponse::default().with_throttle_time_ms(5);
     let frame = encode_response(ApiKey::Heartbeat, head.version, head.correlation_id, &body);

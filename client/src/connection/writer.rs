@@ -38,7 +38,7 @@ pub(super) async fn run(
             return;
         }
         for request in gathered.drain(..) {
-            if let Some((written, _room)) = request.unanswered {
+            if let Some((written, _permit)) = request.unanswered {
                 let _ = written.send(());
             }
         }

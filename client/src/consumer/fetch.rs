@@ -217,11 +217,11 @@ impl Fetcher {
         let mut failed = None;
         for (partition, data) in by_partition(response, &view) {
             // After a seek or a rebalance, the response is obsolete.
-            let Some(place) = requested.get(&partition) else { continue };
-            if positions.offset(&partition) != Some(place.0) {
+            let Some(requested_at) = requested.get(&partition) else { continue };
+            if positions.offset(&partition) != Some(requested_at.0) {
                 continue;
             }
-            match self.take_partition(&partition, *place, data, positions) {
+            match self.handle_partition(&partition, *requested_at, data, positions) {
                 Ok(()) => {}
                 Err(error) if error.is_retriable() => {
                     wants_metadata |= error.wants_metadata();
@@ -236,7 +236,7 @@ impl Fetcher {
         failed.map_or(Ok(wants_metadata), Err)
     }
 
-    fn take_partition(
+    fn handle_partition(
         &mut self,
         partition: &TopicPartition,
         (offset, leader): (Offset, LeaderEpoch),
@@ -248,14 +248,16 @@ impl Fetcher {
             if error.code() != Some(ErrorCode::OffsetOutOfRange) {
                 return Err(error);
             }
-            if positions.get_mut(partition).is_some_and(|slot| slot.doubts(leader, Instant::now()))
+            if positions
+                .get_mut(partition)
+                .is_some_and(|slot| slot.ignores_out_of_range(leader, Instant::now()))
             {
                 let doing = format!("fetch from {partition}");
                 return Err(Error::refused(doing, ErrorCode::UnknownLeaderEpoch, None));
             }
             let Some(reset) = self.options.reset else { return Err(error) };
             tracing::info!(%partition, %offset, "the offset is out of range and is reset");
-            positions.place(partition, Position::Resetting(reset));
+            positions.set_position(partition, Position::Resetting(reset));
             return Ok(());
         }
         let bytes = data.records.unwrap_or_default();

@@ -102,8 +102,8 @@ struct Joined {
 
 impl Task {
     async fn run(mut self, mut commands: mpsc::UnboundedReceiver<Command>) {
-        let mut beat = tokio::time::interval(self.options.heartbeat_interval);
-        beat.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
+        let mut heartbeat_timer = tokio::time::interval(self.options.heartbeat_interval);
+        heartbeat_timer.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
         let mut next: Option<Command> = None;
         loop {
             let command = match next.take() {
@@ -111,8 +111,8 @@ impl Task {
                 None => tokio::select! {
                     biased;
                     command = commands.recv() => command,
-                    _ = beat.tick(), if self.state != State::Outside => {
-                        self.beat().await;
+                    _ = heartbeat_timer.tick(), if self.state != State::Outside => {
+                        self.send_heartbeat().await;
                         continue;
                     }
                 },
@@ -126,7 +126,7 @@ impl Task {
                         joined = self.join(&topics, &owned) => self.joined(joined),
                         command = commands.recv() => next = command.or(Some(leave_without_reply())),
                     }
-                    beat.reset();
+                    heartbeat_timer.reset();
                 }
                 Some(Command::Leave(done)) => {
                     self.leave("the consumer is closed").await;
@@ -161,7 +161,7 @@ impl Task {
 
     /// Sends a heartbeat, and handles a rebalance or the loss of the membership. Leaves if the
     /// consumer was not polled in time.
-    async fn beat(&mut self) {
+    async fn send_heartbeat(&mut self) {
         let silent = self.polled.lock().elapsed();
         if silent > self.options.poll_interval_max {
             self.leave("the consumer was not polled in time").await;
@@ -178,11 +178,11 @@ impl Task {
                 }
             }
             Some(ErrorCode::FencedInstanceId) => {
-                self.forget();
+                self.reset();
                 self.notify(Event::Failed(error));
             }
             _ if is_evicted(&error) => {
-                self.forget();
+                self.reset();
                 self.notify(Event::Lost(error));
             }
             _ => {
@@ -210,7 +210,7 @@ impl Task {
     ) -> Result<Joined, Error> {
         let mut failures = 0;
         loop {
-            let error = match self.round(topics, owned).await {
+            let error = match self.join_and_sync(topics, owned).await {
                 Ok(joined) => return Ok(joined),
                 Err(error) => error,
             };
@@ -219,7 +219,7 @@ impl Task {
                 // has begun.
                 Some(ErrorCode::MemberIdRequired | ErrorCode::RebalanceInProgress) => continue,
                 _ if is_evicted(&error) => {
-                    self.forget();
+                    self.reset();
                     if !owned.is_empty() {
                         return Err(error);
                     }
@@ -235,7 +235,7 @@ impl Task {
     }
 
     /// Sends one JoinGroup and one SyncGroup.
-    async fn round(
+    async fn join_and_sync(
         &mut self,
         topics: &[TopicName],
         owned: &[TopicPartition],
@@ -347,12 +347,12 @@ impl Task {
     async fn leave(&mut self, reason: &'static str) {
         let member = self.identity.member.clone();
         if member.is_empty() || self.options.instance.is_some() {
-            return self.forget();
+            return self.reset();
         }
         // Avoid the group's own lane, where an unanswered JoinGroup may block the request.
-        let Some(coordinator) = self.coordinator else { return self.forget() };
+        let Some(coordinator) = self.coordinator else { return self.reset() };
         let connection = self.cluster.node(coordinator, ConnectionType::Ordinary).await;
-        let Ok(connection) = connection else { return self.forget() };
+        let Ok(connection) = connection else { return self.reset() };
         let versions = connection.versions();
         let version = versions.pick(ApiKey::LeaveGroup, connection.address()).unwrap_or(0);
         let request = LeaveGroupRequest::default().with_group_id(self.group.clone().into());
@@ -368,11 +368,11 @@ impl Task {
         if let Err(error) = connection.call(&request).await {
             tracing::debug!(%error, "cannot leave the group; the member will time out");
         }
-        self.forget();
+        self.reset();
     }
 
     /// Resets the identity and the state after the membership has ended.
-    fn forget(&mut self) {
+    fn reset(&mut self) {
         self.identity = Identity { member: StrBytes::default(), generation: -1 };
         self.state = State::Outside;
     }

@@ -13,16 +13,16 @@ impl Consumer {
     /// Sets the initial position of each new partition to the group's committed offset. If there is
     /// none, applies the reset policy.
     pub(super) async fn init_positions(&mut self) -> Result<(), Error> {
-        let unplaced = self.positions.unplaced();
-        if unplaced.is_empty() {
+        let initializing = self.positions.initializing();
+        if initializing.is_empty() {
             return Ok(());
         }
         let committed = if self.options.group.is_some() {
-            self.fetch_committed(&unplaced).await?
+            self.fetch_committed(&initializing).await?
         } else {
             Committed::new()
         };
-        for partition in &unplaced {
+        for partition in &initializing {
             let position = match committed.get(partition) {
                 Some(committed) => {
                     Position::At { offset: committed.offset, epoch: committed.leader_epoch }
@@ -31,7 +31,7 @@ impl Consumer {
                     self.options.reset.ok_or_else(|| no_start_position(partition))?,
                 ),
             };
-            self.positions.place(partition, position);
+            self.positions.set_position(partition, position);
         }
         Ok(())
     }
@@ -56,7 +56,7 @@ impl Consumer {
         let cluster = self.cluster.clone();
         let isolation = self.options.isolation;
         let fetch = |wanted| async move { offsets::list(&cluster, &wanted, isolation).await };
-        let listed = self.pending.places.answer(wanted, fetch).await?;
+        let listed = self.pending.resets.answer(wanted, fetch).await?;
         for (partition, result) in listed {
             let listed = match result {
                 Ok(listed) => listed,
@@ -72,7 +72,7 @@ impl Consumer {
                 // record.
                 None => Position::Resetting(offsets::OffsetAt::End),
             };
-            self.positions.place(&partition, position);
+            self.positions.set_position(&partition, position);
         }
         Ok(())
     }

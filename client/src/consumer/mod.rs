@@ -158,7 +158,7 @@ impl Consumer {
         }
         self.commit_if_due().await;
         loop {
-            self.take_events().await?;
+            self.handle_events().await?;
             let in_time = match tokio::time::timeout_at(deadline, self.prepare()).await {
                 Ok(Ok(())) => true,
                 // A broker that is down may come back: return the records that are available, and
@@ -172,7 +172,7 @@ impl Consumer {
                 Err(_) => false,
             };
             while let Some(answer) = self.fetcher.answer_now() {
-                self.take_answer(answer)?;
+                self.handle_fetch_response(answer)?;
             }
             let records = self.fetcher.drain(&mut self.positions)?;
             if !records.is_empty() || !in_time || Instant::now() >= deadline {
@@ -239,21 +239,21 @@ impl Consumer {
     /// Seeks to this offset in a partition. Does nothing if the partition is not assigned.
     pub fn seek(&mut self, partition: &TopicPartition, offset: Offset) {
         let epoch = LeaderEpoch::NONE;
-        self.positions.place(partition, Position::At { offset, epoch });
+        self.positions.set_position(partition, Position::At { offset, epoch });
     }
 
     /// Seeks to a record that was read earlier. If log truncation has removed it (KIP-320), resumes
     /// where its leader epoch ends, so that records written in its place are not skipped.
     pub fn read_again(&mut self, record: &Record) {
         let position = Position::At { offset: record.offset, epoch: record.leader_epoch };
-        self.positions.place(&record.partition, position);
+        self.positions.set_position(&record.partition, position);
     }
 
     /// Seeks to the start or end of a partition, or to a timestamp.
     pub fn seek_to(&mut self, partition: &TopicPartition, at: OffsetAt) {
         // Discard any pending ListOffsets request, since it may belong to an earlier seek.
-        self.pending.places = PendingRequest::default();
-        self.positions.place(partition, Position::Resetting(at));
+        self.pending.resets = PendingRequest::default();
+        self.positions.set_position(partition, Position::Resetting(at));
     }
 
     /// Stops fetching a partition, and keeps its position.
@@ -309,7 +309,7 @@ impl Consumer {
     fn fetch_ahead(&mut self) -> Result<(), Error> {
         self.wants_metadata |= self.fetcher.send(&self.positions, Instant::now());
         match self.fetcher.answer_now() {
-            Some(answer) => self.take_answer(answer),
+            Some(answer) => self.handle_fetch_response(answer),
             None => Ok(()),
         }
     }
@@ -329,7 +329,7 @@ impl Consumer {
         tokio::select! {
             biased;
             Some(answer) = self.fetcher.answer(), if self.fetcher.is_waiting() => {
-                self.take_answer(answer)?;
+                self.handle_fetch_response(answer)?;
             }
             Some(event) = event => self.unfinished = Some(event),
             () = tokio::time::sleep_until(deadline.min(pause)) => {
@@ -339,17 +339,17 @@ impl Consumer {
         Ok(true)
     }
 
-    fn take_answer(&mut self, answer: fetch::Response) -> Result<(), Error> {
+    fn handle_fetch_response(&mut self, answer: fetch::Response) -> Result<(), Error> {
         self.wants_metadata |=
             self.fetcher.handle_response(answer, &mut self.positions, Instant::now())?;
         Ok(())
     }
 
     /// Handles all new events from the group's task.
-    async fn take_events(&mut self) -> Result<(), Error> {
+    async fn handle_events(&mut self) -> Result<(), Error> {
         while let Some(event) = self.next_event() {
             self.unfinished = Some(event.clone());
-            let taken = self.take_event(event).await;
+            let taken = self.handle_event(event).await;
             self.unfinished = None;
             taken?;
         }
@@ -443,7 +443,7 @@ mod tests {
     async fn a_consumer_rejoins_once_when_partitions_are_added() {
         let (mut consumer, mut heard, _group) = member();
         consumer.is_outdated = true;
-        consumer.take_events().await.expect("there is no error");
+        consumer.handle_events().await.expect("there is no error");
         assert!(matches!(heard.try_recv(), Ok(group::Command::Join { .. })));
         assert!(heard.try_recv().is_err());
     }

@@ -25,7 +25,7 @@ pub(super) struct PendingRequests {
     pub(super) commits: PendingRequest<(Option<Identity>, Vec<TopicPartition>), Committed>,
     /// The start offsets, end offsets or offsets by timestamp of the partitions that are being
     /// reset.
-    pub(super) places: PendingRequest<BTreeMap<TopicPartition, OffsetAt>, ListedOffsets>,
+    pub(super) resets: PendingRequest<BTreeMap<TopicPartition, OffsetAt>, ListedOffsets>,
     /// The end offset of the leader epoch of the last record read from each partition.
     pub(super) epochs: PendingRequest<BTreeMap<TopicPartition, ReadEpoch>, EpochEnds>,
 }

@@ -2,7 +2,7 @@
 //!
 //! | state | meaning | exit |
 //! |---|---|---|
-//! | `Unplaced` | assigned, without a position yet | the group's committed offset, or the reset policy |
+//! | `Initializing` | assigned, without a position yet | the group's committed offset, or the reset policy |
 //! | `Resetting` | needs the offset of the start, the end or a timestamp | the leader's ListOffsets response |
 //! | `At` | the offset of the next record is known | `advance`, `seek`, offset out of range, or a truncated log |
 
@@ -17,7 +17,7 @@ use crate::offsets::{Committed, CommittedOffset, OffsetAt};
 /// The position in a partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Position {
-    Unplaced,
+    Initializing,
     Resetting(OffsetAt),
     /// The offset of the next record to read, and the leader epoch of the last one
     /// ([`LeaderEpoch::NONE`] if unknown).
@@ -29,7 +29,7 @@ pub(super) enum Position {
 
 /// The state of an assigned partition.
 #[derive(Clone, Debug)]
-pub(super) struct Slot {
+pub(super) struct PartitionState {
     pub(super) position: Position,
     pub(super) paused: bool,
     /// The earliest time at which to fetch again after a failure.
@@ -41,7 +41,7 @@ pub(super) struct Slot {
     /// position.
     pub(super) validated: LeaderEpoch,
     /// The time at which an outdated leader first reported the position as out of range.
-    pub(super) doubted_since: Option<Instant>,
+    pub(super) out_of_range_since: Option<Instant>,
     /// The last temporary failure of a fetch since records have arrived.
     pub(super) last_error: Option<Error>,
 }
@@ -49,19 +49,19 @@ pub(super) struct Slot {
 /// All assigned partitions.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Positions {
-    slots: BTreeMap<TopicPartition, Slot>,
+    slots: BTreeMap<TopicPartition, PartitionState>,
 }
 
 impl Positions {
     /// Adds a partition, unless it is already assigned.
     pub(super) fn add(&mut self, partition: TopicPartition) {
-        let slot = Slot {
-            position: Position::Unplaced,
+        let slot = PartitionState {
+            position: Position::Initializing,
             paused: false,
             not_before: None,
             end: None,
             validated: LeaderEpoch::NONE,
-            doubted_since: None,
+            out_of_range_since: None,
             last_error: None,
         };
         self.slots.entry(partition).or_insert(slot);
@@ -71,15 +71,15 @@ impl Positions {
         self.slots.remove(partition);
     }
 
-    pub(super) fn get(&self, partition: &TopicPartition) -> Option<&Slot> {
+    pub(super) fn get(&self, partition: &TopicPartition) -> Option<&PartitionState> {
         self.slots.get(partition)
     }
 
-    pub(super) fn get_mut(&mut self, partition: &TopicPartition) -> Option<&mut Slot> {
+    pub(super) fn get_mut(&mut self, partition: &TopicPartition) -> Option<&mut PartitionState> {
         self.slots.get_mut(partition)
     }
 
-    pub(super) fn iter(&self) -> impl Iterator<Item = (&TopicPartition, &Slot)> {
+    pub(super) fn iter(&self) -> impl Iterator<Item = (&TopicPartition, &PartitionState)> {
         self.slots.iter()
     }
 
@@ -92,18 +92,18 @@ impl Positions {
     pub(super) fn offset(&self, partition: &TopicPartition) -> Option<Offset> {
         match self.slots.get(partition)?.position {
             Position::At { offset, .. } => Some(offset),
-            Position::Unplaced | Position::Resetting(_) => None,
+            Position::Initializing | Position::Resetting(_) => None,
         }
     }
 
     /// Sets a position, which makes pending fetches for the old one obsolete. Does nothing if the
     /// partition is not assigned.
-    pub(super) fn place(&mut self, partition: &TopicPartition, position: Position) {
+    pub(super) fn set_position(&mut self, partition: &TopicPartition, position: Position) {
         if let Some(slot) = self.slots.get_mut(partition) {
             slot.position = position;
             slot.not_before = None;
             slot.validated = LeaderEpoch::NONE;
-            slot.doubted_since = None;
+            slot.out_of_range_since = None;
         }
     }
 
@@ -113,7 +113,7 @@ impl Positions {
         let has_moved = self.offset(partition).is_some_and(|from| from < to);
         if let Some(slot) = self.slots.get_mut(partition).filter(|_| has_moved) {
             slot.position = Position::At { offset: to, epoch };
-            slot.doubted_since = None;
+            slot.out_of_range_since = None;
         }
     }
 
@@ -125,29 +125,31 @@ impl Positions {
     }
 
     /// Returns the partitions without a position.
-    pub(super) fn unplaced(&self) -> Vec<TopicPartition> {
-        let unplaced = self.slots.iter().filter(|(_, slot)| slot.position == Position::Unplaced);
-        unplaced.map(|(partition, _)| partition.clone()).collect()
+    pub(super) fn initializing(&self) -> Vec<TopicPartition> {
+        let initializing =
+            self.slots.iter().filter(|(_, slot)| slot.position == Position::Initializing);
+        initializing.map(|(partition, _)| partition.clone()).collect()
     }
 
     /// Returns the partitions with a pending reset.
     pub(super) fn resetting(&self) -> BTreeMap<TopicPartition, OffsetAt> {
-        let wanted = |(partition, slot): (&TopicPartition, &Slot)| match slot.position {
+        let wanted = |(partition, slot): (&TopicPartition, &PartitionState)| match slot.position {
             Position::Resetting(at) => Some((partition.clone(), at)),
-            Position::Unplaced | Position::At { .. } => None,
+            Position::Initializing | Position::At { .. } => None,
         };
         self.slots.iter().filter_map(wanted).collect()
     }
 
     /// Returns all known positions, for a commit.
     pub(super) fn to_commit(&self) -> Committed {
-        let committed = |(partition, slot): (&TopicPartition, &Slot)| match slot.position {
+        let committed = |(partition, slot): (&TopicPartition, &PartitionState)| match slot.position
+        {
             Position::At { offset, epoch } => {
                 let metadata = String::new();
                 let committed = CommittedOffset { offset, leader_epoch: epoch, metadata };
                 Some((partition.clone(), committed))
             }
-            Position::Unplaced | Position::Resetting(_) => None,
+            Position::Initializing | Position::Resetting(_) => None,
         };
         self.slots.iter().filter_map(committed).collect()
     }

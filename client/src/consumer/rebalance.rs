@@ -38,10 +38,10 @@ pub struct NoopListener;
 impl RebalanceListener for NoopListener {}
 
 impl Consumer {
-    pub(super) async fn take_event(&mut self, event: Event) -> Result<(), Error> {
+    pub(super) async fn handle_event(&mut self, event: Event) -> Result<(), Error> {
         match event {
             Event::Assigned { identity, partitions, leads } => {
-                self.take_assignment(identity, &partitions, leads).await;
+                self.apply_assignment(identity, &partitions, leads).await;
                 Ok(())
             }
             Event::Rebalancing => {
@@ -80,7 +80,7 @@ impl Consumer {
         }
     }
 
-    async fn take_assignment(
+    async fn apply_assignment(
         &mut self,
         identity: Identity,
         partitions: &[TopicPartition],

@@ -15,15 +15,15 @@ use protocol::ids::{LeaderEpoch, TopicPartition};
 use tokio::time::Instant;
 
 use super::Consumer;
-use super::positions::{Position, Positions, Slot};
+use super::positions::{PartitionState, Position, Positions};
 use crate::cluster::ClusterView;
 use crate::error::Error;
 use crate::offsets::{self, EpochEnd, OffsetAt, ReadEpoch};
 
 /// The time for which a consumer waits for a leader with the epoch of its last record.
-const DOUBT_MAX: Duration = Duration::from_secs(60);
+const STALE_LEADER_TIMEOUT: Duration = Duration::from_secs(60);
 
-impl Slot {
+impl PartitionState {
     /// Returns the epoch to validate against a leader before fetching from it, or `None` if its log
     /// is known to contain the records that were read. A leader never truncates its own records
     /// while it leads.
@@ -36,17 +36,17 @@ impl Slot {
     /// Returns whether to ignore a leader that reports the position as out of range. A leader whose
     /// epoch is below that of the last record has been replaced without noticing it, unless the
     /// topic was recreated.
-    pub(super) fn doubts(&mut self, leader: LeaderEpoch, now: Instant) -> bool {
+    pub(super) fn ignores_out_of_range(&mut self, leader: LeaderEpoch, now: Instant) -> bool {
         let Position::At { epoch: read, .. } = self.position else { return false };
         let is_outdated = leader != LeaderEpoch::NONE && leader < read;
-        is_outdated && now < *self.doubted_since.get_or_insert(now) + DOUBT_MAX
+        is_outdated && now < *self.out_of_range_since.get_or_insert(now) + STALE_LEADER_TIMEOUT
     }
 }
 
 impl Positions {
     /// Returns the positions that must be validated against the partition leaders in this view.
     fn unvalidated(&self, view: &ClusterView) -> BTreeMap<TopicPartition, ReadEpoch> {
-        let to_validate = |(of, slot): (&TopicPartition, &Slot)| {
+        let to_validate = |(of, slot): (&TopicPartition, &PartitionState)| {
             let known = view.partition(of).filter(|known| known.leader.is_some())?;
             Some((of.clone(), slot.to_validate(known.leader_epoch)?))
         };
@@ -65,13 +65,13 @@ impl Positions {
         match end {
             Some(EpochEnd { epoch, end }) if end < offset => {
                 tracing::warn!(partition = %of, %offset, %end, "the log was truncated after it was read; the position moves back to where the logs diverge");
-                self.place(of, Position::At { offset: end, epoch });
+                self.set_position(of, Position::At { offset: end, epoch });
             }
             Some(_) => {}
             None => {
                 let reset = reset.ok_or_else(|| unknown(of))?;
                 tracing::warn!(partition = %of, %offset, "the log does not contain the last epoch that was read; the offset is reset");
-                self.place(of, Position::Resetting(reset));
+                self.set_position(of, Position::Resetting(reset));
             }
         }
         Ok(())
@@ -127,7 +127,7 @@ mod tests {
         let of = TopicPartition { topic, partition: PartitionIndex(0) };
         let mut positions = Positions::default();
         positions.add(of.clone());
-        positions.place(&of, Position::At { offset: Offset(110), epoch: LeaderEpoch(3) });
+        positions.set_position(&of, Position::At { offset: Offset(110), epoch: LeaderEpoch(3) });
         (of, positions)
     }
 
@@ -149,7 +149,7 @@ mod tests {
             needs_validation(&positions, &of, 5),
             "the last records were fetched from an earlier leader"
         );
-        positions.place(&of, Position::At { offset: Offset(7), epoch: LeaderEpoch::NONE });
+        positions.set_position(&of, Position::At { offset: Offset(7), epoch: LeaderEpoch::NONE });
         assert!(!needs_validation(&positions, &of, 6), "no record was read before this position");
     }
 
@@ -160,9 +160,12 @@ mod tests {
         let (of, mut positions) = reader();
         let now = Instant::now();
         let slot = positions.get_mut(&of).expect("it is assigned");
-        assert!(!slot.doubts(LeaderEpoch(3), now) && !slot.doubts(LeaderEpoch::NONE, now));
-        assert!(slot.doubts(LeaderEpoch(2), now));
-        assert!(!slot.doubts(LeaderEpoch(2), now + DOUBT_MAX));
+        assert!(
+            !slot.ignores_out_of_range(LeaderEpoch(3), now)
+                && !slot.ignores_out_of_range(LeaderEpoch::NONE, now)
+        );
+        assert!(slot.ignores_out_of_range(LeaderEpoch(2), now));
+        assert!(!slot.ignores_out_of_range(LeaderEpoch(2), now + STALE_LEADER_TIMEOUT));
     }
 
     #[test]

@@ -10,7 +10,7 @@ use regex::bytes::{Regex, RegexBuilder};
 
 use super::json::Json;
 use super::number::Number;
-use super::text::Clue;
+use super::text::RequiredLiteral;
 use crate::consumer::Record;
 
 /// The maximum number of conditions.
@@ -49,7 +49,7 @@ struct Condition {
 #[derive(Clone, Debug)]
 enum Test {
     /// Compares text, and the value of a JSON number too. Every match has one of the clues.
-    Equals(Vec<Clue>),
+    Equals(Vec<RequiredLiteral>),
     Contains(Regex),
     /// Compares a number with numbers, even those in strings, and any other operand with strings.
     Compares(fn(Ordering) -> bool),
@@ -105,8 +105,8 @@ impl Conditions {
         }
         let test = match operator {
             "=" | "!=" => Test::Equals(match Number::parse(operand.as_bytes()) {
-                Some(number) => Vec::from(number.halves().map(|half| Clue::of(&half))),
-                None => vec![Clue::of(&operand)],
+                Some(number) => Vec::from(number.halves().map(|half| RequiredLiteral::of(&half))),
+                None => vec![RequiredLiteral::of(&operand)],
             }),
             "~" | "!~" => Test::Contains(in_any_case(&operand)?),
             ">" => Test::Compares(Ordering::is_gt),
@@ -152,10 +152,10 @@ impl Condition {
     /// the field.
     fn may_pass(&self, record: &Record) -> bool {
         match &self.test {
-            Test::Equals(clues) if !self.name.starts_with(HEADER) => record
+            Test::Equals(literals) if !self.name.starts_with(HEADER) => record
                 .value
                 .as_deref()
-                .is_some_and(|value| clues.iter().any(|clue| clue.may_be_in(value))),
+                .is_some_and(|value| literals.iter().any(|literal| literal.may_be_in(value))),
             _ => true,
         }
     }
@@ -167,7 +167,7 @@ impl Condition {
             return true;
         }
         let mut has_passed = false;
-        visit(&self.name, record, &mut |text, is_string| {
+        for_each_value(&self.name, record, &mut |text, is_string| {
             has_passed = has_passed || self.passes(text, is_string);
         });
         has_passed != self.is_negated()
@@ -198,7 +198,7 @@ impl Condition {
 /// of a field that is an array.
 pub fn texts(name: &str, record: &Record, count_max: usize) -> Vec<String> {
     let mut texts = Vec::new();
-    visit(name, record, &mut |text, _| {
+    for_each_value(name, record, &mut |text, _| {
         if texts.len() < count_max {
             texts.push(String::from_utf8_lossy(text).into_owned());
         }
@@ -208,14 +208,14 @@ pub fn texts(name: &str, record: &Record, count_max: usize) -> Vec<String> {
 
 /// Calls `each` with every text of a field or header, and with whether it is a string. A header
 /// always is.
-fn visit(name: &str, record: &Record, each: &mut dyn FnMut(&[u8], bool)) {
+fn for_each_value(name: &str, record: &Record, each: &mut dyn FnMut(&[u8], bool)) {
     if let Some(name) = name.strip_prefix(HEADER) {
         let named = record.headers.iter().filter(|header| header.key == name.as_bytes());
         for text in named.filter_map(|header| header.value.as_deref()) {
             each(text, true);
         }
     } else if let Some(json) = record.value.as_deref().and_then(Json::document) {
-        json.visit(name, &mut |value| each(&value.text(), value.is_string()));
+        json.for_each_value(name, &mut |value| each(&value.text(), value.is_string()));
     }
 }
 

@@ -25,15 +25,18 @@ impl<'a> Json<'a> {
     ///
     /// A dot in the path either separates two names, or belongs to one, as in the events of many
     /// loggers.
-    pub(super) fn visit(self, path: &str, each: &mut dyn FnMut(Self)) {
-        self.visit_within(path.as_bytes(), DEPTH_MAX, each);
+    pub(super) fn for_each_value(self, path: &str, each: &mut dyn FnMut(Self)) {
+        self.for_each_value_within(path.as_bytes(), DEPTH_MAX, each);
     }
 
     /// Returns whether the field exists. The text may go on after this value.
-    fn visit_within(self, path: &[u8], depth: usize, each: &mut dyn FnMut(Self)) -> bool {
+    fn for_each_value_within(self, path: &[u8], depth: usize, each: &mut dyn FnMut(Self)) -> bool {
         let Some(depth) = depth.checked_sub(1) else { return false };
         if self.is_array() {
-            return self.flattened().filter(|item| item.visit_within(path, depth, each)).count()
+            return self
+                .flattened()
+                .filter(|item| item.for_each_value_within(path, depth, each))
+                .count()
                 > 0;
         }
         let mut items = self.items();
@@ -42,7 +45,7 @@ impl<'a> Json<'a> {
             let inner = path.strip_prefix(&*name);
             // Entering a value needs no search for its end.
             if let Some([b'.', inner @ ..]) = inner
-                && Self(items.rest()).visit_within(inner, depth, each)
+                && Self(items.rest()).for_each_value_within(inner, depth, each)
             {
                 return true;
             }

@@ -15,14 +15,14 @@ pub struct Text(Option<Box<Needle>>);
 #[derive(Clone, Debug)]
 struct Needle {
     whole: Finder<'static>,
-    clue: Clue,
+    literal: RequiredLiteral,
     /// The text without the spaces around its punctuation, if it has both.
-    squeezed: Option<Vec<u8>>,
+    compacted: Option<Vec<u8>>,
 }
 
 /// A piece of a text that JSON writes literally, however it spaces and escapes the rest.
 #[derive(Clone, Debug)]
-pub(super) struct Clue(Finder<'static>);
+pub(super) struct RequiredLiteral(Finder<'static>);
 
 impl From<&str> for Text {
     fn from(text: &str) -> Self {
@@ -31,8 +31,8 @@ impl From<&str> for Text {
             bytes.iter().any(u8::is_ascii_whitespace) && bytes.iter().any(is_punctuation);
         let needle = || Needle {
             whole: Finder::new(bytes).into_owned(),
-            clue: Clue::of(text),
-            squeezed: is_spaced.then(|| squeezed(bytes)),
+            literal: RequiredLiteral::of(text),
+            compacted: is_spaced.then(|| compacted(bytes)),
         };
         Self((!text.is_empty()).then(needle).map(Box::new))
     }
@@ -54,23 +54,23 @@ impl Text {
     /// indented, and without escapes.
     pub(super) fn is_in_value(&self, value: &[u8]) -> bool {
         let Some(needle) = &self.0 else { return true };
-        if !needle.clue.may_be_in(value) {
+        if !needle.literal.may_be_in(value) {
             return false;
         }
         let is_displayed = |json: Json<'_>| {
-            let is_in_squeezed = |part: &Vec<u8>| memmem::find(&squeezed(value), part).is_some();
+            let is_in_compacted = |part: &Vec<u8>| memmem::find(&compacted(value), part).is_some();
             let is_in_string = |string: Json<'_>| self.is_in(&string.text());
-            needle.squeezed.as_ref().is_some_and(is_in_squeezed)
+            needle.compacted.as_ref().is_some_and(is_in_compacted)
                 || (memchr(b'\\', value).is_some() && json.strings().any(is_in_string))
         };
         self.is_in(value) || Json::document(value).is_some_and(is_displayed)
     }
 }
 
-impl Clue {
+impl RequiredLiteral {
     pub(super) fn of(text: &str) -> Self {
-        let pieces = text.split(|c: char| !c.is_ascii_alphanumeric() && !"_-.".contains(c));
-        Self(Finder::new(pieces.max_by_key(|piece| piece.len()).unwrap_or_default()).into_owned())
+        let parts = text.split(|c: char| !c.is_ascii_alphanumeric() && !"_-.".contains(c));
+        Self(Finder::new(parts.max_by_key(|part| part.len()).unwrap_or_default()).into_owned())
     }
 
     /// Returns false if the text is certainly not in this JSON.
@@ -86,7 +86,7 @@ fn is_punctuation(byte: &u8) -> bool {
 }
 
 /// Removes the white space around JSON's punctuation.
-fn squeezed(text: &[u8]) -> Vec<u8> {
+fn compacted(text: &[u8]) -> Vec<u8> {
     let mut kept = Vec::with_capacity(text.len());
     for byte in text {
         if is_punctuation(byte) {

@@ -1,5 +1,5 @@
-//! The rules for groups that make no progress, or have lost records. [`Backlog::trend`] decides when
-//! progress is overdue.
+//! The rules for groups that make no progress, or have lost records. [`Backlog::trend`] decides
+//! when progress is overdue.
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
@@ -21,7 +21,7 @@ const CONSOLE_CONSUMER: &str = "console-consumer-";
 /// waited the longest.
 pub(super) fn problems(reports: &[Pipelines]) -> Vec<Problem> {
     let backlogs = reports.iter().flat_map(|report| &report.backlogs);
-    let mut found = Vec::from_iter(backlogs.filter_map(|it| Some((judge(it)?, it))));
+    let mut found = Vec::from_iter(backlogs.filter_map(|it| Some((classify(it)?, it))));
     found.sort_by_key(|((severity, kind), it)| {
         (Reverse(*severity), *kind, Reverse((it.deleted_unread, it.stalled_ms)))
     });
@@ -51,7 +51,7 @@ pub(super) fn slow_commits(wait: &CommitWait) -> Problem {
 
 /// A group that has run only briefly was probably somebody's experiment, so its problems are one
 /// step less severe.
-fn judge(backlog: &Backlog) -> Option<(Severity, ProblemKind)> {
+fn classify(backlog: &Backlog) -> Option<(Severity, ProblemKind)> {
     use {ProblemKind as K, Severity as S};
     if !backlog.needs_attention() || backlog.group.ends_with(COPY_SUFFIX) {
         return None;
@@ -83,7 +83,7 @@ fn problem(backlog: &Backlog, severity: Severity, kind: ProblemKind) -> Problem 
     let subject = words::name(&backlog.group);
     let (statement, advice) = match kind {
         ProblemKind::DeletedUnread => loss(backlog),
-        _ => standstill(backlog),
+        _ => lack_of_progress(backlog),
     };
     let finding = Finding { severity, cause: format!("Group {subject} {statement}."), advice };
     let is_blocked = kind == ProblemKind::StuckGroup && backlog.blocked_partition.is_some();
@@ -115,7 +115,7 @@ fn loss(backlog: &Backlog) -> (String, String) {
 }
 
 /// Returns the statement about a group without progress, and the advice.
-fn standstill(backlog: &Backlog) -> (String, String) {
+fn lack_of_progress(backlog: &Backlog) -> (String, String) {
     let topic = words::name(&backlog.topic);
     let stalled = words::duration(backlog.stalled_ms);
     let group = words::argument(&backlog.group, "GROUP");

@@ -22,7 +22,7 @@ impl PipelineFacts {
     /// Returns the problems, the most severe first, and causes before their effects. A kind has one
     /// problem for each subject.
     pub fn problems(&self) -> Vec<Problem> {
-        let mut refused = refusals::lasting(&self.reports);
+        let mut refused = refusals::persistent(&self.reports);
         let mut problems = Vec::from_iter(refused.iter().copied().map(refusals::problem));
         problems.extend(limits::problems(&self.reports));
         problems.extend(groups::problems(&self.reports));

@@ -26,13 +26,13 @@ const JOINS: [ApiKey; 4] = [
 ];
 
 /// Returns the refusals that have lasted, and still continue.
-pub(super) fn lasting(reports: &[Pipelines]) -> Vec<&Refusal> {
-    let is_lasting = |Refusal { timing, .. }: &&Refusal| {
+pub(super) fn persistent(reports: &[Pipelines]) -> Vec<&Refusal> {
+    let is_persistent = |Refusal { timing, .. }: &&Refusal| {
         timing.span_ms >= SPAN_MIN_MS
             && timing.active_seconds >= SECONDS_MIN
             && !rhythm::has_ended(timing)
     };
-    reports.iter().flat_map(|report| &report.refusals).filter(is_lasting).collect()
+    reports.iter().flat_map(|report| &report.refusals).filter(is_persistent).collect()
 }
 
 pub(super) fn problem(refusal: &Refusal) -> Problem {
@@ -49,11 +49,11 @@ pub(super) fn problem(refusal: &Refusal) -> Problem {
     };
     // Anyone who reaches the port can be refused without the name of a user, or with one that every
     // cluster has, such as `admin`.
-    let is_stranger = refusal.client.principal.is_empty() || refusal.is_configured_user;
+    let is_unidentified = refusal.client.principal.is_empty() || refusal.is_configured_user;
     let subject = words::client(&refusal.client);
     let span = words::duration(refusal.timing.span_ms);
     let finding = Finding {
-        severity: if is_stranger || only_waits(refusal) {
+        severity: if is_unidentified || only_waits(refusal) {
             Severity::Warning
         } else {
             Severity::Error

@@ -9,10 +9,10 @@ const PAUSES_MAX: i64 = 3;
 
 /// The shortest span of steady writes.
 const STEADY_SPAN_MS: i64 = 45_000;
-/// The fewest seconds with writes that are steady, if they are at most [`BRISK_INTERVAL_MS`] apart
-/// on average.
+/// The fewest seconds with writes that are steady, if they are at most [`FREQUENT_INTERVAL_MS`]
+/// apart on average.
 const STEADY_SECONDS: i64 = 20;
-const BRISK_INTERVAL_MS: i64 = 10_000;
+const FREQUENT_INTERVAL_MS: i64 = 10_000;
 /// The number of seconds with writes that are steady at any interval. Nobody writes so many records
 /// by hand.
 const SLOW_STEADY_SECONDS: i64 = 200;
@@ -21,8 +21,8 @@ const SLOW_STEADY_SECONDS: i64 = 200;
 /// or a short load.
 pub fn is_steady(writes: &EventTiming) -> bool {
     let EventTiming { span_ms, active_seconds, .. } = *writes;
-    let is_brisk = span_ms <= active_seconds.saturating_mul(BRISK_INTERVAL_MS);
-    let needed = if is_brisk { STEADY_SECONDS } else { SLOW_STEADY_SECONDS };
+    let is_frequent = span_ms <= active_seconds.saturating_mul(FREQUENT_INTERVAL_MS);
+    let needed = if is_frequent { STEADY_SECONDS } else { SLOW_STEADY_SECONDS };
     span_ms >= STEADY_SPAN_MS && active_seconds >= needed
 }
 

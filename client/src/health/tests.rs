@@ -102,10 +102,11 @@ fn only_a_refusal_that_lasts_is_a_problem() {
     use ErrorCode::*;
     let of = |code, timing| vec![refusing(refusal(code, timing))];
     let login = |timing| of(SaslAuthenticationFailed, timing);
-    let lasting = every(1, 40, 0);
-    let mut stranger = refusal(SaslAuthenticationFailed, lasting);
-    stranger.client.principal.clear();
-    let admin = Refusal { is_configured_user: true, ..refusal(SaslAuthenticationFailed, lasting) };
+    let persistent = every(1, 40, 0);
+    let mut unidentified = refusal(SaslAuthenticationFailed, persistent);
+    unidentified.client.principal.clear();
+    let admin =
+        Refusal { is_configured_user: true, ..refusal(SaslAuthenticationFailed, persistent) };
     assert!(!read(vec![refusing(admin.clone())]).concat().contains("user passwd"));
     let asking = |code, timing| {
         let mut refusal = refusal(code, timing);
@@ -113,7 +114,7 @@ fn only_a_refusal_that_lasts_is_a_problem() {
         vec![refusing(refusal)]
     };
     let cases: [Case; 15] = [
-        ("an old password", login(lasting), &[(Error, RefusedLogin)]),
+        ("an old password", login(persistent), &[(Error, RefusedLogin)]),
         (
             "a client that retries once a minute",
             login(every(60, 300, 70)),
@@ -123,15 +124,19 @@ fn only_a_refusal_that_lasts_is_a_problem() {
         ("three mistyped passwords", login(every(20, 40, 0)), &[]),
         ("a burst from a port scanner", login(every(1, 10, 0)), &[]),
         ("a refusal that has ended", login(every(1, 40, 61)), &[]),
-        ("a stranger", vec![refusing(stranger)], &[(Warning, RefusedLogin)]),
+        ("an unknown user", vec![refusing(unidentified)], &[(Warning, RefusedLogin)]),
         ("a guess at the administrator", vec![refusing(admin)], &[(Warning, RefusedLogin)]),
-        ("two brokers", [login(lasting), login(lasting)].concat(), &[(Error, RefusedLogin)]),
-        ("a missing ACL", of(TopicAuthorizationFailed, lasting), &[(Error, RefusedAccess)]),
-        ("writes to no topic", of(UnknownTopicOrPartition, lasting), &[(Error, RefusedTopic)]),
-        ("a mistyped topic", asking(UnknownTopicOrPartition, lasting), &[(Warning, RefusedTopic)]),
-        ("an invalid name", asking(InvalidTopicException, lasting), &[(Warning, RefusedTopic)]),
+        ("two brokers", [login(persistent), login(persistent)].concat(), &[(Error, RefusedLogin)]),
+        ("a missing ACL", of(TopicAuthorizationFailed, persistent), &[(Error, RefusedAccess)]),
+        ("writes to no topic", of(UnknownTopicOrPartition, persistent), &[(Error, RefusedTopic)]),
+        (
+            "a mistyped topic",
+            asking(UnknownTopicOrPartition, persistent),
+            &[(Warning, RefusedTopic)],
+        ),
+        ("an invalid name", asking(InvalidTopicException, persistent), &[(Warning, RefusedTopic)]),
         ("a topic that is created late", asking(UnknownTopicOrPartition, every(1, 20, 0)), &[]),
-        ("large records", of(MessageTooLarge, lasting), &[(Error, RefusedRecords)]),
+        ("large records", of(MessageTooLarge, persistent), &[(Error, RefusedRecords)]),
     ];
     check(cases);
 }

@@ -38,13 +38,13 @@ pub(super) fn user(client: &ClientName) -> &str {
 
 /// Returns `logstash at 10.0.0.7 (user shipper)`, without the parts that are unknown.
 pub(super) fn client(client: &ClientName) -> String {
-    let place = match client.client_id.as_str() {
+    let origin = match client.client_id.as_str() {
         "" => phrase(&client.address),
         id => format!("{} at {}", name(id), phrase(&client.address)),
     };
     match user(client) {
-        "" | "ANONYMOUS" => place,
-        user => format!("{place} (user {})", name(user)),
+        "" | "ANONYMOUS" => origin,
+        user => format!("{origin} (user {})", name(user)),
     }
 }
 

@@ -143,7 +143,7 @@ fn from_wire(group: &str, response: &OffsetFetchResponse) -> Result<GroupOffsets
     let doing = || format!("read the offsets of group \"{group}\"");
     Error::check(response.error_code, None, doing)?;
     let mut committed = GroupOffsets::new();
-    let mut keep = |topic: &str, index, code, offset, epoch, metadata: Option<&StrBytes>| {
+    let mut add = |topic: &str, index, code, offset, epoch, metadata: Option<&StrBytes>| {
         Error::check(code, None, doing)?;
         let Ok(topic) = TopicName::new(topic) else { return Ok(()) };
         let of = TopicPartition { topic, partition: PartitionIndex(index) };
@@ -158,7 +158,7 @@ fn from_wire(group: &str, response: &OffsetFetchResponse) -> Result<GroupOffsets
         for p in &topic.partitions {
             let epoch = p.committed_leader_epoch;
             let index = p.partition_index;
-            keep(&topic.name, index, p.error_code, p.committed_offset, epoch, p.metadata.as_ref())?;
+            add(&topic.name, index, p.error_code, p.committed_offset, epoch, p.metadata.as_ref())?;
         }
     }
     for group in &response.groups {
@@ -167,7 +167,7 @@ fn from_wire(group: &str, response: &OffsetFetchResponse) -> Result<GroupOffsets
             for p in &topic.partitions {
                 let epoch = p.committed_leader_epoch;
                 let index = p.partition_index;
-                keep(
+                add(
                     &topic.name,
                     index,
                     p.error_code,

@@ -23,7 +23,7 @@ pub struct Identity {
 
 /// The producer id, epoch and sequence number with which a batch is sent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Stamp {
+pub(super) struct SequenceInfo {
     pub(super) identity: Identity,
     pub(super) sequence: Sequence,
 }
@@ -34,7 +34,7 @@ enum Body {
     /// It accepts more records.
     Open(BatchBuilder),
     /// Encoded with a header and checksum, using the stamp that the batch had at the time.
-    Closed(RecordBatch, Option<Stamp>),
+    Closed(RecordBatch, Option<SequenceInfo>),
     /// Encoding failed.
     Lost,
 }
@@ -51,7 +51,7 @@ pub(super) struct Batch {
     /// An upper bound on its size before compression.
     pub(super) bytes: usize,
     /// The stamp; `None` until it is sent, and for producers that are not idempotent.
-    pub(super) stamp: Option<Stamp>,
+    pub(super) sequence_info: Option<SequenceInfo>,
     /// The number of times it has been sent.
     pub(super) sent: u32,
     /// True if a broker may have written it without acknowledging it.
@@ -61,7 +61,7 @@ pub(super) struct Batch {
     /// The user data attached to each record, if the application has registered a `BatchListener`.
     user_data: Vec<UserData>,
     outcome: oneshot::Sender<Outcome>,
-    share: SharedOutcome,
+    shared_outcome: SharedOutcome,
 }
 
 impl Batch {
@@ -78,21 +78,22 @@ impl Batch {
             number,
             opened: now,
             bytes: HEADER_LEN,
-            stamp: None,
+            sequence_info: None,
             sent: 0,
             may_be_written: false,
             body: Body::Open(BatchBuilder::with_capacity(BatchOptions::default(), expected)),
             count: 0,
             user_data: Vec::new(),
             outcome,
-            share: futures::FutureExt::shared(receiver),
+            shared_outcome: futures::FutureExt::shared(receiver),
         }
     }
 
     /// Returns whether a record of this size fits: the batch has not been sent and stays below the
     /// limit. A record too large for any batch gets its own.
-    pub(super) fn takes(&self, bytes: usize, batch_bytes: usize) -> bool {
-        let is_open = self.sent == 0 && self.stamp.is_none() && matches!(self.body, Body::Open(_));
+    pub(super) fn has_space_for(&self, bytes: usize, batch_bytes: usize) -> bool {
+        let is_open =
+            self.sent == 0 && self.sequence_info.is_none() && matches!(self.body, Body::Open(_));
         is_open && (self.count == 0 || self.bytes + bytes <= batch_bytes)
     }
 
@@ -115,8 +116,8 @@ impl Batch {
     /// Returns the [`Delivery`] future for the last record.
     pub(super) fn delivery_of_last(&self, timestamp: TimestampMs) -> Delivery {
         let partition = self.partition.clone();
-        let place = i64::from(self.count) - 1;
-        Delivery { partition, place, timestamp, share: self.share.clone() }
+        let index = i64::from(self.count) - 1;
+        Delivery { partition, index, timestamp, shared_outcome: self.shared_outcome.clone() }
     }
 
     /// The number of records. Each takes one sequence number.
@@ -125,20 +126,24 @@ impl Batch {
     }
 
     /// Sets the stamp, which changes the header.
-    pub(super) fn stamp(&mut self, stamp: Option<Stamp>) {
-        self.stamp = stamp;
+    pub(super) fn set_sequence_info(&mut self, sequence_info: Option<SequenceInfo>) {
+        self.sequence_info = sequence_info;
     }
 
     /// Encodes the batch, unless it is already encoded for this stamp.
     pub(super) fn encode(&mut self, options: BatchOptions) -> Result<(), Error> {
         let batch = match std::mem::replace(&mut self.body, Body::Lost) {
-            Body::Closed(batch, stamp) if stamp == self.stamp => batch,
+            Body::Closed(batch, sequence_info) if sequence_info == self.sequence_info => batch,
             Body::Closed(batch, _) => {
-                let signed = signed(options, self.stamp);
-                batch.by_producer(signed.producer_id, signed.producer_epoch, signed.base_sequence)
+                let options = with_sequence_info(options, self.sequence_info);
+                batch.by_producer(
+                    options.producer_id,
+                    options.producer_epoch,
+                    options.base_sequence,
+                )
             }
             Body::Open(mut builder) => {
-                builder.set_options(signed(options, self.stamp));
+                builder.set_options(with_sequence_info(options, self.sequence_info));
                 builder.build(Offset::ZERO).map_err(|cause| {
                     let what = format!("cannot build a batch for {}: {cause}", self.partition);
                     Error::Invalid(what)
@@ -146,7 +151,7 @@ impl Batch {
             }
             Body::Lost => unreachable!("a batch that could not be built is dropped"),
         };
-        self.body = Body::Closed(batch, self.stamp);
+        self.body = Body::Closed(batch, self.sequence_info);
         Ok(())
     }
 
@@ -164,12 +169,12 @@ impl Batch {
     }
 
     /// Returns a future of its outcome.
-    pub(super) fn share(&self) -> SharedOutcome {
-        self.share.clone()
+    pub(super) fn outcome_future(&self) -> SharedOutcome {
+        self.shared_outcome.clone()
     }
 
     /// Notifies all callers that wait for its records. Returns the size of the records.
-    pub(super) fn settle(self, outcome: Outcome) -> usize {
+    pub(super) fn complete(self, outcome: Outcome) -> usize {
         // The receivers may be gone.
         let _ = self.outcome.send(outcome);
         self.bytes - HEADER_LEN
@@ -177,11 +182,14 @@ impl Batch {
 }
 
 /// Adds a stamp to the options of a batch.
-fn signed(mut options: BatchOptions, stamp: Option<Stamp>) -> BatchOptions {
-    if let Some(stamp) = stamp {
-        options.producer_id = stamp.identity.id;
-        options.producer_epoch = stamp.identity.epoch;
-        options.base_sequence = stamp.sequence;
+fn with_sequence_info(
+    mut options: BatchOptions,
+    sequence_info: Option<SequenceInfo>,
+) -> BatchOptions {
+    if let Some(sequence_info) = sequence_info {
+        options.producer_id = sequence_info.identity.id;
+        options.producer_epoch = sequence_info.identity.epoch;
+        options.base_sequence = sequence_info.sequence;
     }
     options
 }

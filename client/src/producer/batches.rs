@@ -76,14 +76,14 @@ impl Batches {
         record: &Record,
         user_data: Option<UserData>,
     ) -> Appended {
-        let place = self.place(partition);
-        let (_, queue) = self.queues.get_index_mut(place).expect("the partition has a queue");
+        let index = self.queue_index(partition);
+        let (_, queue) = self.queues.get_index_mut(index).expect("the partition has a queue");
         queue.append(now, timestamp, record, user_data, &self.limits)
     }
 
     /// Returns the index of the partition's queue, which is created for its first record. Records
     /// without a key come in long runs for one partition, so this checks the last queue first.
-    fn place(&mut self, partition: &TopicPartition) -> usize {
+    fn queue_index(&mut self, partition: &TopicPartition) -> usize {
         if self.queues.get_index(self.recent).is_some_and(|(known, _)| known == partition) {
             return self.recent;
         }
@@ -149,8 +149,8 @@ impl Batches {
     }
 
     /// Returns futures of the outcomes of all pending batches.
-    pub(super) fn shares(&self) -> Vec<SharedOutcome> {
-        self.queues.values().flat_map(Queue::shares).collect()
+    pub(super) fn outcome_futures(&self) -> Vec<SharedOutcome> {
+        self.queues.values().flat_map(Queue::outcome_futures).collect()
     }
 
     /// Returns whether every batch has been delivered or has failed.

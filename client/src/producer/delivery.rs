@@ -44,16 +44,16 @@ pub struct Delivered {
 #[must_use = "delivery errors are only reported here"]
 pub struct Delivery {
     pub(super) partition: TopicPartition,
-    pub(super) place: i64,
+    pub(super) index: i64,
     pub(super) timestamp: TimestampMs,
-    pub(super) share: SharedOutcome,
+    pub(super) shared_outcome: SharedOutcome,
 }
 
 impl Future for Delivery {
     type Output = Result<Delivered, Error>;
 
     fn poll(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Self::Output> {
-        let outcome = match Pin::new(&mut self.share).poll(context) {
+        let outcome = match Pin::new(&mut self.shared_outcome).poll(context) {
             Poll::Pending => return Poll::Pending,
             // The sender task ended because its runtime shut down.
             Poll::Ready(Err(_)) => Err(Error::Closed),
@@ -61,7 +61,7 @@ impl Future for Delivery {
         };
         Poll::Ready(outcome.map(|acked| Delivered {
             partition: self.partition.clone(),
-            offset: acked.base_offset.map(|base| base.plus(self.place)),
+            offset: acked.base_offset.map(|base| base.plus(self.index)),
             timestamp: acked.append_time.unwrap_or(self.timestamp),
         }))
     }

@@ -1,7 +1,7 @@
 //! The producer.
 //!
 //! ```text
-//! send ──► room ──► partitioner ──► queue of the partition ──► sender task ──► broker
+//! send ──► wait ──► partitioner ──► queue of the partition ──► sender task ──► broker
 //!   │                                                              │
 //!   └── Delivery ◄─────────────────── outcome of the batch ◄──────────┘
 //! ```
@@ -75,7 +75,7 @@ struct Shared {
     options: ProducerOptions,
     state: Mutex<State>,
     /// The free space for records, in bytes.
-    room: Semaphore,
+    free_space: Semaphore,
     /// Wakes the sender.
     wake: Notify,
     /// Callers that send offsets to the transaction hold a read lock. Ending the transaction takes
@@ -126,13 +126,13 @@ impl Producer {
     /// Errors: [`Error::Invalid`] for a record over the size limits, UNKNOWN_TOPIC_OR_PARTITION for
     /// a topic or partition that does not exist, [`Error::Closed`] after [`Producer::close`].
     pub async fn send(&self, record: Record) -> Result<Delivery, Error> {
-        let delivery = self.take(&record, None).await?;
+        let delivery = self.accept(&record, None).await?;
         Ok(delivery.expect("there is a delivery for a record without user data"))
     }
 
     /// Like [`Producer::send`], but notifies the watcher instead of returning a future.
     pub async fn post(&self, record: &Record, user_data: UserData) -> Result<(), Error> {
-        self.take(record, Some(user_data)).await.map(drop)
+        self.accept(record, Some(user_data)).await.map(drop)
     }
 
     /// Like [`Producer::post`], but never waits: if it would have to, it returns `false` and does
@@ -148,19 +148,19 @@ impl Producer {
         let Some(topic) = view.topics.get(&record.topic) else { return Ok(false) };
         let bytes = record.size_in_bytes();
         let permits = self.permits(bytes)?;
-        let Ok(room) = self.shared.room.try_acquire_many(permits) else { return Ok(false) };
-        room.forget();
+        let Ok(permit) = self.shared.free_space.try_acquire_many(permits) else { return Ok(false) };
+        permit.forget();
         self.append_or_release(topic, record, bytes, Some(user_data), now).map(|_| true)
     }
 
-    async fn take(
+    async fn accept(
         &self,
         record: &Record,
         user_data: Option<UserData>,
     ) -> Result<Option<Delivery>, Error> {
         let topic = self.topic(&record.topic).await?;
         let bytes = record.size_in_bytes();
-        self.room_for(bytes).await?;
+        self.reserve_space(bytes).await?;
         self.append_or_release(&topic, record, bytes, user_data, Instant::now())
     }
 
@@ -174,7 +174,7 @@ impl Producer {
     ) -> Result<Option<Delivery>, Error> {
         let result = self.append(topic, record, bytes, user_data, now);
         if result.is_err() {
-            self.shared.room.add_permits(bytes);
+            self.shared.free_space.add_permits(bytes);
         }
         result
     }
@@ -189,8 +189,8 @@ impl Producer {
     /// written or has failed. If a record fails, its [`Delivery`] reports the error.
     pub async fn flush(&self) {
         let guard = FlushGuard::new(&self.shared);
-        let shares = self.shared.state.lock().batches.shares();
-        futures::future::join_all(shares).await;
+        let outcome_futures = self.shared.state.lock().batches.outcome_futures();
+        futures::future::join_all(outcome_futures).await;
         drop(guard);
     }
 
@@ -240,16 +240,16 @@ impl Producer {
 
     /// Reserves buffer space for a record. The space is released when the record's batch is written
     /// or fails.
-    async fn room_for(&self, bytes: usize) -> Result<(), Error> {
+    async fn reserve_space(&self, bytes: usize) -> Result<(), Error> {
         let permits = self.permits(bytes)?;
-        match self.shared.room.try_acquire_many(permits) {
-            Ok(room) => room.forget(),
+        match self.shared.free_space.try_acquire_many(permits) {
+            Ok(permit) => permit.forget(),
             Err(_) => {
                 // A caller that waits for space should not have to wait for the linger time as
                 // well.
                 let _guard = FlushGuard::new(&self.shared);
-                let room = self.shared.room.acquire_many(permits).await;
-                room.map_err(|_| Error::Closed)?.forget();
+                let permit = self.shared.free_space.acquire_many(permits).await;
+                permit.map_err(|_| Error::Closed)?.forget();
             }
         }
         Ok(())
@@ -269,7 +269,7 @@ impl Producer {
         if self.shared.closed.load(Ordering::Acquire) {
             return Err(Error::Closed);
         }
-        state.transaction.as_ref().map_or(Ok(()), Transaction::takes_records)?;
+        state.transaction.as_ref().map_or(Ok(()), Transaction::check_accepts_records)?;
         let index = state.partition_for(topic, record, bytes, &platform.random)?;
         let partition = TopicPartition { topic: topic.name.clone(), partition: index };
         let appended = state.batches.append(now, timestamp, &partition, record, user_data);
@@ -312,7 +312,7 @@ impl Shared {
             backoff: cluster.options().backoff,
         };
         Ok(Self {
-            room: Semaphore::new(options.buffer_bytes),
+            free_space: Semaphore::new(options.buffer_bytes),
             state: Mutex::new(State {
                 batches: Batches::new(limits),
                 sticky: BTreeMap::new(),
@@ -337,15 +337,15 @@ impl Shared {
 
     /// Notifies the callers that wait for a batch, and releases its space. A failure has already
     /// been reported to the transaction: see [`State::fail_batch`].
-    fn settle(&self, batch: Batch, outcome: Outcome) {
+    fn complete(&self, batch: Batch, outcome: Outcome) {
         if let Some(listener) = &self.listener {
             let outcome = outcome.as_ref().map(|acked| acked.base_offset);
             let partition = &batch.partition;
             let user_data = batch.user_data();
             listener.on_completion(CompletedBatch { partition, user_data, outcome });
         }
-        let bytes = batch.settle(outcome);
-        self.room.add_permits(bytes);
+        let bytes = batch.complete(outcome);
+        self.free_space.add_permits(bytes);
     }
 
     /// Fails the waiting batches of these partitions.
@@ -357,7 +357,7 @@ impl Shared {
     /// Fails batches that have been removed from their queues.
     fn fail(&self, batches: Vec<Batch>, error: &Error) {
         for batch in batches {
-            self.settle(batch, Err(error.clone()));
+            self.complete(batch, Err(error.clone()));
         }
     }
 }

@@ -45,7 +45,7 @@ use protocol::ErrorCode;
 use protocol::ids::{Sequence, TimestampMs, TopicPartition};
 use tokio::time::Instant;
 
-use super::batch::{Batch, Identity, Stamp};
+use super::batch::{Batch, Identity, SequenceInfo};
 use super::delivery::{Delivery, SharedOutcome};
 use super::listener::UserData;
 use super::record::Record;
@@ -86,7 +86,7 @@ pub(super) struct Queue {
     /// The numbers of the batches in flight, with futures of their outcomes.
     in_flight: BTreeMap<u64, SharedOutcome>,
     /// True after a batch was requeued or has failed, until no batch is in flight.
-    unwinding: bool,
+    is_draining: bool,
     /// The number and sequence of a permanently rejected batch: the next batch reuses that
     /// sequence.
     gap: Option<(u64, Sequence)>,
@@ -111,7 +111,7 @@ impl Queue {
             partition,
             waiting: VecDeque::new(),
             in_flight: BTreeMap::new(),
-            unwinding: false,
+            is_draining: false,
             gap: None,
             broken: false,
             identity: None,
@@ -135,7 +135,8 @@ impl Queue {
         limits: &Limits,
     ) -> Appended {
         let bytes = record.size_in_bytes();
-        let fits = self.waiting.back().is_some_and(|last| last.takes(bytes, limits.batch_bytes));
+        let fits =
+            self.waiting.back().is_some_and(|last| last.has_space_for(bytes, limits.batch_bytes));
         if !fits {
             // Assume that the new batch will be as large as the previous one.
             let expected = self.waiting.back().map_or(self.last_bytes, |last| last.bytes);
@@ -157,8 +158,8 @@ impl Queue {
         let head = self.waiting.front()?;
         let ahead_max = if self.is_unestablished() { 1 } else { limits.in_flight_max };
         let is_too_far = |oldest: &u64| head.number >= oldest + ahead_max as u64;
-        let flying = self.in_flight.keys().next();
-        if flying.is_some_and(is_too_far) || (self.unwinding && self.has_in_flight()) {
+        let oldest_in_flight = self.in_flight.keys().next();
+        if oldest_in_flight.is_some_and(is_too_far) || (self.is_draining && self.has_in_flight()) {
             return None;
         }
         let closed = self.waiting.len() > 1 || head.sent > 0 || head.bytes >= limits.batch_bytes;
@@ -175,56 +176,57 @@ impl Queue {
     /// idempotent.
     pub(super) fn take(&mut self, current: Option<Identity>) -> Option<Batch> {
         if !self.has_in_flight() {
-            self.unwinding = false;
+            self.is_draining = false;
             self.close_gap();
-            self.adopt(current);
+            self.switch_identity(current);
         }
         if self.broken && self.identity.is_some() {
             return None;
         }
         let mut batch = self.waiting.pop_front()?;
-        if batch.stamp.is_none()
+        if batch.sequence_info.is_none()
             && let Some(identity) = self.identity
         {
-            batch.stamp(Some(Stamp { identity, sequence: self.next_sequence }));
+            batch.set_sequence_info(Some(SequenceInfo { identity, sequence: self.next_sequence }));
             self.next_sequence = self.next_sequence.plus(batch.count());
         }
         batch.sent += 1;
         self.last_bytes = batch.bytes;
-        self.in_flight.insert(batch.number, batch.share());
+        self.in_flight.insert(batch.number, batch.outcome_future());
         Some(batch)
     }
 
     /// Handles a batch that the broker has written.
     pub(super) fn acked(&mut self, batch: &Batch) {
         self.remove_in_flight(batch);
-        self.established |= batch.stamp.is_some_and(|stamp| Some(stamp.identity) == self.identity);
+        self.established |=
+            batch.sequence_info.is_some_and(|info| Some(info.identity) == self.identity);
         self.failures = 0;
         self.not_before = None;
         self.last_error = None;
     }
 
-    /// Requeues a batch. `lost_track` means that the broker has lost or no longer accepts the
+    /// Requeues a batch. `is_state_lost` means that the broker has lost or no longer accepts the
     /// sequence.
     pub(super) fn requeue(
         &mut self,
         now: Instant,
         mut batch: Batch,
         error: Error,
-        lost_track: bool,
+        is_state_lost: bool,
         limits: &Limits,
     ) {
         self.remove_in_flight(&batch);
         batch.may_be_written |= !proves_unwritten(&error);
-        self.unwinding = true;
-        self.broken |= lost_track;
+        self.is_draining = true;
+        self.broken |= is_state_lost;
         self.failures += 1;
         // Use a fixed value from the middle of the jitter range, since a single partition gains
         // little from randomness.
         self.not_before = Some(now + limits.backoff.wait(self.failures.min(8), 0.5));
         self.last_error = Some(error);
-        let place = self.waiting.partition_point(|waiting| waiting.number < batch.number);
-        self.waiting.insert(place, batch);
+        let index = self.waiting.partition_point(|waiting| waiting.number < batch.number);
+        self.waiting.insert(index, batch);
     }
 
     /// Handles a batch that has failed permanently. `is_rejected` means that the broker did not
@@ -237,15 +239,15 @@ impl Queue {
     /// Returns whether a sequence error for this batch means that the broker has lost the
     /// producer's state. Returns `false` if an earlier batch is still pending, or if an earlier
     /// attempt may have written this batch, since the error may then come from a former leader.
-    pub(super) fn has_lost_track(&self, batch: &Batch) -> bool {
+    pub(super) fn has_broker_lost_state(&self, batch: &Batch) -> bool {
         !batch.may_be_written && !self.is_behind_another(batch)
     }
 
     /// Returns whether an earlier batch is still in flight or waiting.
     fn is_behind_another(&self, batch: &Batch) -> bool {
-        let flying = self.in_flight.keys().next().is_some_and(|number| *number < batch.number);
+        let in_flight = self.in_flight.keys().next().is_some_and(|number| *number < batch.number);
         let waiting = self.waiting.front().is_some_and(|head| head.number < batch.number);
-        flying || waiting
+        in_flight || waiting
     }
 
     /// Removes waiting batches whose deadline has passed, and returns them with the reason.
@@ -284,8 +286,8 @@ impl Queue {
     }
 
     /// Returns futures of the outcomes of all pending batches.
-    pub(super) fn shares(&self) -> impl Iterator<Item = SharedOutcome> + '_ {
-        let waiting = self.waiting.iter().map(Batch::share);
+    pub(super) fn outcome_futures(&self) -> impl Iterator<Item = SharedOutcome> + '_ {
+        let waiting = self.waiting.iter().map(Batch::outcome_future);
         waiting.chain(self.in_flight.values().cloned())
     }
 
@@ -310,12 +312,12 @@ impl Queue {
 
     /// Updates the sequence after a batch was lost.
     fn forget(&mut self, batch: &Batch, certain: bool) {
-        let Some(stamp) = batch.stamp else { return };
-        self.unwinding = true;
+        let Some(sequence_info) = batch.sequence_info else { return };
+        self.is_draining = true;
         if !certain {
             self.broken = true;
         } else if self.gap.is_none_or(|(number, _)| batch.number < number) {
-            self.gap = Some((batch.number, stamp.sequence));
+            self.gap = Some((batch.number, sequence_info.sequence));
         }
     }
 
@@ -324,7 +326,7 @@ impl Queue {
         if let Some((refused, sequence)) = self.gap.take() {
             let behind = self.waiting.iter_mut().filter(|batch| batch.number > refused);
             for batch in behind {
-                batch.stamp(None);
+                batch.set_sequence_info(None);
             }
             self.next_sequence = sequence;
         }
@@ -332,16 +334,16 @@ impl Queue {
 
     /// Switches to the producer's current identity if no batch has the old one, or if the old one
     /// is unusable.
-    fn adopt(&mut self, current: Option<Identity>) {
+    fn switch_identity(&mut self, current: Option<Identity>) {
         if self.identity == current {
             return;
         }
-        let stamped = self.waiting.iter().any(|batch| batch.stamp.is_some());
-        if stamped && !self.broken {
+        let has_sequenced_batch = self.waiting.iter().any(|batch| batch.sequence_info.is_some());
+        if has_sequenced_batch && !self.broken {
             return;
         }
         for batch in self.waiting.iter_mut() {
-            batch.stamp(None);
+            batch.set_sequence_info(None);
         }
         self.identity = current;
         self.established = false;
@@ -374,7 +376,7 @@ mod tests {
     use super::*;
 
     /// A queue with its limits, a clock and an identity.
-    struct Story {
+    struct Fixture {
         queue: Queue,
         limits: Limits,
         now: Instant,
@@ -385,11 +387,11 @@ mod tests {
         Identity { id: ProducerId(9), epoch: ProducerEpoch(epoch) }
     }
 
-    fn trouble(code: ErrorCode) -> Error {
+    fn refusal(code: ErrorCode) -> Error {
         Error::refused("write", code, None)
     }
 
-    impl Story {
+    impl Fixture {
         fn new() -> Self {
             let topic = TopicName::new("t").expect("a valid name");
             let partition = TopicPartition { topic, partition: PartitionIndex(0) };
@@ -425,20 +427,20 @@ mod tests {
 
         /// Creates a queue with one acknowledged batch, so that the broker knows the producer.
         fn established() -> Self {
-            let mut story = Self::new();
-            drop(story.append());
-            let first = story.take_all().pop().expect("one batch is due");
-            story.ack(first);
-            story
+            let mut fixture = Self::new();
+            drop(fixture.append());
+            let first = fixture.take_all().pop().expect("one batch is due");
+            fixture.ack(first);
+            fixture
         }
 
         fn ack(&mut self, batch: Batch) {
             self.queue.acked(&batch);
-            batch.settle(Ok(Acked { base_offset: None, append_time: None }));
+            batch.complete(Ok(Acked { base_offset: None, append_time: None }));
         }
 
-        fn come_back(&mut self, batch: Batch, code: ErrorCode, lost_track: bool) {
-            self.queue.requeue(self.now, batch, trouble(code), lost_track, &self.limits);
+        fn requeue(&mut self, batch: Batch, code: ErrorCode, is_state_lost: bool) {
+            self.queue.requeue(self.now, batch, refusal(code), is_state_lost, &self.limits);
         }
 
         fn rest(&mut self) {
@@ -446,175 +448,183 @@ mod tests {
         }
     }
 
-    fn stamps(batches: &[Batch]) -> Vec<(i16, i32)> {
-        let stamp = |batch: &Batch| batch.stamp.expect("the producer is idempotent");
-        batches.iter().map(stamp).map(|s| (s.identity.epoch.0, s.sequence.0)).collect()
+    fn sequence_infos(batches: &[Batch]) -> Vec<(i16, i32)> {
+        let sequence_info =
+            |batch: &Batch| batch.sequence_info.expect("the producer is idempotent");
+        batches.iter().map(sequence_info).map(|s| (s.identity.epoch.0, s.sequence.0)).collect()
     }
 
     #[test]
     fn a_batch_is_sent_when_it_is_full_or_has_lingered() {
-        let mut story = Story::new();
-        let record = Record::new(story.queue.partition.topic.clone(), "x");
-        drop(story.queue.append(story.now, TimestampMs(0), &record, None, &story.limits));
-        assert_eq!(story.queue.due(&story.limits, false), Some(story.now + story.limits.linger));
-        assert_eq!(story.queue.due(&story.limits, true), Some(story.now), "it is flushed");
-        drop(story.append());
-        assert_eq!(story.queue.due(&story.limits, false), Some(story.now), "another is behind it");
+        let mut fixture = Fixture::new();
+        let record = Record::new(fixture.queue.partition.topic.clone(), "x");
+        drop(fixture.queue.append(fixture.now, TimestampMs(0), &record, None, &fixture.limits));
+        assert_eq!(
+            fixture.queue.due(&fixture.limits, false),
+            Some(fixture.now + fixture.limits.linger)
+        );
+        assert_eq!(fixture.queue.due(&fixture.limits, true), Some(fixture.now), "it is flushed");
+        drop(fixture.append());
+        assert_eq!(
+            fixture.queue.due(&fixture.limits, false),
+            Some(fixture.now),
+            "another is behind it"
+        );
     }
 
     #[test]
     fn only_one_batch_is_in_flight_until_the_broker_knows_the_producer() {
         // Regression test: on a new topic, the first batch failed with UNKNOWN_TOPIC_OR_PARTITION
         // and the second was written first.
-        let mut story = Story::new();
+        let mut fixture = Fixture::new();
         for _ in 0..7 {
-            drop(story.append());
+            drop(fixture.append());
         }
-        let mut first = story.take_all();
-        assert_eq!(stamps(&first), [(0, 0)]);
-        story.ack(first.pop().expect("one was taken"));
-        assert_eq!(stamps(&story.take_all()), [(0, 1), (0, 2), (0, 3), (0, 4), (0, 5)]);
+        let mut first = fixture.take_all();
+        assert_eq!(sequence_infos(&first), [(0, 0)]);
+        fixture.ack(first.pop().expect("one was taken"));
+        assert_eq!(sequence_infos(&fixture.take_all()), [(0, 1), (0, 2), (0, 3), (0, 4), (0, 5)]);
     }
 
     #[test]
     fn the_broker_can_deduplicate_every_batch_in_flight() {
-        let mut story = Story::established();
+        let mut fixture = Fixture::established();
         for _ in 0..9 {
-            drop(story.append());
+            drop(fixture.append());
         }
-        let mut taken = story.take_all();
+        let mut taken = fixture.take_all();
         let oldest = taken.remove(0);
         for later in taken {
-            story.ack(later);
+            fixture.ack(later);
         }
-        assert!(story.take_all().is_empty());
-        story.ack(oldest);
-        assert_eq!(story.take_all().len(), 4);
+        assert!(fixture.take_all().is_empty());
+        fixture.ack(oldest);
+        assert_eq!(fixture.take_all().len(), 4);
     }
 
     #[test]
     fn a_failed_batch_is_retried_first_with_its_old_sequence() {
-        let mut story = Story::established();
+        let mut fixture = Fixture::established();
         for _ in 0..3 {
-            drop(story.append());
+            drop(fixture.append());
         }
-        let mut taken = story.take_all().into_iter();
+        let mut taken = fixture.take_all().into_iter();
         let mut next = || taken.next().expect("three were taken");
         let a = next();
         let b = next();
         let c = next();
-        story.come_back(a, ErrorCode::NotLeaderOrFollower, false);
-        drop(story.append());
-        story.rest();
-        assert!(story.take_all().is_empty(), "b and c are still in flight");
-        assert!(story.queue.is_behind_another(&b));
-        story.come_back(b, ErrorCode::OutOfOrderSequenceNumber, false);
-        story.come_back(c, ErrorCode::OutOfOrderSequenceNumber, false);
-        story.rest();
-        assert_eq!(stamps(&story.take_all()), [(0, 1), (0, 2), (0, 3), (0, 4)]);
+        fixture.requeue(a, ErrorCode::NotLeaderOrFollower, false);
+        drop(fixture.append());
+        fixture.rest();
+        assert!(fixture.take_all().is_empty(), "b and c are still in flight");
+        assert!(fixture.queue.is_behind_another(&b));
+        fixture.requeue(b, ErrorCode::OutOfOrderSequenceNumber, false);
+        fixture.requeue(c, ErrorCode::OutOfOrderSequenceNumber, false);
+        fixture.rest();
+        assert_eq!(sequence_infos(&fixture.take_all()), [(0, 1), (0, 2), (0, 3), (0, 4)]);
     }
 
     /// Regression test (found by simulation): the leader wrote a batch and died, and a former
     /// leader reported a gap.
     #[test]
     fn a_batch_that_may_have_been_written_keeps_its_sequence() {
-        let mut story = Story::established();
-        drop(story.append());
-        let batch = story.take_all().pop().expect("taken");
-        assert!(story.queue.has_lost_track(&batch));
-        story.come_back(batch, ErrorCode::NetworkException, false);
-        story.rest();
-        let batch = story.take_all().pop().expect("taken");
-        assert!(!story.queue.has_lost_track(&batch));
-        story.come_back(batch, ErrorCode::OutOfOrderSequenceNumber, false);
-        story.rest();
-        assert_eq!(stamps(&story.take_all()), [(0, 1)]);
+        let mut fixture = Fixture::established();
+        drop(fixture.append());
+        let batch = fixture.take_all().pop().expect("taken");
+        assert!(fixture.queue.has_broker_lost_state(&batch));
+        fixture.requeue(batch, ErrorCode::NetworkException, false);
+        fixture.rest();
+        let batch = fixture.take_all().pop().expect("taken");
+        assert!(!fixture.queue.has_broker_lost_state(&batch));
+        fixture.requeue(batch, ErrorCode::OutOfOrderSequenceNumber, false);
+        fixture.rest();
+        assert_eq!(sequence_infos(&fixture.take_all()), [(0, 1)]);
     }
 
     #[test]
     fn the_sequence_of_a_rejected_batch_is_reused() {
-        let mut story = Story::established();
+        let mut fixture = Fixture::established();
         for _ in 0..2 {
-            drop(story.append());
+            drop(fixture.append());
         }
-        let mut taken = story.take_all().into_iter();
+        let mut taken = fixture.take_all().into_iter();
         let a = taken.next().expect("taken");
         let b = taken.next().expect("taken");
-        story.queue.fail_batch(&a, true);
-        a.settle(Err(trouble(ErrorCode::MessageTooLarge)));
-        story.come_back(b, ErrorCode::OutOfOrderSequenceNumber, false);
-        story.rest();
-        assert_eq!(stamps(&story.take_all()), [(0, 1)]);
+        fixture.queue.fail_batch(&a, true);
+        a.complete(Err(refusal(ErrorCode::MessageTooLarge)));
+        fixture.requeue(b, ErrorCode::OutOfOrderSequenceNumber, false);
+        fixture.rest();
+        assert_eq!(sequence_infos(&fixture.take_all()), [(0, 1)]);
     }
 
     /// Regression test: the next batch reused the sequence, and the broker acknowledged it as a
     /// duplicate without writing it.
     #[test]
     fn the_sequence_of_a_rejected_retry_is_not_reused_if_an_earlier_attempt_may_be_written() {
-        let mut story = Story::established();
-        drop(story.append());
-        let batch = story.take_all().pop().expect("taken");
-        story.come_back(batch, ErrorCode::NetworkException, false);
-        story.rest();
-        let retry = story.take_all().pop().expect("taken");
-        story.queue.fail_batch(&retry, true);
-        drop(story.append());
-        assert!(story.take_all().is_empty() && story.queue.wants_identity(story.identity));
+        let mut fixture = Fixture::established();
+        drop(fixture.append());
+        let batch = fixture.take_all().pop().expect("taken");
+        fixture.requeue(batch, ErrorCode::NetworkException, false);
+        fixture.rest();
+        let retry = fixture.take_all().pop().expect("taken");
+        fixture.queue.fail_batch(&retry, true);
+        drop(fixture.append());
+        assert!(fixture.take_all().is_empty() && fixture.queue.wants_identity(fixture.identity));
     }
 
     #[test]
     fn a_batch_that_is_dropped_without_a_response_requires_a_new_epoch() {
-        let mut story = Story::established();
+        let mut fixture = Fixture::established();
         for _ in 0..2 {
-            drop(story.append());
+            drop(fixture.append());
         }
-        let mut taken = story.take_all().into_iter();
+        let mut taken = fixture.take_all().into_iter();
         let a = taken.next().expect("taken");
         let b = taken.next().expect("taken");
-        story.queue.fail_batch(&a, false);
-        story.come_back(b, ErrorCode::NetworkException, false);
-        story.rest();
-        assert!(story.take_all().is_empty());
-        assert!(story.queue.wants_identity(story.identity));
-        story.identity = Some(identity(1));
-        assert_eq!(stamps(&story.take_all()), [(1, 0)]);
+        fixture.queue.fail_batch(&a, false);
+        fixture.requeue(b, ErrorCode::NetworkException, false);
+        fixture.rest();
+        assert!(fixture.take_all().is_empty());
+        assert!(fixture.queue.wants_identity(fixture.identity));
+        fixture.identity = Some(identity(1));
+        assert_eq!(sequence_infos(&fixture.take_all()), [(1, 0)]);
     }
 
     #[test]
     fn an_unknown_producer_id_requires_a_new_epoch() {
-        let mut story = Story::established();
-        drop(story.append());
-        let batch = story.take_all().pop().expect("taken");
-        story.come_back(batch, ErrorCode::UnknownProducerId, true);
-        story.rest();
-        assert!(story.take_all().is_empty());
-        assert!(story.queue.wants_identity(story.identity));
-        story.identity = Some(identity(1));
-        assert_eq!(stamps(&story.take_all()), [(1, 0)]);
+        let mut fixture = Fixture::established();
+        drop(fixture.append());
+        let batch = fixture.take_all().pop().expect("taken");
+        fixture.requeue(batch, ErrorCode::UnknownProducerId, true);
+        fixture.rest();
+        assert!(fixture.take_all().is_empty());
+        assert!(fixture.queue.wants_identity(fixture.identity));
+        fixture.identity = Some(identity(1));
+        assert_eq!(sequence_infos(&fixture.take_all()), [(1, 0)]);
     }
 
     #[test]
     fn a_new_epoch_is_not_used_while_a_batch_of_the_old_one_is_in_flight() {
-        let mut story = Story::established();
-        drop(story.append());
-        let flying = story.take_all().pop().expect("taken");
-        story.identity = Some(identity(1));
-        drop(story.append());
-        assert_eq!(stamps(&story.take_all()), [(0, 2)], "the old epoch is still used");
-        story.ack(flying);
+        let mut fixture = Fixture::established();
+        drop(fixture.append());
+        let in_flight = fixture.take_all().pop().expect("taken");
+        fixture.identity = Some(identity(1));
+        drop(fixture.append());
+        assert_eq!(sequence_infos(&fixture.take_all()), [(0, 2)], "the old epoch is still used");
+        fixture.ack(in_flight);
     }
 
     #[test]
     fn an_expired_batch_fails_with_the_last_error() {
-        let mut story = Story::established();
-        drop(story.append());
-        let batch = story.take_all().pop().expect("taken");
-        story.come_back(batch, ErrorCode::NotLeaderOrFollower, false);
-        story.now += story.limits.delivery_timeout;
-        let expired = story.queue.expire(story.now, &story.limits);
+        let mut fixture = Fixture::established();
+        drop(fixture.append());
+        let batch = fixture.take_all().pop().expect("taken");
+        fixture.requeue(batch, ErrorCode::NotLeaderOrFollower, false);
+        fixture.now += fixture.limits.delivery_timeout;
+        let expired = fixture.queue.expire(fixture.now, &fixture.limits);
         let codes: Vec<_> = expired.iter().map(|(_, error)| error.code()).collect();
         assert_eq!(codes, [Some(ErrorCode::NotLeaderOrFollower)]);
-        assert!(story.queue.is_idle());
+        assert!(fixture.queue.is_idle());
     }
 
     mod chaos {
@@ -629,52 +639,52 @@ mod tests {
             fn a_broker_that_checks_sequences_gets_every_record_once_and_in_order(
                 steps in proptest::collection::vec(0u8..7, 1..120),
             ) {
-                let mut story = Story::new();
+                let mut fixture = Fixture::new();
                 let mut broker: Vec<u64> = Vec::new();
                 let mut expected = 0;
-                let mut flying: VecDeque<Batch> = VecDeque::new();
+                let mut in_flight: VecDeque<Batch> = VecDeque::new();
                 let mut appended = 0u64;
-                let run = |story: &mut Story, step: u8, flying: &mut VecDeque<Batch>,
+                let run = |fixture: &mut Fixture, step: u8, in_flight: &mut VecDeque<Batch>,
                                broker: &mut Vec<u64>, expected: &mut i32| {
-                    story.rest();
-                    flying.extend(story.take_all());
-                    let Some(batch) = flying.pop_front() else { return };
-                    let sequence = batch.stamp.expect("idempotent").sequence.0;
+                    fixture.rest();
+                    in_flight.extend(fixture.take_all());
+                    let Some(batch) = in_flight.pop_front() else { return };
+                    let sequence = batch.sequence_info.expect("idempotent").sequence.0;
                     let fits = sequence == *expected || broker.is_empty();
                     let known = broker.contains(&batch.number);
                     match step {
                         // The broker rejects it temporarily, before checking the sequence.
-                        0 => story.come_back(batch, ErrorCode::NotLeaderOrFollower, false),
+                        0 => fixture.requeue(batch, ErrorCode::NotLeaderOrFollower, false),
                         // The response is lost after the write.
                         1 if fits && !known => {
                             broker.push(batch.number);
                             *expected = sequence + 1;
-                            story.come_back(batch, ErrorCode::NetworkException, false);
+                            fixture.requeue(batch, ErrorCode::NetworkException, false);
                         }
-                        _ if known => story.ack(batch),
+                        _ if known => fixture.ack(batch),
                         _ if fits => {
                             broker.push(batch.number);
                             *expected = sequence + 1;
-                            story.ack(batch);
+                            fixture.ack(batch);
                         }
                         _ => {
-                            let lost = story.queue.has_lost_track(&batch);
+                            let lost = fixture.queue.has_broker_lost_state(&batch);
                             assert!(!lost, "an unexpected gap in the sequence");
-                            story.come_back(batch, ErrorCode::OutOfOrderSequenceNumber, lost);
+                            fixture.requeue(batch, ErrorCode::OutOfOrderSequenceNumber, lost);
                         }
                     }
                 };
                 for step in steps {
                     if step >= 3 {
-                        drop(story.append());
+                        drop(fixture.append());
                         appended += 1;
-                        flying.extend(story.take_all());
+                        in_flight.extend(fixture.take_all());
                     } else {
-                        run(&mut story, step, &mut flying, &mut broker, &mut expected);
+                        run(&mut fixture, step, &mut in_flight, &mut broker, &mut expected);
                     }
                 }
-                while !story.queue.is_idle() {
-                    run(&mut story, 2, &mut flying, &mut broker, &mut expected);
+                while !fixture.queue.is_idle() {
+                    run(&mut fixture, 2, &mut in_flight, &mut broker, &mut expected);
                 }
                 prop_assert_eq!(broker, (0..appended).collect::<Vec<_>>());
             }

@@ -11,11 +11,11 @@
 //! only to topics that the group reads.
 
 mod backlog;
-mod letter;
+mod batch;
+mod batch_size;
+mod dead_letter;
 mod position;
 mod reader;
-mod round;
-mod round_size;
 mod writer;
 
 use std::collections::BTreeMap;
@@ -29,12 +29,12 @@ use crate::admin::Admin;
 use crate::boxed;
 use crate::error::Error;
 use backlog::dead_letter_topic;
-use round::{Entry, ReplayBatch, Source};
-use round_size::RoundSize;
+use batch::{Entry, ReplayBatch, Source};
+use batch_size::BatchSize;
 use writer::Writer;
 
 pub use backlog::{Backlog, TOPIC_KEY};
-pub use letter::Partitioning;
+pub use dead_letter::Partitioning;
 pub use position::position_group;
 pub(crate) use position::{COPY_SUFFIX, POSITION_SUFFIX};
 
@@ -134,9 +134,9 @@ impl Report {
         self.replayed.values().sum()
     }
 
-    fn add(&mut self, partition: &TopicPartition, round: ReplayBatch) {
-        self.failures.extend(round.failures(partition));
-        for (_, entry) in round.entries {
+    fn add(&mut self, partition: &TopicPartition, batch: ReplayBatch) {
+        self.failures.extend(batch.failures(partition));
+        for (_, entry) in batch.entries {
             match entry {
                 Entry::Job(job) => *self.replayed.entry(job.topic).or_default() += 1,
                 Entry::Foreign => self.skipped += 1,
@@ -167,16 +167,16 @@ impl Run<'_> {
             writer.begin(&self.backlog).await?;
             self.report.is_position_stored = true;
         }
-        let mut size = RoundSize::FIRST;
+        let mut size = BatchSize::FIRST;
         while let Some((of, offsets)) = self.backlog.next().filter(|_| !self.is_over()) {
-            let round = self.source.read(&of, offsets, size, self.report).await?;
-            self.announce_failures(&of, &round)?;
+            let batch = self.source.read(&of, offsets, size, self.report).await?;
+            self.announce_failures(&of, &batch)?;
             let began = Instant::now();
-            let committed = self.commit(&of, &round).await;
-            size = RoundSize::after(round.bytes(), began.elapsed());
+            let committed = self.commit(&of, &batch).await;
+            size = BatchSize::after(batch.bytes(), began.elapsed());
             match committed {
-                Ok(()) => self.report.add(&of, round),
-                Err(error) if is_refusal(&error) => self.commit_singly(&of, round).await?,
+                Ok(()) => self.report.add(&of, batch),
+                Err(error) if is_refusal(&error) => self.commit_singly(&of, batch).await?,
                 Err(error) => return Err(error),
             }
         }
@@ -199,9 +199,9 @@ impl Run<'_> {
     async fn commit_singly(
         &mut self,
         of: &TopicPartition,
-        round: ReplayBatch,
+        batch: ReplayBatch,
     ) -> Result<(), Error> {
-        for (offset, entry) in round.entries {
+        for (offset, entry) in batch.entries {
             if self.is_over() {
                 break;
             }
@@ -219,12 +219,12 @@ impl Run<'_> {
         Ok(())
     }
 
-    async fn commit(&mut self, of: &TopicPartition, round: &ReplayBatch) -> Result<(), Error> {
+    async fn commit(&mut self, of: &TopicPartition, batch: &ReplayBatch) -> Result<(), Error> {
         let mut after = self.backlog.clone();
-        let obstacle = round.failures(of).next().filter(|_| !self.plan.skips_failures);
-        after.advance(of, obstacle.map_or(round.next, |it| it.offset));
+        let first_failure = batch.failures(of).next().filter(|_| !self.plan.skips_failures);
+        after.advance(of, first_failure.map_or(batch.next, |it| it.offset));
         if let Some(writer) = &self.writer {
-            let jobs = Vec::from_iter(round.jobs().cloned());
+            let jobs = Vec::from_iter(batch.jobs().cloned());
             writer.commit(jobs, &after).await?;
         }
         self.report.remaining = Some(after.offsets());
@@ -232,9 +232,10 @@ impl Run<'_> {
         Ok(())
     }
 
-    fn announce_failures(&self, of: &TopicPartition, round: &ReplayBatch) -> Result<(), Error> {
-        let announced = round.failures(of).try_for_each(|it| (self.plan.announce)(&it));
-        announced.map_err(|error| Error::Invalid(format!("cannot report a failed letter: {error}")))
+    fn announce_failures(&self, of: &TopicPartition, batch: &ReplayBatch) -> Result<(), Error> {
+        let announced = batch.failures(of).try_for_each(|it| (self.plan.announce)(&it));
+        announced
+            .map_err(|error| Error::Invalid(format!("cannot report a failed dead letter: {error}")))
     }
 
     fn is_over(&self) -> bool {

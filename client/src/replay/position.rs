@@ -74,7 +74,7 @@ pub(super) async fn load(
         if metadata.ends_with(UNFINISHED) && !current.contains_key(of) {
             return Err(Error::Invalid(format!(
                 "the last replay was interrupted, and its position has expired. It began at offset {offset} of {of}. To continue there, \
-                 which may repeat letters, run `sapwood group seek {exact} --to-group {copy} --topics {} --execute`",
+                 which may repeat dead letters, run `sapwood group seek {exact} --to-group {copy} --topics {} --execute`",
                 of.topic
             )));
         }
@@ -83,7 +83,7 @@ pub(super) async fn load(
 }
 
 /// Stores the lasting copy of the position.
-pub(super) async fn keep(
+pub(super) async fn store_copy(
     admin: &Admin,
     group: &str,
     position: &Committed,

@@ -51,11 +51,11 @@ impl<'a> Writer<'a> {
     /// can be missing only after it has expired.
     pub(super) async fn begin(&self, backlog: &Backlog) -> Result<(), Error> {
         self.commit(Vec::new(), backlog).await?;
-        position::keep(self.admin, self.group, &backlog.position(), false).await
+        position::store_copy(self.admin, self.group, &backlog.position(), false).await
     }
 
     pub(super) async fn end(&self, backlog: &Backlog) -> Result<(), Error> {
-        position::keep(self.admin, self.group, &backlog.position(), true).await
+        position::store_copy(self.admin, self.group, &backlog.position(), true).await
     }
 
     /// Writes the jobs and the position at which the backlog begins, or neither.

@@ -118,7 +118,7 @@ impl Settings {
             |setting: &&Setting| setting.is_for(kind) || setting.name == "bootstrap.servers";
         for (key, value) in all {
             if let Some(setting) = Setting::of_java(key).filter(is_wanted) {
-                resolved(&providers, value, |value| settings.keep(setting, value))?;
+                resolved(&providers, value, |value| settings.store(setting, value))?;
             }
         }
         Ok(settings)
@@ -130,10 +130,10 @@ impl Settings {
             let nearest = Setting::nearest(key);
             return Err(InvalidSetting::Unknown { key: key.into(), nearest });
         };
-        self.keep(setting, setting.in_java(value))
+        self.store(setting, setting.in_java(value))
     }
 
-    fn keep(&mut self, setting: &'static Setting, value: &str) -> Result<(), InvalidSetting> {
+    fn store(&mut self, setting: &'static Setting, value: &str) -> Result<(), InvalidSetting> {
         setting.check(value).map_err(|cause| InvalidSetting::Value {
             key: setting.name,
             value: value.into(),

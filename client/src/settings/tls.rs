@@ -97,7 +97,7 @@ impl Settings {
 }
 
 impl From<BadStore> for InvalidSetting {
-    fn from(BadStore { place, why }: BadStore) -> Self {
-        Self::File { path: place, cause: why.to_string() }
+    fn from(BadStore { origin, why }: BadStore) -> Self {
+        Self::File { path: origin, cause: why.to_string() }
     }
 }

@@ -9,7 +9,7 @@ use protocol::{ErrorCode, StrBytes};
 use tokio::sync::mpsc::UnboundedSender;
 use tokio::time::sleep;
 
-use super::Place;
+use super::TopicIdPartition;
 use crate::cluster::{Cluster, CoordinatorType, TopicSelection};
 use crate::error::Error;
 
@@ -29,7 +29,7 @@ impl Membership {
     pub(super) async fn run(
         self,
         topics: Vec<TopicName>,
-        report: UnboundedSender<Result<Vec<Place>, Error>>,
+        report: UnboundedSender<Result<Vec<TopicIdPartition>, Error>>,
     ) {
         let mut epoch = JOIN;
         let backoff = self.cluster.options().backoff;
@@ -41,13 +41,13 @@ impl Membership {
                     if let Some(assignment) = response.assignment {
                         // A poll refreshes again if it finds no leader.
                         drop(self.cluster.refresh(TopicSelection::Topics(topics.clone())).await);
-                        let places = assignment.topic_partitions.iter().flat_map(|topic| {
+                        let partitions = assignment.topic_partitions.iter().flat_map(|topic| {
                             topic
                                 .partitions
                                 .iter()
                                 .map(|index| (TopicId(topic.topic_id), PartitionIndex(*index)))
                         });
-                        drop(report.send(Ok(places.collect())));
+                        drop(report.send(Ok(partitions.collect())));
                     }
                     Duration::from_millis(response.heartbeat_interval_ms.unsigned_abs().into())
                 }

@@ -29,7 +29,7 @@ use crate::consumer::Record;
 use crate::error::Error;
 
 /// A partition, as the requests of share groups name it.
-type Place = (TopicId, PartitionIndex);
+type TopicIdPartition = (TopicId, PartitionIndex);
 
 /// The settings of a share consumer.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -106,9 +106,9 @@ pub struct ShareConsumer {
     cluster: Cluster,
     options: ShareOptions,
     member: StrBytes,
-    assignments: mpsc::UnboundedReceiver<Result<Vec<Place>, Error>>,
+    assignments: mpsc::UnboundedReceiver<Result<Vec<TopicIdPartition>, Error>>,
     heartbeats: JoinSet<()>,
-    assigned: Vec<Place>,
+    assigned: Vec<TopicIdPartition>,
     sessions: BTreeMap<NodeId, Session>,
     exchanges: JoinSet<Exchange>,
     received: Vec<Delivery>,
@@ -209,7 +209,7 @@ impl ShareConsumer {
     /// Notes the acknowledgement on a record.
     pub fn acknowledge(&mut self, delivery: &Delivery, acknowledge_type: AcknowledgeType) {
         let Record { partition, offset, .. } = &delivery.record;
-        self.sessions.entry(delivery.leader).or_default().note(
+        self.sessions.entry(delivery.leader).or_default().record_acknowledgement(
             (delivery.topic, partition),
             offset.get()..offset.get() + 1,
             acknowledge_type,
@@ -258,8 +258,10 @@ impl ShareConsumer {
 
     /// Sends a request to each leader that has none in flight, if it has anything to say.
     fn send(&mut self, purpose: Purpose) {
-        let (view, mut wanted) =
-            (self.cluster.view(), BTreeMap::<NodeId, BTreeMap<Place, TopicPartition>>::new());
+        let (view, mut wanted) = (
+            self.cluster.view(),
+            BTreeMap::<NodeId, BTreeMap<TopicIdPartition, TopicPartition>>::new(),
+        );
         for &(id, index) in self.assigned.iter().filter(|_| purpose == Purpose::Fetch) {
             let partition =
                 view.topic_name("", id).map(|topic| TopicPartition { topic, partition: index });

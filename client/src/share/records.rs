@@ -11,14 +11,14 @@ use super::{AcknowledgeType, Delivery};
 use crate::consumer::Record;
 use crate::error::Error;
 
-/// Adds the acquired records to `received`. `note` gets the acquired offsets without a record:
-/// gaps, or the rest after a damaged batch.
+/// Adds the acquired records to `received`. `acknowledge` gets the acquired offsets without a
+/// record: gaps, or the rest after a damaged batch.
 pub(super) fn decode(
     &Exchange { leader, requested_at, .. }: &Exchange,
     (topic, partition): (TopicId, &TopicPartition),
     result: PartitionData,
     received: &mut Vec<Delivery>,
-    mut note: impl FnMut(Range<i64>, AcknowledgeType),
+    mut acknowledge: impl FnMut(Range<i64>, AcknowledgeType),
 ) -> Result<(), Error> {
     let acquired = result.acquired_records.iter().map(|record| {
         (record.first_offset..record.last_offset.saturating_add(1), record.delivery_count)
@@ -35,12 +35,12 @@ pub(super) fn decode(
                     acquired.next_if(|(range, _)| range.end <= offset.get())
                 {
                     if let Some(gap) = Some(passed).filter(|it| !it.is_empty()) {
-                        note(gap, AcknowledgeType::Gap);
+                        acknowledge(gap, AcknowledgeType::Gap);
                     }
                 }
                 let Some((range, count)) = acquired.peek_mut() else { break };
                 if range.start < offset.get() {
-                    note(range.start..offset.get(), AcknowledgeType::Gap);
+                    acknowledge(range.start..offset.get(), AcknowledgeType::Gap);
                 } else if range.start > offset.get() {
                     continue;
                 }
@@ -65,7 +65,7 @@ pub(super) fn decode(
     let acknowledge_type =
         if decoded.is_ok() { AcknowledgeType::Gap } else { AcknowledgeType::Release };
     for (range, _) in acquired.filter(|(range, _)| !range.is_empty()) {
-        note(range, acknowledge_type);
+        acknowledge(range, acknowledge_type);
     }
     decoded.map_err(|error| {
         Error::refused(

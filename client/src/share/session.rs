@@ -10,7 +10,7 @@ use protocol::messages::share_fetch_response::PartitionData as Fetched;
 use protocol::{ApiKey, ErrorCode, StrBytes};
 use tokio::time::Instant;
 
-use super::{AcknowledgeType, Delivery, Outcome, Place, ShareOptions, records};
+use super::{AcknowledgeType, Delivery, Outcome, ShareOptions, TopicIdPartition, records};
 use crate::cluster::{Cluster, ConnectionType};
 use crate::error::Error;
 use crate::wire::millis;
@@ -32,9 +32,9 @@ pub(super) struct Session {
     /// The epoch of the next request.
     epoch: i32,
     /// The partitions that the leader fetches.
-    partitions: BTreeMap<Place, TopicPartition>,
+    partitions: BTreeMap<TopicIdPartition, TopicPartition>,
     /// The acknowledgements that are not sent yet.
-    pending: BTreeMap<Place, Outcome>,
+    pending: BTreeMap<TopicIdPartition, Outcome>,
     /// While a request is in flight, whether it has acknowledgements.
     in_flight: Option<bool>,
     /// True after a failure, until the metadata is refreshed.
@@ -45,20 +45,20 @@ pub(super) struct Session {
 pub(super) struct Request {
     body: ShareFetchRequest,
     fetches: bool,
-    outcomes: BTreeMap<Place, Outcome>,
+    outcomes: BTreeMap<TopicIdPartition, Outcome>,
 }
 
 /// The end of a request.
 pub(super) struct Exchange {
     pub(super) leader: NodeId,
-    pub(super) outcomes: BTreeMap<Place, Outcome>,
+    pub(super) outcomes: BTreeMap<TopicIdPartition, Outcome>,
     pub(super) requested_at: Instant,
     is_last: bool,
     response: Result<Vec<(TopicId, Fetched)>, Error>,
 }
 
 impl Session {
-    pub(super) fn note(
+    pub(super) fn record_acknowledgement(
         &mut self,
         (topic, partition): (TopicId, &TopicPartition),
         offsets: Range<i64>,
@@ -95,7 +95,7 @@ impl Session {
     pub(super) fn next_request(
         &mut self,
         purpose: Purpose,
-        wanted: BTreeMap<Place, TopicPartition>,
+        wanted: BTreeMap<TopicIdPartition, TopicPartition>,
         (options, member): (&ShareOptions, &StrBytes),
     ) -> Option<Request> {
         let renews = self
@@ -113,18 +113,18 @@ impl Session {
         let mut outcomes = std::mem::take(&mut self.pending);
         self.in_flight = Some(!outcomes.is_empty());
         let mut named = BTreeMap::from_iter(
-            outcomes.iter_mut().map(|(place, it)| (*place, batches(&mut it.acknowledge_types))),
+            outcomes.iter_mut().map(|(key, it)| (*key, batches(&mut it.acknowledge_types))),
         );
         let mut forgotten = Vec::new();
         if fetches {
-            for place in wanted.keys().filter(|place| !self.partitions.contains_key(place)) {
-                _ = named.entry(*place).or_default();
+            for key in wanted.keys().filter(|key| !self.partitions.contains_key(key)) {
+                _ = named.entry(*key).or_default();
             }
             let unwanted = self
                 .partitions
                 .keys()
                 .chain(outcomes.keys())
-                .filter(|place| !wanted.contains_key(place));
+                .filter(|key| !wanted.contains_key(key));
             forgotten.extend(unwanted.map(|(topic, index)| TopicPartitions {
                 topic_id: topic.0,
                 partitions: vec![index.get()],
@@ -167,9 +167,9 @@ impl Session {
                 Vec::new()
             });
         for (topic, result) in results {
-            let place = (topic, PartitionIndex(result.partition_index));
+            let key = (topic, PartitionIndex(result.partition_index));
             if let Some(Outcome { partition, result: outcome, .. }) =
-                exchange.outcomes.get_mut(&place)
+                exchange.outcomes.get_mut(&key)
             {
                 let doing = || format!("acknowledge records of {partition}");
                 *outcome = Error::check(
@@ -178,18 +178,18 @@ impl Session {
                     doing,
                 );
             }
-            let Some(partition) = self.partitions.get(&place).cloned() else { continue };
+            let Some(partition) = self.partitions.get(&key).cloned() else { continue };
             errors.extend(
                 Error::check(result.error_code, result.error_message.as_deref(), || {
                     format!("fetch from {partition}")
                 })
                 .err(),
             );
-            let note = |offsets, acknowledge_type| {
-                self.note((topic, &partition), offsets, acknowledge_type)
+            let acknowledge = |offsets, acknowledge_type| {
+                self.record_acknowledgement((topic, &partition), offsets, acknowledge_type)
             };
             errors.extend(
-                records::decode(exchange, (topic, &partition), result, received, note).err(),
+                records::decode(exchange, (topic, &partition), result, received, acknowledge).err(),
             );
         }
         self.epoch = if exchange.is_last { OPEN } else { self.epoch.checked_add(1).unwrap_or(1) };
@@ -198,7 +198,7 @@ impl Session {
     }
 }
 
-fn by_topic(named: BTreeMap<Place, Vec<AcknowledgementBatch>>) -> Vec<AcknowledgeTopic> {
+fn by_topic(named: BTreeMap<TopicIdPartition, Vec<AcknowledgementBatch>>) -> Vec<AcknowledgeTopic> {
     let mut topics = BTreeMap::<_, Vec<_>>::new();
     for ((topic, index), acknowledgement_batches) in named {
         topics

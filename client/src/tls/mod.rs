@@ -8,11 +8,11 @@ mod der;
 mod expiry;
 mod extension;
 mod jks;
+mod normalized;
 mod original;
 mod pem;
 mod read_ahead;
 mod records;
-mod stand_in;
 mod store;
 mod trust;
 

@@ -101,11 +101,11 @@ mod tests {
         let sent: Vec<u8> = (0..200_000).map(|number| number as u8).collect();
         let mut stream = ReadAhead::of(&sent[..]);
         let mut read = Vec::new();
-        let mut piece = [0; 4096];
+        let mut chunk = [0; 4096];
         loop {
-            match stream.read(&mut piece).await.expect("it is there") {
+            match stream.read(&mut chunk).await.expect("it is there") {
                 0 => break,
-                count => read.extend_from_slice(&piece[..count]),
+                count => read.extend_from_slice(&chunk[..count]),
             }
         }
         assert_eq!(read, sent);

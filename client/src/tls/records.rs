@@ -19,8 +19,8 @@ pub fn poll_read_record<S: AsyncRead + ?Sized>(
     cx: &mut Context<'_>,
     buffer: &mut ReadBuf<'_>,
 ) -> Poll<io::Result<()>> {
-    let room = buffer.remaining().min(RECORD);
-    let mut part = ReadBuf::new(buffer.initialize_unfilled_to(room));
+    let limit = buffer.remaining().min(RECORD);
+    let mut part = ReadBuf::new(buffer.initialize_unfilled_to(limit));
     ready!(stream.poll_read(cx, &mut part))?;
     let read = part.filled().len();
     buffer.advance(read);

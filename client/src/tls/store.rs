@@ -15,10 +15,10 @@ use super::pem;
 
 /// An unusable store.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("{place}: {why}")]
+#[error("{origin}: {why}")]
 pub struct BadStore {
     /// The path, or a description of the source.
-    pub place: String,
+    pub origin: String,
     /// The reason.
     pub why: Unreadable,
 }
@@ -92,13 +92,13 @@ pub struct Passwords<'a> {
 
 /// An unopened store, and its source.
 pub struct Store {
-    place: String,
+    origin: String,
     bytes: Vec<u8>,
 }
 
 impl fmt::Debug for Store {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Store").field("place", &self.place).finish_non_exhaustive()
+        f.debug_struct("Store").field("origin", &self.origin).finish_non_exhaustive()
     }
 }
 
@@ -106,14 +106,17 @@ impl Store {
     /// Uses this text, or reads the file; returns `None` if neither is given.
     pub fn of(text: Option<&str>, file: Option<&str>) -> Result<Option<Self>, BadStore> {
         if let Some(text) = text {
-            return Ok(Some(Self { place: "the text in the settings".into(), bytes: text.into() }));
+            return Ok(Some(Self {
+                origin: "the text in the settings".into(),
+                bytes: text.into(),
+            }));
         }
-        let Some(place) = file.filter(|path| !path.is_empty()) else { return Ok(None) };
+        let Some(origin) = file.filter(|path| !path.is_empty()) else { return Ok(None) };
         let failed = |error: std::io::Error| BadStore {
-            place: place.into(),
+            origin: origin.into(),
             why: Unreadable::File(error.to_string()),
         };
-        Ok(Some(Self { place: place.into(), bytes: fs::read(place).map_err(failed)? }))
+        Ok(Some(Self { origin: origin.into(), bytes: fs::read(origin).map_err(failed)? }))
     }
 
     /// Returns the trusted certificates, at least one. As in Java, a key in the store adds its own
@@ -144,9 +147,10 @@ impl Store {
     ) -> Result<Identity, BadStore> {
         let (key, chain) = match self.format() {
             Format::Pem(text) => {
-                let place = key.unwrap_or(self);
-                let key = pem::private_key(&String::from_utf8_lossy(&place.bytes), passwords.key());
-                let key = key.map_err(|why| place.refused(why))?;
+                let origin = key.unwrap_or(self);
+                let key =
+                    pem::private_key(&String::from_utf8_lossy(&origin.bytes), passwords.key());
+                let key = key.map_err(|why| origin.refused(why))?;
                 (key, pem::certificates(text).map_err(|why| self.refused(why))?)
             }
             Format::Jks => jks::open(&self.bytes, passwords.store)
@@ -188,7 +192,7 @@ impl Store {
     }
 
     fn refused(&self, why: Unreadable) -> BadStore {
-        BadStore { place: self.place.clone(), why }
+        BadStore { origin: self.origin.clone(), why }
     }
 }
 

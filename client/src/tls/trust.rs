@@ -29,7 +29,7 @@ use x509_cert::spki::ObjectIdentifier;
 use x509_cert::{Certificate, Version};
 
 use super::extension::Id;
-use super::stand_in::{self, CLIENT_AUTH, SERVER_AUTH};
+use super::normalized::{self, CLIENT_AUTH, SERVER_AUTH};
 
 /// The extension `nsCertType`, which many guides for OpenSSL still add.
 const NETSCAPE_TYPE: ObjectIdentifier = ObjectIdentifier::new_unwrap("2.16.840.1.113730.1.1");
@@ -96,7 +96,7 @@ impl Trust {
         now: UnixTime,
     ) -> Result<(), Error> {
         let algorithms = self.algorithms.all;
-        stand_in::verify_chain(own, intermediates, &self.authorities, purpose, now, algorithms)
+        normalized::verify_chain(own, intermediates, &self.authorities, purpose, now, algorithms)
     }
 }
 
@@ -139,7 +139,7 @@ macro_rules! verify_signatures {
             certificate: &CertificateDer<'_>,
             signature: &DigitallySignedStruct,
         ) -> Result<HandshakeSignatureValid, Error> {
-            let certificate = stand_in::of_peer(certificate)?;
+            let certificate = normalized::of_peer(certificate)?;
             verify_tls12_signature(message, &certificate, signature, &self.trust.algorithms)
         }
 
@@ -149,7 +149,7 @@ macro_rules! verify_signatures {
             certificate: &CertificateDer<'_>,
             signature: &DigitallySignedStruct,
         ) -> Result<HandshakeSignatureValid, Error> {
-            let certificate = stand_in::of_peer(certificate)?;
+            let certificate = normalized::of_peer(certificate)?;
             verify_tls13_signature(message, &certificate, signature, &self.trust.algorithms)
         }
 
@@ -209,7 +209,7 @@ impl ServerCertVerifier for Servers {
             self.trust.verify_chain(own, intermediates, SERVER_AUTH, now)?;
         }
         if self.checks_host {
-            verify_server_name(&ParsedCertificate::try_from(&stand_in::of_peer(own)?)?, host)?;
+            verify_server_name(&ParsedCertificate::try_from(&normalized::of_peer(own)?)?, host)?;
         }
         Ok(ServerCertVerified::assertion())
     }

@@ -5,7 +5,7 @@ use std::path::Path;
 use std::process::Stdio;
 use std::time::Duration;
 
-use bench::verify::Seal;
+use bench::verify::VerificationTag;
 use client::producer::{Producer, ProducerOptions, Record};
 use client::{Address, Cluster, ClusterOptions};
 use protocol::ids::{PartitionIndex, TopicName};
@@ -85,8 +85,8 @@ fn write_numbers(broker: &Sapwood, numbers: &[u64]) {
         for sequence in numbers {
             let sequence = *sequence;
             let due = Duration::ZERO;
-            let seal = Seal { run: 7, producer: 0, sequence, due, is_aborted: false };
-            let record = Record::new(topic.clone(), seal.put(b"")).partition(PartitionIndex(0));
+            let tag = VerificationTag { run: 7, producer: 0, sequence, due, is_aborted: false };
+            let record = Record::new(topic.clone(), tag.put(b"")).partition(PartitionIndex(0));
             producer.write(record).await.expect("records are written");
         }
     });

@@ -1,22 +1,23 @@
 //! `sapwood bench` without a command: assesses a cluster, or two, in about a minute each.
 //!
-//! An [`Examiner`] searches for the highest sustainable rate, and then measures the latencies at
+//! An [`Assessor`] searches for the highest sustainable rate, and then measures the latencies at
 //! half of it. Each rate is a [`Trial`](trial::Trial) with readers, on a
-//! [`ScratchTopic`](scratch_topic::ScratchTopic) of its own. A [`Survey`](survey::Survey) of the
-//! brokers tells how much it may write, and what held it back.
+//! [`ScratchTopic`](scratch_topic::ScratchTopic) of its own. A
+//! [`BrokerSnapshot`](snapshot::BrokerSnapshot) of the brokers tells how much it may write, and
+//! what held it back.
 
-mod examiner;
-mod grade;
+mod assessor;
 mod scratch_topic;
 mod search;
-mod survey;
+mod snapshot;
+mod status;
 mod trial;
 
 use std::io::Write;
 use std::path::PathBuf;
 
 use clap::Args;
-use cli::terminal::note;
+use cli::terminal::print_note;
 use cli::{BrokerArgs, DurationArg, Exit, Failure, Signals};
 use serde_json::Value;
 
@@ -25,7 +26,7 @@ use super::outputs::write_result;
 use crate::assessment::Assessment;
 use crate::quantity::Rate;
 use crate::screen::print_assessments;
-use examiner::Examiner;
+use assessor::Assessor;
 
 /// The note for a comparison of a cluster with itself.
 const SAME_TARGET: &str = "Both names lead to the same brokers, so any difference is noise.";
@@ -67,16 +68,16 @@ pub(super) struct Assess {
 impl Assess {
     pub(super) async fn run(self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
         let mut signals = Signals::with_hangup();
-        let examiners = tokio::select! {
-            examiners = Box::pin(self.connect()) => examiners?,
+        let assessors = tokio::select! {
+            assessors = Box::pin(self.connect()) => assessors?,
             _ = signals.next() => return Err(interrupted()),
         };
-        let is_same = matches!(&examiners[..], [one, other] if one.has_same_target_as(other));
+        let is_same = matches!(&assessors[..], [one, other] if one.has_same_target_as(other));
         if is_same {
-            note(SAME_TARGET);
+            print_note(SAME_TARGET);
         }
         let (mut assessments, results, ending) =
-            Box::pin(take_turns(examiners, &mut signals)).await;
+            Box::pin(assess_all(assessors, &mut signals)).await;
         if assessments.is_empty() {
             return ending;
         }
@@ -90,16 +91,16 @@ impl Assess {
         ending?;
         saved?;
         printed?;
-        verdict(&assessments)
+        check_passed(&assessments)
     }
 
     /// Connects to all clusters, so that a wrong address is noticed before any load begins.
-    async fn connect(&self) -> Result<Vec<Examiner<'_>>, Failure> {
-        let mut examiners = vec![Examiner::connect(self, &self.brokers).await?];
+    async fn connect(&self) -> Result<Vec<Assessor<'_>>, Failure> {
+        let mut assessors = vec![Assessor::connect(self, &self.brokers).await?];
         if let Some(other) = &self.against {
-            examiners.push(Examiner::connect(self, &self.brokers.of_another(other)).await?);
+            assessors.push(Assessor::connect(self, &self.brokers.of_another(other)).await?);
         }
-        Ok(examiners)
+        Ok(assessors)
     }
 
     /// Writes the files. The result of a second cluster goes inside that of the first.
@@ -113,7 +114,7 @@ impl Assess {
         });
         write_result(&result.unwrap_or_default(), self.json.as_deref(), self.html.as_deref())?;
         if let Some(path) = &self.html {
-            note(format_args!("wrote {}", path.display()));
+            print_note(format_args!("wrote {}", path.display()));
         }
         Ok(())
     }
@@ -121,15 +122,15 @@ impl Assess {
 
 /// Tests one cluster after the other, because they share the tester's processors. Returns the
 /// assessments and results of those that have finished, and the failure of one that has not.
-async fn take_turns(
-    examiners: Vec<Examiner<'_>>,
+async fn assess_all(
+    assessors: Vec<Assessor<'_>>,
     signals: &mut Signals,
 ) -> (Vec<Assessment>, Vec<Value>, Result<(), Failure>) {
     let mut assessments = Vec::new();
     let mut results = Vec::new();
-    for examiner in examiners {
-        let name = examiner.name.clone();
-        match Box::pin(examiner.assess(signals)).await {
+    for assessor in assessors {
+        let name = assessor.name.clone();
+        match Box::pin(assessor.assess(signals)).await {
             Ok((assessment, result)) => {
                 assessments.push(assessment);
                 results.push(result);
@@ -155,7 +156,7 @@ fn unfinished(cluster: &str, failure: Failure) -> Failure {
 }
 
 /// Fails if a cluster sustained no rate, or if not every record arrived.
-fn verdict(assessments: &[Assessment]) -> Result<(), Failure> {
+fn check_passed(assessments: &[Assessment]) -> Result<(), Failure> {
     match assessments.iter().find(|assessment| !assessment.is_passed()) {
         Some(failed) => Err(Failure::failed(format!("{} did not pass the test", failed.cluster))),
         None => Ok(()),

@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use cli::Failure;
 
-use super::grade::{Grade, p99};
-use super::survey::Survey;
+use super::snapshot::BrokerSnapshot;
+use super::status::{TrialStatus, p99};
 use crate::assessment::{Evidence, Step};
 use crate::clock::ms;
 use crate::engine::{OMITTED, Observer, Outcome, Plan};
@@ -19,7 +19,7 @@ pub(super) struct Trial {
     pub(super) rate: f64,
     pub(super) plan: Plan,
     pub(super) outcome: Outcome,
-    pub(super) grade: Grade,
+    pub(super) status: TrialStatus,
     pub(super) evidence: Evidence,
     /// True if a broker came or went meanwhile, so that the latencies are those of a failover.
     pub(super) is_disturbed: bool,
@@ -27,10 +27,10 @@ pub(super) struct Trial {
 
 impl Trial {
     /// Judges a run by its outcome, and by the surveys before and after it.
-    pub(super) fn judge(
+    pub(super) fn evaluate(
         plan: Plan,
         (mut outcome, load): (Outcome, Load),
-        [before, after]: [&Survey; 2],
+        [before, after]: [&BrokerSnapshot; 2],
         p99_limit: Duration,
     ) -> Self {
         let rate = plan.writing.as_ref().and_then(|it| it.rate.per_second()).unwrap_or_default();
@@ -41,13 +41,13 @@ impl Trial {
         let end = plan.duration.unwrap_or_default() + plan.interval / 2;
         outcome.rows.retain(|row| row.ended <= end.as_secs_f64());
         let stats = &outcome.total.stats;
-        let arrived = outcome.verdict.unwrap_or_default().verified;
+        let arrived = outcome.integrity.unwrap_or_default().verified;
         let reached = arrived as f64 / plan.end().unwrap_or_default().as_secs_f64();
         let is_throttled = !after.throttled_since(before).is_zero();
-        let grade = match Grade::of(rate, reached, stats, p99_limit) {
-            failed @ Grade::Failed(_) => failed,
-            _ if is_throttled => Grade::Throttled,
-            grade => grade,
+        let status = match TrialStatus::of(rate, reached, stats, p99_limit) {
+            failed @ TrialStatus::Failed(_) => failed,
+            _ if is_throttled => TrialStatus::Throttled,
+            status => status,
         };
         let evidence = Evidence {
             error: stats.errors.keys().next().cloned(),
@@ -56,15 +56,22 @@ impl Trial {
             load,
             slowest_disk: after.slowest_disk_since(before),
             // Reading always takes a little longer, so writing must be well within the limit.
-            are_readers_late: grade == Grade::TooSlow
+            are_readers_late: status == TrialStatus::TooSlow
                 && stats.response.quantile(0.99) < p99_limit / 2,
         };
-        Self { rate, plan, outcome, grade, evidence, is_disturbed: before.brokers != after.brokers }
+        Self {
+            rate,
+            plan,
+            outcome,
+            status,
+            evidence,
+            is_disturbed: before.brokers != after.brokers,
+        }
     }
 
     /// Returns its summary.
     pub(super) fn step(&self) -> Step {
-        let is_sustained = self.grade == Grade::Sustained && !self.is_disturbed;
+        let is_sustained = self.status == TrialStatus::Sustained && !self.is_disturbed;
         Step {
             rate: self.rate,
             reached: if is_sustained { self.rate } else { self.outcome.total.write_rate() },
@@ -73,7 +80,7 @@ impl Trial {
             result: if self.is_disturbed {
                 "a broker came or went".to_owned()
             } else {
-                self.grade.to_string()
+                self.status.to_string()
             },
         }
     }

@@ -61,7 +61,7 @@ fn writing_plan() -> Plan {
         producers: 1,
         count: None,
         options: ProducerOptions::default(),
-        is_sealed: false,
+        is_tagged: false,
         transaction_length: None,
     };
     Plan { writing: Some(writing), duration: Some(seconds(60)), ..plan() }
@@ -72,10 +72,10 @@ fn monitor(plan: &Plan) -> RunMonitor<'_> {
     let control = Arc::default();
     let (done, _) = mpsc::channel(1);
     let reading = plan.reading.as_ref().expect("the plan has readers");
-    let (lanes, verifiers) = reader::lanes(plan, reading, &BTreeMap::new(), &control);
-    let lanes = lanes.into_iter().map(|lane| lane.start(done.clone()).expect("a thread"));
-    let reader_pool = ReaderPool { lanes: lanes.collect(), verifiers, partitions: 1 };
-    reader_pool.lanes[0].recorder.positioned.store(1, Ordering::Relaxed);
+    let (shards, verifiers) = reader::shards(plan, reading, &BTreeMap::new(), &control);
+    let shards = shards.into_iter().map(|shard| shard.start(done.clone()).expect("a thread"));
+    let reader_pool = ReaderPool { shards: shards.collect(), verifiers, partitions: 1 };
+    reader_pool.shards[0].recorder.positioned.store(1, Ordering::Relaxed);
     RunMonitor::new(plan, &control, &LocalBrokers::default(), Vec::new(), reader_pool)
 }
 
@@ -90,7 +90,7 @@ impl RunMonitor<'_> {
     }
 
     fn reads(&self, began: Duration, ended: Duration) {
-        self.reader_pool.lanes[0].recorder.note(|stats| {
+        self.reader_pool.shards[0].recorder.record(|stats| {
             stats.received(Period { began, ended });
             stats.read.add(100);
         });
@@ -135,7 +135,7 @@ fn unread_records_after_a_silence_are_errors() {
     let plan = plan();
     let mut monitor = monitor(&plan);
     monitor.reads(seconds(0), seconds(1));
-    monitor.reader_pool.lanes[0].recorder.lag.store(7, Ordering::Relaxed);
+    monitor.reader_pool.shards[0].recorder.lag.store(7, Ordering::Relaxed);
     monitor.tick(seconds(1));
     monitor.tick(seconds(11));
     assert!(monitor.control.readers.is_raised(), "the wait is limited");

@@ -31,7 +31,7 @@ pub(super) const SCRIPT: Script = Script {
 };
 
 /// The maximum number of records that are in flight or whose results have not been processed yet.
-const UNSETTLED_MAX: usize = 200_000;
+const PENDING_MAX: usize = 200_000;
 
 fn run(args: Vec<String>) -> ExitCode {
     start(async move |output| perform(&args, output).await)
@@ -87,7 +87,7 @@ fn prepare(parsed: &Parsed, output: &mut Output) -> Result<Load, JavaException> 
     let seed = parsed.number::<i64>(&options::RANDOM_SEED).unwrap_or(0).cast_unsigned();
     let range = number(&options::RECORD_KEY_RANGE, 1);
     let keys = match parsed.text(&options::KEY_DISTRIBUTION).as_deref() {
-        Some("range") => Keys::InTurn(range),
+        Some("range") => Keys::RoundRobin(range),
         Some("random") => Keys::random(range, seed),
         _ => Keys::None,
     };
@@ -167,9 +167,9 @@ impl Load {
         let warmup = self.warmup;
         let interval = self.interval_ms;
         let metrics = self.metrics;
-        let (sent, settled) = mpsc::channel(UNSETTLED_MAX);
+        let (sent, completed) = mpsc::channel(PENDING_MAX);
         let (done, stats) =
-            tokio::join!(self.send(sent), settle(settled, warmup, interval, output));
+            tokio::join!(self.send(sent), await_deliveries(completed, warmup, interval, output));
         done?;
         let (all, steady) = stats;
         all.print_total(output);
@@ -217,7 +217,7 @@ impl Load {
 
 /// Waits for each record in turn. A record that completes before an earlier one in another
 /// partition is therefore noticed slightly late.
-async fn settle(
+async fn await_deliveries(
     mut sent: mpsc::Receiver<Sent>,
     warmup: u64,
     interval_ms: u64,

@@ -104,7 +104,7 @@ pub(super) fn warn_of_journal(paths: &[PathBuf]) {
     };
     let paths: Vec<_> = paths.iter().filter_map(|path| path.canonicalize().ok()).collect();
     if let Some(dir) = paths.iter().flat_map(|path| path.ancestors().take(3)).find(has_crashed) {
-        cli::terminal::note(format!(
+        cli::terminal::print_note(format!(
             "warning: {} was not closed cleanly, so its newest records may be only in its journal\n  try: start the broker, which restores them",
             dir.display()
         ));

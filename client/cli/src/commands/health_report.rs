@@ -14,10 +14,10 @@ use tokio::time::timeout;
 
 use super::cluster::cause;
 use super::cluster::checks::{self, Check};
-use super::cluster::survey::{CONNECT_TIMEOUT, Survey};
+use super::cluster::snapshot::{CONNECT_TIMEOUT, ClusterSnapshot};
 
 /// The time after which a cluster that has not described itself counts as down.
-const SURVEY_TIMEOUT: Duration = Duration::from_secs(10);
+const SNAPSHOT_TIMEOUT: Duration = Duration::from_secs(10);
 
 const SEE_DOCTOR: &str = "`sapwood doctor` checks everything.";
 /// The advice for a broker whose report is missing.
@@ -28,20 +28,20 @@ pub(super) const SEE_HEALTH: &str = "`sapwood cluster health` checks each broker
 /// It costs one request for the metadata of all topics, two small ones, and one to each broker,
 /// which responds from its memory.
 pub(super) async fn health_report(admin: &Admin) -> HealthReport {
-    let survey = match timeout(SURVEY_TIMEOUT, Box::pin(Survey::of(admin))).await {
-        Ok(Ok(survey)) => survey,
+    let snapshot = match timeout(SNAPSHOT_TIMEOUT, Box::pin(ClusterSnapshot::of(admin))).await {
+        Ok(Ok(snapshot)) => snapshot,
         Ok(Err(error)) => return only(failure(&error)),
         Err(_) => {
             return only(finding(Severity::Error, "the cluster does not respond", SEE_DOCTOR));
         }
     };
-    let pipelines = Collected::ask(admin, survey.responding().map(|broker| broker.id));
-    let (of_cluster, pipelines) = tokio::join!(of_cluster(admin, &survey), pipelines);
-    let pipelines = pipelines.within(&survey);
+    let pipelines = Collected::ask(admin, snapshot.responding().map(|broker| broker.id));
+    let (of_cluster, pipelines) = tokio::join!(of_cluster(admin, &snapshot), pipelines);
+    let pipelines = pipelines.within(&snapshot);
     let mut findings = Vec::from_iter(of_cluster.into_iter().chain(pipelines.silent_broker()));
     findings.extend(Problem::merged(&pipelines.facts.problems()).into_iter().map(|(_, it)| it));
     findings.sort_by_key(|finding| Reverse(finding.severity));
-    let cluster = match survey.controller {
+    let cluster = match snapshot.controller {
         Ok(_) => "The cluster is healthy.",
         Err(_) => "The brokers respond, but the state of the controllers is unknown.",
     };
@@ -89,8 +89,8 @@ impl Collected {
     }
 
     /// Accounts for the live brokers that were not asked, because they are unreachable.
-    pub(super) fn within(mut self, survey: &Survey) -> Self {
-        self.facts.are_complete &= survey.unreachable.is_empty();
+    pub(super) fn within(mut self, snapshot: &ClusterSnapshot) -> Self {
+        self.facts.are_complete &= snapshot.unreachable.is_empty();
         self
     }
 
@@ -116,19 +116,19 @@ impl Collected {
 }
 
 /// Returns the causes of an outage, or else the warnings and the worst condition of partitions.
-async fn of_cluster(admin: &Admin, survey: &Survey) -> Vec<Finding> {
-    let mut findings = cause::all(survey);
+async fn of_cluster(admin: &Admin, snapshot: &ClusterSnapshot) -> Vec<Finding> {
+    let mut findings = cause::all(snapshot);
     for finding in &mut findings {
         finding.advice = format!("{} {SEE_DOCTOR}", finding.advice);
     }
     if findings.iter().all(|finding| finding.severity != Severity::Error) {
-        findings.extend(of_partitions(admin, survey).await);
+        findings.extend(of_partitions(admin, snapshot).await);
     }
     findings
 }
 
-async fn of_partitions(admin: &Admin, survey: &Survey) -> Option<Finding> {
-    let checks = match timeout(CONNECT_TIMEOUT, checks::of_partitions(admin, survey)).await {
+async fn of_partitions(admin: &Admin, snapshot: &ClusterSnapshot) -> Option<Finding> {
+    let checks = match timeout(CONNECT_TIMEOUT, checks::of_partitions(admin, snapshot)).await {
         Ok(Ok(checks)) => checks,
         Ok(Err(error)) => return Some(failure(&error)),
         Err(_) => {

@@ -24,7 +24,7 @@ pub(crate) async fn inventory(admin: &Admin) -> Result<ClusterInventory, Error> 
     for Broker { id, rack, .. } in self::brokers(&view) {
         let mut broker = BrokerInventory { rack, ..responding.remove(&id).unwrap_or_default() };
         if broker.dirs.is_empty() {
-            terminal::note(format!(
+            terminal::print_note(format!(
                 "warning: broker {id} gets no replicas, because it has not reported a working log directory"
             ));
         } else {

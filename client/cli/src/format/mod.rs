@@ -36,11 +36,11 @@ use time::TimeFormat;
 /// A parsed format.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Format {
-    pieces: Vec<Piece>,
+    elements: Vec<Element>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-enum Piece {
+enum Element {
     Text(Vec<u8>),
     Key(Encoding),
     KeyLength,
@@ -66,34 +66,34 @@ impl Format {
 
     /// Parses to the end, or to the closing brace of a header format.
     fn parse_until(rest: &mut &str, braced: bool) -> Result<Self, Failure> {
-        let mut pieces = Vec::new();
+        let mut elements = Vec::new();
         loop {
             let stop = rest.find(|c| c == '%' || (braced && c == '}')).unwrap_or(rest.len());
             let (text, after) = rest.split_at(stop);
             if !text.is_empty() {
-                pieces.push(Piece::Text(escape::unescape(text)?));
+                elements.push(Element::Text(escape::unescape(text)?));
             }
             let mut after = after.chars();
             match after.next() {
                 None if braced => return Err(Failure::usage("a \"%h{\" is not closed with \"}\"")),
-                None => return Ok(Self { pieces }),
+                None => return Ok(Self { elements }),
                 Some('}') => {
                     *rest = after.as_str();
-                    return Ok(Self { pieces });
+                    return Ok(Self { elements });
                 }
                 Some(_) => {}
             }
             let token = after.next();
             *rest = after.as_str();
-            pieces.push(Piece::parse(token, rest)?);
+            elements.push(Element::parse(token, rest)?);
         }
     }
 
     /// Returns whether it prints a key or value in hexadecimal or Base64. Those stand for the
     /// stored bytes, which a program may read back.
     pub(super) fn is_binary(&self) -> bool {
-        self.pieces.iter().any(|piece| match piece {
-            Piece::Key(encoding) | Piece::Value(encoding) => {
+        self.elements.iter().any(|element| match element {
+            Element::Key(encoding) | Element::Value(encoding) => {
                 matches!(encoding, Encoding::Hex | Encoding::Base64)
             }
             _ => false,
@@ -107,19 +107,19 @@ impl Format {
         number: u64,
         out: &mut (dyn Write + Send),
     ) -> io::Result<()> {
-        self.pieces.iter().try_for_each(|piece| piece.print(record, number, out))
+        self.elements.iter().try_for_each(|element| element.print(record, number, out))
     }
 
     /// Prints a header in this format. The key and value tokens refer to the header's key and
     /// value.
     fn print_header(&self, header: &Header, out: &mut (dyn Write + Send)) -> io::Result<()> {
-        for piece in &self.pieces {
-            match piece {
-                Piece::Text(text) => out.write_all(text)?,
-                Piece::Key(encoding) => encoding.print(Some(&header.key), out)?,
-                Piece::KeyLength => write!(out, "{}", header.key.len())?,
-                Piece::Value(encoding) => encoding.print(header.value.as_deref(), out)?,
-                Piece::ValueLength => write!(out, "{}", length(header.value.as_deref()))?,
+        for element in &self.elements {
+            match element {
+                Element::Text(text) => out.write_all(text)?,
+                Element::Key(encoding) => encoding.print(Some(&header.key), out)?,
+                Element::KeyLength => write!(out, "{}", header.key.len())?,
+                Element::Value(encoding) => encoding.print(header.value.as_deref(), out)?,
+                Element::ValueLength => write!(out, "{}", length(header.value.as_deref()))?,
                 _ => {}
             }
         }
@@ -127,9 +127,9 @@ impl Format {
     }
 }
 
-impl Piece {
+impl Element {
     fn parse(token: Option<char>, rest: &mut &str) -> Result<Self, Failure> {
-        let piece = match token {
+        let element = match token {
             Some('k') => Self::Key(Encoding::parse(rest)?),
             Some('s' | 'v') => Self::Value(Encoding::parse(rest)?),
             Some('K') => Self::KeyLength,
@@ -155,7 +155,7 @@ impl Piece {
                     .advise("use %v %k %t %p %o %e %d %h %H %i %V %K, or %% for a percent sign"));
             }
         };
-        Ok(piece)
+        Ok(element)
     }
 
     fn print(&self, record: &Record, number: u64, out: &mut (dyn Write + Send)) -> io::Result<()> {

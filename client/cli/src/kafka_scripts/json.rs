@@ -81,20 +81,23 @@ mod tests {
 
     use super::*;
 
-    fn complaint<T: std::fmt::Debug>(read: Result<T, JavaException>) -> String {
+    fn error_message<T: std::fmt::Debug>(read: Result<T, JavaException>) -> String {
         read.expect_err("it is wrong").message().to_owned()
     }
 
     #[test]
     fn errors_are_worded_as_in_kafka() {
-        assert_eq!(complaint(field(&json!([]), "x")), "Expected JSON object, received []");
-        assert_eq!(complaint(field(&json!({}), "x")), "No such field exists: `x`");
-        assert_eq!(complaint(array(&json!({}))), "Expected JSON array, received {}");
-        assert_eq!(complaint(text(&json!(1))), "Expected `String` value, received 1");
+        assert_eq!(error_message(field(&json!([]), "x")), "Expected JSON object, received []");
+        assert_eq!(error_message(field(&json!({}), "x")), "No such field exists: `x`");
+        assert_eq!(error_message(array(&json!({}))), "Expected JSON array, received {}");
+        assert_eq!(error_message(text(&json!(1))), "Expected `String` value, received 1");
         let large = json!(1_i64 << 40);
-        assert_eq!(complaint(integer(&large)), "Expected `Integer` value, received 1099511627776");
         assert_eq!(
-            complaint(list(&large, integer)).split(',').next(),
+            error_message(integer(&large)),
+            "Expected `Integer` value, received 1099511627776"
+        );
+        assert_eq!(
+            error_message(list(&large, integer)).split(',').next(),
             Some("Expected `JSON array` value")
         );
         assert_eq!(long(&large), Ok(1 << 40));

@@ -6,7 +6,7 @@
 use client::untrusted::shell_word;
 
 use super::zookeeper::{BROKER_PORT, find_brokers};
-use crate::terminal::note;
+use crate::terminal::print_note;
 
 /// The meaning of a removed option today.
 #[derive(Clone, Copy)]
@@ -79,11 +79,11 @@ impl Tool<'_> {
                     found.replaced_by(BOOTSTRAP, &brokers)
                 }
                 FlagStatus::Renamed(new) if !has_option(&args, new) => {
-                    note(format!("--{} was removed from Kafka; using --{new}.", found.name));
+                    print_note(format!("--{} was removed from Kafka; using --{new}.", found.name));
                     found.replaced_by(new, found.value)
                 }
                 _ => {
-                    note(format!("--{} was removed from Kafka; ignoring it.", found.name));
+                    print_note(format!("--{} was removed from Kafka; ignoring it.", found.name));
                     found.removed()
                 }
             };

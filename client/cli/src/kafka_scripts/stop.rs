@@ -24,7 +24,7 @@ pub enum Stop {
 impl Stop {
     /// Handles the reasons that are common to all tools, and returns the exit code. Exceptions are
     /// left to the caller, as `Err`.
-    pub fn settle(self, parser: &Parser, output: &mut Output) -> Result<u8, JavaException> {
+    pub fn handle_common(self, parser: &Parser, output: &mut Output) -> Result<u8, JavaException> {
         match self {
             Self::Usage(message) => {
                 output.error(message);
@@ -53,10 +53,10 @@ impl Stop {
         }
     }
 
-    /// Like [`Stop::settle`], but also handles an exception by printing only its message. Returns
-    /// the exit code.
+    /// Like [`Stop::handle_common`], but also handles an exception by printing only its message.
+    /// Returns the exit code.
     pub(super) fn end(self, parser: &Parser, output: &mut Output) -> u8 {
-        self.settle(parser, output).unwrap_or_else(|exception| output.caught(&exception))
+        self.handle_common(parser, output).unwrap_or_else(|exception| output.caught(&exception))
     }
 }
 

@@ -9,7 +9,7 @@ use client::platform::is_loopback;
 use protocol::zookeeper::{Handshake, Reader, Writer, op};
 use serde::Deserialize;
 
-use crate::terminal::note;
+use crate::terminal::print_note;
 
 /// The default port of ZooKeeper.
 const ZOOKEEPER_PORT: u16 = 2181;
@@ -46,7 +46,7 @@ pub(super) fn find_brokers(connect: &str) -> io::Result<String> {
     match found {
         Err(error) if error.kind() == ErrorKind::ConnectionRefused && is_loopback(host) => {
             let brokers = format!("{host}:{BROKER_PORT}");
-            note(format!(
+            print_note(format!(
                 "ZooKeeper is not running at {connect}; using --bootstrap-server {brokers}."
             ));
             Ok(brokers)

@@ -2,7 +2,7 @@
 
 use super::fit::Rank;
 use super::plain;
-use super::reading::label;
+use super::terminal_cell::label;
 
 /// A column, with the name of its field. The key is in lower case, with `_` between words.
 ///

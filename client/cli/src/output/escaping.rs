@@ -4,7 +4,7 @@ use std::io::{self, Write};
 
 use client::untrusted::printable_lines;
 
-use super::paint::runs;
+use super::paint::spans;
 
 /// A writer that escapes the control characters in text, except line feeds and tabs. JSON keeps its
 /// meaning. Only the colours of [`paint`](super::paint()) pass.
@@ -14,9 +14,9 @@ pub(crate) struct Escaping<W>(pub(crate) W);
 impl<W: Write> Write for Escaping<W> {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         let text = String::from_utf8_lossy(bytes);
-        for (code, run) in runs(&text) {
+        for (code, span) in spans(&text) {
             self.0.write_all(code.as_bytes())?;
-            self.0.write_all(printable_lines(run).as_bytes())?;
+            self.0.write_all(printable_lines(span).as_bytes())?;
         }
         Ok(bytes.len())
     }

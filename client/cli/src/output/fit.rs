@@ -23,7 +23,7 @@ pub(super) enum Rank {
 
 /// The room that a column needs.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Need {
+pub(super) struct WidthRequirement {
     pub(super) rank: Rank,
     /// The least width at which it is readable; at most `full`.
     pub(super) least: usize,
@@ -34,18 +34,21 @@ pub(super) struct Need {
 }
 
 /// Returns the width of each column, which is 0 for a hidden one. Returns `None` if the essential
-/// columns do not fit into `room`.
-pub(super) fn widths(needs: &[Need], room: usize) -> Option<Vec<usize>> {
-    let kept = kept(needs, room)?;
-    let mut widths = vec![0; needs.len()];
+/// columns do not fit into `available_width`.
+pub(super) fn widths(
+    requirements: &[WidthRequirement],
+    available_width: usize,
+) -> Option<Vec<usize>> {
+    let kept = kept(requirements, available_width)?;
+    let mut widths = vec![0; requirements.len()];
     for at in &kept {
-        widths[*at] = needs[*at].least;
+        widths[*at] = requirements[*at].least;
     }
     // The narrowest column grows first, and names grow before text that can wrap.
-    for _ in total(needs, &kept, 0)..room {
-        let squeezed = kept.iter().filter(|at| widths[**at] < needs[**at].full);
-        let next =
-            squeezed.min_by_key(|at| (needs[**at].wraps || widths[**at] >= GENEROUS, widths[**at]));
+    for _ in total(requirements, &kept, 0)..available_width {
+        let squeezed = kept.iter().filter(|at| widths[**at] < requirements[**at].full);
+        let next = squeezed
+            .min_by_key(|at| (requirements[**at].wraps || widths[**at] >= GENEROUS, widths[**at]));
         let Some(at) = next else { break };
         widths[*at] += 1;
     }
@@ -53,20 +56,20 @@ pub(super) fn widths(needs: &[Need], room: usize) -> Option<Vec<usize>> {
 }
 
 /// Admits the columns by rank, and from the left within a rank.
-fn kept(needs: &[Need], room: usize) -> Option<Vec<usize>> {
-    let of = |rank| (0..needs.len()).filter(move |at| needs[*at].rank == rank);
-    let all = Vec::from_iter(0..needs.len());
-    if total(needs, &all, usize::MAX) <= room {
+fn kept(requirements: &[WidthRequirement], available_width: usize) -> Option<Vec<usize>> {
+    let of = |rank| (0..requirements.len()).filter(move |at| requirements[*at].rank == rank);
+    let all = Vec::from_iter(0..requirements.len());
+    if total(requirements, &all, usize::MAX) <= available_width {
         return Some(all);
     }
     let mut kept = Vec::from_iter(of(Rank::Essential).chain(of(Rank::Alarming)));
-    if total(needs, &kept, 0) > room {
+    if total(requirements, &kept, 0) > available_width {
         return None;
     }
     for (rank, limit) in [(Rank::Ordinary, COMFORTABLE), (Rank::Minor, GENEROUS)] {
         for at in of(rank) {
             kept.push(at);
-            if total(needs, &kept, limit) > room {
+            if total(requirements, &kept, limit) > available_width {
                 kept.pop();
             }
         }
@@ -75,8 +78,9 @@ fn kept(needs: &[Need], room: usize) -> Option<Vec<usize>> {
 }
 
 /// Returns the width of these columns, if each is squeezed to `limit` as far as it can be.
-fn total(needs: &[Need], kept: &[usize], limit: usize) -> usize {
-    let each = kept.iter().map(|at| limit.clamp(needs[*at].least, needs[*at].full) + GAP);
+fn total(requirements: &[WidthRequirement], kept: &[usize], limit: usize) -> usize {
+    let each =
+        kept.iter().map(|at| limit.clamp(requirements[*at].least, requirements[*at].full) + GAP);
     each.sum::<usize>().saturating_sub(GAP)
 }
 
@@ -84,24 +88,24 @@ fn total(needs: &[Need], kept: &[usize], limit: usize) -> usize {
 mod tests {
     use super::*;
 
-    fn rigid(rank: Rank, width: usize) -> Need {
-        Need { rank, least: width, full: width, wraps: false }
+    fn rigid(rank: Rank, width: usize) -> WidthRequirement {
+        WidthRequirement { rank, least: width, full: width, wraps: false }
     }
 
     #[test]
     fn the_least_important_columns_go_first() {
         let ranks = [Rank::Essential, Rank::Blank, Rank::Minor, Rank::Ordinary, Rank::Alarming];
-        let needs = ranks.map(|rank| rigid(rank, 8));
-        assert_eq!(widths(&needs, 48), Some(vec![8, 8, 8, 8, 8]));
-        assert_eq!(widths(&needs, 47), Some(vec![8, 0, 8, 8, 8]));
-        assert_eq!(widths(&needs, 37), Some(vec![8, 0, 0, 8, 8]));
-        assert_eq!(widths(&needs, 27), Some(vec![8, 0, 0, 0, 8]));
-        assert_eq!(widths(&needs, 17), None);
+        let requirements = ranks.map(|rank| rigid(rank, 8));
+        assert_eq!(widths(&requirements, 48), Some(vec![8, 8, 8, 8, 8]));
+        assert_eq!(widths(&requirements, 47), Some(vec![8, 0, 8, 8, 8]));
+        assert_eq!(widths(&requirements, 37), Some(vec![8, 0, 0, 8, 8]));
+        assert_eq!(widths(&requirements, 27), Some(vec![8, 0, 0, 0, 8]));
+        assert_eq!(widths(&requirements, 17), None);
     }
 
     #[test]
     fn one_long_name_does_not_push_the_numbers_out() {
-        let name = Need { full: 249, ..rigid(Rank::Essential, 16) };
+        let name = WidthRequirement { full: 249, ..rigid(Rank::Essential, 16) };
         assert_eq!(widths(&[name, rigid(Rank::Ordinary, 10)], 80), Some(vec![68, 10]));
     }
 }

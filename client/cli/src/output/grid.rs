@@ -5,11 +5,11 @@ use std::io::{self, Write};
 
 use super::abbreviations::abbreviations;
 use super::column::{Column, Kind};
-use super::fit::{Need, Rank};
+use super::fit::{Rank, WidthRequirement};
 use super::listing::Listing;
 use super::paint::{Tone, paint};
-use super::reading::Reading;
 use super::table::Line;
+use super::terminal_cell::TerminalCell;
 use super::width::{text_width, wrap};
 
 /// Text up to this width is never squeezed. It covers states, IPv4 addresses and 64-bit numbers.
@@ -20,7 +20,7 @@ const NAME_MIN: usize = 16;
 /// The columns of a listing, each with a reading for every row.
 #[derive(Debug)]
 pub(super) struct Grid {
-    pub(super) columns: Vec<(Column, Vec<Reading>)>,
+    pub(super) columns: Vec<(Column, Vec<TerminalCell>)>,
     pub(super) row_count: usize,
 }
 
@@ -29,34 +29,38 @@ impl Grid {
     pub(super) fn of(listing: &Listing, is_wide: bool) -> Self {
         let shown = listing.columns.iter().enumerate().filter(|(_, it)| is_wide || !it.is_wide);
         let columns = shown.map(|(at, column)| {
-            let readings = listing.rows.iter().map(|row| Reading::of(column.key, &row[at]));
-            let readings = Vec::from_iter(readings);
-            let has_names = at == 0 && !readings.iter().all(Reading::is_blank);
-            (if has_names { column.essential() } else { *column }, readings)
+            let column_cells =
+                listing.rows.iter().map(|row| TerminalCell::of(column.key, &row[at]));
+            let column_cells = Vec::from_iter(column_cells);
+            let has_names = at == 0 && !column_cells.iter().all(TerminalCell::is_blank);
+            (if has_names { column.essential() } else { *column }, column_cells)
         });
         Self { columns: columns.collect(), row_count: listing.rows.len() }
     }
 
     /// Returns the room that each column needs. If `is_whole`, no value may be hidden or shortened.
-    pub(super) fn needs(&self, is_whole: bool) -> Vec<Need> {
-        self.columns.iter().map(|(column, readings)| need(column, readings, is_whole)).collect()
+    pub(super) fn requirements(&self, is_whole: bool) -> Vec<WidthRequirement> {
+        self.columns
+            .iter()
+            .map(|(column, column_cells)| requirement(column, column_cells, is_whole))
+            .collect()
     }
 
     /// Shortens the names that are wider than their columns. Returns whether there were any.
     pub(super) fn shorten(&mut self, widths: &[usize]) -> bool {
         let mut has_shortened = false;
-        for ((column, readings), width) in self.columns.iter_mut().zip(widths) {
+        for ((column, column_cells), width) in self.columns.iter_mut().zip(widths) {
             if column.kind != Kind::Text || *width == 0 {
                 continue;
             }
-            let names = BTreeSet::from_iter(readings.iter().map(|reading| reading.text.as_str()));
+            let names = BTreeSet::from_iter(column_cells.iter().map(|cell| cell.text.as_str()));
             let short = abbreviations(&names, *width);
             has_shortened |= !short.is_empty();
             let texts =
-                Vec::from_iter(readings.iter().map(|reading| short.get(&*reading.text).cloned()));
-            for (reading, text) in readings.iter_mut().zip(texts) {
+                Vec::from_iter(column_cells.iter().map(|cell| short.get(&*cell.text).cloned()));
+            for (cell, text) in column_cells.iter_mut().zip(texts) {
                 if let Some(text) = text {
-                    reading.text = text;
+                    cell.text = text;
                 }
             }
         }
@@ -72,8 +76,8 @@ impl Grid {
     /// Prints the rows. A cell that is wider than its column continues on further lines.
     pub(super) fn print_rows(&self, out: &mut dyn Write, widths: &[usize]) -> io::Result<()> {
         for row in 0..self.row_count {
-            let cells = self.columns.iter().zip(widths).map(|((_, readings), width)| {
-                if *width == 0 { Vec::new() } else { lines(&readings[row], *width) }
+            let cells = self.columns.iter().zip(widths).map(|((_, column_cells), width)| {
+                if *width == 0 { Vec::new() } else { lines(&column_cells[row], *width) }
             });
             self.print_lines(out, widths, &Vec::from_iter(cells))?;
         }
@@ -101,17 +105,17 @@ impl Grid {
 }
 
 /// Returns the painted lines of a cell.
-pub(super) fn lines(reading: &Reading, width: usize) -> Vec<String> {
-    if text_width(&reading.text) <= width {
-        return vec![reading.paint(&reading.text)];
+pub(super) fn lines(cell: &TerminalCell, width: usize) -> Vec<String> {
+    if text_width(&cell.text) <= width {
+        return vec![cell.paint(&cell.text)];
     }
-    wrap(&reading.text, width, 0).lines().map(|line| reading.paint(line)).collect()
+    wrap(&cell.text, width, 0).lines().map(|line| cell.paint(line)).collect()
 }
 
-fn need(column: &Column, readings: &[Reading], is_whole: bool) -> Need {
+fn requirement(column: &Column, column_cells: &[TerminalCell], is_whole: bool) -> WidthRequirement {
     let heading = text_width(&column.heading());
-    let full = readings.iter().map(|reading| text_width(&reading.text)).fold(heading, usize::max);
-    let is_rigid = full <= RIGID_MAX || readings.iter().any(|reading| reading.is_number);
+    let full = column_cells.iter().map(|cell| text_width(&cell.text)).fold(heading, usize::max);
+    let is_rigid = full <= RIGID_MAX || column_cells.iter().any(|cell| cell.is_number);
     let least = match column.kind {
         Kind::Prose if !is_rigid => RIGID_MAX.max(heading),
         Kind::Text if !is_rigid && !is_whole => NAME_MIN.max(heading),
@@ -119,10 +123,12 @@ fn need(column: &Column, readings: &[Reading], is_whole: bool) -> Need {
     };
     let rank = match column.rank {
         Rank::Essential => Rank::Essential,
-        _ if !readings.is_empty() && readings.iter().all(Reading::is_blank) => Rank::Blank,
-        _ if is_whole && !readings.is_empty() => Rank::Essential,
-        _ if readings.iter().any(Reading::is_alarming) => Rank::Alarming,
+        _ if !column_cells.is_empty() && column_cells.iter().all(TerminalCell::is_blank) => {
+            Rank::Blank
+        }
+        _ if is_whole && !column_cells.is_empty() => Rank::Essential,
+        _ if column_cells.iter().any(TerminalCell::is_alarming) => Rank::Alarming,
         declared => declared,
     };
-    Need { rank, least, full, wraps: column.kind == Kind::Prose }
+    WidthRequirement { rank, least, full, wraps: column.kind == Kind::Prose }
 }

@@ -15,10 +15,10 @@ mod grid;
 mod listing;
 mod page;
 mod paint;
-mod reading;
 mod screen;
 mod states;
 mod table;
+mod terminal_cell;
 mod units;
 mod width;
 

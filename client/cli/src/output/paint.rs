@@ -8,7 +8,7 @@ use std::sync::LazyLock;
 
 use crate::terminal::is_output_colored;
 
-static SEAL: LazyLock<String> =
+static NONCE: LazyLock<String> =
     LazyLock::new(|| format!("\x1b_{:016x}\x1b\\", rand::random::<u64>()));
 
 /// The meaning of a colour. Each is readable on light and on dark backgrounds.
@@ -54,18 +54,18 @@ pub fn paint(tone: Tone, text: &str) -> String {
 /// Returns the text in a tone, whether or not standard output has colours.
 pub(super) fn painted(tone: Tone, text: &str) -> String {
     let (begin, end) = tone.codes();
-    format!("{seal}\x1b[{begin}m{text}{seal}\x1b[{end}m", seal = *SEAL)
+    format!("{nonce}\x1b[{begin}m{text}{nonce}\x1b[{end}m", nonce = *NONCE)
 }
 
 /// Splits text into runs. Each has a colour code, which may be empty, and the text behind it.
-pub(super) fn runs(text: &str) -> impl Iterator<Item = (&str, &str)> {
-    text.split(SEAL.as_str()).enumerate().map(|(at, run)| {
-        let code_end = if at == 0 { 0 } else { run.find('m').map_or(0, |last| last + 1) };
-        run.split_at(code_end)
+pub(super) fn spans(text: &str) -> impl Iterator<Item = (&str, &str)> {
+    text.split(NONCE.as_str()).enumerate().map(|(at, span)| {
+        let code_end = if at == 0 { 0 } else { span.find('m').map_or(0, |last| last + 1) };
+        span.split_at(code_end)
     })
 }
 
-/// Returns a colour code from [`runs`] with its seal.
-pub(super) fn sealed(code: &str) -> String {
-    if code.is_empty() { String::new() } else { format!("{}{code}", *SEAL) }
+/// Returns a colour code from [`spans`] with its seal.
+pub(super) fn with_nonce(code: &str) -> String {
+    if code.is_empty() { String::new() } else { format!("{}{code}", *NONCE) }
 }

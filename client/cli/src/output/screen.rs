@@ -10,7 +10,7 @@ use super::grid::{Grid, lines};
 use super::listing::Listing;
 use super::page::Page;
 use super::paint::{Tone, paint};
-use super::reading::{Reading, label};
+use super::terminal_cell::{TerminalCell, label};
 use super::width::{terminal_width, wrap};
 use super::{OutputArgs, OutputFormat};
 use crate::terminal::{is_chosen, is_output_colored, is_quiet};
@@ -63,7 +63,10 @@ impl Screen {
                 writeln!(out)?;
             }
             let facts = page.facts(self.is_wide);
-            self.print_block(out, facts.map(|(key, cell)| (label(key), Reading::of(key, cell))))?;
+            self.print_block(
+                out,
+                facts.map(|(key, cell)| (label(key), TerminalCell::of(key, cell))),
+            )?;
             for listing in page.listings() {
                 writeln!(out)?;
                 self.print_table(out, listing)?;
@@ -75,12 +78,14 @@ impl Screen {
     /// Prints the table alone, without a line about its omissions.
     pub(super) fn print_table(&mut self, out: &mut dyn Write, listing: &Listing) -> io::Result<()> {
         let mut grid = Grid::of(listing, self.is_wide);
-        let needs = grid.needs(self.is_wide || listing.is_whole);
-        let Some(widths) = fit::widths(&needs, self.width) else {
+        let requirements = grid.requirements(self.is_wide || listing.is_whole);
+        let Some(widths) = fit::widths(&requirements, self.width) else {
             return self.print_blocks(out, &grid);
         };
-        for (((column, _), need), width) in grid.columns.iter().zip(&needs).zip(&widths) {
-            let is_missed = *width == 0 && need.rank != Rank::Blank && !listing.is_empty();
+        for (((column, _), requirement), width) in
+            grid.columns.iter().zip(&requirements).zip(&widths)
+        {
+            let is_missed = *width == 0 && requirement.rank != Rank::Blank && !listing.is_empty();
             if is_missed && !self.hidden.contains(&column.label()) {
                 self.hidden.push(column.label());
             }
@@ -98,8 +103,12 @@ impl Screen {
             if row > 0 {
                 writeln!(out)?;
             }
-            let cells = grid.columns.iter().filter(|(_, readings)| !readings[row].is_blank());
-            self.print_block(out, cells.map(|(it, readings)| (it.label(), readings[row].clone())))?;
+            let cells =
+                grid.columns.iter().filter(|(_, column_cells)| !column_cells[row].is_blank());
+            self.print_block(
+                out,
+                cells.map(|(it, column_cells)| (it.label(), column_cells[row].clone())),
+            )?;
         }
         Ok(())
     }
@@ -108,16 +117,16 @@ impl Screen {
     fn print_block(
         &self,
         out: &mut dyn Write,
-        facts: impl Iterator<Item = (String, Reading)>,
+        facts: impl Iterator<Item = (String, TerminalCell)>,
     ) -> io::Result<()> {
         let mut facts = Vec::from_iter(facts);
         if let Some((_, name)) = facts.first_mut() {
             name.tone.get_or_insert(Tone::Bold);
         }
         let indent = facts.iter().map(|(label, _)| label.len() + GAP).max().unwrap_or(0);
-        let room = self.width.saturating_sub(indent).max(VALUE_MIN);
-        for (label, reading) in &facts {
-            let value = lines(reading, room).join(&format!("\n{:indent$}", ""));
+        let available_width = self.width.saturating_sub(indent).max(VALUE_MIN);
+        for (label, cell) in &facts {
+            let value = lines(cell, available_width).join(&format!("\n{:indent$}", ""));
             writeln!(out, "{}{value}", paint(Tone::Dim, &format!("{label:indent$}")))?;
         }
         Ok(())

@@ -6,7 +6,7 @@ use client::untrusted::printable_lines;
 use ratatui::crossterm::terminal::window_size;
 use ratatui::text::Span;
 
-use super::paint::{runs, sealed};
+use super::paint::{spans, with_nonce};
 
 /// The width of a terminal that does not report one, such as a serial line.
 const USUAL_WIDTH: usize = 80;
@@ -27,8 +27,8 @@ pub fn terminal_height() -> Option<usize> {
 
 /// Returns the number of columns that one line takes. It may be painted.
 pub fn text_width(text: &str) -> usize {
-    let of_run = |run: &str| printable_lines(run).chars().map(char_width).sum::<usize>();
-    runs(text).map(|(_, run)| of_run(run)).sum()
+    let of_span = |span: &str| printable_lines(span).chars().map(char_width).sum::<usize>();
+    spans(text).map(|(_, span)| of_span(span)).sum()
 }
 
 /// Breaks text at spaces into lines of at most `width` columns. It may be painted.
@@ -81,9 +81,9 @@ impl Lines {
     }
 
     fn push(&mut self, word: &str) {
-        for (code, run) in runs(word) {
-            self.text += &sealed(code);
-            for c in printable_lines(run).chars() {
+        for (code, span) in spans(word) {
+            self.text += &with_nonce(code);
+            for c in printable_lines(span).chars() {
                 let length = char_width(c);
                 if self.column + length > self.width {
                     self.begin_line();

@@ -90,7 +90,7 @@ impl Member {
         }
     }
 
-    fn wants(&self, topic: &TopicName) -> bool {
+    fn subscribes_to(&self, topic: &TopicName) -> bool {
         self.topics.contains(topic)
     }
 }

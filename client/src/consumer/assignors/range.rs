@@ -12,13 +12,14 @@ pub(super) fn assign(
     assignment: &mut Assignment,
 ) {
     for (topic, count) in counts {
-        let takers: Vec<&&Member> = members.iter().filter(|member| member.wants(topic)).collect();
-        let Ok(taker_count @ 1..) = i32::try_from(takers.len()) else { continue };
-        let each = count / taker_count;
-        let extra = count % taker_count;
+        let subscribers: Vec<&&Member> =
+            members.iter().filter(|member| member.subscribes_to(topic)).collect();
+        let Ok(subscriber_count @ 1..) = i32::try_from(subscribers.len()) else { continue };
+        let each = count / subscriber_count;
+        let extra = count % subscriber_count;
         let mut rest = partitions(topic, *count);
-        for (member, place) in takers.into_iter().zip(0..) {
-            let share = usize::try_from(each + i32::from(place < extra)).unwrap_or(0);
+        for (member, index) in subscribers.into_iter().zip(0..) {
+            let share = usize::try_from(each + i32::from(index < extra)).unwrap_or(0);
             let taken = rest.by_ref().take(share);
             assignment.entry(member.id.clone()).or_default().extend(taken);
         }

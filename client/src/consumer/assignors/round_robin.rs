@@ -11,15 +11,15 @@ pub(super) fn assign(
     counts: &BTreeMap<TopicName, i32>,
     assignment: &mut Assignment,
 ) {
-    let mut turn = members.iter().cycle();
+    let mut rotation = members.iter().cycle();
     for (topic, count) in counts {
-        if !members.iter().any(|member| member.wants(topic)) {
+        if !members.iter().any(|member| member.subscribes_to(topic)) {
             continue;
         }
         for partition in partitions(topic, *count) {
-            let taker = turn.find(|member| member.wants(topic));
-            let taker = taker.expect("a member subscribes to the topic");
-            assignment.entry(taker.id.clone()).or_default().push(partition);
+            let subscriber = rotation.find(|member| member.subscribes_to(topic));
+            let subscriber = subscriber.expect("a member subscribes to the topic");
+            assignment.entry(subscriber.id.clone()).or_default().push(partition);
         }
     }
 }

@@ -30,39 +30,42 @@ pub(super) fn assign(
     let mut plan = Plan::new(members);
     for partition in &all {
         if let Some(owner) = owners.get(partition) {
-            plan.give(partition, *owner);
+            plan.add(partition, *owner);
         }
     }
     for partition in all.iter().filter(|partition| !owners.contains_key(*partition)) {
-        if let Some(taker) = plan.least_loaded(&partition.topic) {
-            plan.give(partition, taker);
+        if let Some(subscriber) = plan.least_loaded(&partition.topic) {
+            plan.add(partition, subscriber);
         }
     }
-    plan.level();
-    for (place, share) in plan.shares.into_iter().enumerate() {
+    plan.balance();
+    for (index, share) in plan.shares.into_iter().enumerate() {
         let stays = |partition: &TopicPartition| {
             let claimed = |(other, member): (usize, &&Member)| {
-                other != place && member.owned.contains(partition) && member.wants(&partition.topic)
+                other != index
+                    && member.owned.contains(partition)
+                    && member.subscribes_to(&partition.topic)
             };
             !members.iter().enumerate().any(claimed)
         };
         let share = share.into_iter().filter(stays);
-        assignment.entry(members[place].id.clone()).or_default().extend(share);
+        assignment.entry(members[index].id.clone()).or_default().extend(share);
     }
 }
 
 /// Returns the owner of each partition, as an index into `members`.
 fn owners(members: &[&Member], all: &BTreeSet<TopicPartition>) -> BTreeMap<TopicPartition, usize> {
     let mut claims: BTreeMap<&TopicPartition, (i32, Option<usize>)> = BTreeMap::new();
-    for (place, member) in members.iter().enumerate() {
-        let wanted = member.owned.iter().filter(|of| all.contains(*of) && member.wants(&of.topic));
+    for (index, member) in members.iter().enumerate() {
+        let wanted =
+            member.owned.iter().filter(|of| all.contains(*of) && member.subscribes_to(&of.topic));
         for partition in wanted {
-            let claim = claims.entry(partition).or_insert((member.generation, Some(place)));
-            if claim.1 == Some(place) {
+            let claim = claims.entry(partition).or_insert((member.generation, Some(index)));
+            if claim.1 == Some(index) {
                 continue;
             }
             if member.generation > claim.0 {
-                *claim = (member.generation, Some(place));
+                *claim = (member.generation, Some(index));
             } else if member.generation == claim.0 {
                 claim.1 = None;
             }
@@ -85,20 +88,21 @@ impl<'a> Plan<'a> {
         Self { members, shares: vec![BTreeSet::new(); members.len()] }
     }
 
-    fn give(&mut self, partition: &TopicPartition, to: usize) {
+    fn add(&mut self, partition: &TopicPartition, to: usize) {
         self.shares[to].insert(partition.clone());
     }
 
     /// Returns the member with the fewest partitions among those that subscribe to the topic. In a
     /// tie, the first one wins.
     fn least_loaded(&self, topic: &TopicName) -> Option<usize> {
-        let wanting = (0..self.members.len()).filter(|place| self.members[*place].wants(topic));
-        wanting.min_by_key(|place| self.shares[*place].len())
+        let subscribers =
+            (0..self.members.len()).filter(|index| self.members[*index].subscribes_to(topic));
+        subscribers.min_by_key(|index| self.shares[*index].len())
     }
 
     /// Moves partitions from the most loaded members to the least loaded until no move improves the
     /// balance. Each move lowers the sum of the squared loads, so this terminates.
-    fn level(&mut self) {
+    fn balance(&mut self) {
         while let Some((from, to, partition)) = self.best_move() {
             self.shares[from].remove(&partition);
             self.shares[to].insert(partition);
@@ -107,7 +111,7 @@ impl<'a> Plan<'a> {
 
     fn best_move(&self) -> Option<(usize, usize, TopicPartition)> {
         let mut by_load: Vec<usize> = (0..self.members.len()).collect();
-        by_load.sort_by_key(|place| std::cmp::Reverse(self.shares[*place].len()));
+        by_load.sort_by_key(|index| std::cmp::Reverse(self.shares[*index].len()));
         for from in by_load {
             // Start from the end, so that members keep their first partitions.
             for partition in self.shares[from].iter().rev() {
@@ -135,7 +139,7 @@ mod tests {
     }
 
     #[test]
-    fn a_new_member_gets_its_share_in_the_second_round() {
+    fn a_new_member_gets_its_share_in_the_second_rebalance() {
         let counts = counts(&[("t", 4)]);
         let alone = [member("a", &["t"])];
         let first = Assignor::CooperativeSticky.assign(&alone, &counts);

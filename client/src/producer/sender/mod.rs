@@ -118,7 +118,7 @@ impl Sender {
             let plan = self.plan(&view);
             let wake_at = plan.wake_at;
             for (batch, error) in plan.expired {
-                self.shared.settle(batch, Err(error));
+                self.shared.complete(batch, Err(error));
             }
             if plan.wants_identity {
                 self.identify();
@@ -244,7 +244,7 @@ impl Sender {
                 Ok(()) => sent.batches.push(batch),
                 Err(error) => {
                     self.shared.state.lock().fail_batch(&batch, true, &error);
-                    self.shared.settle(batch, Err(error));
+                    self.shared.complete(batch, Err(error));
                 }
             }
         }
@@ -293,12 +293,12 @@ impl Sender {
             Err(error) if error.code() == Some(ErrorCode::DuplicateSequenceNumber) => {
                 queue.acked(&batch);
                 drop(state);
-                return shared.settle(batch, Ok(Acked { base_offset: None, append_time: None }));
+                return shared.complete(batch, Ok(Acked { base_offset: None, append_time: None }));
             }
             Ok(acked) => {
                 queue.acked(&batch);
                 drop(state);
-                return self.shared.settle(batch, Ok(acked));
+                return self.shared.complete(batch, Ok(acked));
             }
             Err(error) => error,
         };
@@ -306,26 +306,26 @@ impl Sender {
             self.refresh(Duration::ZERO, Vec::new());
         }
         let now = Instant::now();
-        let sequence_error = batch.stamp.is_some() && is_sequence_error(&error);
-        let lost_track = sequence_error && queue.has_lost_track(&batch);
+        let sequence_error = batch.sequence_info.is_some() && is_sequence_error(&error);
+        let is_state_lost = sequence_error && queue.has_broker_lost_state(&batch);
         // Do not retry if the transaction is aborting, or if a retry would need a new epoch, which
         // would end the transaction.
         let is_over = transaction.as_ref().is_some_and(|transaction| {
-            lost_track
+            is_state_lost
                 || transaction.is_aborting()
                 || error.code() == Some(ErrorCode::InvalidProducerEpoch)
         });
         if !is_over && (sequence_error || error.is_retriable()) {
-            let sequence = batch.stamp.map(|stamp| stamp.sequence);
+            let sequence = batch.sequence_info.map(|info| info.sequence);
             tracing::debug!(partition = %batch.partition, ?sequence, %error, "retrying a batch");
             for listener in self.shared.listener.iter() {
                 listener.on_retry(&error);
             }
-            queue.requeue(now, batch, error, lost_track, &limits);
+            queue.requeue(now, batch, error, is_state_lost, &limits);
         } else {
             state.fail_batch(&batch, matches!(error, Error::Refused { .. }), &error);
             drop(state);
-            self.shared.settle(batch, Err(error));
+            self.shared.complete(batch, Err(error));
         }
     }
 

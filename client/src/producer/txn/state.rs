@@ -52,7 +52,7 @@ pub(in crate::producer) struct Transaction {
     phase: Phase,
     session: Option<Session>,
     /// True if the coordinator may know of the transaction, so that it must be ended.
-    is_touched: bool,
+    is_started: bool,
     /// The partitions that are registered with the coordinator (transaction version 1 only).
     partitions: BTreeSet<TopicPartition>,
 }
@@ -74,7 +74,7 @@ enum Phase {
 impl Transaction {
     /// Creates the state of a producer that has not requested an identity yet.
     pub(in crate::producer) const fn new() -> Self {
-        Self { phase: Phase::New, session: None, is_touched: false, partitions: BTreeSet::new() }
+        Self { phase: Phase::New, session: None, is_started: false, partitions: BTreeSet::new() }
     }
 
     pub(super) fn may_init(&self) -> Result<(), Error> {
@@ -101,7 +101,7 @@ impl Transaction {
     }
 
     /// Returns an error if records cannot be sent now.
-    pub(in crate::producer) fn takes_records(&self) -> Result<(), Error> {
+    pub(in crate::producer) fn check_accepts_records(&self) -> Result<(), Error> {
         match &self.phase {
             Phase::Open(None) => Ok(()),
             Phase::Open(Some(failure)) | Phase::Closed(Some(failure)) => Err(failure.clone()),
@@ -113,14 +113,14 @@ impl Transaction {
     /// Notes that a request is about to register the transaction with the coordinator. Returns the
     /// identity for the request.
     pub(super) fn touch(&mut self) -> Result<Session, Error> {
-        self.takes_records()?;
-        self.is_touched = true;
+        self.check_accepts_records()?;
+        self.is_started = true;
         Ok(self.session.expect("a transaction begins after init_transactions"))
     }
 
     /// Notes that records are being sent, or that partitions are being added to the transaction.
     pub(in crate::producer) fn record_sent(&mut self) {
-        self.is_touched = true;
+        self.is_started = true;
     }
 
     /// Stops accepting records before a commit. A later record would end up in the next
@@ -161,7 +161,7 @@ impl Transaction {
     }
 
     fn end(&mut self, commits: bool) -> Option<Session> {
-        if !self.is_touched {
+        if !self.is_started {
             self.phase = Phase::Ready;
             return None;
         }
@@ -175,7 +175,7 @@ impl Transaction {
             Ok(next) => {
                 self.session = Some(next);
                 self.phase = Phase::Ready;
-                self.is_touched = false;
+                self.is_started = false;
                 self.partitions.clear();
                 return Ok(());
             }
@@ -265,7 +265,7 @@ mod tests {
         transaction.begin().expect("the producer is initialized");
         transaction.record_sent();
         transaction.close().expect("it is open");
-        assert!(transaction.takes_records().is_err());
+        assert!(transaction.check_accepts_records().is_err());
         assert!(transaction.touch().is_err(), "nor offsets");
         transaction.record_failure(&Error::refused("write", ErrorCode::MessageTooLarge, None));
         assert!(transaction.commit().is_err(), "a record was lost");

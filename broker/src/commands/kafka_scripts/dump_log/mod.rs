@@ -38,7 +38,8 @@ fn run(args: Vec<String>) -> ExitCode {
 fn dump(args: &[String], output: &mut Output) -> u8 {
     let done = options::parse(args).and_then(|parsed| Ok(files(&parsed, output)?));
     let Err(stop) = done else { return 0 };
-    stop.settle(&options::PARSER, output).unwrap_or_else(|exception| output.uncaught(&exception))
+    stop.handle_common(&options::PARSER, output)
+        .unwrap_or_else(|exception| output.uncaught(&exception))
 }
 
 fn files(parsed: &Parsed, output: &mut Output) -> Result<(), JavaException> {

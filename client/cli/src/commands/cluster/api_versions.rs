@@ -42,7 +42,7 @@ impl ApiVersions {
         let mut listing = Listing::new(COLUMNS);
         let is_selected = |id: &&NodeId| self.ids.is_empty() || self.ids.contains(&id.get());
         for id in view.brokers.keys().filter(is_selected) {
-            if let Some(versions) = outcome.note(admin.api_versions(*id).await) {
+            if let Some(versions) = outcome.record(admin.api_versions(*id).await) {
                 list(*id, &versions, &mut listing);
             }
         }

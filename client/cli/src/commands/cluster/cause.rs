@@ -3,21 +3,21 @@
 use client::cluster::Partition;
 use client::health::{Finding, NodeFacts, Severity};
 
-use super::survey::Survey;
+use super::snapshot::ClusterSnapshot;
 use crate::commands::health_report::sentence;
 use crate::output::shortened;
 
 /// Returns the causes, the worst first.
-pub(crate) fn all(survey: &Survey) -> Vec<Finding> {
+pub(crate) fn all(snapshot: &ClusterSnapshot) -> Vec<Finding> {
     // A broker with a bad certificate would be mistaken for one that is down.
-    if let Some(cause) = certificate(survey) {
+    if let Some(cause) = certificate(snapshot) {
         return vec![cause];
     }
-    let facts = survey.node_facts();
+    let facts = snapshot.node_facts();
     let mut causes = Vec::new();
     // During an outage, a broker that returns may bring the missing records.
     if facts.unavailable.is_empty() && !facts.lacks_controller {
-        causes.extend(lost_replicas(survey));
+        causes.extend(lost_replicas(snapshot));
     }
     causes.extend(outages(&facts));
     causes
@@ -37,8 +37,8 @@ fn outages(facts: &NodeFacts) -> Vec<Finding> {
 }
 
 /// Finds a broker that is running, but fails the TLS handshake.
-fn certificate(survey: &Survey) -> Option<Finding> {
-    let (id, why) = survey.unreachable.iter().find(|(_, why)| why.is_about_certificate)?;
+fn certificate(snapshot: &ClusterSnapshot) -> Option<Finding> {
+    let (id, why) = snapshot.unreachable.iter().find(|(_, why)| why.is_about_certificate)?;
     Some(Finding {
         severity: Severity::Error,
         cause: format!("Broker {id} is running, but TLS fails ({}).", why.detail),
@@ -48,10 +48,10 @@ fn certificate(survey: &Survey) -> Option<Finding> {
 
 /// Finds partitions that wait for an unclean election: all their replicas are online, but none is
 /// eligible to lead.
-fn lost_replicas(survey: &Survey) -> Option<Finding> {
+fn lost_replicas(snapshot: &ClusterSnapshot) -> Option<Finding> {
     let is_lost =
         |one: &Partition| one.leader.is_none() && one.in_sync.is_empty() && one.offline.is_empty();
-    let topics = survey.view.topics.values().filter(|topic| topic.partitions.iter().any(is_lost));
+    let topics = snapshot.view.topics.values().filter(|topic| topic.partitions.iter().any(is_lost));
     let names = shortened(topics.map(|topic| topic.name.to_string()).collect());
     let first = names.first()?;
     Some(Finding {

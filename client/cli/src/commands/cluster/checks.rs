@@ -8,7 +8,7 @@ use futures::future::{join, join_all};
 use protocol::ids::NodeId;
 use protocol::replication::required_in_sync;
 
-use super::survey::{self, Survey};
+use super::snapshot::{self, ClusterSnapshot};
 use super::{probes, stores};
 use crate::commands::placement;
 use crate::commands::topic::facts::TopicConfigs;
@@ -37,19 +37,19 @@ impl Check {
 }
 
 /// Runs all checks, in the order from causes to symptoms.
-pub(crate) async fn all(admin: &Admin, survey: &Survey) -> Result<Vec<Check>, Error> {
-    let mut checks = of_nodes(survey);
-    checks.push(disks(admin, survey).await);
-    checks.extend(of_partitions(admin, survey).await?);
-    checks.extend(of_requests(admin, survey).await);
-    checks.extend(of_stores(admin, survey).await);
+pub(crate) async fn all(admin: &Admin, snapshot: &ClusterSnapshot) -> Result<Vec<Check>, Error> {
+    let mut checks = of_nodes(snapshot);
+    checks.push(disks(admin, snapshot).await);
+    checks.extend(of_partitions(admin, snapshot).await?);
+    checks.extend(of_requests(admin, snapshot).await);
+    checks.extend(of_stores(admin, snapshot).await);
     Ok(checks)
 }
 
 /// Checks that the records which only an object store has can be read. A cluster without a store
 /// has no such check.
-async fn of_stores(admin: &Admin, survey: &Survey) -> Option<Check> {
-    let stores = stores::describe(admin, survey).await;
+async fn of_stores(admin: &Admin, snapshot: &ClusterSnapshot) -> Option<Check> {
+    let stores = stores::describe(admin, snapshot).await;
     stores.iter().find(|store| store.state.is_some())?;
     let mut problems = Vec::new();
     for store in
@@ -65,12 +65,13 @@ async fn of_stores(admin: &Admin, survey: &Survey) -> Option<Check> {
 }
 
 /// Checks that leaders and coordinators serve requests, which the metadata does not show.
-pub(crate) async fn of_requests(admin: &Admin, survey: &Survey) -> Vec<Check> {
-    let both = join(probes::leaders(admin, survey), probes::coordinators(admin, survey));
+pub(crate) async fn of_requests(admin: &Admin, snapshot: &ClusterSnapshot) -> Vec<Check> {
+    let both = join(probes::leaders(admin, snapshot), probes::coordinators(admin, snapshot));
     let (leaders, mut coordinators) = Box::pin(both).await;
     let leaders = leaders.unwrap_or_else(|error| vec![error.to_string()]);
-    let is_down = |id| survey.is_stale(id);
-    coordinators.extend(partitions(survey, |topic, one| topic.internal && one.is_offline(is_down)));
+    let is_down = |id| snapshot.is_stale(id);
+    coordinators
+        .extend(partitions(snapshot, |topic, one| topic.internal && one.is_offline(is_down)));
     vec![
         Check { name: "leaders serve requests", problems: leaders },
         Check { name: "coordinators serve requests", problems: coordinators },
@@ -78,8 +79,8 @@ pub(crate) async fn of_requests(admin: &Admin, survey: &Survey) -> Vec<Check> {
 }
 
 /// Checks the controller and the brokers.
-pub(crate) fn of_nodes(survey: &Survey) -> Vec<Check> {
-    let controller = match &survey.controller {
+pub(crate) fn of_nodes(snapshot: &ClusterSnapshot) -> Vec<Check> {
+    let controller = match &snapshot.controller {
         Ok(Some(_)) => Vec::new(),
         Ok(None) => vec![
             "no majority of the controllers responds: topics cannot change, no leader can be \
@@ -88,15 +89,15 @@ pub(crate) fn of_nodes(survey: &Survey) -> Vec<Check> {
         ],
         Err(error) => vec![error.to_string()],
     };
-    let unreachable = survey.unreachable.values().map(|why| why.detail.clone()).collect();
-    let fenced = match &survey.fenced {
+    let unreachable = snapshot.unreachable.values().map(|why| why.detail.clone()).collect();
+    let fenced = match &snapshot.fenced {
         Ok(fenced) => fenced
             .iter()
             .map(|one| format!("broker {} is registered, but fenced", one.id))
             .collect(),
         Err(error) => vec![error.to_string()],
     };
-    let links = survey.node_facts().broken_links();
+    let links = snapshot.node_facts().broken_links();
     let links = shortened(links.into_iter().map(|link| link.description).collect());
     vec![
         Check { name: "a controller is active", problems: controller },
@@ -107,21 +108,25 @@ pub(crate) fn of_nodes(survey: &Survey) -> Vec<Check> {
 }
 
 /// Checks the leaders and replicas of all partitions.
-pub(crate) async fn of_partitions(admin: &Admin, survey: &Survey) -> Result<Vec<Check>, Error> {
-    let is_down = |id| survey.is_stale(id);
+pub(crate) async fn of_partitions(
+    admin: &Admin,
+    snapshot: &ClusterSnapshot,
+) -> Result<Vec<Check>, Error> {
+    let is_down = |id| snapshot.is_stale(id);
     // Only fetch the configurations of under-replicated topics. The others meet any
     // min.insync.replicas.
     let mut suspects = Vec::new();
-    for topic in survey.view.topics.values() {
-        let mut all = topic.partitions.iter().map(|one| survey.reassignments.replicas(topic, one));
+    for topic in snapshot.view.topics.values() {
+        let mut all =
+            topic.partitions.iter().map(|one| snapshot.reassignments.replicas(topic, one));
         if all.any(|one| one.is_under_replicated(is_down)) {
             suspects.push(&topic.name);
         }
     }
     let configs = TopicConfigs::of(admin, suspects.into_iter()).await?;
-    let leaderless = partitions(survey, |_, one| one.is_offline(is_down));
-    let behind = partitions(survey, |_, one| one.is_under_replicated(is_down));
-    let rejecting = partitions(survey, |topic, one| {
+    let leaderless = partitions(snapshot, |_, one| one.is_offline(is_down));
+    let behind = partitions(snapshot, |_, one| one.is_under_replicated(is_down));
+    let rejecting = partitions(snapshot, |topic, one| {
         let condition = one.condition(|| configs.min_isr(&topic.name), is_down);
         condition.is_some_and(Condition::rejects_writes)
     });
@@ -134,15 +139,18 @@ pub(crate) async fn of_partitions(admin: &Admin, survey: &Survey) -> Result<Vec<
 
 /// Lists the partitions with a problem: the first ones by name, the others as a count. Internal
 /// topics come last.
-fn partitions(survey: &Survey, is_affected: impl Fn(&Topic, Replicas<'_>) -> bool) -> Vec<String> {
-    let mut topics: Vec<&Topic> = survey.view.topics.values().map(AsRef::as_ref).collect();
+fn partitions(
+    snapshot: &ClusterSnapshot,
+    is_affected: impl Fn(&Topic, Replicas<'_>) -> bool,
+) -> Vec<String> {
+    let mut topics: Vec<&Topic> = snapshot.view.topics.values().map(AsRef::as_ref).collect();
     topics.sort_by_key(|topic| topic.internal);
     let mut named = Vec::new();
     for topic in topics {
         let affected = topic
             .partitions
             .iter()
-            .filter(|one| is_affected(topic, survey.reassignments.replicas(topic, one)));
+            .filter(|one| is_affected(topic, snapshot.reassignments.replicas(topic, one)));
         named.extend(affected.map(|partition| format!("{}-{}", topic.name, partition.index)));
     }
     shortened(named)
@@ -154,7 +162,7 @@ pub(crate) async fn can_stop(admin: &Admin, id: NodeId) -> Result<Vec<Check>, Er
     let view = admin.cluster().refresh(TopicSelection::All).await?;
     let configs = TopicConfigs::of(admin, view.topics.keys()).await?;
     // A broker that has just failed may still be in the ISR.
-    let unreachable = survey::unreachable(admin, &view).await;
+    let unreachable = snapshot::unreachable(admin, &view).await;
     let responds =
         |other: &NodeId| view.brokers.contains_key(other) && !unreachable.contains_key(other);
     let stays = |other: &&NodeId| **other != id && responds(other);
@@ -198,7 +206,7 @@ pub(crate) async fn can_stop(admin: &Admin, id: NodeId) -> Result<Vec<Check>, Er
 /// needs it too, to hand over its partitions.
 pub(super) fn controllers_left(quorum: &Quorum, id: NodeId) -> Check {
     let left = quorum.voters.iter().filter(|voter| {
-        voter.node != id && (survey::is_heard(quorum, voter) || quorum.leader == Some(voter.node))
+        voter.node != id && (snapshot::is_heard(quorum, voter) || quorum.leader == Some(voter.node))
     });
     let left = left.count();
     let voters = quorum.voters.len();
@@ -213,9 +221,9 @@ pub(super) fn controllers_left(quorum: &Quorum, id: NodeId) -> Check {
 }
 
 /// Checks that every log directory of the responding brokers works and has free space.
-async fn disks(admin: &Admin, survey: &Survey) -> Check {
+async fn disks(admin: &Admin, snapshot: &ClusterSnapshot) -> Check {
     let admin = probes::prober(admin);
-    let requests: Vec<_> = survey.responding().map(|one| disks_of(&admin, one.id)).collect();
+    let requests: Vec<_> = snapshot.responding().map(|one| disks_of(&admin, one.id)).collect();
     let problems = join_all(requests).await.concat();
     Check { name: "log directories work and have room", problems }
 }

@@ -10,7 +10,7 @@ use protocol::ids::NodeId;
 
 use super::cause;
 use super::checks::{self, Check};
-use super::survey::{Survey, responsive_admin};
+use super::snapshot::{ClusterSnapshot, responsive_admin};
 use crate::brokers::BrokerArgs;
 use crate::failure::Failure;
 use crate::output::{Column, Listing, OutputArgs};
@@ -76,8 +76,8 @@ impl Health {
         let (causes, mut checks) = match self.can_stop {
             Some(id) => (Vec::new(), checks::can_stop(&admin, NodeId(id)).await?),
             None => {
-                let survey = Survey::of(&admin).await?;
-                (cause::all(&survey), checks::all(&admin, &survey).await?)
+                let snapshot = ClusterSnapshot::of(&admin).await?;
+                (cause::all(&snapshot), checks::all(&admin, &snapshot).await?)
             }
         };
         checks.sort_by_key(Check::is_ok);

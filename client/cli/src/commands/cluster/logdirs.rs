@@ -38,8 +38,8 @@ impl Logdirs {
             if !self.ids.is_empty() && !self.ids.contains(&broker.get()) {
                 continue;
             }
-            for dir in outcome.note(dirs).unwrap_or_default() {
-                let Some(dir) = outcome.note(dir) else { continue };
+            for dir in outcome.record(dirs).unwrap_or_default() {
+                let Some(dir) = outcome.record(dir) else { continue };
                 let size = dir.partitions.iter().map(|partition| partition.size_bytes).sum();
                 listing.row([
                     broker.into(),

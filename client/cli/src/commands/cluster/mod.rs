@@ -21,8 +21,8 @@ mod own_node;
 mod plan;
 mod probes;
 mod quorum;
+pub(crate) mod snapshot;
 pub(crate) mod stores;
-pub(crate) mod survey;
 
 use std::io::Write;
 

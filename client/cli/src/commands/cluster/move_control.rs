@@ -10,7 +10,7 @@ use client::admin::{Admin, ReplicationFactor};
 use protocol::ErrorCode;
 use tokio::time::Instant;
 
-use super::move_progress::{Estimator, Moving, Outlook, Route, WAIT_HINT, are_waiting, summary};
+use super::move_progress::{Estimate, Estimator, Moving, Route, WAIT_HINT, are_waiting, summary};
 use super::move_settings::{self, MoveSettings, Throttle};
 use crate::brokers::BrokerArgs;
 use crate::confirm::ConfirmArgs;
@@ -108,8 +108,8 @@ impl List {
             let show = async |out: &mut (dyn Write + Send)| {
                 let settings = MoveSettings::read(&admin).await?;
                 let moves = Moving::all(&admin).await?;
-                let outlook = estimator.update(Instant::now(), &moves, settings);
-                self.print(out, &moves, settings, outlook).map(ControlFlow::Continue)
+                let estimate = estimator.update(Instant::now(), &moves, settings);
+                self.print(out, &moves, settings, estimate).map(ControlFlow::Continue)
             };
             return self.watch.repeat(out, show).await;
         }
@@ -123,7 +123,7 @@ impl List {
         out: &mut (dyn Write + Send),
         moves: &[Moving],
         settings: MoveSettings,
-        outlook: Outlook,
+        estimate: Estimate,
     ) -> Result<(), Failure> {
         let bytes = |bytes: u64| Cell::bytes(bytes.try_into().ok());
         let mut listing = Listing::new(COLUMNS);
@@ -144,8 +144,8 @@ impl List {
         }
         let rate =
             settings.rate.map_or("off".into(), |rate| format!("{}/s per broker", size(rate)));
-        let time_left = match outlook {
-            Outlook::Left(left) => left.as_millis().try_into().ok(),
+        let time_left = match estimate {
+            Estimate::Left(left) => left.as_millis().try_into().ok(),
             _ => None,
         };
         let page = Page::new("move_count", moves.len())
@@ -159,10 +159,10 @@ impl List {
             .fact("automatic_balancing", settings.is_automatic)
             .part("moves", listing);
         self.output.print_page(out, &page)?;
-        if let Outlook::Outpaced { .. } = outlook {
-            terminal::note(format!("warning: {}", summary(moves, outlook)));
+        if let Estimate::Outpaced { .. } = estimate {
+            terminal::print_note(format!("warning: {}", summary(moves, estimate)));
         } else if are_waiting(moves) {
-            terminal::note(format!("note: {WAIT_HINT}"));
+            terminal::print_note(format!("note: {WAIT_HINT}"));
         }
         Ok(())
     }
@@ -195,7 +195,7 @@ impl Cancel {
         cancel(&admin, &moves).await?;
         writeln!(out, "cancelled {}", counted(moves.len(), "move"))?;
         if MoveSettings::read(&admin).await?.is_automatic {
-            terminal::note("note: cluster.balance=auto may start new moves later");
+            terminal::print_note("note: cluster.balance=auto may start new moves later");
         }
         Ok(())
     }

@@ -72,14 +72,14 @@ impl<'a> Plan<'a> {
         self.disks.retain(|_, moves| !moves.is_empty());
     }
 
-    /// Empties the log directories of a broker that `leaves` accepts. Fails with a replica that
-    /// fits into no other directory.
+    /// Empties the log directories of a broker that `is_draining` accepts. Fails with a replica
+    /// that fits into no other directory.
     pub(super) fn drain_disks(
         &mut self,
         id: NodeId,
-        leaves: impl Fn(&str) -> bool,
+        is_draining: impl Fn(&str) -> bool,
     ) -> Result<(), TopicPartition> {
-        let moves = self.inventory.brokers.get(&id).map(|broker| broker.drain_disks(leaves));
+        let moves = self.inventory.brokers.get(&id).map(|broker| broker.drain_disks(is_draining));
         self.disks
             .extend(moves.transpose()?.filter(|moves| !moves.is_empty()).map(|moves| (id, moves)));
         Ok(())
@@ -151,7 +151,7 @@ impl<'a> Plan<'a> {
             for moves in moves.chunks(DISK_MOVES_MAX) {
                 let targets = moves.iter().map(|one| (one.partition.clone(), one.to.clone()));
                 for (_, started) in admin.move_replicas(*id, &targets.collect()).await? {
-                    outcome.note(started);
+                    outcome.record(started);
                 }
             }
         }

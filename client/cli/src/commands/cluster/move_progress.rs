@@ -105,10 +105,10 @@ impl Moving {
 
 /// The copies that share a throttle: those of one broker, from other brokers (`false`) or between
 /// its disks (`true`).
-type Lane = (NodeId, bool);
+type CopyGroup = (NodeId, bool);
 
 /// The size of each partition in each lane, and the bytes that are left to copy.
-type Sample = BTreeMap<Lane, BTreeMap<TopicPartition, (u64, u64)>>;
+type Sample = BTreeMap<CopyGroup, BTreeMap<TopicPartition, (u64, u64)>>;
 
 /// Estimates the time left from successive samples.
 #[derive(Debug, Default)]
@@ -118,7 +118,7 @@ pub(super) struct Estimator {
 
 /// The prospects of the moves.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Outlook {
+pub(super) enum Estimate {
     /// They need about this long.
     Left(Duration),
     /// Their speed is not known.
@@ -137,17 +137,17 @@ impl Estimator {
         now: Instant,
         moves: &[Moving],
         settings: MoveSettings,
-    ) -> Outlook {
+    ) -> Estimate {
         if settings.is_paused {
             self.samples.clear();
-            return Outlook::Paused;
+            return Estimate::Paused;
         }
         let mut sample = Sample::new();
         for one in moves {
             for (broker, copied) in &one.copies {
-                let lane =
+                let group =
                     sample.entry((*broker, matches!(one.route, Route::Disks { .. }))).or_default();
-                lane.insert(one.partition.clone(), (one.bytes, one.bytes.saturating_sub(*copied)));
+                group.insert(one.partition.clone(), (one.bytes, one.bytes.saturating_sub(*copied)));
             }
         }
         while self.samples.len() > 1 && now - self.samples[0].0 > WINDOW {
@@ -157,14 +157,19 @@ impl Estimator {
         let (began, first) = &self.samples[0];
         let (_, last) = &self.samples[self.samples.len() - 1];
         let each =
-            last.keys().map(|lane| outlook(*lane, [first, last], now - *began, settings.rate));
-        each.max().unwrap_or(Outlook::Unknown)
+            last.keys().map(|group| estimate(*group, [first, last], now - *began, settings.rate));
+        each.max().unwrap_or(Estimate::Unknown)
     }
 }
 
-fn outlook(lane: Lane, samples: [&Sample; 2], period: Duration, rate: Option<u64>) -> Outlook {
+fn estimate(
+    group: CopyGroup,
+    samples: [&Sample; 2],
+    period: Duration,
+    rate: Option<u64>,
+) -> Estimate {
     let nothing = BTreeMap::new();
-    let [first, last] = samples.map(|sample| sample.get(&lane).unwrap_or(&nothing));
+    let [first, last] = samples.map(|sample| sample.get(&group).unwrap_or(&nothing));
     let per_second = |bytes: u64| (bytes as f64 / period.as_secs_f64().max(1.0)) as u64;
     let grown = last.iter().filter_map(|(id, (bytes, _))| bytes.checked_sub(first.get(id)?.0));
     let written = per_second(grown.sum());
@@ -176,15 +181,15 @@ fn outlook(lane: Lane, samples: [&Sample; 2], period: Duration, rate: Option<u64
     let speed = match rate {
         _ if period >= WINDOW_MIN && measured > 0 => measured,
         _ if period >= OUTPACED_MIN && has_fallen_behind => {
-            return Outlook::Outpaced { written, broker: lane.0 };
+            return Estimate::Outpaced { written, broker: group.0 };
         }
         Some(rate) if period < WINDOW_MIN || left == 0 => rate.max(1),
-        _ => return Outlook::Unknown,
+        _ => return Estimate::Unknown,
     };
-    Outlook::Left(Duration::from_secs(left.div_ceil(speed)))
+    Estimate::Left(Duration::from_secs(left.div_ceil(speed)))
 }
 
-impl Outlook {
+impl Estimate {
     /// Describes the outlook, with a remedy if the moves cannot finish.
     pub(super) fn text(self) -> String {
         match self {
@@ -212,14 +217,14 @@ pub(super) fn are_waiting(moves: &[Moving]) -> bool {
 }
 
 /// Describes the progress in one line.
-pub(super) fn summary(moves: &[Moving], outlook: Outlook) -> String {
+pub(super) fn summary(moves: &[Moving], estimate: Estimate) -> String {
     let left = moves.iter().map(|one| one.total() - one.copied()).sum();
     let hint = if are_waiting(moves) { format!("; {WAIT_HINT}") } else { String::new() };
     format!(
         "{} in progress, {} to copy, {}{hint}",
         counted(moves.len(), "move"),
         size(left),
-        outlook.text(),
+        estimate.text(),
     )
 }
 
@@ -231,7 +236,7 @@ mod tests {
 
     /// Returns the outlook after samples of (second, size, copied bytes), with a throttle of 100
     /// bytes per second.
-    fn after(samples: &[(u64, u64, u64)]) -> Option<Outlook> {
+    fn after(samples: &[(u64, u64, u64)]) -> Option<Estimate> {
         let mut estimator = Estimator::default();
         let start = Instant::now();
         let topic = TopicName::new("t").expect("a valid name");
@@ -252,12 +257,12 @@ mod tests {
 
     #[test]
     fn the_time_left_follows_the_throttle_and_then_the_measured_speed() {
-        let left = |seconds| Some(Outlook::Left(Duration::from_secs(seconds)));
+        let left = |seconds| Some(Estimate::Left(Duration::from_secs(seconds)));
         assert_eq!(after(&[(0, 1_000, 0)]), left(10));
         assert_eq!(after(&[(0, 1_000, 0), (1, 1_150, 250)]), left(9));
         assert_eq!(after(&[(0, 1_000, 0), (10, 1_000, 200)]), left(40));
-        assert_eq!(after(&[(0, 1_000, 0), (10, 1_000, 0)]), Some(Outlook::Unknown));
-        let outpaced = Outlook::Outpaced { written: 150, broker: NodeId(2) };
+        assert_eq!(after(&[(0, 1_000, 0), (10, 1_000, 0)]), Some(Estimate::Unknown));
+        let outpaced = Estimate::Outpaced { written: 150, broker: NodeId(2) };
         assert_eq!(after(&[(0, 1_000, 0), (20, 4_000, 2_000)]), Some(outpaced));
     }
 }

@@ -117,7 +117,7 @@ impl Drain {
             close(&admin, *id, *is_up, out).await?;
         }
         let is_gone = |view: &ClusterView| leaving.keys().all(|id| replicas_on(view, *id) == 0);
-        if !self.moving.carry_out(&admin, &plan, is_gone, out).await? {
+        if !self.moving.execute(&admin, &plan, is_gone, out).await? {
             return Err(Failure::failed(format!("{named} still {has} replicas"))
                 .because("moves were cancelled, or partitions were created after the plan was made")
                 .advise(format!("sapwood cluster drain {}", ids.join(" "))));
@@ -152,9 +152,9 @@ impl Drain {
                     "replace the disk; the broker then copies its replicas from other brokers",
                 ));
         }
-        let leaves =
+        let is_draining =
             |path: &str| self.log_dirs.iter().any(|named| Path::new(named) == Path::new(path));
-        plan.drain_disks(id, leaves).map_err(|stuck| {
+        plan.drain_disks(id, is_draining).map_err(|stuck| {
             refused().because(format!("no other open log directory of the broker has room for {stuck}")).advise(format!(
                 "add or uncordon a log directory, free disk space, or empty the whole broker with `sapwood cluster drain {id}`"
             ))
@@ -169,10 +169,10 @@ impl Drain {
             out,
             "cordoned {what}; `sapwood cluster uncordon {id} --log-dir {flags}` undoes that"
         )?;
-        self.moving.carry_out(admin, &plan, |_| true, out).await?;
+        self.moving.execute(admin, &plan, |_| true, out).await?;
         if self.moving.wait {
             for (_, dir) in
-                admin.log_dirs_on(id).await?.into_iter().filter(|(path, _)| leaves(path))
+                admin.log_dirs_on(id).await?.into_iter().filter(|(path, _)| is_draining(path))
             {
                 if !dir?.partitions.is_empty() {
                     return Err(Failure::failed(format!("there are still replicas in {what}"))
@@ -198,7 +198,9 @@ async fn close(
         }
         // Older Kafka brokers have no cordons, and the user may lack the right to change settings.
         Err(error) if error.code().is_some() => {
-            terminal::note(format!("warning: broker {id} may still get new replicas: {error}"));
+            terminal::print_note(format!(
+                "warning: broker {id} may still get new replicas: {error}"
+            ));
         }
         Err(error) => return Err(error.into()),
     }
@@ -212,7 +214,7 @@ impl Balance {
         let mut plan = Plan::new(&inventory);
         plan.balance();
         if inventory.traffic().is_none() {
-            terminal::note(
+            terminal::print_note(
                 "note: the plan ignores traffic, because a leader has just changed or a broker does not report it",
             );
         }
@@ -225,7 +227,7 @@ impl Balance {
                 view.partition(&one.partition.id).is_none_or(|now| now.replicas == one.replicas)
             })
         };
-        if !self.moving.carry_out(&admin, &plan, has_arrived, out).await? {
+        if !self.moving.execute(&admin, &plan, has_arrived, out).await? {
             return Err(Failure::failed("the cluster is not balanced")
                 .because("some moves were cancelled, or have failed")
                 .advise("sapwood cluster balance"));
@@ -265,7 +267,7 @@ impl MoveArgs {
         plan.print(out)?;
         let settings = MoveSettings::read(admin).await?;
         if settings.is_paused {
-            terminal::note("warning: moves are paused until `sapwood cluster moves resume`");
+            terminal::print_note("warning: moves are paused until `sapwood cluster moves resume`");
         }
         let rate = self.throttle.map_or(settings.rate, Throttle::rate);
         let action =
@@ -283,7 +285,7 @@ impl MoveArgs {
     /// Starts the moves. With `--wait`, waits for them and for earlier ones, which the plan has
     /// assumed to be complete. Returns false if they have ended without the result that `is_done`
     /// expects.
-    async fn carry_out(
+    async fn execute(
         &self,
         admin: &Admin,
         plan: &Plan<'_>,
@@ -306,7 +308,7 @@ impl MoveArgs {
         // are still moving.
         let elections = admin.elect_leaders(Election::Preferred, None).await?;
         if elections.iter().any(|(_, elected)| elected.as_ref().is_err_and(Election::is_pending)) {
-            terminal::note(
+            terminal::print_note(
                 "note: some leaders change when share groups have finished the records that they hold",
             );
         }

@@ -13,7 +13,7 @@ use self::store::{ASSUMPTIONS, StoreArgs};
 use crate::args::DurationArg;
 use crate::failure::Failure;
 use crate::output::{Cell, Column, Listing, OutputArgs, counted, size};
-use crate::terminal::note;
+use crate::terminal::print_note;
 
 const MIB: f64 = 1024.0 * 1024.0;
 /// The bytes that the batch format adds to a typical record.
@@ -100,20 +100,20 @@ impl Plan {
             );
             return Err(Failure::usage(what).advise("raise --brokers, or lower --replicas"));
         }
-        let mut sheet = Sheet::default();
-        let cluster = self.totals(&mut sheet, brokers);
-        let replicas = self.per_broker(&mut sheet, &cluster);
+        let mut calculation = Calculation::default();
+        let cluster = self.totals(&mut calculation, brokers);
+        let replicas = self.per_broker(&mut calculation, &cluster);
         if self.store.has_store {
-            self.with_store(&mut sheet, &cluster, brokers)?;
+            self.with_store(&mut calculation, &cluster, brokers)?;
         }
-        if sheet.steps.iter().any(|step| step.amount.value >= i64::MAX as f64) {
+        if calculation.steps.iter().any(|step| step.amount.value >= i64::MAX as f64) {
             return Err(Failure::usage("the workload needs more than 8 EiB")
                 .advise("check --records-per-second, --record-size and --retention"));
         }
-        self.output.print(out, &sheet.listing())?;
+        self.output.print(out, &calculation.listing())?;
         out.flush()?;
         if self.store.has_store {
-            note(ASSUMPTIONS);
+            print_note(ASSUMPTIONS);
         }
         let facts = Facts {
             brokers: brokers.into(),
@@ -122,17 +122,17 @@ impl Plan {
             ..Facts::default()
         };
         for warning in facts.warnings() {
-            note(format!("warning: {}\n  try: {}", warning.detail, warning.advice));
+            print_note(format!("warning: {}\n  try: {}", warning.detail, warning.advice));
         }
         Ok(())
     }
 
     /// Computes the figures of the whole cluster.
-    fn totals(&self, sheet: &mut Sheet, brokers: u16) -> Totals {
+    fn totals(&self, calculation: &mut Calculation, brokers: u16) -> Totals {
         let Self {
             records_per_second: rate, record_size, compression_ratio: ratio, replicas, ..
         } = *self;
-        let write = sheet.step(
+        let write = calculation.step(
             "write_rate",
             Unit::Rate.of(rate * (record_size + RECORD_OVERHEAD_BYTES) / ratio),
             format!("{rate} records/s × ({record_size} B + {RECORD_OVERHEAD_BYTES} B overhead) / {ratio} compression ratio"),
@@ -149,17 +149,18 @@ impl Plan {
                 ),
             ),
         };
-        let partitions = sheet.step("partitions", Unit::Count.of(partitions), arithmetic);
+        let partitions = calculation.step("partitions", Unit::Count.of(partitions), arithmetic);
         let seconds = self.retention.0.as_secs_f64();
         let segment_bytes = SEGMENT_BYTES.min(write.value / partitions.value * SEGMENT_SECONDS);
         let (stored, arithmetic) = self.stored(write, partitions, seconds, segment_bytes);
-        let stored = sheet.step("stored", stored, arithmetic);
+        let stored = calculation.step("stored", stored, arithmetic);
         let (serving, arithmetic) = match brokers {
             1 => (1, "a single broker has no headroom for a failure".to_owned()),
             _ => (brokers - 1, format!("{brokers} brokers − 1 that has failed")),
         };
-        let serving = sheet.step("serving_brokers", Unit::Count.of(serving.into()), arithmetic);
-        let storing = sheet.step(
+        let serving =
+            calculation.step("serving_brokers", Unit::Count.of(serving.into()), arithmetic);
+        let storing = calculation.step(
             "storing_brokers",
             Unit::Count.of(serving.value.max(replicas.into())),
             format!(
@@ -188,7 +189,7 @@ impl Plan {
     }
 
     /// Computes the figures of one broker after another has failed. Returns its number of replicas.
-    fn per_broker(&self, sheet: &mut Sheet, totals: &Totals) -> Amount {
+    fn per_broker(&self, calculation: &mut Calculation, totals: &Totals) -> Amount {
         let Totals { write, partitions, stored, serving, storing } = *totals;
         let factor = f64::from(self.replicas);
         let consumers = f64::from(self.consumers);
@@ -199,33 +200,33 @@ impl Plan {
         } else {
             "measured: up to"
         };
-        sheet.step(
+        calculation.step(
             "replicas_per_broker",
             replicas,
             format!("{partitions} partitions × {copies} / {storing} storing ({basis} {REPLICAS_PER_BROKER})"),
         );
         let (disk, arithmetic) = totals.disk_for(stored);
-        sheet.step("disk_per_broker", disk, arithmetic);
-        let inbound = sheet.step(
+        calculation.step("disk_per_broker", disk, arithmetic);
+        let inbound = calculation.step(
             "inbound_per_broker",
             Unit::Rate.of(write.value * factor / storing.value),
             format!("{write} × {copies} / {storing} storing"),
         );
-        self.disk_speed(sheet, totals, replicas, inbound);
+        self.disk_speed(calculation, totals, replicas, inbound);
         let readers = [(self.consumers, "consumer"), (self.replicas - 1, "follower")];
         let readers = readers.map(|(count, noun)| counted(count.into(), noun)).join(" + ");
-        let outbound = sheet.step(
+        let outbound = calculation.step(
             "outbound_per_broker",
             Unit::Rate.of(write.value * (consumers + factor - 1.0) / serving.value),
             format!("{write} × ({readers}) / {serving} serving"),
         );
-        sheet.step(
+        calculation.step(
             "network_per_broker",
             Unit::Bits.of(inbound.value.max(outbound.value) * NETWORK_HEADROOM * 8.0),
             format!("max({inbound}, {outbound}) × {NETWORK_HEADROOM} headroom × 8 bits"),
         );
         let [process, each] = [PROCESS_BYTES, REPLICA_BYTES].map(|bytes| Unit::Bytes.of(bytes));
-        sheet.step(
+        calculation.step(
             "memory_per_broker",
             Unit::Bytes.of(process.value + replicas.value * each.value + inbound.value * CACHED_SECONDS),
             format!("{process} + {replicas} × {each} per replica + {inbound} × {CACHED_SECONDS} s of page cache"),
@@ -234,8 +235,14 @@ impl Plan {
     }
 
     /// Computes the speed that the disks of one broker need.
-    fn disk_speed(&self, sheet: &mut Sheet, totals: &Totals, replicas: Amount, inbound: Amount) {
-        let rate = sheet.step(
+    fn disk_speed(
+        &self,
+        calculation: &mut Calculation,
+        totals: &Totals,
+        replicas: Amount,
+        inbound: Amount,
+    ) {
+        let rate = calculation.step(
             "disk_rate_per_broker",
             Unit::Rate.of(inbound.value * WRITE_AMPLIFICATION),
             format!("{inbound} × {WRITE_AMPLIFICATION} for the journal; large batches bypass it"),
@@ -244,7 +251,7 @@ impl Plan {
         let replicas = Unit::Count.of(replicas.value.min(records * CHECKPOINT_SECONDS));
         let syncs = Unit::Count.of(records.min(SYNCS_PER_SECOND));
         let each = Unit::Bytes.of(WRITE_BYTES);
-        sheet.step(
+        calculation.step(
             "iops_per_broker",
             Unit::Count.of(syncs.value + replicas.value * CHECKPOINT_WRITES_PER_SECOND + rate.value / each.value),
             format!("{syncs} syncs + {replicas} × {CHECKPOINT_WRITES_PER_SECOND} per busy replica + {rate} / {each}"),
@@ -279,7 +286,7 @@ impl Totals {
 
 /// The steps of the calculation.
 #[derive(Default)]
-struct Sheet {
+struct Calculation {
     steps: Vec<Step>,
 }
 
@@ -289,7 +296,7 @@ struct Step {
     arithmetic: String,
 }
 
-impl Sheet {
+impl Calculation {
     /// Records a step, and returns its result.
     fn step(&mut self, quantity: &'static str, amount: Amount, arithmetic: String) -> Amount {
         self.steps.push(Step { quantity, amount, arithmetic });

@@ -9,7 +9,7 @@ use client::error::{Error, Kind};
 use futures::future::{join, join_all};
 use protocol::ids::NodeId;
 
-use super::survey::Survey;
+use super::snapshot::ClusterSnapshot;
 use crate::output::shortened;
 
 /// The time limit for a probe, and for its retries while a new leader or coordinator gets ready.
@@ -27,10 +27,13 @@ pub(super) fn prober(admin: &Admin) -> Admin {
 }
 
 /// Lists the partitions whose leader responds, but does not report their end offset.
-pub(super) async fn leaders(admin: &Admin, survey: &Survey) -> Result<Vec<String>, Error> {
-    let responding: BTreeSet<NodeId> = survey.responding().map(|broker| broker.id).collect();
+pub(super) async fn leaders(
+    admin: &Admin,
+    snapshot: &ClusterSnapshot,
+) -> Result<Vec<String>, Error> {
+    let responding: BTreeSet<NodeId> = snapshot.responding().map(|broker| broker.id).collect();
     let mut wanted = BTreeMap::new();
-    for topic in survey.view.topics.values() {
+    for topic in snapshot.view.topics.values() {
         for (partition, of) in topic.partitions.iter().zip(topic.topic_partitions()) {
             if partition.leader.is_some_and(|id| responding.contains(&id)) {
                 wanted.insert(of, OffsetAt::End);
@@ -51,9 +54,9 @@ pub(super) async fn leaders(admin: &Admin, survey: &Survey) -> Result<Vec<String
 }
 
 /// Lists the failures of the group and transaction coordinators on the brokers that respond.
-pub(super) async fn coordinators(admin: &Admin, survey: &Survey) -> Vec<String> {
+pub(super) async fn coordinators(admin: &Admin, snapshot: &ClusterSnapshot) -> Vec<String> {
     let admin = prober(admin);
-    let probes: Vec<_> = survey.responding().map(|one| coordinators_of(&admin, one.id)).collect();
+    let probes: Vec<_> = snapshot.responding().map(|one| coordinators_of(&admin, one.id)).collect();
     shortened(join_all(probes).await.concat())
 }
 

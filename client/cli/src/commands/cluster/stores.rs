@@ -8,7 +8,7 @@ use client::warnings::Store;
 use futures::future::join_all;
 use protocol::extension::{DescribeStore, DescribeUploads};
 
-use super::survey::Survey;
+use super::snapshot::ClusterSnapshot;
 
 /// The first records of a partition that neither its leader nor an intact object has.
 #[derive(Debug)]
@@ -32,8 +32,8 @@ impl fmt::Display for LostRecords {
 }
 
 /// Returns the stores of the brokers that answer. Other checks report those that do not.
-pub(crate) async fn describe(admin: &Admin, survey: &Survey) -> Vec<Store> {
-    let requests = survey.responding().map(async |one| {
+pub(crate) async fn describe(admin: &Admin, snapshot: &ClusterSnapshot) -> Vec<Store> {
+    let requests = snapshot.responding().map(async |one| {
         let state = admin.ask(one.id, &DescribeStore {}, "describe the object store").await.ok()?;
         Some(Store { broker: one.id, state })
     });

@@ -10,7 +10,7 @@ use client::settings::Settings;
 use crate::failure::Failure;
 use crate::output::{Cell, Column, Listing};
 use crate::parse::setting;
-use crate::terminal::note;
+use crate::terminal::print_note;
 
 pub(super) use verbs::{Config, Owner};
 
@@ -116,7 +116,7 @@ pub(super) async fn warn_without_effect(admin: &Admin, resource: &Resource, chan
     }
     // The change has succeeded, even if this user may not describe the settings.
     for (key, why) in admin.configs_without_effect(resource, &keys).await.unwrap_or_default() {
-        note(format!("warning: {key} has no effect: {why}"));
+        print_note(format!("warning: {key} has no effect: {why}"));
     }
 }
 

@@ -5,11 +5,11 @@ use client::error::Kind;
 use client::health::Severity;
 use protocol::messages::ApiKey;
 
-use super::finding::{CheckStatus, Finding, PASSED, RIGHTS};
+use super::finding::{CheckStatus, Finding, PASSED, PERMISSIONS};
 use super::{disks, pipelines, queues, risks, store, transactions};
 use crate::commands::cluster::cause;
 use crate::commands::cluster::checks::{self, Check};
-use crate::commands::cluster::survey::{Survey, Unreachable, responsive_admin};
+use crate::commands::cluster::snapshot::{ClusterSnapshot, Unreachable, responsive_admin};
 
 /// The APIs that producers and consumers need.
 const NEEDED: &[ApiKey] = &[
@@ -26,16 +26,16 @@ const NEEDED: &[ApiKey] = &[
 /// findings.
 pub(super) async fn all(cluster: &Cluster) -> (Vec<Finding>, Vec<Finding>) {
     let admin = responsive_admin(cluster).await;
-    let survey = match Survey::of(&admin).await {
-        Ok(survey) => survey,
+    let snapshot = match ClusterSnapshot::of(&admin).await {
+        Ok(snapshot) => snapshot,
         Err(error) => return (Vec::new(), vec![Finding::failed("cluster", &error)]),
     };
     let mut causes = Vec::new();
     let mut findings = Vec::new();
-    if let Some(refusal) = refused_login(&survey) {
+    if let Some(refusal) = refused_login(&snapshot) {
         causes.push(refusal);
     } else {
-        for found in cause::all(&survey) {
+        for found in cause::all(&snapshot) {
             if found.severity == Severity::Error {
                 causes.push(Finding::of_rule("cause", found));
             } else {
@@ -43,32 +43,33 @@ pub(super) async fn all(cluster: &Cluster) -> (Vec<Finding>, Vec<Finding>) {
             }
         }
     }
-    for broker in survey.view.brokers.values() {
-        findings.push(advertised(admin.cluster(), &survey, broker).await);
+    for broker in snapshot.view.brokers.values() {
+        findings.push(advertised(admin.cluster(), &snapshot, broker).await);
     }
-    findings.extend(risks::of_connections(cluster.options(), &survey).await);
-    findings.extend(pipelines::all(&admin, &survey).await);
+    findings.extend(risks::of_connections(cluster.options(), &snapshot).await);
+    findings.extend(pipelines::all(&admin, &snapshot).await);
     // If the user is not authorized to inspect the cluster, report that only once, with advice.
-    if let Err(error) = &survey.controller
+    if let Err(error) = &snapshot.controller
         && error.kind() == Kind::Denied
     {
-        findings.push(Finding { status: CheckStatus::Warning, ..Finding::failed(RIGHTS, error) });
+        findings
+            .push(Finding { status: CheckStatus::Warning, ..Finding::failed(PERMISSIONS, error) });
         return (causes, findings);
     }
-    findings.extend(checks::of_nodes(&survey).into_iter().map(finding));
-    findings.extend(disks::all(&admin, &survey).await);
-    findings.extend(Box::pin(store::all(&admin, &survey)).await);
-    match checks::of_partitions(&admin, &survey).await {
+    findings.extend(checks::of_nodes(&snapshot).into_iter().map(finding));
+    findings.extend(disks::all(&admin, &snapshot).await);
+    findings.extend(Box::pin(store::all(&admin, &snapshot)).await);
+    match checks::of_partitions(&admin, &snapshot).await {
         Ok(checks) => findings.extend(checks.into_iter().map(finding)),
         Err(error) => findings.push(Finding::failed("health", &error)),
     }
-    let probed = checks::of_requests(&admin, &survey).await;
+    let probed = checks::of_requests(&admin, &snapshot).await;
     let is_served = probed.iter().all(Check::is_ok);
     findings.extend(probed.into_iter().map(finding));
-    findings.extend(risks::of_topics(&admin, &survey).await);
-    findings.extend(risks::of_brokers(&admin, &survey).await);
-    findings.push(transactions::hanging(&admin, &survey, is_served).await);
-    if is_served && survey.unreachable.is_empty() {
+    findings.extend(risks::of_topics(&admin, &snapshot).await);
+    findings.extend(risks::of_brokers(&admin, &snapshot).await);
+    findings.push(transactions::hanging(&admin, &snapshot, is_served).await);
+    if is_served && snapshot.unreachable.is_empty() {
         findings.extend(queues::all(&admin).await);
     }
     (causes, findings)
@@ -76,8 +77,8 @@ pub(super) async fn all(cluster: &Cluster) -> (Vec<Finding>, Vec<Finding>) {
 
 /// Finds a broker whose own login the others refuse, which looks like a broken network to all other
 /// checks.
-fn refused_login(survey: &Survey) -> Option<Finding> {
-    for (id, failures) in &survey.peer_failures {
+fn refused_login(snapshot: &ClusterSnapshot) -> Option<Finding> {
+    for (id, failures) in &snapshot.peer_failures {
         let refusal = failures.iter().find(|failure| failure.is_login_refused);
         if let Some(other) = refusal.and_then(|failure| failure.broker) {
             let detail = format!(
@@ -100,9 +101,9 @@ fn finding(Check { name, problems }: Check) -> Finding {
 
 /// Checks that a broker is reachable at its advertised address, and supports the APIs that are
 /// needed.
-async fn advertised(cluster: &Cluster, survey: &Survey, broker: &Broker) -> Finding {
+async fn advertised(cluster: &Cluster, snapshot: &ClusterSnapshot, broker: &Broker) -> Finding {
     let check = format!("broker {} at {}", broker.id, broker.address);
-    if let Some(Unreachable { detail, advice, .. }) = survey.unreachable.get(&broker.id) {
+    if let Some(Unreachable { detail, advice, .. }) = snapshot.unreachable.get(&broker.id) {
         return Finding::error(check, detail, advice.clone());
     }
     let connection = match cluster.node(broker.id, ConnectionType::Ordinary).await {

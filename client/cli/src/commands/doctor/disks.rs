@@ -8,12 +8,12 @@ use protocol::lost_records::LostRecords;
 
 use super::finding::Finding;
 use crate::commands::cluster::checks;
-use crate::commands::cluster::survey::Survey;
+use crate::commands::cluster::snapshot::ClusterSnapshot;
 use crate::commands::placement;
 
 /// Checks each log directory of each broker that responds.
-pub(super) async fn all(admin: &Admin, survey: &Survey) -> Vec<Finding> {
-    let requests = survey.responding().map(async |one| (one.id, admin.log_dirs_on(one.id).await));
+pub(super) async fn all(admin: &Admin, snapshot: &ClusterSnapshot) -> Vec<Finding> {
+    let requests = snapshot.responding().map(async |one| (one.id, admin.log_dirs_on(one.id).await));
     let mut findings = Vec::new();
     for (broker, dirs) in join_all(requests).await {
         let reserve = if dirs.is_ok() { placement::reserve(admin, broker).await } else { 0 };

@@ -26,7 +26,7 @@ use clap::Args;
 use crate::brokers::BrokerArgs;
 use crate::failure::Failure;
 use crate::output::{Column, Listing, OutputArgs, OutputFormat, counted, terminal_width};
-use finding::{CheckStatus, Finding, RIGHTS};
+use finding::{CheckStatus, Finding, PERMISSIONS};
 
 /// The arguments of `sapwood doctor`.
 #[derive(Debug, Args)]
@@ -64,7 +64,7 @@ impl Doctor {
         match findings.iter().filter(|finding| finding.status == CheckStatus::Error).count() {
             // The command fails, so that a script does not mistake an unchecked cluster for a
             // healthy one.
-            0 if findings.iter().any(|finding| finding.check == RIGHTS) => {
+            0 if findings.iter().any(|finding| finding.check == PERMISSIONS) => {
                 Err(Failure::failed("some checks were left out")
                     .because("this user may not describe the cluster"))
             }

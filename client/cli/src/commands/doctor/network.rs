@@ -7,7 +7,7 @@ use futures::future::join_all;
 
 use super::finding::Finding;
 use super::risks::certificate;
-use crate::commands::cluster::survey::CONNECT_TIMEOUT;
+use crate::commands::cluster::snapshot::CONNECT_TIMEOUT;
 
 /// Checks each bootstrap address.
 pub(super) async fn bootstrap(options: &ClusterOptions) -> Vec<Finding> {
@@ -34,9 +34,9 @@ async fn unresolved(address: &Address) -> Option<Finding> {
 /// Checks that a Kafka broker responds at this address.
 async fn protocol(address: &Address, options: &ClusterOptions) -> Finding {
     let check = format!("broker at {address}");
-    let mut impatient = options.connection.clone();
-    impatient.connect_timeout = impatient.connect_timeout.min(CONNECT_TIMEOUT);
-    match Connection::connect(&*options.platform.connector, address, &impatient).await {
+    let mut short_timeout = options.connection.clone();
+    short_timeout.connect_timeout = short_timeout.connect_timeout.min(CONNECT_TIMEOUT);
+    match Connection::connect(&*options.platform.connector, address, &short_timeout).await {
         Ok(connection) => {
             let apis = connection.versions().iter().count();
             match certificate(options, address).await.and_then(|one| one.warning()) {

@@ -4,16 +4,16 @@ use client::admin::Admin;
 use client::health::Problem;
 
 use super::finding::{CheckStatus, Finding};
-use crate::commands::cluster::survey::Survey;
+use crate::commands::cluster::snapshot::ClusterSnapshot;
 use crate::commands::health_report::{Collected, SEE_HEALTH};
 
 /// The name of the check that passes if the pipelines have no problem.
 pub(super) const CHECK: &str = "pipelines";
 
 /// Returns a finding for each kind of problem, and a summary unless something needs attention.
-pub(super) async fn all(admin: &Admin, survey: &Survey) -> Vec<Finding> {
-    let brokers = survey.responding().map(|broker| broker.id);
-    let collected = Collected::ask(admin, brokers).await.within(survey);
+pub(super) async fn all(admin: &Admin, snapshot: &ClusterSnapshot) -> Vec<Finding> {
+    let brokers = snapshot.responding().map(|broker| broker.id);
+    let collected = Collected::ask(admin, brokers).await.within(snapshot);
     let problems = Problem::merged(&collected.facts.problems()).into_iter();
     let mut findings =
         Vec::from_iter(collected.silent_broker().map(|it| Finding::of_rule(CHECK, it)));

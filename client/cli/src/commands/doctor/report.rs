@@ -3,7 +3,7 @@
 
 use client::untrusted::printable;
 
-use super::finding::{CheckStatus, Finding, PASSED, RIGHTS};
+use super::finding::{CheckStatus, Finding, PASSED, PERMISSIONS};
 use super::pipelines;
 use crate::output::{Tone, counted, paint, wrap};
 
@@ -33,7 +33,7 @@ fn headline(findings: &[Finding]) -> String {
     let warnings = counted(count(CheckStatus::Warning), "warning");
     let (tone, headline, rest) =
         match (count(CheckStatus::Error), findings.iter().find(|finding| is_summary(finding))) {
-            (0, summary) if findings.iter().any(|finding| finding.check == RIGHTS) => {
+            (0, summary) if findings.iter().any(|finding| finding.check == PERMISSIONS) => {
                 let rest =
                     summary.map_or_else(|| format!("Found {warnings}."), |it| it.detail.clone());
                 (Tone::Warning, "You may check only a part of the cluster.", rest)

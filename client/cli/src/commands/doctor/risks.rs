@@ -18,12 +18,15 @@ use tokio::time::timeout;
 
 use super::finding::Finding;
 use crate::clock::now;
-use crate::commands::cluster::survey::{CONNECT_TIMEOUT, Survey};
+use crate::commands::cluster::snapshot::{CONNECT_TIMEOUT, ClusterSnapshot};
 use crate::commands::topic::facts::TopicConfigs;
 
 /// Checks the addresses and certificates of the brokers, which needs no permissions.
-pub(super) async fn of_connections(options: &ClusterOptions, survey: &Survey) -> Vec<Finding> {
-    let brokers = survey.view.brokers.values();
+pub(super) async fn of_connections(
+    options: &ClusterOptions,
+    snapshot: &ClusterSnapshot,
+) -> Vec<Finding> {
+    let brokers = snapshot.view.brokers.values();
     let hosts = brokers.clone().map(|broker| &broker.address).chain(&options.bootstrap);
     let peers: Vec<String> = hosts.map(|address| address.host.clone()).collect();
     let advertised = brokers.map(|broker| Advertised {
@@ -32,7 +35,8 @@ pub(super) async fn of_connections(options: &ClusterOptions, survey: &Survey) ->
         peers: peers.clone(),
     });
     // The certificates of the bootstrap addresses have been checked already.
-    let others = survey.responding().filter(|broker| !options.bootstrap.contains(&broker.address));
+    let others =
+        snapshot.responding().filter(|broker| !options.bootstrap.contains(&broker.address));
     let certificates = join_all(others.map(|broker| certificate(options, &broker.address))).await;
     let facts = Facts {
         advertised: advertised.collect(),
@@ -51,15 +55,16 @@ pub(super) async fn certificate(options: &ClusterOptions, at: &Address) -> Optio
 }
 
 /// Checks the replication of each topic. A single broker has nothing to check.
-pub(super) async fn of_topics(admin: &Admin, survey: &Survey) -> Vec<Finding> {
-    let brokers = survey.broker_count;
-    let topics = &survey.view.topics;
+pub(super) async fn of_topics(admin: &Admin, snapshot: &ClusterSnapshot) -> Vec<Finding> {
+    let brokers = snapshot.broker_count;
+    let topics = &snapshot.view.topics;
     if brokers < 2 {
         return Vec::new();
     }
     let configs = TopicConfigs::of(admin, topics.keys()).await.ok();
     let topics = topics.values().filter_map(|topic| {
-        let replicas = topic.partitions.iter().map(|one| survey.reassignments.replicas(topic, one));
+        let replicas =
+            topic.partitions.iter().map(|one| snapshot.reassignments.replicas(topic, one));
         let factor = replicas.map(Replicas::factor).min()?;
         let min_in_sync = configs.as_ref().and_then(|configs| configs.min_in_sync(&topic.name));
         Some(Topic {
@@ -75,9 +80,9 @@ pub(super) async fn of_topics(admin: &Admin, survey: &Survey) -> Vec<Finding> {
 }
 
 /// Checks the clock, the listeners and the number of replicas of each broker.
-pub(super) async fn of_brokers(admin: &Admin, survey: &Survey) -> Vec<Finding> {
-    let skews = survey.responding().map(async |one| (one.id, admin.clock_skew(one.id).await));
-    let listeners = survey.responding().map(|broker| plaintext_listeners(admin, broker));
+pub(super) async fn of_brokers(admin: &Admin, snapshot: &ClusterSnapshot) -> Vec<Finding> {
+    let skews = snapshot.responding().map(async |one| (one.id, admin.clock_skew(one.id).await));
+    let listeners = snapshot.responding().map(|broker| plaintext_listeners(admin, broker));
     let (skews, listeners) = tokio::join!(join_all(skews), join_all(listeners));
     let agree = !skews.is_empty() && skews.iter().all(|(_, skew)| matches!(skew, Ok(None)));
     let clocks = skews
@@ -86,7 +91,7 @@ pub(super) async fn of_brokers(admin: &Admin, survey: &Survey) -> Vec<Finding> {
     let facts = Facts {
         clocks: clocks.collect(),
         listeners: listeners.into_iter().flatten().flatten().collect(),
-        loads: loads(survey),
+        loads: loads(snapshot),
         ..Facts::default()
     };
     let agreement =
@@ -94,9 +99,9 @@ pub(super) async fn of_brokers(admin: &Admin, survey: &Survey) -> Vec<Finding> {
     facts.warnings().into_iter().map(Finding::from).chain(agreement).collect()
 }
 
-fn loads(survey: &Survey) -> Vec<Load> {
+fn loads(snapshot: &ClusterSnapshot) -> Vec<Load> {
     let mut replicas: BTreeMap<NodeId, usize> = BTreeMap::new();
-    let partitions = survey.view.topics.values().flat_map(|topic| &topic.partitions);
+    let partitions = snapshot.view.topics.values().flat_map(|topic| &topic.partitions);
     for broker in partitions.flat_map(|partition| &partition.replicas) {
         *replicas.entry(*broker).or_default() += 1;
     }

@@ -9,16 +9,16 @@ use futures::future::join_all;
 use protocol::extension::ProbeStore;
 
 use super::finding::{CheckStatus, Finding};
+use crate::commands::cluster::snapshot::ClusterSnapshot;
 use crate::commands::cluster::stores::{self, LostRecords};
-use crate::commands::cluster::survey::Survey;
 
 /// The number of partitions whose lost records get a finding.
 const LOST_LISTED_MAX: usize = 10;
 
 /// Returns nothing for a cluster without a store. Other checks report the brokers that fail to
 /// respond.
-pub(super) async fn all(admin: &Admin, survey: &Survey) -> Vec<Finding> {
-    let stores = stores::describe(admin, survey).await;
+pub(super) async fn all(admin: &Admin, snapshot: &ClusterSnapshot) -> Vec<Finding> {
+    let stores = stores::describe(admin, snapshot).await;
     let probed = join_all(stores.iter().map(|store| probe(admin, store))).await;
     let mut findings = Vec::from_iter(probed.into_iter().flatten());
     let lost = stores::lost_records(admin, &stores).await;

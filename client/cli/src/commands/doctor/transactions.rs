@@ -7,7 +7,7 @@ use protocol::ids::TimestampMs;
 
 use super::finding::Finding;
 use crate::clock;
-use crate::commands::cluster::survey::Survey;
+use crate::commands::cluster::snapshot::ClusterSnapshot;
 
 const CHECK: &str = "hanging transactions";
 
@@ -16,14 +16,15 @@ const CHECK: &str = "hanging transactions";
 const IDLE_MS: i64 = 20 * 60 * 1000;
 
 /// Checks every partition. `is_served` is false if a leader or coordinator has failed its probe.
-pub(super) async fn hanging(admin: &Admin, survey: &Survey, is_served: bool) -> Finding {
+pub(super) async fn hanging(admin: &Admin, snapshot: &ClusterSnapshot, is_served: bool) -> Finding {
     // The requests would be retried until they time out.
-    let mut partitions = survey.view.topics.values().flat_map(|topic| &topic.partitions);
-    if !is_served || !survey.unreachable.is_empty() || partitions.any(|one| one.leader.is_none()) {
+    let mut partitions = snapshot.view.topics.values().flat_map(|topic| &topic.partitions);
+    if !is_served || !snapshot.unreachable.is_empty() || partitions.any(|one| one.leader.is_none())
+    {
         let detail = "not checked: some brokers or leaders are unavailable";
         return Finding::warning(CHECK, detail, "run `sapwood doctor` again when they are back");
     }
-    match count(admin, survey).await {
+    match count(admin, snapshot).await {
         Ok(0) => Finding::ok(CHECK, "none"),
         Ok(count) => {
             let detail = format!(
@@ -43,8 +44,8 @@ pub(super) async fn hanging(admin: &Admin, survey: &Survey, is_served: bool) -> 
     }
 }
 
-async fn count(admin: &Admin, survey: &Survey) -> Result<usize, Error> {
-    let partitions = survey.view.topics.values().flat_map(|topic| topic.topic_partitions());
+async fn count(admin: &Admin, snapshot: &ClusterSnapshot) -> Result<usize, Error> {
+    let partitions = snapshot.view.topics.values().flat_map(|topic| topic.topic_partitions());
     let producers = admin.describe_producers(partitions).await?;
     // Other checks report partitions that do not respond.
     let answered = producers.into_iter().filter_map(|(of, producers)| Some((of, producers.ok()?)));

@@ -55,14 +55,14 @@ impl DeleteOffsets {
             let topics =
                 Vec::from_iter(BTreeSet::from_iter(selected.iter().map(|of| of.topic.as_str())));
             for (topic, deleted) in admin.delete_share_offsets(&self.group, &topics).await? {
-                if outcome.note(deleted).is_some() {
+                if outcome.record(deleted).is_some() {
                     writeln!(out, "deleted the offsets of topic \"{topic}\"")?;
                 }
             }
             return outcome.done();
         }
         for (of, deleted) in admin.delete_offsets(&self.group, &selected).await? {
-            if outcome.note(deleted).is_some() {
+            if outcome.record(deleted).is_some() {
                 writeln!(out, "deleted the offset of {of}")?;
             }
         }

@@ -77,7 +77,7 @@ impl Describe {
                 pages.push(
                     self.page(&group, queues.lag(), |page| queues::add(page, &group, &queues)),
                 );
-                outcome.note(queues.error.map_or(Ok(()), Err));
+                outcome.record(queues.error.map_or(Ok(()), Err));
                 continue;
             }
             let progress = Progress::of(&admin, &group).await?;
@@ -137,7 +137,7 @@ fn partitions(progress: &[Progress<'_>]) -> Listing {
             member.and_then(|member| member.instance_id.as_deref()).into(),
             member.map(|member| member.client_id.as_str()).into(),
             member.map(|member| member.host.as_str()).into(),
-            line.note().into(),
+            line.metadata().into(),
         ]);
     }
     listing

@@ -195,7 +195,7 @@ impl Lag {
             };
             let mut all = Sum::default();
             let mut topics: BTreeMap<TopicName, Sum> = BTreeMap::new();
-            let Some(lines) = outcome.note(Progress::of(admin, &group).await) else { continue };
+            let Some(lines) = outcome.record(Progress::of(admin, &group).await) else { continue };
             for line in &lines {
                 all.add(line);
                 topics.entry(line.partition.topic.clone()).or_default().add(line);

@@ -68,8 +68,8 @@ impl<'a> Progress<'a> {
     }
 
     /// The metadata of the committed offset.
-    pub(super) fn note(&self) -> Option<&str> {
-        Some(self.committed.as_ref()?.metadata.as_str()).filter(|note| !note.is_empty())
+    pub(super) fn metadata(&self) -> Option<&str> {
+        Some(self.committed.as_ref()?.metadata.as_str()).filter(|text| !text.is_empty())
     }
 }
 

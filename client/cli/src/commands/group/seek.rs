@@ -21,7 +21,7 @@ use crate::commands::topic::require;
 use crate::complete;
 use crate::failure::Failure;
 use crate::output::{Column, Listing, OutputArgs, counted};
-use crate::terminal::note;
+use crate::terminal::print_note;
 
 /// The arguments of `sapwood group seek`.
 #[derive(Debug, Args)]
@@ -88,7 +88,10 @@ impl Seek {
         }
         self.output.print(out, &listing(&moves))?;
         if !self.execute {
-            note(format!("nothing was changed; use --execute to move group \"{}\"", self.group));
+            print_note(format!(
+                "nothing was changed; use --execute to move group \"{}\"",
+                self.group
+            ));
         }
         Ok(())
     }

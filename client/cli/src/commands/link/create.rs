@@ -8,7 +8,7 @@ use client::admin::LinkSpec;
 use super::definition::Definition;
 use crate::brokers::BrokerArgs;
 use crate::failure::Failure;
-use crate::terminal::note;
+use crate::terminal::print_note;
 
 /// The arguments of `sapwood link create`.
 #[derive(Debug, Args)]
@@ -30,7 +30,7 @@ impl Create {
         self.brokers.admin()?.create_link(spec).await?;
         writeln!(out, "created link \"{name}\"")?;
         out.flush()?;
-        note(format!("`sapwood link describe {name} --watch` shows its progress"));
+        print_note(format!("`sapwood link describe {name} --watch` shows its progress"));
         Ok(())
     }
 }

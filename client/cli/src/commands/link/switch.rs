@@ -13,7 +13,7 @@ use crate::args::DurationArg;
 use crate::brokers::BrokerArgs;
 use crate::failure::Failure;
 use crate::output::{Cell, Column, Listing, OutputArgs, OutputFormat};
-use crate::terminal::note;
+use crate::terminal::print_note;
 
 /// The pause between two rounds of checks with `--wait`.
 const PAUSE: Duration = Duration::from_secs(2);
@@ -104,7 +104,7 @@ async fn await_checks(admin: &Admin, change: &LinkChange, limit: Duration) -> Re
         let Some(failed) = checks.iter().find(|check| !check.passed) else { break };
         let why = reason(failed);
         if why != reported {
-            note(format!("waiting: {why}"));
+            print_note(format!("waiting: {why}"));
             reported = why;
         }
         sleep(PAUSE).await;

@@ -22,7 +22,7 @@ use crate::args::DurationArg;
 use crate::brokers::BrokerArgs;
 use crate::failure::Failure;
 use crate::parse::setting;
-use crate::terminal::note;
+use crate::terminal::print_note;
 
 const RESET: &str = "share.auto.offset.reset";
 const BACKOFF: &str = "share.redelivery.backoff.ms";
@@ -86,22 +86,22 @@ impl Create {
         let missing = self.missing_settings(&admin, &current).await?;
         let value = |key| missing.get(key).map(String::as_str).or(current.own(key));
         let jobs = QueueTopic::for_jobs(&admin, self.topic()).await?;
-        let letters = match value(TOPIC_KEY).filter(|name| !name.is_empty()) {
-            Some(letters) if letters == self.name => {
+        let dead_letters = match value(TOPIC_KEY).filter(|name| !name.is_empty()) {
+            Some(dead_letters) if dead_letters == self.name => {
                 return Err(Failure::usage("a queue cannot be its own dead letter topic"));
             }
-            Some(letters) => Some(jobs.for_letters(&admin, letters).await?),
+            Some(dead_letters) => Some(jobs.for_dead_letters(&admin, dead_letters).await?),
             None => None,
         };
         self.configure(&admin, &missing, true).await?;
 
         jobs.create(&admin, out).await?;
         if jobs.exists() && self.has_topic_options() {
-            note("warning: -p, -r and -c do not change a topic that exists");
+            print_note("warning: -p, -r and -c do not change a topic that exists");
         }
-        if let Some(letters) = &letters {
-            letters.create(&admin, out).await?;
-            letters.warn_of_limits();
+        if let Some(dead_letters) = &dead_letters {
+            dead_letters.create(&admin, out).await?;
+            dead_letters.warn_of_limits();
         }
         self.configure(&admin, &missing, false).await?;
         let starts = value(RESET) == Some("earliest");
@@ -163,13 +163,13 @@ impl Create {
                 .advise(command_line("sapwood group config set", group, &option)));
         }
         let number = |key| values.get(key).map(String::as_str).or(current.own(key))?.parse().ok();
-        let letters = format!("{}{}", prefix(admin).await, self.name);
-        for (key, default) in defaults(number(BACKOFF), number(BACKOFF_MAX), letters) {
+        let dead_letters = format!("{}{}", prefix(admin).await, self.name);
+        for (key, default) in defaults(number(BACKOFF), number(BACKOFF_MAX), dead_letters) {
             match current.own(key) {
                 _ if values.contains_key(key) => {}
-                Some(own) if own != default => note(format!("the group keeps {key}={own}")),
+                Some(own) if own != default => print_note(format!("the group keeps {key}={own}")),
                 None if !current.knows(key) => {
-                    note(format!(
+                    print_note(format!(
                         "warning: the cluster has no {key}, so the queue goes without it"
                     ));
                 }
@@ -254,7 +254,7 @@ impl Create {
         }
         out.flush()?;
         let command = |words, name| command_line(words, name, "");
-        note(format!(
+        print_note(format!(
             "next: start share consumers with group.id={group} that subscribe to {}\n  \
              send jobs:    {}\n  watch them:   {}\n  retry failed: {}",
             self.name,
@@ -271,7 +271,7 @@ impl Create {
 fn defaults(
     backoff_ms: Option<u64>,
     backoff_max_ms: Option<u64>,
-    letters: String,
+    dead_letters: String,
 ) -> [(&'static str, String); 6] {
     let first_ms = backoff_max_ms.filter(|ms| *ms > 0).map_or(BACKOFF_MS, |ms| ms.min(BACKOFF_MS));
     [
@@ -279,7 +279,7 @@ fn defaults(
         ("share.isolation.level", "read_committed".into()),
         (BACKOFF, first_ms.to_string()),
         (BACKOFF_MAX, backoff_ms.unwrap_or(0).max(BACKOFF_MAX_MS).to_string()),
-        (TOPIC_KEY, letters),
+        (TOPIC_KEY, dead_letters),
         ("errors.deadletterqueue.copy.record.enable", "true".into()),
     ]
 }

@@ -12,7 +12,7 @@ use crate::complete;
 use crate::failure::Failure;
 use crate::output::{Column, Listing, OutputArgs, Page, counted};
 use crate::signals::Signals;
-use crate::terminal::{note, print_error, try_print_error};
+use crate::terminal::{print_error, print_note, try_print_error};
 
 /// The number of failures at which a replay ends.
 const FAILURES_MAX: usize = 10_000;
@@ -83,11 +83,11 @@ impl Replay {
         if report.failures.is_empty() {
             return printed;
         }
-        let letters = counted(report.failures.len(), "dead letter");
-        Err(Failure::failed(format!("cannot replay {letters}")).advise(if self.skip_failed {
-"note their offsets: they stay in their topic, but --skip-failed passes them for good"
+        let dead_letters = counted(report.failures.len(), "dead letter");
+        Err(Failure::failed(format!("cannot replay {dead_letters}")).advise(if self.skip_failed {
+"note their offsets: they stay in their topic, but --skip-failed skips them permanently"
 } else {
-"a replay stops there: remove the cause and repeat it, or pass such letters with --skip-failed"
+"a replay stops there: remove the cause and repeat it, or skip such records with --skip-failed"
 }))
     }
 
@@ -106,7 +106,7 @@ impl Replay {
         }
         if !self.dry_run {
             abort(run, &mut signals).await?;
-            print_error("warning: the report may omit the letters of the last round");
+            print_error("warning: the report may omit the records of the last transaction");
         }
         Err(interrupted())
     }
@@ -138,7 +138,7 @@ impl Replay {
         self.output.print_page(out, &self.page(report))?;
         out.flush()?;
         if self.dry_run {
-            note("nothing was changed");
+            print_note("nothing was changed");
         }
         Ok(())
     }
@@ -191,7 +191,7 @@ fn announce(FailedDeadLetter { partition, offset, why }: &FailedDeadLetter) -> i
 }
 
 async fn abort(run: Run<'_>, signals: &mut Signals) -> Result<(), Failure> {
-    note("aborting the transaction; press Ctrl-C again to exit at once");
+    print_note("aborting the transaction; press Ctrl-C again to exit at once");
     let aborted = tokio::select! {
         aborted = run.abort() => aborted.map_err(Failure::from),
         () = signals.interrupt() => Err(Failure::failed("Ctrl-C has interrupted the abort")),

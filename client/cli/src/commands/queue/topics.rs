@@ -10,9 +10,9 @@ use super::settings::Settings;
 use crate::commands::topic::warn_of_single_replicas;
 use crate::failure::Failure;
 use crate::output::counted;
-use crate::terminal::note;
+use crate::terminal::print_note;
 
-const ACCEPTS_LETTERS: &str = "errors.deadletterqueue.group.enable";
+const ACCEPTS_DEAD_LETTERS: &str = "errors.deadletterqueue.group.enable";
 const BYTES: &str = "max.message.bytes";
 const RETENTION: &str = "retention.ms";
 const POLICY: &str = "cleanup.policy";
@@ -41,7 +41,11 @@ impl QueueTopic {
     }
 
     /// Checks that the topic for the dead letters of these jobs is fit, or can be created.
-    pub(super) async fn for_letters(&self, admin: &Admin, name: &str) -> Result<Self, Failure> {
+    pub(super) async fn for_dead_letters(
+        &self,
+        admin: &Admin,
+        name: &str,
+    ) -> Result<Self, Failure> {
         let number = |key| self.value(key).and_then(|value| value.parse::<i64>().ok()).unwrap_or(0);
         let bytes = (number(BYTES).max(JOB_BYTES_MAX) + HEADER_BYTES).min(i32::MAX.into());
         let retention_ms = match number(RETENTION) {
@@ -50,18 +54,18 @@ impl QueueTopic {
         };
         let wanted = NewTopic { replicas: self.wanted.replicas, ..NewTopic::new(name) }
             .partitions(1)
-            .config(ACCEPTS_LETTERS, "true")
+            .config(ACCEPTS_DEAD_LETTERS, "true")
             .config(POLICY, "delete")
             .config(BYTES, bytes.to_string())
             .config(RETENTION, retention_ms.to_string())
             .config("retention.bytes", "-1");
-        let letters = Self::check(admin, wanted).await?;
-        if letters.value(ACCEPTS_LETTERS) != Some("true") {
-            let option = format!("{ACCEPTS_LETTERS}=true");
+        let dead_letters = Self::check(admin, wanted).await?;
+        if dead_letters.value(ACCEPTS_DEAD_LETTERS) != Some("true") {
+            let option = format!("{ACCEPTS_DEAD_LETTERS}=true");
             return Err(Failure::failed(format!("topic \"{name}\" does not accept dead letters"))
                 .advise(command_line("sapwood topic config set", name, &option)));
         }
-        Ok(letters)
+        Ok(dead_letters)
     }
 
     pub(super) fn exists(&self) -> bool {
@@ -104,7 +108,7 @@ impl QueueTopic {
                 let name = &self.wanted.name;
                 let advice =
                     command_line("sapwood topic config set", name, &format!("{key}={wanted}"));
-                note(format!(
+                print_note(format!(
                     "warning: topic \"{name}\" has {key}={has}, which is low for dead letters\n  try: {advice}"
                 ));
             }

@@ -8,13 +8,13 @@ use serde::Deserialize;
 
 use super::endpoint::{Endpoint, RegistryArgs, found};
 use super::file::FileArgs;
-use super::reasons::{incompatible, verdict};
+use super::reasons::{compatibility_page, incompatible};
 use super::subject::{SubjectArg, subject_path};
 use crate::complete;
 use crate::confirm::ConfirmArgs;
 use crate::failure::Failure;
 use crate::output::{Cell, Column, Listing, OutputArgs, Page, counted};
-use crate::terminal::note;
+use crate::terminal::print_note;
 
 /// Sapwood's addition to the REST API.
 const PATH: &str = "/sapwood/check";
@@ -92,7 +92,8 @@ impl Check {
         );
         let response = endpoint.call("POST", &target, Some(&body)).await?;
         let is_compatible = response["is_compatible"] == true;
-        self.output.print_page(out, &verdict(&subject.name, is_compatible, &response))?;
+        self.output
+            .print_page(out, &compatibility_page(&subject.name, is_compatible, &response))?;
         if is_compatible { Ok(()) } else { Err(incompatible(&subject.name)) }
     }
 
@@ -103,9 +104,9 @@ impl Check {
     ) -> Result<(), Failure> {
         let mut report = Report::read(endpoint).await?;
         if self.accept_losses && !report.read_only {
-            note("the registry has no losses to accept");
+            print_note("the registry has no losses to accept");
         } else if self.accept_losses && self.confirm.dry_run {
-            note(format!("would {ACCEPTING}"));
+            print_note(format!("would {ACCEPTING}"));
         } else if self.accept_losses {
             self.confirm.ask_about(&endpoint.name, &format!("{ACCEPTING}?"))?;
             endpoint.call("POST", PATH, None).await?;

@@ -188,9 +188,9 @@ fn refusal(status: u16, code: i32, message: &str) -> Failure {
 
 /// Removes the user and the password from a URL, even from an invalid one.
 fn without_login(url: &str) -> String {
-    let Some((login, place)) = url.rsplit_once('@') else { return url.to_owned() };
+    let Some((login, address)) = url.rsplit_once('@') else { return url.to_owned() };
     let scheme = ["http://", "https://"].into_iter().find(|scheme| login.starts_with(scheme));
-    format!("{}{place}", scheme.unwrap_or_default())
+    format!("{}{address}", scheme.unwrap_or_default())
 }
 
 #[cfg(test)]

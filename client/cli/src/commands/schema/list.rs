@@ -64,7 +64,7 @@ impl List {
         for (subject, rows) in subjects.iter().zip(results) {
             let unread = |error| Failure::from(error).so(format!("cannot read \"{subject}\""));
             // A subject may have been deleted in the meantime.
-            let rows = outcome.note(found(rows).map_err(unread)).flatten();
+            let rows = outcome.record(found(rows).map_err(unread)).flatten();
             for row in rows.into_iter().flatten() {
                 listing.row(row);
             }

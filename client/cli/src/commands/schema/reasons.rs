@@ -13,7 +13,7 @@ const COLUMNS: &[Column] = &[
 ];
 
 /// Returns the verdict as a page, with the reasons in a response of the registry.
-pub(super) fn verdict(subject: &str, is_compatible: bool, response: &Value) -> Page {
+pub(super) fn compatibility_page(subject: &str, is_compatible: bool, response: &Value) -> Page {
     let page = Page::new("subject", subject).fact("compatible", is_compatible);
     page.part("reasons", reasons(response))
 }

@@ -8,7 +8,7 @@ use schemas::RegistryError;
 
 use super::endpoint::RegistryArgs;
 use super::file::FileArgs;
-use super::reasons::{incompatible, verdict};
+use super::reasons::{compatibility_page, incompatible};
 use super::subject::subject_path;
 use crate::complete;
 use crate::failure::Failure;
@@ -46,7 +46,7 @@ impl Register {
         let mut registered = match endpoint.call("POST", &target, Some(&body)).await {
             Ok(registered) => registered,
             Err(RegistryError::Refused { status: 409, body, .. }) => {
-                self.output.print_page(out, &verdict(&self.subject, false, &body))?;
+                self.output.print_page(out, &compatibility_page(&self.subject, false, &body))?;
                 return Err(incompatible(&self.subject));
             }
             Err(error) => return Err(error.into()),

@@ -44,7 +44,7 @@ impl AddPartitions {
                 (Some(to), _) => to,
                 (None, more) => count(topic).saturating_add(more.unwrap_or(0)),
             };
-            outcome.note(grow(&admin, topic, count, self.dry_run, out).await);
+            outcome.record(grow(&admin, topic, count, self.dry_run, out).await);
         }
         outcome.done()
     }

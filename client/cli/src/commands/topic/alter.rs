@@ -61,18 +61,18 @@ impl Alter {
                 .iter()
                 .zip(admin.alter_configs_of(resources, &changes, self.confirm.dry_run).await?)
             {
-                if outcome.note(changed).is_some() {
+                if outcome.record(changed).is_some() {
                     configs::print_changes(resource, &changes, self.confirm.dry_run, out)?;
                 }
             }
         }
         if let Some(partitions) = self.partitions {
             for topic in topics.iter().filter_map(|name| view.topics.get(name)) {
-                outcome.note(grow(&admin, topic, partitions, self.confirm.dry_run, out).await);
+                outcome.record(grow(&admin, topic, partitions, self.confirm.dry_run, out).await);
             }
         }
         if let Some(replicas) = self.replicas {
-            outcome.note(
+            outcome.record(
                 replicate(&admin, &topics, usize::from(replicas), self.confirm.dry_run, out).await,
             );
         }

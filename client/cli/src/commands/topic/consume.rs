@@ -27,7 +27,7 @@ use crate::complete;
 use crate::failure::Failure;
 use crate::filter::FilterArgs;
 use crate::format::Format;
-use crate::terminal::note;
+use crate::terminal::print_note;
 use crate::unprinted::put_back;
 
 /// The time limit of one poll. The output is flushed at least this often.
@@ -165,7 +165,7 @@ impl Consume {
                 return Err(Stall::failure("the output is incomplete", why));
             }
             if !std::mem::replace(&mut has_warned, true) {
-                note(format!("warning: still waiting, because {why}"));
+                print_note(format!("warning: still waiting, because {why}"));
             }
         }
         remaining.check_complete(consumer)
@@ -300,7 +300,9 @@ impl Consume {
                 (OffsetArg::At(offset), _, Some(first), Some(end)) => {
                     let within = Offset(offset.get().clamp(first.get(), end.get()));
                     if within != offset {
-                        note(format!("warning: {of} has offsets {first} to {end}, not {offset}"));
+                        print_note(format!(
+                            "warning: {of} has offsets {first} to {end}, not {offset}"
+                        ));
                     }
                     consumer.seek(of, within);
                 }

@@ -15,7 +15,7 @@ use crate::commands::configs;
 use crate::failure::{Failure, Outcome};
 use crate::output::counted;
 use crate::parse::setting;
-use crate::terminal::note;
+use crate::terminal::print_note;
 
 /// The arguments of `sapwood topic create`.
 #[derive(Debug, Args)]
@@ -115,7 +115,7 @@ pub(crate) async fn warn_of_single_replicas(admin: &Admin, names: Vec<String>) {
     let replication = Replication { factor: 1, min_in_sync: None };
     let topics = names.into_iter().map(|name| Topic { name, replication }).collect();
     for warning in (Facts { brokers: view.brokers.len(), topics, ..Facts::default() }).warnings() {
-        note(format!("warning: {}\n  try: {}", warning.detail, warning.advice));
+        print_note(format!("warning: {}\n  try: {}", warning.detail, warning.advice));
     }
 }
 

@@ -7,7 +7,7 @@ use schemas::{Decoder, Part, Registry};
 use crate::failure::Failure;
 use crate::filter::FilterArgs;
 use crate::output::counted;
-use crate::terminal::note;
+use crate::terminal::print_note;
 
 /// Turns keys and values with a known schema into JSON. It sends no request until a record names a
 /// schema.
@@ -62,13 +62,13 @@ impl Decoding {
             let guessed = decoder.guesses().clone();
             Box::pin(decoder.prepare(records)).await;
             for (id, subject) in decoder.guesses().iter().filter(|it| !guessed.contains_key(it.0)) {
-                note(format!(
+                print_note(format!(
                     "warning: id {id} has different schemas in several contexts, and the records \
                      are decoded with that of \"{subject}\". Use --raw to keep their bytes"
                 ));
             }
             if let Some(why) = decoder.failure().filter(|_| was_working) {
-                note(format!(
+                print_note(format!(
                     "warning: cannot fetch schemas, so some records stay as they are: {why}"
                 ));
             }
@@ -87,7 +87,7 @@ impl Decoding {
                 why_undecoded(decoder, &[Part::Key, Part::Value], record, decoded.as_ref())
         {
             self.has_warned = true;
-            note(format!(
+            print_note(format!(
                 "warning: cannot decode offset {} of {}, so such records stay as they are: {why}",
                 record.offset, record.partition
             ));

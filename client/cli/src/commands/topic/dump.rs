@@ -30,7 +30,7 @@ use crate::failure::Failure;
 use crate::filter::FilterArgs;
 use crate::output::counted;
 use crate::progress::Status;
-use crate::terminal::note;
+use crate::terminal::print_note;
 
 const POLL: Duration = Duration::from_secs(1);
 /// The size at which a frame ends.
@@ -96,7 +96,7 @@ impl Dump {
                 file.sync_all().map(|()| count).map_err(failed)?
             }
         };
-        note(format!("dumped {} of \"{name}\"", counted(count, "record")));
+        print_note(format!("dumped {} of \"{name}\"", counted(count, "record")));
         decoding.check_complete()
     }
 
@@ -199,7 +199,7 @@ impl Dump {
         let waiting: i64 = reached.map(|(of, end)| (written[of].get() - end.get()).max(0)).sum();
         if waiting > 0 {
             let why = held_back(waiting);
-            note(format!("warning: the dump ends early: {why}; `sapwood txn list` shows it"));
+            print_note(format!("warning: the dump ends early: {why}; `sapwood txn list` shows it"));
         }
         Ok((starts, ends))
     }

@@ -173,8 +173,8 @@ pub(crate) struct Replica {
 pub(crate) async fn replicas(admin: &Admin, outcome: &mut Outcome) -> Result<Vec<Replica>, Error> {
     let mut all = Vec::new();
     for (broker, dirs) in admin.log_dirs().await? {
-        let dirs = outcome.note(dirs).unwrap_or_default();
-        for dir in dirs.into_iter().filter_map(|dir| outcome.note(dir)) {
+        let dirs = outcome.record(dirs).unwrap_or_default();
+        for dir in dirs.into_iter().filter_map(|dir| outcome.record(dir)) {
             let path = dir.path;
             let here = dir.partitions.into_iter().filter(|on_disk| !on_disk.is_future);
             all.extend(here.map(|on_disk| Replica { broker, dir: path.clone(), on_disk }));

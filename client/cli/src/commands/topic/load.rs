@@ -22,7 +22,7 @@ use crate::dump_file::{Damage, DumpReader};
 use crate::failure::Failure;
 use crate::output::counted;
 use crate::progress::Progress;
-use crate::terminal::note;
+use crate::terminal::print_note;
 
 /// The number of frames that are read ahead.
 const FRAMES_AHEAD: usize = 2;
@@ -65,9 +65,9 @@ impl Load {
         let producer = Producer::new(admin.cluster().clone(), options)?;
         let mut deliveries = Deliveries::new(None, false);
         let sent = self.send_all(reader, &topic, &producer, &mut deliveries, out).await;
-        let settled = deliveries.finish(producer, out).await;
-        note(format!("wrote {} to \"{topic}\"", counted(deliveries.count, "record")));
-        sent.and(settled)
+        let completed = deliveries.finish(producer, out).await;
+        print_note(format!("wrote {} to \"{topic}\"", counted(deliveries.count, "record")));
+        sent.and(completed)
     }
 
     fn open(&self) -> Result<Reader, Failure> {
@@ -113,7 +113,7 @@ impl Load {
                 .create_topics(&[NewTopic::new(topic.as_str()).partitions(partitions)], false)
                 .await?;
             created.into_iter().try_for_each(|(_, created)| created.map(drop))?;
-            note(format!("created topic \"{topic}\" with the cluster's default settings"));
+            print_note(format!("created topic \"{topic}\" with the cluster's default settings"));
         }
         let found = require(admin.cluster(), std::slice::from_ref(topic)).await?.topics[topic]
             .partitions
@@ -170,7 +170,7 @@ impl Load {
                 let record = Record { topic, partition, timestamp, key, value, headers };
                 deliveries.add(producer.send(record).await?, out).await?;
             }
-            deliveries.settle_ready(out)?;
+            deliveries.report_ready(out)?;
             progress.advance(chunk.bytes);
         }
         Ok(())

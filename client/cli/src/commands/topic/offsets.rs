@@ -118,7 +118,7 @@ impl Offsets {
     ) -> Result<Listing, Failure> {
         let mut listing = Listing::new(ONE);
         for (of, listed) in self.list_offsets(admin, partitions, at).await? {
-            let Some(found) = outcome.note(listed) else { continue };
+            let Some(found) = outcome.record(listed) else { continue };
             listing.row([
                 (&of.topic).into(),
                 of.partition.into(),
@@ -143,7 +143,7 @@ impl Offsets {
             let end = ends.remove(&of);
             // If one offset is missing because of an error, the other is probably missing for the
             // same reason.
-            let Some(start) = outcome.note(start) else { continue };
+            let Some(start) = outcome.record(start) else { continue };
             let end: Option<Offset> = end.and_then(|end| end.ok()?.offset);
             listing.row([(&of.topic).into(), of.partition.into(), start.offset.into(), end.into()]);
         }

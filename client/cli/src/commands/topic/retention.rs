@@ -10,7 +10,7 @@ use client::admin::{
 use client::cluster::{Topic, TopicSelection};
 use protocol::ids::{Offset, PartitionIndex, TimestampMs, TopicName, TopicPartition};
 
-use super::trim::{self, Cut};
+use super::trim::{self, TrimRange};
 use super::{facts, uploads};
 use crate::brokers::BrokerArgs;
 use crate::clock;
@@ -84,7 +84,7 @@ async fn loss(
         view = admin.cluster().refresh(TopicSelection::All).await?;
         affected = view.topics.keys().map(|name| Resource::Topic(name.to_string())).collect();
     }
-    let mut cuts = BTreeMap::new();
+    let mut ranges = BTreeMap::new();
     for (resource, entries) in admin.describe_configs(&affected).await? {
         let Resource::Topic(name) = &resource else { continue };
         let Some(topic) = TopicName::new(name).ok().and_then(|name| view.topics.get(&name)) else {
@@ -115,39 +115,40 @@ async fn loss(
                 after.insert(key, new);
             }
         }
-        for (of, cut) in cuts_of(admin, topic, &before, &after).await? {
-            if cuts.get(&of).is_none_or(|other: &Cut| other.to < cut.to) {
-                cuts.insert(of, cut);
+        for (of, range) in deleted_ranges(admin, topic, &before, &after).await? {
+            if ranges.get(&of).is_none_or(|other: &TrimRange| other.to < range.to) {
+                ranges.insert(of, range);
             }
         }
     }
-    if cuts.is_empty() {
+    if ranges.is_empty() {
         return Ok(None);
     }
-    Ok(Some(trim::loss(admin, &view, &cuts).await))
+    Ok(Some(trim::loss(admin, &view, &ranges).await))
 }
 
 /// Returns the records that a topic loses when its settings change. A partition may be listed
 /// twice.
-async fn cuts_of(
+async fn deleted_ranges(
     admin: &Admin,
     topic: &Topic,
     before: &Values,
     after: &Values,
-) -> Result<Vec<(TopicPartition, Cut)>, Failure> {
+) -> Result<Vec<(TopicPartition, TrimRange)>, Failure> {
     let has_limits = |values: &Values| {
         values.get("cleanup.policy").is_none_or(|policy| policy.contains("delete"))
     };
     let is_true = |values: &Values, key: &str| {
         values.get(key).is_some_and(|value| value.eq_ignore_ascii_case("true"))
     };
-    let mut cuts = Vec::new();
+    let mut ranges = Vec::new();
     if has_limits(after) {
         let lowered = |key: &str| {
             let old = before.get(key).and_then(parse_limit).filter(|_| has_limits(before));
             after.get(key).and_then(parse_limit).filter(|new| old.is_none_or(|old| *new < old))
         };
-        cuts = cuts_in(admin, topic, lowered("retention.ms"), lowered("retention.bytes")).await?;
+        ranges = expired_ranges(admin, topic, lowered("retention.ms"), lowered("retention.bytes"))
+            .await?;
     }
     let ends_tiering =
         is_true(before, "remote.storage.enable") && !is_true(after, "remote.storage.enable");
@@ -158,14 +159,14 @@ async fn cuts_of(
             let of = TopicPartition { topic: topic.name.clone(), partition };
             let Some(end) = offset_bounds.get(&of).and_then(|bounds| bounds.end) else { continue };
             if state.start < state.local_start {
-                cuts.push((
+                ranges.push((
                     of,
-                    Cut { from: Offset(state.start), to: Offset(state.local_start), end },
+                    TrimRange { from: Offset(state.start), to: Offset(state.local_start), end },
                 ));
             }
         }
     }
-    Ok(cuts)
+    Ok(ranges)
 }
 
 /// Returns `None` for a negative value, which means no limit.
@@ -187,12 +188,12 @@ fn default_of(entry: &ConfigEntry) -> Option<String> {
     Some(unit_ms.saturating_mul(value.parse().ok()?).to_string())
 }
 
-async fn cuts_in(
+async fn expired_ranges(
     admin: &Admin,
     topic: &Topic,
     age_ms: Option<i64>,
     bytes: Option<i64>,
-) -> Result<Vec<(TopicPartition, Cut)>, Failure> {
+) -> Result<Vec<(TopicPartition, TrimRange)>, Failure> {
     if age_ms.is_none() && bytes.is_none() {
         return Ok(Vec::new());
     }
@@ -210,7 +211,7 @@ async fn cuts_in(
             .await?;
     }
     let sizes = facts::sizes_with_history(admin, &[topic]).await;
-    let mut cuts = Vec::new();
+    let mut ranges = Vec::new();
     for (of, bounds) in offset_bounds {
         let OffsetBounds { start: Some(from), end: Some(end) } = bounds else { continue };
         // If the search fails, any record may be affected.
@@ -225,8 +226,8 @@ async fn cuts_in(
             to = to.max(from.plus(((end.get() - from.get()) as f64 * share) as i64));
         }
         if to > from {
-            cuts.push((of, Cut { from, to, end }));
+            ranges.push((of, TrimRange { from, to, end }));
         }
     }
-    Ok(cuts)
+    Ok(ranges)
 }

@@ -40,9 +40,9 @@ impl Stall {
         // A partition with an error explains the most.
         let (of, position) =
             self.behind.iter().min_by_key(|(of, _)| consumer.last_error(of).is_none())?;
-        let place = position.map_or_else(|| of.to_string(), |at| format!("{of} at offset {at}"));
+        let location = position.map_or_else(|| of.to_string(), |at| format!("{of} at offset {at}"));
         let error = consumer.last_error(of).map(|error| format!("; the last error was: {error}"));
-        Some(format!("no broker returns the records of {place}{}", error.unwrap_or_default()))
+        Some(format!("no broker returns the records of {location}{}", error.unwrap_or_default()))
     }
 
     /// Returns the failure of a command that gives up.

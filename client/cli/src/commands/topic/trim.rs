@@ -40,7 +40,7 @@ pub struct Trim {
 }
 
 /// The log start offset of a partition before and after trimming.
-pub(super) struct Cut {
+pub(super) struct TrimRange {
     pub(super) from: Offset,
     pub(super) to: Offset,
     /// The log end offset.
@@ -53,31 +53,32 @@ impl Trim {
         let topics = self.topics.names(admin.cluster()).await?;
         let view = require(admin.cluster(), &topics).await?;
         let wanted = chosen(&view, &topics, &self.partitions)?;
-        let cuts = self.plan(&admin, &wanted).await?;
-        if cuts.is_empty() {
+        let ranges = self.plan(&admin, &wanted).await?;
+        if ranges.is_empty() {
             return Ok(writeln!(out, "there are no records to delete")?);
         }
-        let forecast = Forecast::of(&admin, &view, cuts.iter().map(|(of, cut)| (of, cut.to))).await;
+        let forecast =
+            Forecast::of(&admin, &view, ranges.iter().map(|(of, range)| (of, range.to))).await;
         let prediction = forecast.as_ref().map_or(WHOLE_SEGMENTS.into(), Forecast::prediction);
         if self.confirm.dry_run {
-            for (of, cut) in &cuts {
-                writeln!(out, "would trim {of} from {} to {}", cut.from, cut.to)?;
+            for (of, range) in &ranges {
+                writeln!(out, "would trim {of} from {} to {}", range.from, range.to)?;
             }
             return Ok(writeln!(
                 out,
                 "would delete {}\n{prediction}",
-                loss(&admin, &view, &cuts).await
+                loss(&admin, &view, &ranges).await
             )?);
         }
         if self.confirm.asks() {
-            let loss = loss(&admin, &view, &cuts).await;
+            let loss = loss(&admin, &view, &ranges).await;
             self.confirm.ask(&self.brokers, &format!("this {prediction}. Delete {loss}?"))?;
         }
-        let before = cuts.iter().map(|(of, cut)| (of.clone(), Some(cut.to))).collect();
+        let before = ranges.iter().map(|(of, range)| (of.clone(), Some(range.to))).collect();
         let mut outcome = Outcome::default();
         let mut done = BTreeSet::new();
         for (of, trimmed) in admin.delete_records(&before).await? {
-            if let Some(start) = outcome.note(trimmed) {
+            if let Some(start) = outcome.record(trimmed) {
                 writeln!(out, "{of} now starts at {start}")?;
                 done.insert(of);
             }
@@ -97,7 +98,7 @@ impl Trim {
         &self,
         admin: &Admin,
         wanted: &[TopicPartition],
-    ) -> Result<BTreeMap<TopicPartition, Cut>, Failure> {
+    ) -> Result<BTreeMap<TopicPartition, TrimRange>, Failure> {
         let offset_bounds = admin.offset_bounds(wanted).await?;
         let times = match self.offset.timestamp() {
             Some(time) => {
@@ -106,7 +107,7 @@ impl Trim {
             }
             None => BTreeMap::new(),
         };
-        let mut cuts = BTreeMap::new();
+        let mut ranges = BTreeMap::new();
         for (of, bounds) in offset_bounds {
             let OffsetBounds { start: Some(from), end: Some(end) } = bounds else {
                 return Err(Failure::failed(format!("cannot trim {of}"))
@@ -125,10 +126,10 @@ impl Trim {
                 .advise("`-o end` deletes all records"));
             }
             if to > from {
-                cuts.insert(of, Cut { from, to, end });
+                ranges.insert(of, TrimRange { from, to, end });
             }
         }
-        Ok(cuts)
+        Ok(ranges)
     }
 }
 
@@ -137,24 +138,25 @@ impl Trim {
 pub(super) async fn loss(
     admin: &Admin,
     view: &ClusterView,
-    cuts: &BTreeMap<TopicPartition, Cut>,
+    ranges: &BTreeMap<TopicPartition, TrimRange>,
 ) -> String {
-    let names = BTreeSet::from_iter(cuts.keys().map(|of| &of.topic));
+    let names = BTreeSet::from_iter(ranges.keys().map(|of| &of.topic));
     let topics =
         Vec::from_iter(names.iter().filter_map(|name| view.topics.get(*name)).map(Arc::as_ref));
     let sizes = facts::sizes_with_history(admin, &topics).await;
-    let offsets = |cut: &Cut| cut.to.get() - cut.from.get();
-    let share = |cut: &Cut| offsets(cut) as f64 / (cut.end.get() - cut.from.get()) as f64;
+    let offsets = |range: &TrimRange| range.to.get() - range.from.get();
+    let share =
+        |range: &TrimRange| offsets(range) as f64 / (range.end.get() - range.from.get()) as f64;
     let bytes: f64 =
-        cuts.iter().filter_map(|(of, cut)| Some(*sizes.get(of)? as f64 * share(cut))).sum();
+        ranges.iter().filter_map(|(of, range)| Some(*sizes.get(of)? as f64 * share(range))).sum();
     let bytes =
         if sizes.is_empty() { String::new() } else { format!(" (about {})", size(bytes as u64)) };
     let committed = facts::committed(admin).await;
     let behind =
-        committed.iter().filter(|(_, of, at)| cuts.get(of).is_some_and(|cut| *at < cut.to));
+        committed.iter().filter(|(_, of, at)| ranges.get(of).is_some_and(|range| *at < range.to));
     let groups = facts::affected(behind.map(|(group, ..)| group), "would miss some");
     let records =
-        counted(usize::try_from(cuts.values().map(offsets).sum::<i64>()).unwrap_or(0), "record");
+        counted(usize::try_from(ranges.values().map(offsets).sum::<i64>()).unwrap_or(0), "record");
     let topics = shortened(names.iter().map(|name| format!("\"{name}\"")).collect()).join(", ");
-    format!("up to {records}{bytes} in {} of {topics}{groups}", counted(cuts.len(), "partition"))
+    format!("up to {records}{bytes} in {} of {topics}{groups}", counted(ranges.len(), "partition"))
 }

@@ -15,7 +15,7 @@ use crate::args::PartitionsArg;
 use crate::brokers::BrokerArgs;
 use crate::confirm::ConfirmArgs;
 use crate::failure::Failure;
-use crate::terminal::note;
+use crate::terminal::print_note;
 
 /// The arguments of `sapwood txn abort`.
 #[derive(Debug, Args)]
@@ -54,7 +54,7 @@ impl Abort {
         let what = format!("the transaction of producer {} in {of}", transaction.producer);
         if let Some(id) = known_as {
             // Warn even if no confirmation is required.
-            note(format!(
+            print_note(format!(
                 "warning: it belongs to the transactional id \"{id}\", which may still commit it in other partitions; `{}` aborts it everywhere",
                 command_line("sapwood txn terminate", &id, "")
             ));

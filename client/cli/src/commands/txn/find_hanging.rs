@@ -71,7 +71,7 @@ impl FindHanging {
         let mut outcome = Outcome::default();
         let answered = producers
             .into_iter()
-            .filter_map(|(of, producers)| Some((of, outcome.note(producers)?)));
+            .filter_map(|(of, producers)| Some((of, outcome.record(producers)?)));
         let idle_since = self.open_for.as_ref().map(|idle| before_now(idle.0));
         let open = open_transactions(answered, idle_since.unwrap_or(TimestampMs(i64::MAX)));
         let mut listing = Listing::new(COLUMNS).whole();

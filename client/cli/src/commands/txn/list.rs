@@ -115,5 +115,5 @@ async fn describe_open(
     let open: Vec<&str> = open.map(|one| one.id.as_str()).collect();
     let mut described = admin.describe_transactions(&open).await;
     described.retain(|(_, one)| !one.as_ref().is_err_and(|error| error.kind() == Kind::NotFound));
-    described.into_iter().filter_map(|(id, one)| Some((id, outcome.note(one)?))).collect()
+    described.into_iter().filter_map(|(id, one)| Some((id, outcome.record(one)?))).collect()
 }

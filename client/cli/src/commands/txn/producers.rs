@@ -54,7 +54,7 @@ impl Producers {
         let mut listing = Listing::new(COLUMNS);
         let mut outcome = Outcome::default();
         for (of, producers) in admin.describe_producers(wanted).await? {
-            let producers = outcome.note(producers).unwrap_or_default();
+            let producers = outcome.record(producers).unwrap_or_default();
             for producer in producers {
                 if !self.open || producer.open_since.is_some() {
                     listing.row(row(&of, &producer));

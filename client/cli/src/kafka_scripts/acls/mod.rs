@@ -25,7 +25,7 @@ pub(super) const SCRIPT: Script = Script {
 fn run(args: Vec<String>) -> ExitCode {
     super::start(async move |output| match acls(&args, output).await {
         Ok(()) => 0,
-        Err(stop) => stop.settle(&PARSER, output).unwrap_or_else(|exception| {
+        Err(stop) => stop.handle_common(&PARSER, output).unwrap_or_else(|exception| {
             output.line(format!("Error while executing ACL command: {}", exception.message()));
             1
         }),

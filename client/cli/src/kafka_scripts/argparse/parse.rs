@@ -56,7 +56,7 @@ impl Invalid {
 impl Parser {
     /// Parses the command line. Prints help to standard output, and errors to standard error.
     pub fn parse(&self, args: &[String], output: &mut Output) -> Result<Parsed, Refused> {
-        self.parse_with(args, output, |state, invalid| state.complaint(invalid))
+        self.parse_with(args, output, |state, invalid| state.error_text(invalid))
     }
 
     /// Like [`Parser::parse`], for tools that print errors as a single sentence. `sentence`
@@ -74,7 +74,7 @@ impl Parser {
         &self,
         args: &[String],
         output: &mut Output,
-        complaint: impl Fn(&State<'_>, &Invalid) -> String,
+        error_text: impl Fn(&State<'_>, &Invalid) -> String,
     ) -> Result<Parsed, Refused> {
         let knows = |name: &str| self.args.iter().any(|arg| arg.name() == format!("--{name}"));
         let modern = Tool { script: self.prog, knows: &knows }.modernize(args);
@@ -92,7 +92,7 @@ impl Parser {
                 Err(Refused::Help)
             }
             Err(Stop::Invalid(invalid)) => {
-                output.error_text(complaint(&state, &invalid));
+                output.error_text(error_text(&state, &invalid));
                 Err(Refused::Invalid)
             }
         }
@@ -287,7 +287,7 @@ impl State<'_> {
     }
 
     /// Returns the usage, the error message and suggestions.
-    fn complaint(&self, invalid: &Invalid) -> String {
+    fn error_text(&self, invalid: &Invalid) -> String {
         let parser = self.level.parser;
         let mut text = self.level.usage(width()) + &error_line(parser.prog, &invalid.message);
         let body = |flag: &'static str| flag.trim_start_matches('-');

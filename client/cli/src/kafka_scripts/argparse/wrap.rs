@@ -1,6 +1,6 @@
 //! Wrapping text into justified lines.
 
-use crate::kafka_scripts::jopt::pieces;
+use crate::kafka_scripts::jopt::tokens;
 
 /// Wraps a string. The first line begins at the column `offset`, and the others are indented by
 /// `indent`.
@@ -8,18 +8,18 @@ pub(super) fn wrap(text: &str, width: usize, offset: usize, indent: &str) -> Str
     let mut wrapped = String::new();
     let mut line = String::new();
     let mut length = offset;
-    for piece in pieces(text) {
-        let width_of_piece = piece.chars().count();
-        length += width_of_piece;
+    for token in tokens(text) {
+        let token_width = token.chars().count();
+        length += token_width;
         if length > width {
-            wrapped.push_str(&justified(&line, width, length - width_of_piece));
+            wrapped.push_str(&justified(&line, width, length - token_width));
             wrapped.push('\n');
             wrapped.push_str(indent);
             line.clear();
-            length = indent.len() + width_of_piece;
+            length = indent.len() + token_width;
         }
-        line.push_str(piece);
-        if piece.ends_with('\n') {
+        line.push_str(token);
+        if token.ends_with('\n') {
             wrapped.push_str(&line);
             wrapped.push_str(indent);
             line.clear();

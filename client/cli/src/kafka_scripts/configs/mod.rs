@@ -37,7 +37,7 @@ const PLAIN: &[&str] = &[
 fn run(args: Vec<String>) -> ExitCode {
     super::start(async move |output| match configs(&args, output).await {
         Ok(()) => 0,
-        Err(stop) => stop.settle(&PARSER, output).unwrap_or_else(|exception| {
+        Err(stop) => stop.handle_common(&PARSER, output).unwrap_or_else(|exception| {
             failed(&args, &exception, output);
             1
         }),

@@ -46,7 +46,7 @@ async fn consume(args: &[String], output: &mut Output) -> u8 {
         Ok(job) => job.run(output).await,
         Err(stop) => {
             return stop
-                .settle(&PARSER, output)
+                .handle_common(&PARSER, output)
                 .unwrap_or_else(|exception| output.uncaught(&exception));
         }
     };

@@ -30,7 +30,7 @@ const DELIVERIES_MAX: usize = 50_000;
 async fn produce(args: &[String], output: &mut Output) -> u8 {
     let done = match prepare(args, output) {
         Ok((parsed, reader, producer)) => write(&parsed, reader, &producer, output).await,
-        Err(stop) => match stop.settle(&PARSER, output) {
+        Err(stop) => match stop.handle_common(&PARSER, output) {
             Ok(code) => return code,
             Err(exception) => Err(exception),
         },
@@ -130,7 +130,7 @@ async fn read(
         let chunk = tokio::select! {
             chunk = input.recv() => chunk,
             // Report failed writes even while no input arrives.
-            () = sent.settle_first(output), if sent.is_waiting() => continue,
+            () = sent.await_oldest(output), if sent.is_waiting() => continue,
         };
         let Some(chunk) = chunk else { return Ok(()) };
         let chunk = chunk.map_err(|failure| {
@@ -145,7 +145,7 @@ async fn read(
             }
             prompt(prompts, output);
         }
-        sent.settle_ready(output).await;
+        sent.report_ready(output).await;
     }
 }
 
@@ -188,23 +188,23 @@ impl Sent {
 
     /// Processes the completed deliveries at the front of the queue, and waits for the oldest ones
     /// if too many are pending.
-    async fn settle_ready(&mut self, output: &mut Output) {
+    async fn report_ready(&mut self, output: &mut Output) {
         while self.deliveries.len() > DELIVERIES_MAX {
-            self.settle_first(output).await;
+            self.await_oldest(output).await;
         }
-        while self.is_waiting() && self.settle_first(output).now_or_never().is_some() {}
+        while self.is_waiting() && self.await_oldest(output).now_or_never().is_some() {}
     }
 
     /// Sends the remaining records, and waits for all deliveries.
     async fn finish(&mut self, producer: &Producer, output: &mut Output) {
         producer.flush().await;
         while self.is_waiting() {
-            self.settle_first(output).await;
+            self.await_oldest(output).await;
         }
     }
 
     /// Waits for the oldest delivery. This is cancel safe: the delivery stays in the queue.
-    async fn settle_first(&mut self, output: &mut Output) {
+    async fn await_oldest(&mut self, output: &mut Output) {
         let Some((delivery, context)) = self.deliveries.front_mut() else { return };
         if let Err(error) = delivery.await {
             context.report(error, output);

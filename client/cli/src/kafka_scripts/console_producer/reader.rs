@@ -93,12 +93,12 @@ impl LineReader {
         let line = String::from_utf8_lossy(line);
         let line = line.strip_suffix('\r').unwrap_or(&line);
         let (headers, rest) = if self.headers {
-            self.cut(line, line, &self.headers_delimiter, "headers delimiter")?
+            self.split_at_separator(line, line, &self.headers_delimiter, "headers delimiter")?
         } else {
             (None, line)
         };
         let (key, value) = if self.key {
-            self.cut(line, rest, &self.key_separator, "key separator")?
+            self.split_at_separator(line, rest, &self.key_separator, "key separator")?
         } else {
             (None, rest)
         };
@@ -112,7 +112,7 @@ impl LineReader {
     }
 
     /// Splits a string at a separator.
-    fn cut<'a>(
+    fn split_at_separator<'a>(
         &self,
         line: &str,
         rest: &'a str,

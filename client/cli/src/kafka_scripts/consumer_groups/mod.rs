@@ -71,7 +71,7 @@ async fn consumer_groups(args: &[String], output: &mut Output) -> u8 {
         Ok(parsed) => parsed,
         Err(stop) => {
             return stop
-                .settle(&PARSER, output)
+                .handle_common(&PARSER, output)
                 .unwrap_or_else(|exception| output.uncaught(&exception));
         }
     };
@@ -88,7 +88,7 @@ fn conclude(done: Result<(), Stop>, family: Family, parser: &Parser, output: &mu
         }
         Err(stop) => stop,
     };
-    stop.settle(parser, output).unwrap_or_else(|exception| {
+    stop.handle_common(parser, output).unwrap_or_else(|exception| {
         print_error(
             output,
             &format!(
@@ -113,7 +113,7 @@ fn print_error(output: &mut Output, message: &str) {
 
 async fn act(parsed: &Parsed, output: &mut Output) -> Result<(), Stop> {
     if let Some(regex) = parsed.value(options::VALIDATE_REGEX)? {
-        output.line(regex::verdict(&regex));
+        output.line(regex::validate(&regex));
         return Ok(());
     }
     let call = Call { parsed, client: &connect(parsed)?, family: Family::Consumer };

@@ -12,7 +12,7 @@ const FAULTS: &[(&str, &str)] = &[
 ];
 
 /// Returns the line that the tool prints.
-pub(super) fn verdict(text: &str) -> String {
+pub(super) fn validate(text: &str) -> String {
     let Err(error) = client::pattern::anywhere(text) else {
         return format!("The regular expression `{text}` is valid.");
     };

@@ -43,12 +43,12 @@ impl Filter {
     }
 
     /// Returns whether any partition of this topic can match.
-    pub(super) fn takes_topic(&self, topic: &str) -> bool {
+    pub(super) fn matches_topic(&self, topic: &str) -> bool {
         self.0.iter().any(|rule| rule.topic.is_match(topic))
     }
 
     /// Returns whether this partition matches.
-    pub(super) fn takes(&self, topic: &str, partition: i32) -> bool {
+    pub(super) fn matches(&self, topic: &str, partition: i32) -> bool {
         self.0.iter().any(|rule| rule.topic.is_match(topic) && rule.partitions.take(partition))
     }
 }
@@ -97,14 +97,14 @@ mod tests {
 
     #[test]
     fn rules_are_patterns_of_topics_and_ranges_of_partitions() {
-        let takes = |text: &str, topic: &str, partition: i32| {
+        let matches = |text: &str, topic: &str, partition: i32| {
             let rule = rule(text).expect("a rule");
             rule.topic.is_match(topic) && rule.partitions.take(partition)
         };
-        assert!(takes("a.*", "abc", 7) && !takes("a", "abc", 7));
-        assert!(takes(":3", "x", 3) && !takes(":3", "x", 4));
-        assert!(takes("x:1-3", "x", 2) && !takes("x:1-3", "x", 3));
-        assert!(takes("x:5-", "x", 9) && !takes("x:-3", "x", 3));
+        assert!(matches("a.*", "abc", 7) && !matches("a", "abc", 7));
+        assert!(matches(":3", "x", 3) && !matches(":3", "x", 4));
+        assert!(matches("x:1-3", "x", 2) && !matches("x:1-3", "x", 3));
+        assert!(matches("x:5-", "x", 9) && !matches("x:-3", "x", 3));
         assert!(rule("a:b").is_err());
     }
 }

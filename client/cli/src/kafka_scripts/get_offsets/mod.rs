@@ -37,7 +37,7 @@ const TIMES: &[(&str, i64)] = &[
 fn run(args: Vec<String>) -> ExitCode {
     super::start(async move |output| {
         let Err(stop) = get_offsets(&args, output).await else { return 0 };
-        stop.settle(&PARSER, output).unwrap_or_else(|exception| {
+        stop.handle_common(&PARSER, output).unwrap_or_else(|exception| {
             output.error(format!("Error occurred: {}", exception.message()));
             1
         })
@@ -88,10 +88,10 @@ async fn partitions(
     let view = client.admin.cluster().refresh(TopicSelection::All).await?;
     let exclude = parsed.has(EXCLUDE_INTERNAL);
     let topics = view.topics.values().filter(|topic| !(exclude && topic.internal));
-    let topics = topics.filter(|topic| filter.takes_topic(&topic.name)).collect();
+    let topics = topics.filter(|topic| filter.matches_topic(&topic.name)).collect();
     let topics = hash_map_order(topics, |topic| topic.name.to_string());
     let partitions = topics.into_iter().flat_map(|topic| topic.topic_partitions());
-    Ok(partitions.filter(|of| filter.takes(&of.topic, of.partition.get())).collect())
+    Ok(partitions.filter(|of| filter.matches(&of.topic, of.partition.get())).collect())
 }
 
 async fn print(

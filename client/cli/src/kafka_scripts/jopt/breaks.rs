@@ -35,19 +35,19 @@ fn is_core(c: u8) -> bool {
 }
 
 /// Splits a string into pieces between which a line can break.
-pub(in crate::kafka_scripts) fn pieces(text: &str) -> Vec<&str> {
-    let mut pieces = Vec::new();
+pub(in crate::kafka_scripts) fn tokens(text: &str) -> Vec<&str> {
+    let mut tokens = Vec::new();
     let mut rest = text;
     while !rest.is_empty() {
-        let mut end = piece_end(rest.as_bytes()).max(1);
+        let mut end = token_end(rest.as_bytes()).max(1);
         while !rest.is_char_boundary(end) {
             end += 1;
         }
-        let (piece, after) = rest.split_at(end);
-        pieces.push(piece);
+        let (token, after) = rest.split_at(end);
+        tokens.push(token);
         rest = after;
     }
-    pieces
+    tokens
 }
 
 /// Returns the end of the run of matching bytes that begins at `from`.
@@ -55,7 +55,7 @@ fn run(text: &[u8], from: usize, of: impl Fn(u8) -> bool) -> usize {
     from + text.iter().skip(from).take_while(|c| of(**c)).count()
 }
 
-fn piece_end(text: &[u8]) -> usize {
+fn token_end(text: &[u8]) -> usize {
     let mut end = word_end(text, 0);
     loop {
         let glued = run(text, end, is_glue);
@@ -101,7 +101,7 @@ fn suffix_end(text: &[u8], from: usize) -> usize {
 
 #[cfg(test)]
 mod tests {
-    use super::pieces;
+    use super::tokens;
 
     #[test]
     fn lines_break_where_java_breaks_them() {
@@ -116,7 +116,7 @@ mod tests {
             ("\ta\tb", "\t|a\t|b"),
             ("option(s) x", "option|(s) |x"),
         ] {
-            assert_eq!(pieces(text).join("|"), expected, "{text}");
+            assert_eq!(tokens(text).join("|"), expected, "{text}");
         }
     }
 }

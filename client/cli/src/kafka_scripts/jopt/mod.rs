@@ -14,7 +14,7 @@ mod parse;
 use std::process::ExitCode;
 
 use super::{JavaException, Output, Stop};
-pub(super) use breaks::pieces;
+pub(super) use breaks::tokens;
 pub use parse::Parsed;
 
 /// The type of an option's argument.
@@ -42,7 +42,7 @@ impl Kind {
     }
 
     /// Returns whether Java's `valueOf` accepts the text.
-    fn takes(self, text: &str) -> bool {
+    fn accepts(self, text: &str) -> bool {
         match self {
             Self::Text | Self::Other(_) => true,
             Self::Integer => text.parse::<i32>().is_ok(),

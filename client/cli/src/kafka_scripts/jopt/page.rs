@@ -79,12 +79,12 @@ fn wrap(text: &str, width: usize) -> Vec<String> {
 fn wrap_line(text: &str, width: usize) -> Vec<String> {
     let mut lines = Vec::new();
     let mut line = String::new();
-    for piece in breaks::pieces(text) {
-        if line.len() + piece.len() > width {
+    for token in breaks::tokens(text) {
+        if line.len() + token.len() > width {
             lines.push(line.trim_end().to_owned());
             line = INDENT.to_owned();
         }
-        line.push_str(piece);
+        line.push_str(token);
     }
     lines.extend(Some(line).filter(|line| !line.is_empty()));
     lines

@@ -133,7 +133,7 @@ impl Parser {
 fn is_argument(option: Opt, next: &str) -> bool {
     let looks_like_an_option = next.starts_with('-') && next != "-" && next != "--";
     let is_number = matches!(option.kind, super::Kind::Integer | super::Kind::Long);
-    option.kind.takes(next) && (is_number || !looks_like_an_option)
+    option.kind.accepts(next) && (is_number || !looks_like_an_option)
 }
 
 impl Parsed {
@@ -175,7 +175,7 @@ impl Parsed {
     /// Returns the option's values, or its default. Fails if one has the wrong type.
     pub fn values(&self, option: Opt) -> Result<Vec<String>, JavaException> {
         let values = self.texts(option);
-        match values.iter().find(|value| !option.kind.takes(value)) {
+        match values.iter().find(|value| !option.kind.accepts(value)) {
             None => Ok(values),
             Some(value) => Err(option.invalid(value)),
         }

@@ -45,8 +45,8 @@ async fn reassign_partitions(args: &[String], output: &mut Output) -> u8 {
     let parsed = match options::parse(args) {
         Ok(parsed) => parsed,
         Err(stop) => {
-            let settled = stop.settle(&PARSER, output);
-            return settled.unwrap_or_else(|exception| output.uncaught(&exception));
+            let handled = stop.handle_common(&PARSER, output);
+            return handled.unwrap_or_else(|exception| output.uncaught(&exception));
         }
     };
     let Err(exception) = act(&parsed, output).await else { return 0 };

@@ -136,7 +136,7 @@ fn list(value: &str) -> impl Iterator<Item = &str> {
 mod tests {
     use super::*;
 
-    fn verdict(name: &str, value: &str) -> String {
+    fn validation_message(name: &str, value: &str) -> String {
         let configs = [(name.to_owned(), value.to_owned())];
         validate(&configs)
             .map_or_else(|exception| exception.message().to_owned(), |()| "good".into())
@@ -154,12 +154,12 @@ mod tests {
             ("cleanup.policy", "compact,delete", "good"),
             ("cleanup.policy", "", "good"),
         ] {
-            let message = verdict(name, value);
+            let message = validation_message(name, value);
             assert!(message.ends_with(expected), "{name}={value}: {message}");
         }
-        let message = verdict("min.cleanable.dirty.ratio", "2");
+        let message = validation_message("min.cleanable.dirty.ratio", "2");
         assert!(message.starts_with("Invalid value 2.0 for"), "{message}");
-        assert_eq!(verdict("nope", "1"), "Unknown topic config name: nope");
+        assert_eq!(validation_message("nope", "1"), "Unknown topic config name: nope");
     }
 
     #[test]

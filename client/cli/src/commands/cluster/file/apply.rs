@@ -11,7 +11,7 @@ use crate::commands::topic::delete;
 use crate::confirm::ConfirmArgs;
 use crate::failure::Failure;
 use crate::output::counted;
-use crate::terminal::note;
+use crate::terminal::print_note;
 
 /// The arguments of `sapwood cluster apply`.
 #[derive(Debug, Args)]
@@ -37,7 +37,7 @@ impl Apply {
         let Comparison { admin, caller, current, steps } =
             self.diff.compare(self.update_passwords, out).await?;
         if steps.is_empty() {
-            note("there is nothing to change");
+            print_note("there is nothing to change");
             return Ok(());
         }
         let unchanged = |failure: Failure| failure.so("nothing was changed");
@@ -48,13 +48,13 @@ impl Apply {
         }
         let losses = losses(&steps);
         if !losses.is_empty() && !caller.knows_audit_topic() {
-            note(
+            print_note(
                 "warning: audit.log.topic is hidden, so that topic is only kept if keep_topics lists it",
             );
         }
         let changes = counted(step::count(&steps), "change");
         if self.confirm.dry_run {
-            note(format!("{changes} would be made"));
+            print_note(format!("{changes} would be made"));
             return Ok(());
         }
         for step in steps.iter().filter(|_| self.confirm.asks()) {
@@ -62,7 +62,7 @@ impl Apply {
                 let described =
                     delete::losses(&admin, &topics[..topics.len().min(DESCRIBED_MAX)]).await;
                 for loss in described.into_iter().flatten() {
-                    note(format!("this deletes {loss}"));
+                    print_note(format!("this deletes {loss}"));
                 }
             }
         }
@@ -72,19 +72,21 @@ impl Apply {
         };
         self.confirm.ask(&self.diff.brokers, &format!("make {changes}{losses}{remote}?"))?;
         for (at, step) in steps.iter().enumerate() {
-            executor.take(step).await.map_err(|failure| {
+            executor.execute(step).await.map_err(|failure| {
                 let done = step::count(&steps[..at]);
                 failure.so(format!(
                     "stopped after {done} of {changes}; applying the file again makes the rest"
                 ))
             })?;
         }
-        note(format!("made {changes}"));
+        print_note(format!("made {changes}"));
         if steps.iter().any(|step| matches!(step, Step::Partitions { .. })) {
-            note("in topics that grew, a key may now map to a different partition than before");
+            print_note(
+                "in topics that grew, a key may now map to a different partition than before",
+            );
         }
         if steps.iter().any(|step| matches!(step, Step::Replicas { .. })) {
-            note("replicas may still be moving; `sapwood topic describe` shows the ISR");
+            print_note("replicas may still be moving; `sapwood topic describe` shows the ISR");
         }
         Ok(())
     }

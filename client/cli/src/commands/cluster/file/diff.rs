@@ -15,7 +15,7 @@ use crate::brokers::BrokerArgs;
 use crate::commands::cluster::config::missing;
 use crate::failure::{Exit, Failure};
 use crate::output::{OutputArgs, OutputFormat, counted};
-use crate::terminal::note;
+use crate::terminal::print_note;
 
 /// The arguments of `sapwood cluster diff`.
 #[derive(Debug, Args)]
@@ -48,9 +48,9 @@ impl Diff {
             _ => failure,
         })?;
         match step::count(&compared.steps) {
-            0 => note("the cluster matches the file"),
+            0 => print_note("the cluster matches the file"),
             count => {
-                note(counted(count, "difference"));
+                print_note(counted(count, "difference"));
                 return Err(Failure::silent(Exit::DIFFERENT));
             }
         }
@@ -78,14 +78,14 @@ impl Diff {
         let steps = planner.steps();
         self.print(out, &steps)?;
         for topic in step::remote_losses(&steps) {
-            note(format!(
+            print_note(format!(
                 "warning: this deletes the records of topic {topic:?} in the object store"
             ));
         }
         let more = step::count(&Planner { prune: true, ..planner }.steps())
             .saturating_sub(step::count(&steps));
         if more > 0 {
-            note(format!(
+            print_note(format!(
                 "--prune would also delete {} that the file does not list",
                 counted(more, "item")
             ));

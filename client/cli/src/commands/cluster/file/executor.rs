@@ -33,9 +33,9 @@ impl<'a> Executor<'a> {
         let mut outcome = Outcome::default();
         for step in steps {
             let checked = executor.validate_step(step, &mut outcome).await;
-            outcome.note(checked);
+            outcome.record(checked);
         }
-        outcome.note(executor.validate_rights(steps).await);
+        outcome.record(executor.validate_permissions(steps).await);
         outcome.done().map(|()| executor)
     }
 
@@ -54,7 +54,7 @@ impl<'a> Executor<'a> {
             }
             Step::CreateTopics(topics) => {
                 for (_, checked) in admin.create_topics(topics, true).await? {
-                    outcome.note(checked);
+                    outcome.record(checked);
                 }
             }
             Step::Limit(entity, edits) => admin.validate_quotas(entity, &limits(edits)).await?,
@@ -73,7 +73,7 @@ impl<'a> Executor<'a> {
 
     /// Checks that the caller may change ACLs and users, if any step does. Both need Alter on the
     /// cluster, as does deleting ACLs with a filter that cannot match.
-    async fn validate_rights(&self, steps: &[Step]) -> Result<(), Failure> {
+    async fn validate_permissions(&self, steps: &[Step]) -> Result<(), Failure> {
         let is_acl = |step: &Step| matches!(step, Step::CreateAcls(_) | Step::DeleteAcls(_));
         let is_user =
             |step: &Step| matches!(step, Step::SetPassword { .. } | Step::DeleteCredentials { .. });
@@ -100,7 +100,7 @@ impl<'a> Executor<'a> {
     }
 
     /// Takes a step that has been validated.
-    pub(super) async fn take(&self, step: &Step) -> Result<(), Failure> {
+    pub(super) async fn execute(&self, step: &Step) -> Result<(), Failure> {
         let admin = self.admin;
         match step {
             Step::Partitions { topic, to, .. } => self.grow(topic, *to).await?,
@@ -195,7 +195,7 @@ impl<'a> Executor<'a> {
 }
 
 fn read_password(source: Option<&Password>) -> Result<String, Failure> {
-    let (password, place) = match source {
+    let (password, origin) = match source {
         Some(Password::File(path)) => {
             (password::first_line(path)?, format!("the first line of {}", path.display()))
         }
@@ -209,7 +209,7 @@ fn read_password(source: Option<&Password>) -> Result<String, Failure> {
         }
     };
     if password.is_empty() {
-        Err(Failure::usage(format!("{place} is empty or missing")))
+        Err(Failure::usage(format!("{origin} is empty or missing")))
     } else {
         Ok(password)
     }

@@ -11,7 +11,7 @@ use protocol::ids::TopicName;
 
 use super::state::{Scope, Section, State, Topic, User, Values};
 use crate::commands::configs;
-use crate::terminal::note;
+use crate::terminal::print_note;
 
 /// The number of items in a request. Brokers reject requests that are too large.
 pub(super) const ITEMS_MAX: usize = 500;
@@ -66,7 +66,10 @@ async fn brokers(admin: &Admin) -> Result<BTreeMap<Scope, Values>, Error> {
     let mut scopes = vec![None];
     for broker in admin.describe_cluster().await?.brokers {
         if broker.fenced {
-            note(format!("warning: broker {} is down, so its own settings are unknown", broker.id))
+            print_note(format!(
+                "warning: broker {} is down, so its own settings are unknown",
+                broker.id
+            ))
         } else {
             scopes.push(Some(broker.id))
         }
@@ -113,7 +116,7 @@ async fn groups(
     match admin.config_resources(ConfigResourceKind::Group).await {
         Err(Error::Unsupported { .. }) if wanted.is_some() => {}
         Err(Error::Unsupported { .. }) => {
-            note(
+            print_note(
                 "warning: the settings of groups are not exported, because the cluster cannot list them",
             );
             return Ok(None);

@@ -11,7 +11,7 @@ use super::node::EXACT_MAX;
 use super::state::{
     DEFAULT_ENTITY, ENTITY_FIELDS, ESCAPED_ENTITY, Scope, State, Topic, User, Values, is_temporary,
 };
-use crate::terminal::note;
+use crate::terminal::print_note;
 
 /// Returns the document for a state. Warns about everything that it cannot contain.
 pub(super) fn document(state: &State) -> Value {
@@ -48,7 +48,7 @@ fn topic((name, topic): (&TopicName, &Topic)) -> Option<Value> {
         return None;
     }
     if topic.replicas.is_none() {
-        note(format!(
+        print_note(format!(
             "warning: the replicas of topic \"{name}\" are not exported, because its partitions have different numbers of them"
         ));
     }
@@ -66,12 +66,12 @@ fn config(resource: &Resource, values: &Values) -> Option<Value> {
     // Tools throttle single brokers. A throttle for all brokers is the operator's own, but a pause
     // never lasts.
     let is_for_all = *resource == Resource::Broker(None);
-    let is_lasting =
+    let is_permanent =
         |key: &str| !is_temporary(key) || (is_for_all && key != "cluster.moves.paused");
-    for (key, value) in values.iter().filter(|(key, _)| is_lasting(key)) {
+    for (key, value) in values.iter().filter(|(key, _)| is_permanent(key)) {
         match value {
             Some(text) => drop(config.insert(key.clone(), scalar(text))),
-            None => note(format!("warning: the secret {key} of {resource} is not exported")),
+            None => print_note(format!("warning: the secret {key} of {resource} is not exported")),
         }
     }
     (!config.is_empty()).then_some(Value::Object(config))

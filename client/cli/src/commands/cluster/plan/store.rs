@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use clap::Args;
 
-use super::{Amount, MIB, Plan, SEGMENT_BYTES, Sheet, Totals, Unit, positive};
+use super::{Amount, Calculation, MIB, Plan, SEGMENT_BYTES, Totals, Unit, positive};
 use crate::args::DurationArg;
 use crate::failure::Failure;
 use crate::output::counted;
@@ -53,7 +53,7 @@ impl Plan {
     /// Computes the figures with a store, and the prices of both ways.
     pub(super) fn with_store(
         &self,
-        sheet: &mut Sheet,
+        calculation: &mut Calculation,
         totals: &Totals,
         brokers: u16,
     ) -> Result<(), Failure> {
@@ -64,24 +64,24 @@ impl Plan {
                 .advise("lower --local-retention, or leave it out"));
         }
         let (whole_disk, _) = totals.disk_for(totals.stored);
-        let disk = tail.map_or(whole_disk, |tail| self.tail_disk(sheet, totals, tail));
+        let disk = tail.map_or(whole_disk, |tail| self.tail_disk(calculation, totals, tail));
         let write = totals.write;
         let seconds = self.retention.0.as_secs_f64();
-        let remote = sheet.step(
+        let remote = calculation.step(
             "stored_remotely",
             Unit::Bytes.of(write.value * (seconds + KEPT_SECONDS)),
             format!("{write} × ({seconds} s + {KEPT_SECONDS} s that backups keep)"),
         );
-        let requests = requests(sheet, totals, brokers, tail);
-        let checks = self.checks(sheet, totals, tail);
+        let requests = requests(calculation, totals, brokers, tail);
+        let checks = self.checks(calculation, totals, tail);
         let price_of = |disk: Amount| disk.value * f64::from(brokers) / TB * disk_price;
         let each = format!("{} × ${disk_price}/TB", counted(brokers.into(), "broker"));
-        sheet.step(
+        calculation.step(
             "price_without_store",
             Unit::Dollars.of(price_of(whole_disk)),
             format!("{whole_disk} × {each} (an assumed price)"),
         );
-        sheet.step(
+        calculation.step(
             "price_with_store",
             Unit::Dollars.of(price_of(disk) + remote.value / TB * store_price + (requests.value + checks.value) / 1e6 * request_price),
             format!("{disk} × {each} + {remote} × ${store_price}/TB + ({requests} + {checks}) × ${request_price}/million (assumed prices)"),
@@ -92,14 +92,19 @@ impl Plan {
     /// Computes the monthly cost of checking the store, as a number of requests that write or list.
     /// Each hourly garbage collection lists all remote segments. The scrub reads each of them once
     /// a month, and a leader reads it before its records leave the disks.
-    fn checks(&self, sheet: &mut Sheet, totals: &Totals, tail: Option<Duration>) -> Amount {
+    fn checks(
+        &self,
+        calculation: &mut Calculation,
+        totals: &Totals,
+        tail: Option<Duration>,
+    ) -> Amount {
         let new_remote_segments = remote_segments_per_month(totals, tail);
         let remote_segments =
             new_remote_segments * (self.retention.0.as_secs_f64() + KEPT_SECONDS) / MONTH_SECONDS;
         let pages =
             Unit::Count.of((remote_segments / PAGE_OBJECTS).ceil() * MONTH_SECONDS / HOUR_SECONDS);
         let reads = Unit::Count.of(remote_segments + tail.map_or(0.0, |_| new_remote_segments));
-        sheet.step(
+        calculation.step(
             "store_checks",
             Unit::Count.of(pages.value + reads.value / READS_PER_WRITE),
             format!("{pages} pages of listings + {reads} reads of remote segments ÷ {READS_PER_WRITE} (a read costs less), in 30 days"),
@@ -108,28 +113,33 @@ impl Plan {
 
     /// Computes the disk of a broker that keeps only a tail. Its segments roll at a quarter of the
     /// tail.
-    fn tail_disk(&self, sheet: &mut Sheet, totals: &Totals, tail: Duration) -> Amount {
+    fn tail_disk(&self, calculation: &mut Calculation, totals: &Totals, tail: Duration) -> Amount {
         let seconds = tail.as_secs_f64();
         let segment_bytes = totals.write.value / totals.partitions.value * seconds / 4.0;
         let (stored, arithmetic) =
             self.stored(totals.write, totals.partitions, seconds, segment_bytes.min(SEGMENT_BYTES));
-        let stored = sheet.step("stored_locally", stored, arithmetic);
+        let stored = calculation.step("stored_locally", stored, arithmetic);
         let (disk, arithmetic) = totals.disk_for(stored);
-        sheet.step("disk_per_broker_with_store", disk, arithmetic)
+        calculation.step("disk_per_broker_with_store", disk, arithmetic)
     }
 }
 
 /// Computes the requests of a month that write or list. Reads cost far less, and consumers that
 /// keep up cause none.
-fn requests(sheet: &mut Sheet, totals: &Totals, brokers: u16, tail: Option<Duration>) -> Amount {
+fn requests(
+    calculation: &mut Calculation,
+    totals: &Totals,
+    brokers: u16,
+    tail: Option<Duration>,
+) -> Amount {
     let write = totals.write;
     let remote_segments = Unit::Count.of(remote_segments_per_month(totals, tail));
     // In each round, every broker uploads its newest records and lists the backups, and one writes
     // the backup.
-    let per_round = 2.0 * f64::from(brokers) + 1.0;
+    let per_backup = 2.0 * f64::from(brokers) + 1.0;
     let backups = Unit::Count
-        .of(MONTH_SECONDS * (per_round / BACKUP_SECONDS + write.value / REMOTE_SEGMENT_BYTES));
-    sheet.step(
+        .of(MONTH_SECONDS * (per_backup / BACKUP_SECONDS + write.value / REMOTE_SEGMENT_BYTES));
+    calculation.step(
         "store_requests",
         Unit::Count.of(remote_segments.value + backups.value),
         format!("{remote_segments} remote segments + {backups} for backups, in 30 days"),

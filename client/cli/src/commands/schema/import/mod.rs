@@ -3,8 +3,8 @@
 //! A round reads both registries, and writes the difference. So an import keeps no state between
 //! runs, and can be repeated.
 
-mod journal;
 mod order;
+mod reporter;
 mod settings;
 mod snapshot;
 mod target;
@@ -19,8 +19,8 @@ use super::setting::Setting;
 use crate::Signals;
 use crate::args::DurationArg;
 use crate::failure::Failure;
-use crate::terminal::{note, print_error};
-use journal::Journal;
+use crate::terminal::{print_error, print_note};
+use reporter::Reporter;
 use settings::{Findings, Settings};
 use snapshot::Snapshot;
 use target::Target;
@@ -56,7 +56,7 @@ struct Importer<'a> {
     source: Endpoint,
     target: Target,
     settings: Settings,
-    journal: Journal<'a>,
+    reporter: Reporter<'a>,
 }
 
 impl Import {
@@ -65,12 +65,12 @@ impl Import {
             source: self.registry.endpoint_at(&self.from)?,
             target: Target::new(self.registry.endpoint()?, self.dry_run),
             settings: Settings::default(),
-            journal: Journal::new(out, self.dry_run),
+            reporter: Reporter::new(out, self.dry_run),
         };
         let mut signals = Signals::with_hangup();
         let copied = tokio::select! {
                     copied = Box::pin(self.repeat(&mut importer)) => copied,
-                    _ = signals.next() => if self.follow && importer.journal.is_complete() {
+                    _ = signals.next() => if self.follow && importer.reporter.is_complete() {
         Ok(())
         } else {
         Err(stopped())
@@ -85,24 +85,24 @@ impl Import {
             print_error(failure);
         }
         copied.and(restored)?;
-        importer.journal.finish()
+        importer.reporter.finish()
     }
 
     /// Runs one round, or rounds without end. Only an error in the first one is final.
     async fn repeat(&self, importer: &mut Importer<'_>) -> Result<(), Failure> {
-        importer.round().await?;
+        importer.run_pass().await?;
         if !self.follow {
             return Ok(());
         }
-        note(format!("following the {}; Ctrl-C stops", importer.source.name));
+        print_note(format!("following the {}; Ctrl-C stops", importer.source.name));
         loop {
             tokio::time::sleep(self.interval.0).await;
-            let Err(failure) = importer.round().await else { continue };
+            let Err(failure) = importer.run_pass().await else { continue };
             if failure.is_silent() {
                 return Err(failure);
             }
             print_error(failure);
-            importer.journal.record_failure();
+            importer.reporter.record_failure();
             if let Err(failure) = importer.target.restore_modes().await {
                 print_error(failure);
             }
@@ -111,20 +111,20 @@ impl Import {
 }
 
 impl Importer<'_> {
-    async fn round(&mut self) -> Result<(), Failure> {
-        let Self { source, target, settings, journal } = self;
+    async fn run_pass(&mut self) -> Result<(), Failure> {
+        let Self { source, target, settings, reporter } = self;
         let scopes = snapshot::scopes(source).await?;
         let wanted = Snapshot::read(source, &scopes).await?.without_inherited_modes();
         let mut present = Snapshot::read(target.endpoint(), &scopes).await?;
         target.record_modes(&wanted, &mut present);
-        journal.begin_round();
-        let diverged = Versions::new(&wanted, &present, target, journal).copy().await?;
+        reporter.begin_pass();
+        let diverged = Versions::new(&wanted, &present, target, reporter).copy().await?;
         let findings = Findings { wanted: &wanted, present: &present, diverged: &diverged };
-        settings.copy(Setting::Compatibility, findings, target, journal).await?;
+        settings.copy(Setting::Compatibility, findings, target, reporter).await?;
         target.restore_modes().await?;
         // Modes come last, because a read-only registry refuses all other changes.
-        settings.copy(Setting::Mode, findings, target, journal).await?;
-        journal.end_round();
+        settings.copy(Setting::Mode, findings, target, reporter).await?;
+        reporter.end_pass();
         Ok(())
     }
 }

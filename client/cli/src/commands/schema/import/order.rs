@@ -2,24 +2,24 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::snapshot::Place;
+use super::snapshot::VersionKey;
 use crate::commands::schema::stored::Stored;
 
 /// Sorts versions so that each follows its references and the earlier versions of its subject.
-pub(super) fn references_first(versions: &BTreeMap<Place, Stored>) -> Vec<&Place> {
-    let mut waiting: BTreeSet<&Place> = versions.keys().collect();
+pub(super) fn references_first(versions: &BTreeMap<VersionKey, Stored>) -> Vec<&VersionKey> {
+    let mut waiting: BTreeSet<&VersionKey> = versions.keys().collect();
     let mut order = Vec::new();
     while !waiting.is_empty() {
         let sorted = order.len();
         let mut blocked_subject = None;
-        for place in waiting.clone() {
-            let must_wait = blocked_subject == Some(&place.subject)
-                || place.references(&versions[place]).any(|to| waiting.contains(&to));
+        for key in waiting.clone() {
+            let must_wait = blocked_subject == Some(&key.subject)
+                || key.references(&versions[key]).any(|to| waiting.contains(&to));
             if must_wait {
-                blocked_subject = Some(&place.subject);
+                blocked_subject = Some(&key.subject);
             } else {
-                waiting.remove(place);
-                order.push(place);
+                waiting.remove(key);
+                order.push(key);
             }
         }
         if order.len() == sorted {
@@ -41,7 +41,10 @@ mod tests {
             let reference =
                 |to: &str| Reference { name: to.into(), subject: to.into(), version: 1 };
             let references = Some(Vec::from_iter(to.map(reference)));
-            (Place { subject: subject.into(), version }, Stored { references, ..Stored::default() })
+            (
+                VersionKey { subject: subject.into(), version },
+                Stored { references, ..Stored::default() },
+            )
         };
         let versions = versions.iter().map(entry).collect();
         let order = references_first(&versions).into_iter();

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::json;
 
-use super::journal::Journal;
+use super::reporter::Reporter;
 use super::snapshot::Snapshot;
 use super::target::Target;
 use crate::commands::schema::setting::{Fields, Setting};
@@ -33,7 +33,7 @@ impl Settings {
         setting: Setting,
         findings: Findings<'_>,
         target: &mut Target,
-        journal: &mut Journal<'_>,
+        reporter: &mut Reporter<'_>,
     ) -> Result<(), Failure> {
         // The global value comes last, because it may forbid the other changes.
         for scope in self.changed_scopes(setting, findings).into_iter().rev() {
@@ -48,10 +48,10 @@ impl Settings {
                     Some(format!("it is {}, but {} in the target", json!(wanted), json!(present)))
                 };
                 if let Some(why) = refusal {
-                    journal.conflict(&what, &why);
+                    reporter.conflict(&what, &why);
                     continue;
                 }
-                journal.copied(&format!("{what}: {}", shown(setting, wanted)))?;
+                reporter.copied(&format!("{what}: {}", shown(setting, wanted)))?;
             }
             match wanted {
                 Some(wanted) => self.agreed.insert(key, wanted.clone()),

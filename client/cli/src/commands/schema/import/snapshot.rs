@@ -17,8 +17,8 @@ use crate::failure::Failure;
 #[derive(Debug, Default)]
 pub(super) struct Snapshot {
     /// All versions, including the soft-deleted ones.
-    pub(super) versions: BTreeMap<Place, Stored>,
-    pub(super) deleted: BTreeSet<Place>,
+    pub(super) versions: BTreeMap<VersionKey, Stored>,
+    pub(super) deleted: BTreeSet<VersionKey>,
     /// The settings of subjects and contexts, and the global ones that differ from those of a new
     /// registry.
     pub(super) settings: BTreeMap<(Setting, Option<String>), Fields>,
@@ -26,7 +26,7 @@ pub(super) struct Snapshot {
 
 /// A subject and the number of a version.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Place {
+pub(super) struct VersionKey {
     pub(super) subject: String,
     pub(super) version: i32,
 }
@@ -55,7 +55,7 @@ impl Snapshot {
     pub(super) fn without_inherited_modes(mut self) -> Self {
         let initial = Setting::Mode.initial();
         let global = self.settings.get(&(Setting::Mode, None)).unwrap_or(&initial);
-        let live = self.versions.keys().filter(|place| !self.deleted.contains(place));
+        let live = self.versions.keys().filter(|key| !self.deleted.contains(key));
         let keys = BTreeSet::from_iter(live.map(|it| (Setting::Mode, Some(it.subject.clone()))));
         if keys.iter().all(|key| self.settings.get(key) == Some(global)) {
             self.settings.retain(|key, _| !keys.contains(key));
@@ -88,17 +88,17 @@ impl Snapshot {
         for version in all {
             let stored = Stored::read(endpoint, subject, VersionArg::Number(version)).await;
             let Some(stored) = found(stored)? else { continue };
-            let place = Place { subject: subject.to_owned(), version };
+            let key = VersionKey { subject: subject.to_owned(), version };
             if !live.contains(&version) {
-                self.deleted.insert(place.clone());
+                self.deleted.insert(key.clone());
             }
-            self.versions.insert(place, stored);
+            self.versions.insert(key, stored);
         }
         Ok(())
     }
 }
 
-impl Place {
+impl VersionKey {
     /// Returns the versions to which the schema at this place refers.
     pub(super) fn references(&self, stored: &Stored) -> impl Iterator<Item = Self> {
         let references = stored.references().iter();
@@ -107,7 +107,7 @@ impl Place {
     }
 }
 
-impl fmt::Display for Place {
+impl fmt::Display for VersionKey {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "version {} of \"{}\"", self.version, self.subject)
     }

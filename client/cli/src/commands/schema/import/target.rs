@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use schemas::RegistryError;
 use serde_json::json;
 
-use super::snapshot::{Place, Snapshot, is_subject};
+use super::snapshot::{Snapshot, VersionKey, is_subject};
 use crate::commands::schema::endpoint::{Endpoint, found};
 use crate::commands::schema::setting::{Fields, Setting};
 use crate::commands::schema::stored::Stored;
@@ -74,31 +74,31 @@ impl Target {
     /// Registers a version with its id.
     pub(super) async fn register(
         &mut self,
-        place: &Place,
+        key: &VersionKey,
         stored: &Stored,
     ) -> Result<Refusal, Failure> {
         if self.is_dry_run {
             return Ok(None);
         }
-        self.open(&place.subject).await?;
-        let target = format!("{}/versions", subject_path(&place.subject));
+        self.open(&key.subject).await?;
+        let target = format!("{}/versions", subject_path(&key.subject));
         if let Err(error) = self.endpoint.call("POST", &target, Some(&json!(stored))).await {
             return refusal(error);
         }
         // A registry that already has the schema may answer with its own id and version.
-        let path = version_path(&place.subject, place.version);
+        let path = version_path(&key.subject, key.version);
         let copy: Option<Stored> = found(self.endpoint.get(&path).await)?;
         let is_kept = copy.is_some_and(|copy| copy.id == stored.id);
         Ok((!is_kept).then(|| "the target has the schema with another id or version".into()))
     }
 
     /// Soft-deletes a version.
-    pub(super) async fn delete(&mut self, place: &Place) -> Result<Refusal, Failure> {
+    pub(super) async fn delete(&mut self, key: &VersionKey) -> Result<Refusal, Failure> {
         if self.is_dry_run {
             return Ok(None);
         }
-        self.open(&place.subject).await?;
-        let path = version_path(&place.subject, place.version);
+        self.open(&key.subject).await?;
+        let path = version_path(&key.subject, key.version);
         found(self.endpoint.call("DELETE", &path, None).await).map_or_else(refusal, |_| Ok(None))
     }
 

@@ -5,9 +5,9 @@ use std::collections::BTreeSet;
 use schemas::RegistryError;
 use serde_json::json;
 
-use super::journal::Journal;
 use super::order::references_first;
-use super::snapshot::{Place, Snapshot};
+use super::reporter::Reporter;
+use super::snapshot::{Snapshot, VersionKey};
 use super::target::Target;
 use crate::commands::schema::stored::Stored;
 use crate::commands::schema::subject::subject_path;
@@ -18,11 +18,11 @@ pub(super) struct Versions<'a, 'out> {
     wanted: &'a Snapshot,
     present: &'a Snapshot,
     target: &'a mut Target,
-    journal: &'a mut Journal<'out>,
+    reporter: &'a mut Reporter<'out>,
     /// The subjects that have another history in the target. The import leaves them alone.
     diverged: BTreeSet<String>,
     /// The versions that the target lacks because of a conflict.
-    missing: BTreeSet<&'a Place>,
+    missing: BTreeSet<&'a VersionKey>,
 }
 
 impl<'a, 'out> Versions<'a, 'out> {
@@ -30,55 +30,55 @@ impl<'a, 'out> Versions<'a, 'out> {
         wanted: &'a Snapshot,
         present: &'a Snapshot,
         target: &'a mut Target,
-        journal: &'a mut Journal<'out>,
+        reporter: &'a mut Reporter<'out>,
     ) -> Self {
         let (diverged, missing) = Default::default();
-        Self { wanted, present, target, journal, diverged, missing }
+        Self { wanted, present, target, reporter, diverged, missing }
     }
 
     /// Copies the versions, and returns the subjects that have another history in the target.
     pub(super) async fn copy(mut self) -> Result<BTreeSet<String>, Failure> {
         let order = references_first(&self.wanted.versions);
-        for place in &order {
-            self.compare(place).await?;
+        for key in &order {
+            self.compare(key).await?;
         }
-        for place in &order {
-            self.register(place).await?;
+        for key in &order {
+            self.register(key).await?;
         }
         // A version cannot be deleted while another one refers to it.
-        for place in order.iter().rev() {
-            self.delete(place).await?;
+        for key in order.iter().rev() {
+            self.delete(key).await?;
         }
         Ok(self.diverged)
     }
 
     /// Reports a version that differs in the target.
-    async fn compare(&mut self, place: &'a Place) -> Result<(), Failure> {
-        let wanted = &self.wanted.versions[place];
-        let Some(present) = self.present.versions.get(place) else { return Ok(()) };
+    async fn compare(&mut self, key: &'a VersionKey) -> Result<(), Failure> {
+        let wanted = &self.wanted.versions[key];
+        let Some(present) = self.present.versions.get(key) else { return Ok(()) };
         if present.id != wanted.id {
             let why = format!("its id is {}, but {} in the target", wanted.id, present.id);
-            self.diverge(place, &why);
-        } else if !self.is_same_schema(place, wanted, present).await? {
-            self.diverge(place, "the target has another schema");
-        } else if self.present.deleted.contains(place) && !self.wanted.deleted.contains(place) {
-            self.journal.conflict(&place.to_string(), "it is soft-deleted only in the target");
+            self.diverge(key, &why);
+        } else if !self.is_same_schema(key, wanted, present).await? {
+            self.diverge(key, "the target has another schema");
+        } else if self.present.deleted.contains(key) && !self.wanted.deleted.contains(key) {
+            self.reporter.conflict(&key.to_string(), "it is soft-deleted only in the target");
         }
         Ok(())
     }
 
     async fn is_same_schema(
         &self,
-        place: &Place,
+        key: &VersionKey,
         wanted: &Stored,
         present: &Stored,
     ) -> Result<bool, RegistryError> {
         if wanted.schema == present.schema {
-            let has_same_references = place.references(wanted).eq(place.references(present));
+            let has_same_references = key.references(wanted).eq(key.references(present));
             return Ok(has_same_references && wanted.format() == present.format());
         }
         // Registries write the same schema in different ways, so the target must decide.
-        let lookup = format!("{}?deleted=true", subject_path(&place.subject));
+        let lookup = format!("{}?deleted=true", subject_path(&key.subject));
         match self.target.endpoint().call("POST", &lookup, Some(&json!(wanted))).await {
             Ok(known) => Ok(known["id"] == wanted.id),
             Err(RegistryError::Refused { status: 404 | 422, .. }) => Ok(false),
@@ -86,41 +86,41 @@ impl<'a, 'out> Versions<'a, 'out> {
         }
     }
 
-    fn diverge(&mut self, place: &'a Place, why: &str) {
-        self.journal.conflict(&place.to_string(), &format!("{why}, so the subject is left out"));
-        self.diverged.insert(place.subject.clone());
-        self.missing.insert(place);
+    fn diverge(&mut self, key: &'a VersionKey, why: &str) {
+        self.reporter.conflict(&key.to_string(), &format!("{why}, so the subject is left out"));
+        self.diverged.insert(key.subject.clone());
+        self.missing.insert(key);
     }
 
-    async fn register(&mut self, place: &'a Place) -> Result<(), Failure> {
-        if self.present.versions.contains_key(place) {
+    async fn register(&mut self, key: &'a VersionKey) -> Result<(), Failure> {
+        if self.present.versions.contains_key(key) {
             return Ok(());
         }
-        if self.diverged.contains(&place.subject) {
-            self.missing.insert(place);
+        if self.diverged.contains(&key.subject) {
+            self.missing.insert(key);
             return Ok(());
         }
-        let stored = &self.wanted.versions[place];
-        let refusal = match place.references(stored).find(|to| self.missing.contains(to)) {
+        let stored = &self.wanted.versions[key];
+        let refusal = match key.references(stored).find(|to| self.missing.contains(to)) {
             Some(to) => Some(format!("it refers to {to}, which was not copied")),
-            None => self.target.register(place, stored).await?,
+            None => self.target.register(key, stored).await?,
         };
-        let what = format!("{place} with id {}", stored.id);
-        let Some(why) = refusal else { return Ok(self.journal.copied(&what)?) };
-        self.journal.conflict(&what, &why);
-        self.missing.insert(place);
+        let what = format!("{key} with id {}", stored.id);
+        let Some(why) = refusal else { return Ok(self.reporter.copied(&what)?) };
+        self.reporter.conflict(&what, &why);
+        self.missing.insert(key);
         Ok(())
     }
 
-    async fn delete(&mut self, place: &Place) -> Result<(), Failure> {
-        let is_due = self.wanted.deleted.contains(place) && !self.present.deleted.contains(place);
-        if !is_due || self.missing.contains(place) || self.diverged.contains(&place.subject) {
+    async fn delete(&mut self, key: &VersionKey) -> Result<(), Failure> {
+        let is_due = self.wanted.deleted.contains(key) && !self.present.deleted.contains(key);
+        if !is_due || self.missing.contains(key) || self.diverged.contains(&key.subject) {
             return Ok(());
         }
-        let what = format!("the soft deletion of {place}");
-        match self.target.delete(place).await? {
-            None => self.journal.copied(&what)?,
-            Some(why) => self.journal.conflict(&what, &why),
+        let what = format!("the soft deletion of {key}");
+        match self.target.delete(key).await? {
+            None => self.reporter.copied(&what)?,
+            Some(why) => self.reporter.conflict(&what, &why),
         }
         Ok(())
     }

@@ -59,17 +59,18 @@ pub(super) fn value_style(value: &Value) -> Style {
 
 /// Chooses the columns that fit. The name may take a quarter of the room at first, and shares the
 /// remainder with the history.
-fn slots(list: &List, room: usize, has_history: bool) -> Vec<Slot> {
+fn slots(list: &List, available_width: usize, has_history: bool) -> Vec<Slot> {
     let columns = list.kind.columns();
     let name = natural_width(list, 0);
-    let mut slots = vec![Slot { column: Some(0), width: name.min((room / 4).max(TEXT_WIDTH_MIN)) }];
-    let mut left = room - slots[0].width;
+    let mut slots =
+        vec![Slot { column: Some(0), width: name.min((available_width / 4).max(TEXT_WIDTH_MIN)) }];
+    let mut left = available_width - slots[0].width;
     let mut others = Vec::from_iter((1..columns.len()).map(Some));
     if has_history {
         others.insert(HISTORY_AT - 1, None);
     }
     for column in others {
-        let wanted = column.map_or(HISTORY_WIDTH_MIN.max(room / 8), |it| {
+        let wanted = column.map_or(HISTORY_WIDTH_MIN.max(available_width / 8), |it| {
             natural_width(list, it).min(TEXT_WIDTH_MAX)
         });
         let is_text = column.is_some_and(|it| columns[it].format == Format::Text);
@@ -176,12 +177,15 @@ fn frame_of(app: &App, width: u16) -> Block<'static> {
             ACCENT,
         ),
     };
-    let place = format!(
+    let position = format!(
         " by {} {} · {} of {} ",
         list.kind.columns()[list.sort].title.to_lowercase(),
         arrow(list),
         count(list.rows.len().min(list.cursor + 1)),
         count(list.rows.len()),
     );
-    panel().title(tabs).title_bottom(filter).title_bottom(Line::styled(place, DIM).right_aligned())
+    panel()
+        .title(tabs)
+        .title_bottom(filter)
+        .title_bottom(Line::styled(position, DIM).right_aligned())
 }

@@ -23,7 +23,7 @@ pub(super) fn elide(text: &str, cells: usize) -> String {
 /// Splits untrusted text into the pieces for [`wrap`]. A command in backticks is one piece, so that
 /// it can be copied.
 pub(super) fn words(text: &str, style: Style) -> Vec<Line<'static>> {
-    let mut pieces: Vec<Line<'static>> = Vec::new();
+    let mut tokens: Vec<Line<'static>> = Vec::new();
     for (index, part) in printable(text).split('`').enumerate() {
         let spans = match index % 2 {
             0 => Vec::from_iter(
@@ -32,26 +32,26 @@ pub(super) fn words(text: &str, style: Style) -> Vec<Line<'static>> {
             _ => vec![Span::styled(format!("`{part}`"), ACCENT)],
         };
         for span in spans {
-            match pieces.last_mut().filter(|last| !last.to_string().ends_with(' ')) {
+            match tokens.last_mut().filter(|last| !last.to_string().ends_with(' ')) {
                 Some(last) => last.push_span(span),
-                None => pieces.push(span.into()),
+                None => tokens.push(span.into()),
             }
         }
     }
-    pieces
+    tokens
 }
 
 /// Fills lines with pieces, each of which ends with its own spaces. Only a piece that is longer
 /// than a line is broken.
-pub(super) fn wrap(pieces: Vec<Line<'static>>, cells: usize) -> Vec<Line<'static>> {
+pub(super) fn wrap(tokens: Vec<Line<'static>>, cells: usize) -> Vec<Line<'static>> {
     let mut lines = Vec::new();
     let mut line = Line::default();
-    for piece in pieces {
-        let needed = width(piece.to_string().trim_end());
+    for token in tokens {
+        let needed = width(token.to_string().trim_end());
         if needed <= cells && line.width() + needed > cells {
             lines.push(std::mem::take(&mut line));
         }
-        for span in piece.spans {
+        for span in token.spans {
             let mut rest = span.content.as_ref();
             while cells > 1 && width(rest.trim_end()) > cells.saturating_sub(line.width()) {
                 let start = fitting(rest.chars(), cells.saturating_sub(line.width()));
@@ -68,11 +68,11 @@ pub(super) fn wrap(pieces: Vec<Line<'static>>, cells: usize) -> Vec<Line<'static
 
 /// Like [`wrap`], but ends with an ellipsis after this many lines.
 pub(super) fn wrap_within(
-    pieces: Vec<Line<'static>>,
+    tokens: Vec<Line<'static>>,
     cells: usize,
     height: usize,
 ) -> Vec<Line<'static>> {
-    let mut lines = wrap(pieces, cells.saturating_sub(2));
+    let mut lines = wrap(tokens, cells.saturating_sub(2));
     if lines.len() > height {
         lines.truncate(height);
         lines[height - 1].push_span("…");

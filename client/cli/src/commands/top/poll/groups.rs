@@ -49,7 +49,7 @@ pub(crate) struct Position {
 /// The result of a group's last turn.
 #[derive(Debug, Default)]
 struct Count {
-    round: u64,
+    poll_number: u64,
     lag: Option<i64>,
     lags: BTreeMap<TopicName, Option<i64>>,
     /// The client id and the address of each member, unless the requests have failed.
@@ -101,25 +101,26 @@ impl Group {
 
 /// Remembers the last count of each group.
 #[derive(Debug, Default)]
-pub(super) struct Meter {
-    round: u64,
+pub(super) struct Sampler {
+    poll_number: u64,
     counts: BTreeMap<String, Arc<Count>>,
 }
 
-impl Meter {
+impl Sampler {
     pub(super) async fn ask(
         &mut self,
         admin: &Admin,
         interest: &Interest,
     ) -> Result<Groups, Error> {
         let mut groups = Groups { all: listed(admin).await?, ..Groups::default() };
-        self.round += 1;
+        self.poll_number += 1;
         self.counts.retain(|name, _| groups.all.contains_key(name));
-        let names = self.next_turns(&groups, interest);
+        let names = self.next_to_count(&groups, interest);
         let counted = join_all(names.iter().map(|name| Box::pin(count(admin, name)))).await;
         for (name, counted) in names.into_iter().zip(counted) {
             let (count, positions) = counted.unwrap_or_default();
-            self.counts.insert(name.clone(), Arc::new(Count { round: self.round, ..count }));
+            self.counts
+                .insert(name.clone(), Arc::new(Count { poll_number: self.poll_number, ..count }));
             groups.positions.insert(name, positions);
         }
         for (name, group) in &mut groups.all {
@@ -130,14 +131,14 @@ impl Meter {
 
     /// Returns the groups to count: the open one, those on the screen, those that are behind, and
     /// the rest. Equals take turns.
-    fn next_turns(&self, groups: &Groups, interest: &Interest) -> Vec<String> {
+    fn next_to_count(&self, groups: &Groups, interest: &Interest) -> Vec<String> {
         let mut all = Vec::from_iter(&groups.all);
         all.sort_by_cached_key(|&(name, group)| {
             (
                 interest.open_group.as_ref() != Some(name),
                 !interest.groups.contains(name),
                 group.backlogs.iter().all(|backlog| backlog.age_ms.is_none()),
-                self.counts.get(name).map(|count| count.round),
+                self.counts.get(name).map(|count| count.poll_number),
             )
         });
         all.into_iter().take(COUNTED_MAX).map(|(name, _)| name.clone()).collect()
@@ -168,7 +169,7 @@ async fn count(admin: &Admin, name: &str) -> Result<(Count, Vec<Position>), Erro
     let members = group.members.iter();
     let members = members.map(|it| (it.client_id.clone(), it.host.trim_start_matches('/').into()));
     let count = Count {
-        round: 0,
+        poll_number: 0,
         lag: total_lag(&progress),
         lags: topics.map(|all| (all[0].partition.topic.clone(), total_lag(all))).collect(),
         members: Some(members.collect()),
@@ -193,11 +194,11 @@ mod tests {
         groups.all.extend((0..10_000).map(|number| (number.to_string(), Group::default())));
         let backlogs = vec![Backlog { age_ms: Some(1), ..Backlog::default() }];
         groups.all.insert("behind".into(), Group { backlogs, ..Group::default() });
-        let mut meter = Meter::default();
-        meter.counts.insert("0".into(), Arc::default());
+        let mut sampler = Sampler::default();
+        sampler.counts.insert("0".into(), Arc::default());
         let interest = Interest { groups: vec!["77".into()], ..Interest::default() };
-        let turns = meter.next_turns(&groups, &interest);
-        assert_eq!(turns.len(), COUNTED_MAX);
-        assert_eq!(turns[..3], ["77", "behind", "1"]);
+        let selected = sampler.next_to_count(&groups, &interest);
+        assert_eq!(selected.len(), COUNTED_MAX);
+        assert_eq!(selected[..3], ["77", "behind", "1"]);
     }
 }

@@ -103,8 +103,8 @@ impl Poller {
             return error;
         }
         drop(first);
-        let mut partitions = partitions::Meter::default();
-        let mut groups = groups::Meter::default();
+        let mut partitions = partitions::Sampler::default();
+        let mut groups = groups::Sampler::default();
         tokio::join!(
             Box::pin(self.repeat(Source::Clients, async |admin| {
                 Clients::ask(admin).await.map(Answer::Clients)
@@ -128,7 +128,7 @@ impl Poller {
         source: Source,
         mut ask: impl AsyncFnMut(&Admin) -> Result<Answer, Error>,
     ) {
-        let admin = self.impatient_admin();
+        let admin = self.short_timeout_admin();
         let cost = &self.costs[source as usize];
         let mut interest = self.interest.clone();
         while interest.wait_for(|interest| interest.wants(source, cost.get())).await.is_ok() {
@@ -158,7 +158,7 @@ impl Poller {
 
     /// Returns a client that soon gives up on a broker that hangs, so that the figures of the
     /// others stay current.
-    fn impatient_admin(&self) -> Admin {
+    fn short_timeout_admin(&self) -> Admin {
         let mut options = self.options.clone();
         let limit = options.operation_timeout / TIMEOUT_DIVISOR;
         options.operation_timeout = limit;

@@ -50,12 +50,12 @@ impl Partitions {
 
 /// Remembers the previous round, from which the rates follow.
 #[derive(Debug, Default)]
-pub(super) struct Meter {
+pub(super) struct Sampler {
     last: Partitions,
     asked_at: Option<Instant>,
 }
 
-impl Meter {
+impl Sampler {
     pub(super) async fn ask(&mut self, admin: &Admin) -> Result<Partitions, Error> {
         let view = admin.cluster().refresh(TopicSelection::All).await?;
         let now = Instant::now();

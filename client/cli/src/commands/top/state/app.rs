@@ -12,7 +12,7 @@ use super::page::Page;
 use crate::commands::top::poll::{Interest, Report, Source};
 
 /// The number of pages to which Esc can return.
-const TRAIL_MAX: usize = 16;
+const BACK_STACK_MAX: usize = 16;
 /// The length of a filter, in bytes.
 const FILTER_MAX: usize = 256;
 
@@ -25,7 +25,7 @@ pub(crate) struct App {
     pub(crate) history: History,
     pub(crate) page: Page,
     /// The pages from which the user came, the cluster's first.
-    trail: Vec<Page>,
+    back_stack: Vec<Page>,
     pub(crate) mode: Mode,
     pub(crate) is_paused: bool,
     pub(crate) has_quit: bool,
@@ -59,7 +59,7 @@ impl App {
             facts: Facts::default(),
             history: History::default(),
             page: Page::new(Item::Cluster),
-            trail: Vec::new(),
+            back_stack: Vec::new(),
             mode: Mode::Browsing,
             is_paused: false,
             has_quit: false,
@@ -187,14 +187,14 @@ impl App {
     fn open_selected(&mut self) {
         let Some(item) = self.page.list_mut().select(0).cloned() else { return };
         self.page.list_mut().rows = Vec::new();
-        self.trail.push(std::mem::replace(&mut self.page, Page::new(item)));
-        if self.trail.len() > TRAIL_MAX {
-            self.trail.remove(1);
+        self.back_stack.push(std::mem::replace(&mut self.page, Page::new(item)));
+        if self.back_stack.len() > BACK_STACK_MAX {
+            self.back_stack.remove(1);
         }
     }
 
     fn go_back(&mut self) {
-        if let Some(page) = self.trail.pop() {
+        if let Some(page) = self.back_stack.pop() {
             self.page = page;
         }
     }

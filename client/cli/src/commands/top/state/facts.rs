@@ -20,11 +20,11 @@ pub(crate) struct Facts {
     pub(crate) partitions: Partitions,
     pub(crate) groups: Groups,
     pub(crate) health_report: Option<HealthReport>,
-    receipts: [Receipt; Source::COUNT],
+    statuses: [PollStatus; Source::COUNT],
 }
 
 #[derive(Debug, Default)]
-struct Receipt {
+struct PollStatus {
     answered_at: Option<Instant>,
     /// The time between the last answer and the next request.
     pause: Duration,
@@ -34,15 +34,15 @@ struct Receipt {
 
 impl Facts {
     pub(super) fn apply(&mut self, report: Report, now: Instant) {
-        let receipt = &mut self.receipts[report.source as usize];
+        let status = &mut self.statuses[report.source as usize];
         let answer = match report.result {
             Ok(answer) => answer,
             Err(error) => {
-                receipt.error = Some(error);
+                status.error = Some(error);
                 return;
             }
         };
-        *receipt = Receipt { answered_at: Some(now), pause: report.pause, error: None };
+        *status = PollStatus { answered_at: Some(now), pause: report.pause, error: None };
         match answer {
             Answer::Clients(clients) => self.clients = clients,
             Answer::Partitions(partitions) => self.partitions = partitions,
@@ -52,18 +52,18 @@ impl Facts {
     }
 
     pub(crate) fn has_answered(&self, source: Source) -> bool {
-        self.receipts[source as usize].answered_at.is_some()
+        self.statuses[source as usize].answered_at.is_some()
     }
 
     /// Returns the time between two requests to a source.
     pub(crate) fn pause(&self, source: Source) -> Duration {
-        self.receipts[source as usize].pause
+        self.statuses[source as usize].pause
     }
 
     /// Returns whether the last request to a source has succeeded, and the next answer is not
     /// overdue.
     pub(crate) fn is_current(&self, source: Source, now: Instant) -> bool {
-        let Receipt { answered_at, pause, error } = &self.receipts[source as usize];
+        let PollStatus { answered_at, pause, error } = &self.statuses[source as usize];
         error.is_none() && answered_at.is_some_and(|at| now < at + *pause + GRACE)
     }
 
@@ -88,7 +88,7 @@ impl Facts {
     }
 
     fn outage(&self, source: Source, now: Instant) -> Option<String> {
-        let Receipt { answered_at, error, .. } = &self.receipts[source as usize];
+        let PollStatus { answered_at, error, .. } = &self.statuses[source as usize];
         let age = answered_at.map(|at| Value::time(Duration::from_secs((now - at).as_secs())));
         match (age, error) {
             _ if self.is_current(source, now) => None,

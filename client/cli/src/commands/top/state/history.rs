@@ -54,16 +54,17 @@ impl History {
     }
 
     fn admit(&mut self, shown: &[Item], active: impl Iterator<Item = Item>) {
-        let mut room = ITEMS_MAX;
+        let mut free_slots = ITEMS_MAX;
         self.items.retain(|item, points| {
             if shown.contains(item) {
                 return true;
             }
-            let is_kept = room > 0 && points.iter().flatten().any(|figure| *figure > Some(0));
-            room -= usize::from(is_kept);
+            let is_kept = free_slots > 0 && points.iter().flatten().any(|figure| *figure > Some(0));
+            free_slots -= usize::from(is_kept);
             is_kept
         });
-        let new = Vec::from_iter(active.filter(|item| !self.items.contains_key(item)).take(room));
+        let new =
+            Vec::from_iter(active.filter(|item| !self.items.contains_key(item)).take(free_slots));
         for item in new.into_iter().chain(shown.iter().cloned()) {
             self.items.entry(item).or_default();
         }
@@ -78,9 +79,9 @@ mod tests {
     fn the_history_is_bounded_and_includes_the_items_on_the_screen() {
         let group = |number: usize| Item::Group(number.to_string());
         let mut history = History::default();
-        for round in 1..=10 {
-            let shown = [group(9_000 + round)];
-            history.record(round * 50, &shown, (0..10_000).map(group), |_| [Some(1), None]);
+        for interval in 1..=10 {
+            let shown = [group(9_000 + interval)];
+            history.record(interval * 50, &shown, (0..10_000).map(group), |_| [Some(1), None]);
             assert_eq!(history.of(&shown[0]).next(), Some([Some(1), None]));
             assert_eq!(history.items.len(), ITEMS_MAX + 1);
         }

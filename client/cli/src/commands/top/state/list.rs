@@ -81,9 +81,9 @@ impl List {
     }
 
     /// Sorts by the column this many places to the right, from the next call of [`List::fill`].
-    pub(super) fn sort_by_neighbor(&mut self, places: isize) {
+    pub(super) fn sort_by_neighbor(&mut self, steps: isize) {
         let columns = self.kind.columns();
-        self.sort = (self.sort + columns.len()).saturating_add_signed(places) % columns.len();
+        self.sort = (self.sort + columns.len()).saturating_add_signed(steps) % columns.len();
         self.is_descending = columns[self.sort].format != Format::Text;
     }
 }

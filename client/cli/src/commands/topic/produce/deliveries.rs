@@ -41,20 +41,20 @@ impl Deliveries {
     ) -> Result<(), Failure> {
         self.pending.push_back(delivery);
         while self.pending.len() > DELIVERIES_MAX {
-            self.settle_first(out).await?;
+            self.await_oldest(out).await?;
         }
         Ok(())
     }
 
     /// Reports all outcomes that are known, without waiting for others.
-    pub(in crate::commands::topic) fn settle_ready(
+    pub(in crate::commands::topic) fn report_ready(
         &mut self,
         out: &mut (dyn Write + Send),
     ) -> Result<(), Failure> {
         while let Some(first) = self.pending.front_mut() {
-            let Some(settled) = first.now_or_never() else { break };
+            let Some(completed) = first.now_or_never() else { break };
             self.pending.pop_front();
-            self.report(&settled?, out)?;
+            self.report(&completed?, out)?;
         }
         Ok(out.flush()?)
     }
@@ -68,7 +68,7 @@ impl Deliveries {
         producer.flush().await;
         let mut outcome = Ok(());
         while self.is_waiting() {
-            outcome = outcome.and(self.settle_first(out).await);
+            outcome = outcome.and(self.await_oldest(out).await);
         }
         producer.close().await;
         outcome
@@ -86,7 +86,9 @@ impl Deliveries {
         let committed = if should_commit { self.commit(&producer).await } else { Ok(()) };
         match committed {
             Ok(()) if should_commit => return self.finish(producer, out).await,
-            Err(error) if self.may_be_committed => return Err(self.cut_short(error.into())),
+            Err(error) if self.may_be_committed => {
+                return Err(self.with_unknown_outcome(error.into()));
+            }
             _ => {}
         }
         self.count = 0;
@@ -105,7 +107,7 @@ impl Deliveries {
     }
 
     /// Adds details to the failure of a command that ends before all outcomes are known.
-    pub(in crate::commands::topic) fn cut_short(&self, failure: Failure) -> Failure {
+    pub(in crate::commands::topic) fn with_unknown_outcome(&self, failure: Failure) -> Failure {
         let id = self.transactional_id.as_ref().filter(|_| self.may_be_committed);
         let Some(id) = id else { return failure };
         failure.so("it is unknown whether the transaction was committed").advise(format!(
@@ -121,14 +123,14 @@ impl Deliveries {
 
     /// Waits for the outcome of the oldest record. This is cancel safe: the record stays in the
     /// queue.
-    pub(in crate::commands::topic) async fn settle_first(
+    pub(in crate::commands::topic) async fn await_oldest(
         &mut self,
         out: &mut (dyn Write + Send),
     ) -> Result<(), Failure> {
         let Some(first) = self.pending.front_mut() else { return Ok(()) };
-        let settled = first.await;
+        let completed = first.await;
         self.pending.pop_front();
-        self.report(&settled?, out)
+        self.report(&completed?, out)
     }
 
     fn report(

@@ -14,7 +14,7 @@ use crate::commands::schema::endpoint::explain;
 use crate::commands::schema::subject::SubjectArg;
 use crate::complete;
 use crate::failure::Failure;
-use crate::terminal::note;
+use crate::terminal::print_note;
 
 /// The number of significant digits that a double always keeps.
 const EXACT_DIGITS: usize = 15;
@@ -72,7 +72,7 @@ impl SchemaArgs {
             if subject.name.starts_with(":.")
                 && !subject.name.ends_with(&format!(":{topic}-{part}"))
             {
-                note(format!(
+                print_note(format!(
                     "warning: a record does not name its context, so readers may take another schema with the same id; \
                      they find the context only through a subject named {topic}-{part}"
                 ));

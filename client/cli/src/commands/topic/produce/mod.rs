@@ -22,7 +22,7 @@ use crate::failure::Failure;
 use crate::lines;
 use crate::output::counted;
 use crate::progress::Progress;
-use crate::terminal::note;
+use crate::terminal::print_note;
 use deliveries::Deliveries;
 use encoding::{Encoders, SchemaArgs};
 use input_format::InputFormat;
@@ -124,20 +124,20 @@ impl Produce {
                 deliveries.finish(producer, out).await
             }
         };
-        let settled = tokio::select! {
-            settled = finish => settled,
+        let completed = tokio::select! {
+            completed = finish => completed,
             // A second signal ends the wait for a broker that is down.
             _ = signals.next() => {
-                Err(deliveries.cut_short(Failure::failed("stopped before all records were written")))
+                Err(deliveries.with_unknown_outcome(Failure::failed("stopped before all records were written")))
             }
         };
         let wrote_some = deliveries.count > 0 && !is_transactional;
-        let should_report = wrote_some || (sent.is_ok() && settled.is_ok());
+        let should_report = wrote_some || (sent.is_ok() && completed.is_ok());
         if should_report && !self.verbose {
             let count = counted(deliveries.count, "record");
-            note(format!("wrote {count} to \"{}\"", self.topic));
+            print_note(format!("wrote {count} to \"{}\"", self.topic));
         }
-        sent.and(settled).and(ended)
+        sent.and(completed).and(ended)
     }
 
     async fn send_all(
@@ -155,9 +155,9 @@ impl Produce {
             let chunk = tokio::select! {
                 chunk = chunks.recv() => chunk,
                 // Report results of earlier records even while no new ones arrive.
-                settled = deliveries.settle_first(out), if deliveries.is_waiting() => {
-                    settled?;
-                    deliveries.settle_ready(out)?;
+                completed = deliveries.await_oldest(out), if deliveries.is_waiting() => {
+                    completed?;
+                    deliveries.report_ready(out)?;
                     continue;
                 }
             };
@@ -169,7 +169,7 @@ impl Produce {
                 let record = input.encoders.encode(record, line)?;
                 deliveries.add(producer.send(record).await?, out).await?;
             }
-            deliveries.settle_ready(out)?;
+            deliveries.report_ready(out)?;
         }
     }
 

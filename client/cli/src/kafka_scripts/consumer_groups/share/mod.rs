@@ -28,9 +28,9 @@ pub(in crate::kafka_scripts) const SCRIPT: Script = Script {
 async fn share_groups(args: &[String], output: &mut Output) -> u8 {
     match options::parse(args) {
         Ok(parsed) => conclude(act(&parsed, output).await, Family::Share, &PARSER, output),
-        Err(stop) => {
-            stop.settle(&PARSER, output).unwrap_or_else(|exception| output.uncaught(&exception))
-        }
+        Err(stop) => stop
+            .handle_common(&PARSER, output)
+            .unwrap_or_else(|exception| output.uncaught(&exception)),
     }
 }
 

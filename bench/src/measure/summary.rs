@@ -17,7 +17,7 @@ pub const QUANTILES: [(&str, f64); 7] = [
 
 /// A summary of latencies, in milliseconds. All values are 0 if there are no samples.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
-pub struct Digest {
+pub struct LatencySummary {
     /// The number of samples.
     pub count: u64,
     /// The mean.
@@ -28,7 +28,7 @@ pub struct Digest {
     pub max: f64,
 }
 
-impl Digest {
+impl LatencySummary {
     /// Summarizes these latencies.
     pub fn of(latencies: &Latencies) -> Self {
         if latencies.count() == 0 {
@@ -44,7 +44,7 @@ impl Digest {
 
     /// Returns the value for a quantile, which must be one of [`QUANTILES`].
     pub fn at(&self, share: f64) -> f64 {
-        let place = QUANTILES.iter().position(|(_, known)| *known == share);
-        place.and_then(|place| self.quantiles.get(place)).copied().unwrap_or(f64::NAN)
+        let index = QUANTILES.iter().position(|(_, known)| *known == share);
+        index.and_then(|index| self.quantiles.get(index)).copied().unwrap_or(f64::NAN)
     }
 }

@@ -12,9 +12,9 @@ const TIME_MAX: Duration = Duration::from_secs(2);
 
 /// The bytes of jobs at which a round ends. Its last job may exceed them.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct RoundSize(usize);
+pub(super) struct BatchSize(usize);
 
-impl RoundSize {
+impl BatchSize {
     pub(super) const FIRST: Self = Self(1);
 
     /// Returns the size that follows a round with these bytes, whose transaction took this long.

@@ -7,9 +7,9 @@ use bytes::Bytes;
 use protocol::batch::Header;
 use protocol::ids::{Offset, TopicId, TopicName, TopicPartition};
 
-use super::letter::DeadLetterRecord;
+use super::batch_size::BatchSize;
+use super::dead_letter::DeadLetterRecord;
 use super::reader::{Read, Reader};
-use super::round_size::RoundSize;
 use super::{FailedDeadLetter, Replay, Report};
 use crate::admin::Admin;
 use crate::boxed;
@@ -44,7 +44,7 @@ pub(super) struct Source<'a> {
     plan: &'a Replay,
     /// The topics that the group reads.
     targets: BTreeMap<TopicName, Target>,
-    letters: Reader,
+    dead_letters: Reader,
     originals: Reader,
 }
 
@@ -83,11 +83,11 @@ impl<'a> Source<'a> {
     pub(super) async fn new(
         admin: &Admin,
         plan: &'a Replay,
-        letters: &TopicName,
+        dead_letters: &TopicName,
     ) -> Result<Self, Error> {
         let reader = || Reader::new(admin.cluster(), plan.batch_bytes_max);
-        let targets = targets(admin, &plan.group, letters).await?;
-        Ok(Self { plan, targets, letters: reader(), originals: reader() })
+        let targets = targets(admin, &plan.group, dead_letters).await?;
+        Ok(Self { plan, targets, dead_letters: reader(), originals: reader() })
     }
 
     /// Reads the first of these offsets. `before` has the earlier rounds, which count toward the
@@ -96,33 +96,33 @@ impl<'a> Source<'a> {
         &mut self,
         of: &TopicPartition,
         offsets: Range<Offset>,
-        limit: RoundSize,
+        limit: BatchSize,
         before: &Report,
     ) -> Result<ReplayBatch, Error> {
-        let mut round = ReplayBatch { entries: Vec::new(), next: offsets.start };
+        let mut batch = ReplayBatch { entries: Vec::new(), next: offsets.start };
         let mut replayed = before.total();
         let mut failures = before.failures.len();
         let mut bytes = 0;
-        while round.next < offsets.end
-            && round.entries.len() < ENTRIES_MAX
+        while batch.next < offsets.end
+            && batch.entries.len() < ENTRIES_MAX
             && !limit.is_reached_by(bytes)
             && !self.plan.is_over(replayed, failures)
         {
-            let (entry, next) = match self.step(of, round.next..offsets.end).await {
+            let (entry, next) = match self.step(of, batch.next..offsets.end).await {
                 Ok(step) => step,
                 // The next round begins with this error, and has nothing to lose.
-                Err(_) if round.next > offsets.start => break,
+                Err(_) if batch.next > offsets.start => break,
                 Err(error) => return Err(error),
             };
-            round.next = next;
+            batch.next = next;
             match &entry {
                 Some((_, Entry::Job(job))) => (replayed, bytes) = (replayed + 1, bytes + size(job)),
                 Some((_, Entry::Failed(_))) => failures += 1,
                 Some((_, Entry::Foreign)) | None => {}
             }
-            round.entries.extend(entry);
+            batch.entries.extend(entry);
         }
-        Ok(round)
+        Ok(batch)
     }
 
     /// Reads at most one record, and returns the offset after it.
@@ -131,7 +131,7 @@ impl<'a> Source<'a> {
         of: &TopicPartition,
         offsets: Range<Offset>,
     ) -> Result<(Option<(Offset, Entry)>, Offset), Error> {
-        match self.letters.read(of, offsets.start).await? {
+        match self.dead_letters.read(of, offsets.start).await? {
             Read::Record(record) if record.offset < offsets.end => {
                 let offset = record.offset;
                 Ok((Some((offset, self.entry(record).await?)), offset.next()))
@@ -146,11 +146,11 @@ impl<'a> Source<'a> {
     }
 
     async fn entry(&mut self, record: consumer::Record) -> Result<Entry, Error> {
-        let letter =
-            DeadLetterRecord::parse(record).filter(|letter| letter.group == self.plan.group);
-        let Some(mut letter) = letter else { return Ok(Entry::Foreign) };
-        let origin = &letter.origin;
-        let offset = letter.offset;
+        let dead_letter = DeadLetterRecord::parse(record)
+            .filter(|dead_letter| dead_letter.group == self.plan.group);
+        let Some(mut dead_letter) = dead_letter else { return Ok(Entry::Foreign) };
+        let origin = &dead_letter.origin;
+        let offset = dead_letter.offset;
         let Some(&target) = self.targets.get(&origin.topic) else {
             return Ok(Entry::Failed(format!(
                 "its topic \"{}\" is deleted, is hidden from you, or is not read by the group",
@@ -160,29 +160,29 @@ impl<'a> Source<'a> {
         if !usize::try_from(origin.partition.get()).is_ok_and(|index| index < target.partitions) {
             return Ok(Entry::Failed(format!("its partition {origin} does not exist")));
         }
-        if !letter.has_content() {
-            match self.original(&letter, target.id).await? {
-                Ok(original) => letter.record = original,
+        if !dead_letter.has_content() {
+            match self.original(&dead_letter, target.id).await? {
+                Ok(original) => dead_letter.record = original,
                 Err(why) => {
                     let why = format!("it has no content, and offset {offset} of {origin} {why}");
                     return Ok(Entry::Failed(why));
                 }
             }
         }
-        Ok(Entry::Job(letter.into_job(self.plan.partitioning, target.partitions)))
+        Ok(Entry::Job(dead_letter.into_job(self.plan.partitioning, target.partitions)))
     }
 
     /// Returns the record that a letter is about, or the reason why it cannot be used.
     async fn original(
         &mut self,
-        letter: &DeadLetterRecord,
+        dead_letter: &DeadLetterRecord,
         topic: TopicId,
     ) -> Result<Result<consumer::Record, &'static str>, Error> {
-        let record = match self.originals.read(&letter.origin, letter.offset).await? {
-            Read::Record(record) if record.offset == letter.offset => record,
+        let record = match self.originals.read(&dead_letter.origin, dead_letter.offset).await? {
+            Read::Record(record) if record.offset == dead_letter.offset => record,
             _ => return Ok(Err("is gone, or its transaction was aborted")),
         };
-        if !letter.is_about(&record, topic) {
+        if !dead_letter.is_about(&record, topic) {
             return Ok(Err("has another record now"));
         }
         let is_whole = record.headers.len() < Peek::HEADERS_MAX;
@@ -195,12 +195,12 @@ impl<'a> Source<'a> {
 async fn targets(
     admin: &Admin,
     group: &str,
-    letters: &TopicName,
+    dead_letters: &TopicName,
 ) -> Result<BTreeMap<TopicName, Target>, Error> {
     let mut names =
         Vec::from_iter(admin.share_offsets(group).await?.into_keys().map(|it| it.topic));
     names.dedup();
-    names.retain(|name| name != letters && !name.starts_with("__"));
+    names.retain(|name| name != dead_letters && !name.starts_with("__"));
     if names.is_empty() {
         return Err(Error::Invalid(format!(
             "group \"{group}\" reads no topic: its topics are deleted, are hidden from you, or have had no member yet"

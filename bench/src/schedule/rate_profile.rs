@@ -5,9 +5,9 @@ use std::time::Duration;
 
 /// A period in which the rate changes linearly from one value to another.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub struct Stretch {
+pub struct RateSegment {
     /// The duration.
-    pub lasts: Duration,
+    pub duration: Duration,
     /// The number of records per second at the start, which must be above 0.
     pub from: f64,
     /// The number of records per second at the end.
@@ -16,12 +16,12 @@ pub struct Stretch {
 
 /// A sequence of stretches. The last rate continues forever.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Schedule {
-    stretches: Arc<[Placed]>,
+pub struct RateProfile {
+    segments: Arc<[TimedSegment]>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq)]
-struct Placed {
+struct TimedSegment {
     /// The start, in seconds.
     begins: f64,
     /// The number of records that are due before the start.
@@ -31,35 +31,37 @@ struct Placed {
     growth: f64,
 }
 
-impl Schedule {
+impl RateProfile {
     /// Creates a schedule from these stretches, of which there must be at least one.
-    pub fn new(stretches: &[Stretch]) -> Self {
-        let mut placed = Vec::new();
+    pub fn new(segments: &[RateSegment]) -> Self {
+        let mut timed = Vec::new();
         let mut begins = 0.0;
         let mut before = 0.0;
         let mut last = 1.0;
-        for Stretch { lasts, from, to } in stretches.iter().filter(|one| !one.lasts.is_zero()) {
-            let seconds = lasts.as_secs_f64();
-            placed.push(Placed { begins, before, from: *from, growth: (to - from) / seconds });
+        for RateSegment { duration, from, to } in
+            segments.iter().filter(|one| !one.duration.is_zero())
+        {
+            let seconds = duration.as_secs_f64();
+            timed.push(TimedSegment { begins, before, from: *from, growth: (to - from) / seconds });
             begins += seconds;
             before += (from + to) / 2.0 * seconds;
             last = *to;
         }
-        placed.push(Placed { begins, before, from: last, growth: 0.0 });
-        Self { stretches: placed.into() }
+        timed.push(TimedSegment { begins, before, from: last, growth: 0.0 });
+        Self { segments: timed.into() }
     }
 
     /// Returns the time when the record with this number is due.
     pub(super) fn due(&self, number: u64) -> Duration {
         let number = number as f64;
-        let next = self.stretches.partition_point(|stretch| stretch.before <= number);
-        let stretch = self.stretches[next.saturating_sub(1)];
-        let more = number - stretch.before;
+        let next = self.segments.partition_point(|segment| segment.before <= number);
+        let segment = self.segments[next.saturating_sub(1)];
+        let more = number - segment.before;
         // Solve `from · t + growth · t² / 2 = more` for `t`, using a form of the quadratic formula
         // that also works if `growth` is 0.
-        let square = stretch.from * stretch.from + 2.0 * stretch.growth * more;
-        let after = 2.0 * more / (stretch.from + square.max(0.0).sqrt());
-        Duration::from_secs_f64(stretch.begins + after)
+        let square = segment.from * segment.from + 2.0 * segment.growth * more;
+        let after = 2.0 * more / (segment.from + square.max(0.0).sqrt());
+        Duration::from_secs_f64(segment.begins + after)
     }
 
     /// Returns the number of records that are due before `end`.
@@ -87,22 +89,22 @@ mod tests {
 
     use super::*;
 
-    fn stretches() -> impl Strategy<Value = Vec<Stretch>> {
-        let stretch = (0u64..5000, 1.0f64..1e4, 1.0f64..1e4);
-        let stretch = stretch.prop_map(|(ms, from, to)| Stretch {
-            lasts: Duration::from_millis(ms),
+    fn segments() -> impl Strategy<Value = Vec<RateSegment>> {
+        let segment = (0u64..5000, 1.0f64..1e4, 1.0f64..1e4);
+        let segment = segment.prop_map(|(ms, from, to)| RateSegment {
+            duration: Duration::from_millis(ms),
             from,
             to,
         });
-        prop::collection::vec(stretch, 1..5)
+        prop::collection::vec(segment, 1..5)
     }
 
     proptest! {
         #[test]
-        fn records_are_due_in_order_and_at_the_given_rates(stretches in stretches()) {
-            let schedule = Schedule::new(&stretches);
-            let all: Duration = stretches.iter().map(|stretch| stretch.lasts).sum();
-            let wanted: f64 = stretches.iter().map(|s| (s.from + s.to) / 2.0 * s.lasts.as_secs_f64()).sum();
+        fn records_are_due_in_order_and_at_the_given_rates(segments in segments()) {
+            let schedule = RateProfile::new(&segments);
+            let all: Duration = segments.iter().map(|segment| segment.duration).sum();
+            let wanted: f64 = segments.iter().map(|s| (s.from + s.to) / 2.0 * s.duration.as_secs_f64()).sum();
             let count = schedule.due_before(all);
             prop_assert!((count as f64 - wanted).abs() <= 2.0, "{count} of {wanted}");
             let due: Vec<Duration> = (0..count + 10).step_by(7).map(|number| schedule.due(number)).collect();
@@ -113,9 +115,9 @@ mod tests {
     #[test]
     fn a_rate_may_jump_and_climb() {
         let seconds = Duration::from_secs;
-        let schedule = Schedule::new(&[
-            Stretch { lasts: seconds(10), from: 100.0, to: 100.0 },
-            Stretch { lasts: seconds(10), from: 1000.0, to: 3000.0 },
+        let schedule = RateProfile::new(&[
+            RateSegment { duration: seconds(10), from: 100.0, to: 100.0 },
+            RateSegment { duration: seconds(10), from: 1000.0, to: 3000.0 },
         ]);
         assert_eq!(schedule.due(500), seconds(5));
         assert_eq!(schedule.due_before(seconds(10)), 1000);

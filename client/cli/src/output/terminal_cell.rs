@@ -15,7 +15,7 @@ use super::units::duration;
 
 /// A cell on a terminal.
 #[derive(Clone, Debug)]
-pub(super) struct Reading {
+pub(super) struct TerminalCell {
     /// The text, without control characters.
     pub(super) text: String,
     pub(super) tone: Option<Tone>,
@@ -23,7 +23,7 @@ pub(super) struct Reading {
     pub(super) is_number: bool,
 }
 
-impl Reading {
+impl TerminalCell {
     /// Reads the cell of the field with this key.
     pub(super) fn of(key: &str, cell: &Cell) -> Self {
         let text = cell.own_terminal_text().map(str::to_owned);
@@ -106,7 +106,7 @@ mod tests {
             ("end_offset", 1_234_567.into(), ["end offset", "1234567"]),
             ("member_count", 2.into(), ["members", "2"]),
         ] {
-            assert_eq!([label(key), Reading::of(key, &cell).text], expected);
+            assert_eq!([label(key), TerminalCell::of(key, &cell).text], expected);
         }
     }
 }

@@ -31,7 +31,7 @@ pub(super) const CLIENT_AUTH: Id = &[6, 8, 43, 6, 1, 5, 5, 7, 3, 2];
 const ISSUERS_MAX: usize = 9;
 /// Limits the issuers with one subject. rustls tries every order of them before it checks a
 /// signature, so a stranger could otherwise keep a thread busy for seconds.
-const NAMESAKES_MAX: usize = 3;
+const SAME_SUBJECT_MAX: usize = 3;
 
 /// The first byte of a bit string that consists of whole bytes.
 const NO_UNUSED_BITS: &[u8] = &[0];
@@ -39,8 +39,8 @@ const EXTENSIONS: Tag = Tag::ContextSpecific { constructed: true, number: TagNum
 
 /// Returns the stand-in of a peer's own certificate, for checking its key and its host name.
 pub(super) fn of_peer(own: &[u8]) -> Result<CertificateDer<'static>, CertificateError> {
-    let stand_in = Original::parse(own).and_then(|it| keeping(&it, &[ALTERNATIVE_NAMES]));
-    stand_in.ok_or(CertificateError::BadEncoding)
+    let normalized = Original::parse(own).and_then(|it| keeping(&it, &[ALTERNATIVE_NAMES]));
+    normalized.ok_or(CertificateError::BadEncoding)
 }
 
 /// Checks that `own` has a valid chain to one of the authorities, and may be used for `purpose`.
@@ -56,14 +56,14 @@ pub(super) fn verify_chain(
     if !own.is_supported() {
         return Err(CertificateError::UnhandledCriticalExtension.into());
     }
-    let stand_in = with_constrained_names(&own).ok_or(CertificateError::BadEncoding)?;
+    let normalized = with_constrained_names(&own).ok_or(CertificateError::BadEncoding)?;
     let issuers = of_issuers(issuers)?;
     let of_originals: Vec<OfOriginal> = algorithms.iter().copied().map(OfOriginal).collect();
     let algorithms: Vec<&dyn SignatureVerificationAlgorithm> =
         of_originals.iter().map(|it| it as &dyn SignatureVerificationAlgorithm).collect();
     // Without extended key usages, the rules for servers are also those for clients.
     verify_server_cert_signed_by_trust_anchor(
-        &ParsedCertificate::try_from(&stand_in)?,
+        &ParsedCertificate::try_from(&normalized)?,
         authorities,
         &issuers,
         now,
@@ -81,8 +81,8 @@ fn of_issuers(sent: &[CertificateDer<'_>]) -> Result<Vec<CertificateDer<'static>
     }
     let mut issuers: Vec<Original<'_>> = Vec::new();
     for issuer in sent.iter().filter_map(|it| Original::parse(it)) {
-        let namesakes = issuers.iter().filter(|it| it.subject == issuer.subject).count();
-        if namesakes < NAMESAKES_MAX && issuer.may_sign() && issuer.is_supported() {
+        let same_subject = issuers.iter().filter(|it| it.subject == issuer.subject).count();
+        if same_subject < SAME_SUBJECT_MAX && issuer.may_sign() && issuer.is_supported() {
             issuers.push(issuer);
         }
     }
@@ -129,7 +129,7 @@ impl SignatureVerificationAlgorithm for OfOriginal {
     fn verify_signature(
         &self,
         public_key: &[u8],
-        _stand_in: &[u8],
+        _normalized: &[u8],
         original: &[u8],
     ) -> Result<(), InvalidSignature> {
         let original = Original::parse(original).ok_or(InvalidSignature)?;

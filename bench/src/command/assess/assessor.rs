@@ -8,13 +8,13 @@ use client::offsets::OffsetAt;
 use protocol::ids::NodeId;
 use serde_json::Value;
 
-use super::grade::Grade;
 use super::scratch_topic::ScratchTopic;
 use super::search::Search;
-use super::survey::Survey;
+use super::snapshot::BrokerSnapshot;
+use super::status::TrialStatus;
 use super::trial::{Trial, Watch};
 use super::{Assess, interrupted};
-use crate::assessment::{Arrivals, Assessment, AtHalf, Cause, Limit, Setup, Step};
+use crate::assessment::{Assessment, AtHalf, Cause, Limit, RecordCounts, Setup, Step};
 use crate::clock::ms;
 use crate::command::args::ProducerArgs;
 use crate::command::consume::consumer_options;
@@ -41,7 +41,7 @@ const PARTITIONS_PER_BROKER: usize = 4;
 const RECORD_OVERHEAD: f64 = 72.0;
 
 /// The assessment of one cluster, in progress.
-pub(super) struct Examiner<'a> {
+pub(super) struct Assessor<'a> {
     arguments: &'a Assess,
     pub(super) name: String,
     /// The flags with which a command reaches the cluster.
@@ -52,36 +52,36 @@ pub(super) struct Examiner<'a> {
     environment: Environment,
     setup: Setup,
     /// The latest survey.
-    survey: Survey,
+    snapshot: BrokerSnapshot,
     /// The brokers that have led a partition.
     leaders: BTreeSet<NodeId>,
     /// The brokers that have disappeared.
     lost: BTreeSet<NodeId>,
-    arrivals: Arrivals,
+    record_counts: RecordCounts,
     steps: Vec<Step>,
     /// Each rate that was missed, with the limit that its trial shows.
     missed: Vec<(f64, Option<Limit>)>,
 }
 
-impl<'a> Examiner<'a> {
+impl<'a> Assessor<'a> {
     /// Connects to a cluster. Fails if it has no room for a test.
     pub(super) async fn connect(
         arguments: &'a Assess,
         brokers: &BrokerArgs,
     ) -> Result<Self, Failure> {
         let session = Session::open(brokers).await?;
-        let survey = Survey::of(&session.cluster).await?;
-        let partitions = survey.brokers.len().max(1) * PARTITIONS_PER_BROKER;
+        let snapshot = BrokerSnapshot::of(&session.cluster).await?;
+        let partitions = snapshot.brokers.len().max(1) * PARTITIONS_PER_BROKER;
         let template = template(arguments, &session, partitions)?;
         let environment = session.environment(&template).await?;
         let setup = Setup {
-            brokers: survey.brokers.len(),
+            brokers: snapshot.brokers.len(),
             partitions,
-            replicas: replicas(arguments, &survey),
+            replicas: replicas(arguments, &snapshot),
             acks: environment.client_config.get("acks").cloned().unwrap_or_default(),
             record_bytes: session.describe("", &template).message_size,
         };
-        let examiner = Self {
+        let assessor = Self {
             arguments,
             name: brokers.cluster_name()?,
             flags: brokers.flags()?,
@@ -89,15 +89,15 @@ impl<'a> Examiner<'a> {
             template,
             environment,
             setup,
-            survey,
+            snapshot,
             leaders: BTreeSet::new(),
             lost: BTreeSet::new(),
-            arrivals: Arrivals::default(),
+            record_counts: RecordCounts::default(),
             steps: Vec::new(),
             missed: Vec::new(),
         };
-        examiner.room()?;
-        Ok(examiner)
+        assessor.records_max()?;
+        Ok(assessor)
     }
 
     /// Returns whether both would test the same brokers, through the same listeners.
@@ -113,7 +113,8 @@ impl<'a> Examiner<'a> {
         let mut progress = Progress::new(&self.name);
         let (found, mut last) = Box::pin(self.search(&mut progress, signals)).await?;
         let mut at_half = None;
-        if let Some(rate) = found.filter(|_| self.arrivals.errors == 0).map(|rate| rate / 2.0) {
+        if let Some(rate) = found.filter(|_| self.record_counts.errors == 0).map(|rate| rate / 2.0)
+        {
             let length = self.arguments.duration.0.mul_f64(1.0 - SEARCH_SHARE).max(TRIAL_MIN);
             progress.begin(rate, "measuring the latencies", SEARCH_SHARE..1.0);
             last = Box::pin(self.try_rate(rate, length, &progress, signals)).await?;
@@ -125,14 +126,14 @@ impl<'a> Examiner<'a> {
             at_half = Some(AtHalf::new(rate, &stats.response, &stats.end_to_end, load));
         }
         let assessment = Assessment {
-            notes: self.notes(at_half.as_ref().map(|_| &last.grade)),
+            notes: self.notes(at_half.as_ref().map(|_| &last.status)),
             limit: self.limit(found),
             cluster: self.name,
             setup: self.setup,
             sustainable_rate: found,
             p99_limit_ms: ms(self.arguments.p99.0),
             at_half,
-            arrivals: self.arrivals,
+            record_counts: self.record_counts,
             lost_brokers: self.lost.iter().map(|id| id.get()).collect(),
             steps: self.steps,
         };
@@ -153,9 +154,9 @@ impl<'a> Examiner<'a> {
         let mut search = Search::up_to(self.max_rate());
         let mut last = None;
         let mut had_second_chance = false;
-        while self.steps.len() < STEPS_MAX && self.arrivals.errors == 0 {
+        while self.steps.len() < STEPS_MAX && self.record_counts.errors == 0 {
             // A trial that lacks room is shortened, but only to a third.
-            search.stay_below(self.room()? / (length / 3).max(TRIAL_MIN).as_secs_f64());
+            search.stay_below(self.records_max()? / (length / 3).max(TRIAL_MIN).as_secs_f64());
             let Some(rate) = search.next() else { break };
             let done = share * self.steps.len() as f64;
             progress.begin(rate, "trying", done..done + share);
@@ -163,11 +164,12 @@ impl<'a> Examiner<'a> {
             let step = trial.step();
             progress.finish(&step);
             self.steps.push(step);
-            match trial.grade {
-                Grade::Sustained | Grade::NotReached | Grade::TooSlow if trial.is_disturbed => {}
-                Grade::Sustained => search.record(rate, true),
+            match trial.status {
+                TrialStatus::Sustained | TrialStatus::NotReached | TrialStatus::TooSlow
+                    if trial.is_disturbed => {}
+                TrialStatus::Sustained => search.record(rate, true),
                 // One pause of a broker should not end the climb far below the limit.
-                Grade::TooSlow if self.missed.is_empty() && !had_second_chance => {
+                TrialStatus::TooSlow if self.missed.is_empty() && !had_second_chance => {
                     had_second_chance = true;
                 }
                 _ => {
@@ -189,7 +191,7 @@ impl<'a> Examiner<'a> {
         progress: &Progress,
         signals: &mut Signals,
     ) -> Result<Trial, Failure> {
-        let length = length.min(Duration::from_secs_f64(self.room()? / rate));
+        let length = length.min(Duration::from_secs_f64(self.records_max()? / rate));
         let run = run_id();
         let topic = ScratchTopic::of_run(&self.session.cluster, &self.flags, run);
         let plan = Plan { run, topics: vec![topic.name.clone()], ..self.plan(rate, length) };
@@ -213,24 +215,25 @@ impl<'a> Examiner<'a> {
             removed?;
         }
         let (measured, after) = measured?;
-        let before = self.replace_survey(after);
-        let trial = Trial::judge(plan, measured, [&before, &self.survey], self.arguments.p99.0);
-        self.arrivals.add(&trial.outcome);
+        let before = self.replace_snapshot(after);
+        let trial =
+            Trial::evaluate(plan, measured, [&before, &self.snapshot], self.arguments.p99.0);
+        self.record_counts.add(&trial.outcome);
         // Let a quota recover, or the next trial would pay for this one.
-        tokio::time::sleep(self.survey.throttled_since(&before).min(length)).await;
-        self.replace_survey(Survey::of(&self.session.cluster).await?);
+        tokio::time::sleep(self.snapshot.throttled_since(&before).min(length)).await;
+        self.replace_snapshot(BrokerSnapshot::of(&self.session.cluster).await?);
         Ok(trial)
     }
 
     /// Notes the brokers that have disappeared since the previous survey, and returns that one.
-    fn replace_survey(&mut self, survey: Survey) -> Survey {
-        self.lost.extend(self.survey.brokers.difference(&survey.brokers));
-        std::mem::replace(&mut self.survey, survey)
+    fn replace_snapshot(&mut self, snapshot: BrokerSnapshot) -> BrokerSnapshot {
+        self.lost.extend(self.snapshot.brokers.difference(&snapshot.brokers));
+        std::mem::replace(&mut self.snapshot, snapshot)
     }
 
     async fn create(&self, topic: &ScratchTopic, signals: &mut Signals) -> Result<(), Failure> {
         let partitions = i32::try_from(self.setup.partitions).unwrap_or(i32::MAX);
-        let replicas = i16::try_from(replicas(self.arguments, &self.survey)).unwrap_or(i16::MAX);
+        let replicas = i16::try_from(replicas(self.arguments, &self.snapshot)).unwrap_or(i16::MAX);
         let mut creation = Box::pin(topic.create(partitions, replicas));
         tokio::select! {
             biased;
@@ -248,14 +251,14 @@ impl<'a> Examiner<'a> {
         &mut self,
         plan: &Plan,
         progress: &Progress,
-    ) -> Result<((Outcome, Load), Survey), Failure> {
+    ) -> Result<((Outcome, Load), BrokerSnapshot), Failure> {
         let Session { cluster, signals, local_brokers, .. } = &mut self.session;
         let view = cluster.view();
         let topics = plan.topics.iter().filter_map(|name| view.topics.get(name));
         self.leaders.extend(topics.flat_map(|it| &it.partitions).filter_map(|it| it.leader));
         let mut watch = Watch::new(plan, local_brokers, progress);
         let outcome = engine::run(plan, local_brokers, signals, &mut watch).await?;
-        Ok(((outcome, watch.load), Survey::of(cluster).await?))
+        Ok(((outcome, watch.load), BrokerSnapshot::of(cluster).await?))
     }
 
     /// Returns the plan of a trial that takes `length`, of which a sixth is its warm-up.
@@ -285,10 +288,10 @@ impl<'a> Examiner<'a> {
     }
 
     /// Returns the number of records that the next trial may write.
-    fn room(&self) -> Result<f64, Failure> {
+    fn records_max(&self) -> Result<f64, Failure> {
         let usage_max = self.environment.broker_config.get("log.dir.usage.max.percent");
         let usage_max_percent = usage_max.and_then(|percent| percent.parse().ok()).unwrap_or(85);
-        let space = self.survey.space(self.arguments.space, usage_max_percent)?;
+        let space = self.snapshot.space(self.arguments.space, usage_max_percent)?;
         Ok(space as f64 / self.setup.replicas as f64 / self.record_bytes())
     }
 
@@ -307,15 +310,15 @@ impl<'a> Examiner<'a> {
         })
     }
 
-    fn notes(&self, at_half: Option<&Grade>) -> Vec<String> {
+    fn notes(&self, at_half: Option<&TrialStatus>) -> Vec<String> {
         let mut notes = Vec::new();
         let leaders = self.leaders.len();
         let brokers = self.setup.brokers;
         if leaders < brokers && self.lost.is_empty() {
             notes.push(format!("Only {leaders} of {brokers} brokers led a partition of the test."));
         }
-        if let Some(grade) = at_half.filter(|grade| **grade != Grade::Sustained) {
-            notes.push(format!("Half of the rate was not sustained in a longer run: {grade}."));
+        if let Some(status) = at_half.filter(|status| **status != TrialStatus::Sustained) {
+            notes.push(format!("Half of the rate was not sustained in a longer run: {status}."));
         }
         if let Some(note) = cli::unoptimized_note() {
             notes.push(note.to_owned());
@@ -325,8 +328,8 @@ impl<'a> Examiner<'a> {
 }
 
 /// Returns the replication factor of the next topic.
-fn replicas(arguments: &Assess, survey: &Survey) -> usize {
-    let usual = survey.brokers.len().clamp(1, 3);
+fn replicas(arguments: &Assess, snapshot: &BrokerSnapshot) -> usize {
+    let usual = snapshot.brokers.len().clamp(1, 3);
     arguments.replicas.map_or(usual, |given| given.unsigned_abs().into())
 }
 
@@ -348,7 +351,7 @@ fn template(arguments: &Assess, session: &Session, partitions: usize) -> Result<
             producers: clients,
             count: None,
             options,
-            is_sealed: true,
+            is_tagged: true,
             transaction_length: None,
         }),
         reading: Some(Reading {

@@ -10,7 +10,7 @@ const REACHED: f64 = 0.98;
 
 /// The grade of a run.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum Grade {
+pub(super) enum TrialStatus {
     /// The cluster kept up, within the limit for the latency.
     Sustained,
     /// Records failed, with this error.
@@ -23,7 +23,7 @@ pub(super) enum Grade {
     Throttled,
 }
 
-impl Grade {
+impl TrialStatus {
     /// Grades a run that aimed at `rate`. If it has readers, the limit applies to them too.
     pub(super) fn of(rate: f64, reached: f64, stats: &Stats, p99_limit: Duration) -> Self {
         if let Some(error) = stats.errors.keys().next() {
@@ -43,7 +43,7 @@ pub(super) fn p99(stats: &Stats) -> Duration {
     stats.response.quantile(0.99).max(stats.end_to_end.quantile(0.99))
 }
 
-impl fmt::Display for Grade {
+impl fmt::Display for TrialStatus {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
             Self::Sustained => "sustained",

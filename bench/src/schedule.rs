@@ -9,13 +9,13 @@
 //! buffer has room for it. Latency then reflects the length of the queue rather than the time that
 //! a user would wait.
 
-mod schedule;
+mod rate_profile;
 
 use std::time::Duration;
 
 use crate::quantity::Rate;
 
-pub use schedule::{Schedule, Stretch};
+pub use rate_profile::{RateProfile, RateSegment};
 
 /// The times when the records of a run are due, counted from its start.
 #[derive(Clone, Debug, PartialEq)]
@@ -26,7 +26,7 @@ pub enum SendSchedule {
         rate: f64,
     },
     /// Records are due according to rates that change during the run.
-    Scheduled(Schedule),
+    Scheduled(RateProfile),
     /// Each record is due as soon as the producer's buffer has room for it.
     Closed,
 }
@@ -70,18 +70,18 @@ mod tests {
     proptest! {
         #[test]
         fn the_count_of_due_records_matches_their_due_times(rate in 0.1f64..1e6, ms in 0u64..100_000) {
-            let pace = SendSchedule::of(Rate::PerSecond(rate));
+            let schedule = SendSchedule::of(Rate::PerSecond(rate));
             let end = Duration::from_millis(ms);
-            let count = pace.due_before(end);
-            prop_assert!(pace.due(count) >= Some(end));
-            prop_assert!(count == 0 || pace.due(count - 1) < Some(end));
+            let count = schedule.due_before(end);
+            prop_assert!(schedule.due(count) >= Some(end));
+            prop_assert!(count == 0 || schedule.due(count - 1) < Some(end));
         }
     }
 
     #[test]
     fn due_times_do_not_drift_over_a_day() {
-        let pace = SendSchedule::of(Rate::PerSecond(3.0));
-        let day = pace.due(3 * 86_400).expect("an open loop");
+        let schedule = SendSchedule::of(Rate::PerSecond(3.0));
+        let day = schedule.due(3 * 86_400).expect("an open loop");
         assert!(day.abs_diff(Duration::from_secs(86_400)) < Duration::from_micros(1));
         assert_eq!(SendSchedule::of(Rate::Max).due(5), None);
     }

@@ -31,7 +31,7 @@ const SPACE_MIN: u64 = 1 << 20;
 
 /// The state of the brokers.
 #[derive(Clone, Debug)]
-pub(super) struct Survey {
+pub(super) struct BrokerSnapshot {
     at: Instant,
     /// The live brokers that the tester can reach.
     pub(super) brokers: BTreeSet<NodeId>,
@@ -41,7 +41,7 @@ pub(super) struct Survey {
     throttled_ms: BTreeMap<NodeId, i64>,
 }
 
-impl Survey {
+impl BrokerSnapshot {
     /// Asks all brokers.
     pub(super) async fn of(cluster: &Cluster) -> Result<Self, Failure> {
         let view = cluster.retrying(|| cluster.refresh(TopicSelection::Brokers)).await?;
@@ -66,20 +66,22 @@ impl Survey {
     /// segments reserve. A disk that is already fuller has no room, unless the user gives an
     /// amount, which may then take up to half of the free space.
     pub(super) fn space(&self, given: Option<u64>, usage_max_percent: u64) -> Result<u64, Failure> {
-        let room = |(broker, dir): &(NodeId, LogDir)| {
+        let usable_space = |(broker, dir): &(NodeId, LogDir)| {
             let total = u64::try_from(dir.total_bytes?).ok().filter(|total| *total > 0)?;
             let free = u64::try_from(dir.usable_bytes?).ok()?;
             let reserve = total / 100 * 100u64.saturating_sub(usage_max_percent);
-            let room = match free.checked_sub(reserve) {
+            let usable_space = match free.checked_sub(reserve) {
                 Some(below_mark) => below_mark / 4,
                 None if given.is_some() => free / 2,
                 None => 0,
             };
-            Some((room, *broker, free, total))
+            Some((usable_space, *broker, free, total))
         };
-        match self.dirs.iter().filter_map(room).min() {
+        match self.dirs.iter().filter_map(usable_space).min() {
             None => Ok(given.unwrap_or(SPACE_IF_UNKNOWN)),
-            Some((room @ SPACE_MIN.., ..)) => Ok(room.min(given.unwrap_or(SPACE_MAX))),
+            Some((usable_space @ SPACE_MIN.., ..)) => {
+                Ok(usable_space.min(given.unwrap_or(SPACE_MAX)))
+            }
             Some((_, broker, free, total)) => {
                 let free = size(free);
                 let total = size(total);
@@ -149,9 +151,14 @@ mod tests {
 
     const GIB: u64 = 1 << 30;
 
-    fn survey(dirs: impl IntoIterator<Item = LogDir>) -> Survey {
+    fn snapshot(dirs: impl IntoIterator<Item = LogDir>) -> BrokerSnapshot {
         let dirs = (1..).map(NodeId).zip(dirs).collect();
-        Survey { at: clock::now(), brokers: BTreeSet::new(), dirs, throttled_ms: BTreeMap::new() }
+        BrokerSnapshot {
+            at: clock::now(),
+            brokers: BTreeSet::new(),
+            dirs,
+            throttled_ms: BTreeMap::new(),
+        }
     }
 
     #[test]
@@ -174,17 +181,19 @@ mod tests {
             (&[0], Some(GIB), None),
             (&[], None, Some(SPACE_IF_UNKNOWN)),
         ] {
-            assert_eq!(survey(free.iter().map(disk)).space(given, 85).ok(), space, "{free:?}");
+            assert_eq!(snapshot(free.iter().map(disk)).space(given, 85).ok(), space, "{free:?}");
         }
     }
 
     #[test]
-    fn a_disk_is_judged_by_the_time_between_two_surveys() {
+    fn a_disk_is_rated_by_the_time_between_two_snapshots() {
         let disk = |percent| LogDir { saturation: DiskSaturation { percent }, ..LogDir::default() };
         // The first disk has been idle for three seconds, and the second one saturated.
-        let before = survey([disk(80), disk(0)]);
-        let after =
-            Survey { at: before.at + Duration::from_secs(3), ..survey([disk(59), disk(26)]) };
+        let before = snapshot([disk(80), disk(0)]);
+        let after = BrokerSnapshot {
+            at: before.at + Duration::from_secs(3),
+            ..snapshot([disk(59), disk(26)])
+        };
         let (broker, share) = after.slowest_disk_since(&before).expect("there are disks");
         assert_eq!((broker, (share * 10.0).round()), (NodeId(2), 10.0));
     }

@@ -10,7 +10,7 @@ use crate::wording::grouped;
 /// The numbers of records in all runs, including their warm-ups. [`verify`](crate::verify) defines
 /// the terms.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Arrivals {
+pub struct RecordCounts {
     /// The records that were read back intact.
     pub verified: u64,
     /// The records that were acknowledged, but not read.
@@ -25,15 +25,15 @@ pub struct Arrivals {
     pub errors: u64,
 }
 
-impl Arrivals {
+impl RecordCounts {
     /// Adds the records of a run.
     pub fn add(&mut self, outcome: &Outcome) {
-        let verdict = outcome.verdict.unwrap_or_default();
-        self.verified += verdict.verified;
-        self.lost += verdict.lost.unwrap_or(0);
-        self.duplicated += verdict.duplicated;
-        self.reordered += verdict.reordered;
-        self.corrupt += verdict.corrupt;
+        let integrity = outcome.integrity.unwrap_or_default();
+        self.verified += integrity.verified;
+        self.lost += integrity.lost.unwrap_or(0);
+        self.duplicated += integrity.duplicated;
+        self.reordered += integrity.reordered;
+        self.corrupt += integrity.corrupt;
         self.errors += outcome.total.stats.error_count();
     }
 
@@ -55,7 +55,7 @@ impl Arrivals {
     }
 }
 
-impl fmt::Display for Arrivals {
+impl fmt::Display for RecordCounts {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let verified = grouped(self.verified);
         match self.faults().as_slice() {
@@ -71,20 +71,20 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_single_fault_makes_the_arrivals_incomplete() {
-        let all = Arrivals { verified: 5000, ..Arrivals::default() };
-        for (arrivals, is_complete, text) in [
+    fn a_single_fault_makes_the_counts_incomplete() {
+        let all = RecordCounts { verified: 5000, ..RecordCounts::default() };
+        for (record_counts, is_complete, text) in [
             (all, true, "all 5,000 arrived in order"),
-            (Arrivals { lost: 1, ..all }, false, "1 missing; 5,000 arrived"),
+            (RecordCounts { lost: 1, ..all }, false, "1 missing; 5,000 arrived"),
             (
-                Arrivals { duplicated: 2, errors: 3, ..all },
+                RecordCounts { duplicated: 2, errors: 3, ..all },
                 false,
                 "2 duplicated, 3 failed; 5,000 arrived",
             ),
-            (Arrivals::default(), false, "none arrived"),
+            (RecordCounts::default(), false, "none arrived"),
         ] {
             assert_eq!(
-                (arrivals.is_complete(), arrivals.to_string().as_str()),
+                (record_counts.is_complete(), record_counts.to_string().as_str()),
                 (is_complete, text)
             );
         }

@@ -14,15 +14,15 @@ use bytes::Bytes;
 use protocol::crc32c::crc32c_of_two;
 
 /// The number of bytes that a seal takes in a value.
-pub const SEAL_LEN: usize = 36;
+pub const TAG_LEN: usize = 36;
 const MAGIC: [u8; 4] = *b"SWb1";
 /// The magic number for a record whose transaction is aborted.
 const MAGIC_ABORTED: [u8; 4] = *b"SWa1";
-const CRC_AT: usize = SEAL_LEN - 4;
+const CRC_AT: usize = TAG_LEN - 4;
 
 /// The data of a seal.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Seal {
+pub struct VerificationTag {
     /// The ID of the run.
     pub run: u64,
     /// The producer's number in the run.
@@ -38,49 +38,49 @@ pub struct Seal {
 
 /// The result of looking for a seal at the start of a value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum SealStatus {
+pub enum TagStatus {
     /// An intact seal.
-    Sealed(Seal),
+    Intact(VerificationTag),
     /// A seal whose checksum does not match the record.
     Corrupt,
     /// No seal: another program wrote the record.
     Foreign,
 }
 
-impl Seal {
+impl VerificationTag {
     /// Returns the value with this seal at its start. If the value is shorter than a seal, the
     /// result is just the seal.
     pub fn put(&self, value: &[u8]) -> Bytes {
-        let rest = value.get(SEAL_LEN..).unwrap_or_default();
-        let mut sealed = Vec::with_capacity(SEAL_LEN + rest.len());
-        sealed.extend_from_slice(if self.is_aborted { &MAGIC_ABORTED } else { &MAGIC });
-        sealed.extend_from_slice(&self.run.to_be_bytes());
-        sealed.extend_from_slice(&self.producer.to_be_bytes());
-        sealed.extend_from_slice(&self.sequence.to_be_bytes());
+        let rest = value.get(TAG_LEN..).unwrap_or_default();
+        let mut tagged = Vec::with_capacity(TAG_LEN + rest.len());
+        tagged.extend_from_slice(if self.is_aborted { &MAGIC_ABORTED } else { &MAGIC });
+        tagged.extend_from_slice(&self.run.to_be_bytes());
+        tagged.extend_from_slice(&self.producer.to_be_bytes());
+        tagged.extend_from_slice(&self.sequence.to_be_bytes());
         let due = u64::try_from(self.due.as_nanos()).unwrap_or(u64::MAX);
-        sealed.extend_from_slice(&due.to_be_bytes());
-        sealed.extend_from_slice(&crc32c_of_two(&sealed, rest).to_be_bytes());
-        sealed.extend_from_slice(rest);
-        sealed.into()
+        tagged.extend_from_slice(&due.to_be_bytes());
+        tagged.extend_from_slice(&crc32c_of_two(&tagged, rest).to_be_bytes());
+        tagged.extend_from_slice(rest);
+        tagged.into()
     }
 
     /// Looks for a seal at the start of a value.
-    pub fn find(value: &[u8]) -> SealStatus {
+    pub fn find(value: &[u8]) -> TagStatus {
         let (fields, is_aborted) = match value.split_first_chunk() {
             Some((&MAGIC, fields)) => (fields, false),
             Some((&MAGIC_ABORTED, fields)) => (fields, true),
-            _ => return SealStatus::Foreign,
+            _ => return TagStatus::Foreign,
         };
         match Self::read(value, fields, is_aborted) {
-            Some(seal) => SealStatus::Sealed(seal),
-            None => SealStatus::Corrupt,
+            Some(tag) => TagStatus::Intact(tag),
+            None => TagStatus::Corrupt,
         }
     }
 
     fn read(value: &[u8], mut fields: &[u8], is_aborted: bool) -> Option<Self> {
         let head = value.get(..CRC_AT)?;
-        let rest = value.get(SEAL_LEN..)?;
-        let seal = Self {
+        let rest = value.get(TAG_LEN..)?;
+        let tag = Self {
             run: u64::from_be_bytes(take(&mut fields)?),
             producer: u32::from_be_bytes(take(&mut fields)?),
             sequence: u64::from_be_bytes(take(&mut fields)?),
@@ -88,7 +88,7 @@ impl Seal {
             is_aborted,
         };
         let crc = u32::from_be_bytes(take(&mut fields)?);
-        (crc == crc32c_of_two(head, rest)).then_some(seal)
+        (crc == crc32c_of_two(head, rest)).then_some(tag)
     }
 }
 
@@ -105,34 +105,34 @@ mod tests {
     use super::*;
 
     prop_compose! {
-        fn seals()(run: u64, producer: u32, sequence: u64, due: u64, is_aborted: bool) -> Seal {
-            Seal { run, producer, sequence, due: Duration::from_nanos(due), is_aborted }
+        fn tags()(run: u64, producer: u32, sequence: u64, due: u64, is_aborted: bool) -> VerificationTag {
+            VerificationTag { run, producer, sequence, due: Duration::from_nanos(due), is_aborted }
         }
     }
 
     proptest! {
         #[test]
-        fn seals_round_trip(seal in seals(), value: Vec<u8>) {
-            let sealed = seal.put(&value);
-            prop_assert_eq!(Seal::find(&sealed), SealStatus::Sealed(seal));
-            prop_assert_eq!(sealed.len(), value.len().max(SEAL_LEN), "sealing adds nothing to long values");
+        fn tags_round_trip(tag in tags(), value: Vec<u8>) {
+            let tagged = tag.put(&value);
+            prop_assert_eq!(VerificationTag::find(&tagged), TagStatus::Intact(tag));
+            prop_assert_eq!(tagged.len(), value.len().max(TAG_LEN), "a tag adds nothing to long values");
         }
 
         #[test]
-        fn a_flipped_bit_is_detected(seal in seals(), value: Vec<u8>, at: prop::sample::Index, bit in 0..8) {
-            let mut sealed = seal.put(&value).to_vec();
-            let at = at.index(sealed.len());
-            sealed[at] ^= 1u8 << bit;
-            let expected = if at < MAGIC.len() { SealStatus::Foreign } else { SealStatus::Corrupt };
-            prop_assert_eq!(Seal::find(&sealed), expected);
+        fn a_flipped_bit_is_detected(tag in tags(), value: Vec<u8>, at: prop::sample::Index, bit in 0..8) {
+            let mut tagged = tag.put(&value).to_vec();
+            let at = at.index(tagged.len());
+            tagged[at] ^= 1u8 << bit;
+            let expected = if at < MAGIC.len() { TagStatus::Foreign } else { TagStatus::Corrupt };
+            prop_assert_eq!(VerificationTag::find(&tagged), expected);
         }
 
         #[test]
-        fn no_value_causes_a_panic(value: Vec<u8>, cut: prop::sample::Index, seal in seals()) {
-            prop_assert_eq!(Seal::find(&value), SealStatus::Foreign);
-            let sealed = seal.put(&value);
-            let cut = cut.index(sealed.len());
-            prop_assert_ne!(Seal::find(&sealed[..cut]), SealStatus::Sealed(seal));
+        fn no_value_causes_a_panic(value: Vec<u8>, length: prop::sample::Index, tag in tags()) {
+            prop_assert_eq!(VerificationTag::find(&value), TagStatus::Foreign);
+            let tagged = tag.put(&value);
+            let length = length.index(tagged.len());
+            prop_assert_ne!(VerificationTag::find(&tagged[..length]), TagStatus::Intact(tag));
         }
     }
 }

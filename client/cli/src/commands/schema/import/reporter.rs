@@ -8,7 +8,7 @@ use crate::output::counted;
 use crate::terminal::print_error;
 
 /// Prints each change, and each conflict once.
-pub(super) struct Journal<'a> {
+pub(super) struct Reporter<'a> {
     out: &'a mut (dyn Write + Send),
     is_dry_run: bool,
     changes: usize,
@@ -19,7 +19,7 @@ pub(super) struct Journal<'a> {
     is_complete: bool,
 }
 
-impl<'a> Journal<'a> {
+impl<'a> Reporter<'a> {
     pub(super) fn new(out: &'a mut (dyn Write + Send), is_dry_run: bool) -> Self {
         let (conflicts, new_conflicts) = Default::default();
         Self { out, is_dry_run, changes: 0, conflicts, new_conflicts, is_complete: false }
@@ -42,11 +42,11 @@ impl<'a> Journal<'a> {
         self.new_conflicts.insert(conflict);
     }
 
-    pub(super) fn begin_round(&mut self) {
+    pub(super) fn begin_pass(&mut self) {
         self.new_conflicts.clear();
     }
 
-    pub(super) fn end_round(&mut self) {
+    pub(super) fn end_pass(&mut self) {
         self.conflicts = std::mem::take(&mut self.new_conflicts);
         self.is_complete = true;
     }

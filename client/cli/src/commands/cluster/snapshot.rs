@@ -31,7 +31,7 @@ const VOTER_SILENT_MS: i64 = 3_000;
 
 /// The state of a cluster.
 #[derive(Debug)]
-pub(crate) struct Survey {
+pub(crate) struct ClusterSnapshot {
     pub(crate) view: Arc<ClusterView>,
     /// The brokers that the metadata lists as live, but that do not respond.
     pub(crate) unreachable: BTreeMap<NodeId, Unreachable>,
@@ -57,7 +57,7 @@ pub(crate) struct Unreachable {
     pub(crate) is_about_certificate: bool,
 }
 
-impl Survey {
+impl ClusterSnapshot {
     /// Surveys the cluster. Fails only if no broker returns the metadata.
     pub(crate) async fn of(admin: &Admin) -> Result<Self, Error> {
         let view = admin.cluster().refresh(TopicSelection::All).await?;
@@ -76,7 +76,7 @@ impl Survey {
         let fenced = described
             .map(|cluster| cluster.brokers.into_iter().filter(|broker| broker.fenced).collect());
         let voters = quorum.as_ref().map(|quorum| voters(quorum, &brokers)).unwrap_or_default();
-        let mut survey = Self {
+        let mut snapshot = Self {
             view,
             unreachable,
             fenced,
@@ -86,13 +86,13 @@ impl Survey {
             voters,
             reassignments,
         };
-        survey.controller = match quorum {
-            Ok(_) if no_broker_reaches_controller(&survey.peer_failures) => Ok(None),
-            Ok(quorum) => Ok(quorum.leader.filter(|_| survey.has_majority(&quorum))),
-            Err(Error::Unsupported { .. }) => Ok(survey.view.controller),
+        snapshot.controller = match quorum {
+            Ok(_) if no_broker_reaches_controller(&snapshot.peer_failures) => Ok(None),
+            Ok(quorum) => Ok(quorum.leader.filter(|_| snapshot.has_majority(&quorum))),
+            Err(Error::Unsupported { .. }) => Ok(snapshot.view.controller),
             Err(error) => Err(error),
         };
-        Ok(survey)
+        Ok(snapshot)
     }
 
     /// Returns the live brokers that respond.
