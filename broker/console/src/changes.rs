@@ -30,7 +30,7 @@ pub(crate) enum Change {
     TopicGrown(String, usize),
     /// The keys have these new values; `None` if they were reset.
     Configured(ConfigResource, Vec<(Arc<str>, Option<String>)>),
-    /// The same has happened to some partitions.
+    /// The same change has happened to several partitions.
     Partitions(PartitionChange),
 }
 

@@ -1,4 +1,4 @@
-//! The groups of the whole cluster and their lag, as far as the visitor may see them.
+//! The groups of the whole cluster and their lag, as far as the user may see them.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -79,23 +79,25 @@ impl GroupLag {
 /// Returns the groups whose names `is_wanted` accepts, with the most lag first. A topic limits the
 /// result to the offsets in that topic.
 pub(crate) async fn groups(
-    inquiry: &ClusterQuery,
+    cluster_query: &ClusterQuery,
     topic: Option<&TopicName>,
     is_wanted: impl Fn(&str) -> bool,
 ) -> Vec<GroupLag> {
-    inquiry.check_coordinators(TopicName::CONSUMER_OFFSETS);
-    let lists = inquiry.reachable.iter().map(|id| inquiry.admin.list_groups_of(*id)).collect();
-    let mut listed: Vec<ListedGroup> = inquiry.get_all(lists).await.into_iter().flatten().collect();
+    cluster_query.check_coordinators(TopicName::CONSUMER_OFFSETS);
+    let lists =
+        cluster_query.reachable.iter().map(|id| cluster_query.admin.list_groups_of(*id)).collect();
+    let mut listed: Vec<ListedGroup> =
+        cluster_query.get_all(lists).await.into_iter().flatten().collect();
     listed.retain(|one| is_wanted(&one.group));
     listed.sort_by(|a, b| a.group.cmp(&b.group));
     listed.dedup_by(|a, b| a.group == b.group);
     if listed.len() > GROUPS_MAX {
         let all = listed.len();
-        inquiry.note(format!("Only the first {GROUPS_MAX} of {all} groups are included."));
+        cluster_query.note(format!("Only the first {GROUPS_MAX} of {all} groups are included."));
         listed.truncate(GROUPS_MAX);
     }
-    let requests = listed.iter().map(|one| describe(inquiry, &one.group)).collect();
-    let mut groups = inquiry.get_all(requests).await;
+    let requests = listed.iter().map(|one| describe(cluster_query, &one.group)).collect();
+    let mut groups = cluster_query.get_all(requests).await;
     if let Some(topic) = topic {
         groups.retain_mut(|group| {
             group.positions.retain(|position| position.partition.topic == *topic);
@@ -105,20 +107,20 @@ pub(crate) async fn groups(
             !group.positions.is_empty()
         });
     }
-    add_extents(inquiry, &mut groups).await;
+    add_extents(cluster_query, &mut groups).await;
     groups.sort_by_cached_key(|group| (-group.lag(), group.description.group.clone()));
     groups
 }
 
 /// Returns one group.
-pub(crate) async fn group(inquiry: &ClusterQuery, name: &str) -> Result<GroupLag, Error> {
-    let mut group = inquiry.call(describe(inquiry, name)).await?;
-    add_extents(inquiry, std::slice::from_mut(&mut group)).await;
+pub(crate) async fn group(cluster_query: &ClusterQuery, name: &str) -> Result<GroupLag, Error> {
+    let mut group = cluster_query.call(describe(cluster_query, name)).await?;
+    add_extents(cluster_query, std::slice::from_mut(&mut group)).await;
     Ok(group)
 }
 
-async fn describe(inquiry: &ClusterQuery, name: &str) -> Result<GroupLag, Error> {
-    let description = inquiry.admin.describe_any_group(name).await?;
+async fn describe(cluster_query: &ClusterQuery, name: &str) -> Result<GroupLag, Error> {
+    let description = cluster_query.admin.describe_any_group(name).await?;
     let mut group = GroupLag {
         description,
         positions: Vec::new(),
@@ -130,7 +132,7 @@ async fn describe(inquiry: &ClusterQuery, name: &str) -> Result<GroupLag, Error>
         // that.
         let late =
             || Error::refused("read the start offsets", ErrorCode::CoordinatorNotAvailable, None);
-        group.starts = timeout(STARTS_WAIT, inquiry.admin.share_offsets(name))
+        group.starts = timeout(STARTS_WAIT, cluster_query.admin.share_offsets(name))
             .await
             .unwrap_or_else(|_| Err(late()));
         let positions = group.starts.iter().flatten().filter_map(|(of, offset)| {
@@ -143,7 +145,7 @@ async fn describe(inquiry: &ClusterQuery, name: &str) -> Result<GroupLag, Error>
         });
         group.positions = positions.collect();
     } else {
-        let positions = inquiry.admin.committed_offsets(name).await?.into_iter().filter_map(
+        let positions = cluster_query.admin.committed_offsets(name).await?.into_iter().filter_map(
             |(partition, committed)| {
                 Some(Position {
                     partition,
@@ -158,18 +160,18 @@ async fn describe(inquiry: &ClusterQuery, name: &str) -> Result<GroupLag, Error>
     Ok(group)
 }
 
-async fn add_extents(inquiry: &ClusterQuery, groups: &mut [GroupLag]) {
+async fn add_extents(cluster_query: &ClusterQuery, groups: &mut [GroupLag]) {
     let partitions: BTreeSet<TopicPartition> =
         groups.iter().flat_map(|group| &group.positions).map(|at| at.partition.clone()).collect();
     let mut topics: Vec<TopicName> = partitions.iter().map(|of| of.topic.clone()).collect();
     topics.dedup();
-    inquiry.get(inquiry.cluster().refresh(TopicSelection::Topics(topics))).await;
+    cluster_query.get(cluster_query.cluster().refresh(TopicSelection::Topics(topics))).await;
     let partitions = Vec::from_iter(partitions);
     let names = groups.iter().map(|group| group.description.group.clone()).collect();
     let request = DescribeBacklogs { groups: names };
     let (extents, backlogs) = join(
-        inquiry.extents(&partitions, Isolation::ReadUncommitted),
-        inquiry.ask_all(&request, "describe the lag of groups"),
+        cluster_query.extents(&partitions, Isolation::ReadUncommitted),
+        cluster_query.ask_all(&request, "describe the lag of groups"),
     )
     .await;
     for group in &mut *groups {

@@ -14,7 +14,7 @@ use tokio::time::Instant;
 use super::query::ClusterQuery;
 use super::schema_cache::TOO_SLOW;
 use super::search::{self, Level, PAGE_WORKERS};
-use super::text::{as_text, cut, hex_dump, indent, indented, readable, time};
+use super::text::{as_text, hex_dump, indent, indented, readable, time, truncate};
 
 /// The maximum number of characters of a key or value that are shown in a list of records.
 pub(crate) const LISTED_CHARS: usize = 2000;
@@ -54,7 +54,7 @@ pub(crate) enum Format {
 #[derive(Debug)]
 pub(crate) struct Decoder {
     pub(crate) format: Format,
-    /// The number of characters after which a key or value is cut off.
+    /// The number of characters after which a key or value is truncated.
     pub(crate) chars_max: usize,
     /// The JSON fields and headers that get columns of their own.
     pub(crate) columns: Vec<String>,
@@ -96,15 +96,15 @@ impl Decoder {
     /// are shown without decoding.
     pub(crate) async fn decode_all(
         mut self,
-        inquiry: &ClusterQuery,
+        cluster_query: &ClusterQuery,
         user: &Allowance,
         records: Vec<Record>,
     ) -> Vec<DisplayRecord> {
-        let registered = registered(inquiry, user, &records).await;
-        let payer = user.clone();
+        let registered = registered(cluster_query, user, &records).await;
+        let allowance = user.clone();
         let decode = move || {
-            let _reservation =
-                payer.charge_step(COPIES * records.iter().map(search::size).sum::<usize>());
+            let _reservation = allowance
+                .reserve_for_step(COPIES * records.iter().map(search::size).sum::<usize>());
             let deadline = Instant::now() + DECODE_TIME;
             let mut shown = Vec::new();
             for record in &records {
@@ -113,7 +113,8 @@ impl Decoder {
                 }
                 let registered = registered.as_ref().filter(|_| Instant::now() <= deadline);
                 let (plain, origin) = unframe(record, registered);
-                let _plain = origin.is_some().then(|| payer.charge_step(search::size(&plain)));
+                let _plain =
+                    origin.is_some().then(|| allowance.reserve_for_step(search::size(&plain)));
                 shown.push(self.decode(record, &plain, origin, deadline));
             }
             shown
@@ -138,7 +139,8 @@ impl Decoder {
             None => record.value.as_deref().map(|value| self.value(value)),
         };
         let (value, remark) = value.unzip();
-        let short = |data: &[u8]| cut(&readable(data, self.chars_max / 10), self.chars_max / 10);
+        let short =
+            |data: &[u8]| truncate(&readable(data, self.chars_max / 10), self.chars_max / 10);
         let headers = record.headers.iter().take(HEADERS_MAX);
         let headers =
             headers.map(|header| (short(&header.key), header.value.as_deref().map(short)));
@@ -153,7 +155,7 @@ impl Decoder {
             } else {
                 filter::texts(name, plain, ELEMENTS_MAX)
             };
-            let text = cut(&texts.join(", "), self.chars_max / 4);
+            let text = truncate(&texts.join(", "), self.chars_max / 4);
             Cell {
                 name: name.clone(),
                 is_whole: !text.is_empty() && texts == [text.as_str()],
@@ -165,8 +167,8 @@ impl Decoder {
             partition: record.partition.partition.get(),
             offset: record.offset.get(),
             time: time(record.timestamp),
-            key: key.map(|key| cut(&key, self.chars_max)),
-            value: value.map(|value| cut(&value, self.chars_max)),
+            key: key.map(|key| truncate(&key, self.chars_max)),
+            value: value.map(|value| truncate(&value, self.chars_max)),
             has_fields: is_registered || remark.as_deref() == Some(JSON),
             remark: remark.unwrap_or_default(),
             headers: headers.collect(),
@@ -190,7 +192,7 @@ impl Decoder {
         match origin {
             Ok(schema) => (indent(&String::from_utf8_lossy(plain), self.chars_max), schema),
             Err(why) => {
-                (readable(plain, self.chars_max), format!("not decoded: {}", cut(&why, 200)))
+                (readable(plain, self.chars_max), format!("not decoded: {}", truncate(&why, 200)))
             }
         }
     }
@@ -206,7 +208,7 @@ impl Decoder {
             Format::Auto if schemas::is_container(data) => avro(None),
             Format::Auto => Ok(match (indented(data, chars), as_text(data)) {
                 (Ok(json), _) => (json, JSON.into()),
-                (_, Some(text)) => (cut(text, chars), "text".into()),
+                (_, Some(text)) => (truncate(text, chars), "text".into()),
                 (_, None) => (readable(data, chars), "binary".into()),
             }),
             Format::Text => {
@@ -221,7 +223,7 @@ impl Decoder {
             Format::Undecoded => Err(("decoded", "the page ran out of time".into())),
         };
         decoded.unwrap_or_else(|(format, why): (&str, String)| {
-            (readable(data, chars), format!("not {format}: {}", cut(&why, 200)))
+            (readable(data, chars), format!("not {format}: {}", truncate(&why, 200)))
         })
     }
 }
@@ -229,13 +231,13 @@ impl Decoder {
 /// Returns a decoder for the registered schemas of these records. Leaves a note if the registry is
 /// too slow.
 pub(crate) async fn registered(
-    inquiry: &ClusterQuery,
+    cluster_query: &ClusterQuery,
     user: &Allowance,
     records: &[Record],
 ) -> Option<schemas::Decoder> {
-    let decoder = inquiry.schemas.decoder_for(records, user, LOOKUP_TIME).await;
+    let decoder = cluster_query.schemas.decoder_for(records, user, LOOKUP_TIME).await;
     if decoder.is_none() {
-        inquiry.note(TOO_SLOW.into());
+        cluster_query.note(TOO_SLOW.into());
     }
     decoder
 }

@@ -9,7 +9,7 @@ use http_server::{configured_names, has_open_listener, is_among};
 use server::lifecycle::registration::host_name;
 
 const METRICS_ONLY: &str = "This port serves only metrics and health checks (http.console.mode).";
-/// The reason why pages are not served to visitors who could not use a listener.
+/// The reason why pages are not served to users who could not use a listener.
 pub(crate) const BYPASS: &str = "This port has no login, so its pages would bypass the TLS, the SASL or the bind address of the broker's \
      listeners. Enable access control lists (authorizer.class.name), or bind http.listener like a listener that requires no login.";
 

@@ -3,8 +3,8 @@
 //! It sends the samples of `/metrics` under their native names:
 //! `sapwood_group_lag{group="a",topic="b"} 7` becomes
 //! `PREFIX.sapwood_group_lag.group.a.topic.b 7 TIME`. An unreachable Carbon does not affect the
-//! broker: each round of samples is built when it is due, and dropped if it cannot be written in
-//! time. The next round reconnects.
+//! broker: each batch of samples is built when it is due, and dropped if it cannot be written in
+//! time. The next batch reconnects.
 
 use std::io;
 use std::time::Duration;
@@ -19,7 +19,7 @@ use tracing::{info, warn};
 use super::metrics;
 use super::state::Console;
 
-/// The time limit for connecting, and for writing one round of samples.
+/// The time limit for connecting, and for writing one batch of samples.
 const IO_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The address to push to, the interval, and the prefix of all names.
@@ -42,11 +42,11 @@ impl Graphite {
     }
 
     async fn run(&self, console: &Console) {
-        let mut rounds = interval(self.every);
-        rounds.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        let mut ticks = interval(self.every);
+        ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         let mut connection = Connection::default();
         loop {
-            rounds.tick().await;
+            ticks.tick().await;
             let Ok(page) = metrics::text(console, &[]).await else { continue };
             let Some(broker) = console.broker() else { continue };
             let seconds = broker.platform().clock.wall().0 / 1000;
@@ -55,7 +55,7 @@ impl Graphite {
     }
 }
 
-/// The connection to Carbon. `is_down` is true if the last round failed.
+/// The connection to Carbon. `is_down` is true if the last batch failed.
 #[derive(Debug, Default)]
 struct Connection {
     stream: Option<TcpStream>,
@@ -63,9 +63,9 @@ struct Connection {
 }
 
 impl Connection {
-    /// Sends one round of samples. Logs the first failure and the recovery, but not every failure.
-    async fn send(&mut self, address: &HostPort, round: &[u8]) {
-        match self.try_send(address, round).await {
+    /// Sends one batch of samples. Logs the first failure and the recovery, but not every failure.
+    async fn send(&mut self, address: &HostPort, samples: &[u8]) {
+        match self.try_send(address, samples).await {
             Ok(()) if self.is_down => {
                 info!(%address, "resumed sending metrics to Graphite");
                 self.is_down = false;
@@ -81,14 +81,14 @@ impl Connection {
         }
     }
 
-    async fn try_send(&mut self, address: &HostPort, round: &[u8]) -> io::Result<()> {
+    async fn try_send(&mut self, address: &HostPort, samples: &[u8]) -> io::Result<()> {
         let stream = match self.stream.take().filter(is_open) {
             Some(stream) => stream,
             None => {
                 timeout(IO_TIMEOUT, TcpStream::connect((&*address.host, address.port))).await??
             }
         };
-        timeout(IO_TIMEOUT, self.stream.insert(stream).write_all(round)).await?
+        timeout(IO_TIMEOUT, self.stream.insert(stream).write_all(samples)).await?
     }
 }
 

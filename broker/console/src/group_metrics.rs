@@ -59,8 +59,8 @@ pub(crate) fn write(groups: &[Group], listed_max: usize, page: &mut Page) {
 }
 
 /// Returns the reasons to list a group, the strongest first. The alerts about a stopped group need
-/// its series, although it has no members. Experiments with a problem may be many, so they come
-/// after the groups at work.
+/// its series, although it has no members. There may be many short-lived groups with a problem, so
+/// they come after the active groups.
 fn urgency(members: usize, backlogs: &[Backlog]) -> [bool; 3] {
     [
         backlogs

@@ -77,7 +77,7 @@ impl Rates {
 
 /// The counters of the broker or a topic over time.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Track {
+pub(crate) struct Series {
     last: Counts,
     /// The counters at the last point.
     drawn: Counts,
@@ -85,7 +85,7 @@ pub(crate) struct Track {
     points: VecDeque<Rates>,
 }
 
-impl Track {
+impl Series {
     /// Adds up the rates of several brokers over time. Each list is sorted oldest first, and ends
     /// now.
     pub(crate) fn sum<'a>(histories: impl IntoIterator<Item = &'a [Rates]>) -> Self {
@@ -155,12 +155,12 @@ impl Track {
     }
 }
 
-/// The traffic history of the broker and of its topics: one `Track` for each.
+/// The traffic history of the broker and of its topics: one `Series` for each.
 #[derive(Debug, Default)]
 pub(crate) struct History {
-    all: Track,
+    all: Series,
     /// The tracks are boxed, because the nodes of the map are half empty.
-    topics: BTreeMap<Arc<str>, Box<Track>>,
+    topics: BTreeMap<Arc<str>, Box<Series>>,
     /// The sum of the topics' last counts.
     sum: Counts,
     /// The topics whose counts have changed in the last sample.
@@ -196,18 +196,18 @@ impl History {
     }
 
     fn sample_topic(&mut self, name: &Arc<str>, counts: Option<Counts>, seconds: f32) {
-        let before = self.topics.get(name).map(|track| track.last).unwrap_or_default();
+        let before = self.topics.get(name).map(|series| series.last).unwrap_or_default();
         self.sum = self.sum.with_change(before, counts.unwrap_or_default());
         let Some(counts) = counts else {
             self.topics.remove(name);
             return;
         };
-        if let Some(track) = self.topics.get_mut(name) {
-            track.sample(counts, seconds);
+        if let Some(series) = self.topics.get_mut(name) {
+            series.sample(counts, seconds);
         } else if counts != before {
             // Start from the current counts, because it is unknown when the earlier traffic
             // occurred.
-            self.topics.insert(Arc::clone(name), Box::new(Track::begin(counts)));
+            self.topics.insert(Arc::clone(name), Box::new(Series::begin(counts)));
         }
         if counts != before {
             self.moving.insert(Arc::clone(name));
@@ -217,22 +217,22 @@ impl History {
 
     fn draw_topics(&mut self, seconds: f32) {
         let Self { topics, to_draw, .. } = self;
-        let tracks = to_draw.iter().filter_map(|name| topics.get(name));
-        let mut charts = tracks.filter(|track| track.has_points()).count();
+        let all_series = to_draw.iter().filter_map(|name| topics.get(name));
+        let mut charts = all_series.filter(|series| series.has_points()).count();
         to_draw.retain(|name| {
-            let Some(track) = topics.get_mut(name) else { return false };
-            if track.has_points() {
-                track.draw(seconds);
-                if track.is_flat() {
-                    track.points = VecDeque::new();
+            let Some(series) = topics.get_mut(name) else { return false };
+            if series.has_points() {
+                series.draw(seconds);
+                if series.is_flat() {
+                    series.points = VecDeque::new();
                 }
-            } else if track.has_moved() && charts < TOPICS_MAX {
-                track.draw(seconds);
+            } else if series.has_moved() && charts < TOPICS_MAX {
+                series.draw(seconds);
                 charts += 1;
             } else {
-                track.skip();
+                series.skip();
             }
-            track.has_points()
+            series.has_points()
         });
     }
 
@@ -242,7 +242,7 @@ impl History {
     }
 
     /// Returns the track of the whole broker.
-    pub(crate) fn all(&self) -> &Track {
+    pub(crate) fn all(&self) -> &Series {
         &self.all
     }
 
@@ -253,7 +253,7 @@ impl History {
     }
 
     /// Returns the track of a topic, if it had any traffic.
-    pub(crate) fn topic(&self, name: &str) -> Option<&Track> {
+    pub(crate) fn topic(&self, name: &str) -> Option<&Series> {
         self.topics.get(name).map(Box::as_ref)
     }
 }
@@ -295,7 +295,7 @@ mod tests {
         assert!(history.topic("a").is_none());
         history.sample(1.0, counts(7), &[(name.clone(), Some(counts(7)))]);
         history.sample(1.0, counts(9), &[(name.clone(), Some(counts(9)))]);
-        assert_eq!(history.topic("a").map(|track| track.now().records_in), Some(2.0));
+        assert_eq!(history.topic("a").map(|series| series.now().records_in), Some(2.0));
         history.sample(1.0, counts(9), &[(name, None)]);
         assert!(history.topic("a").is_none());
     }
@@ -315,8 +315,9 @@ mod tests {
                 history.sample(2.0, counts(0), &topics);
             }
         };
-        let has_chart =
-            |history: &History, at: usize| history.topic(&names[at]).is_some_and(Track::has_points);
+        let has_chart = |history: &History, at: usize| {
+            history.topic(&names[at]).is_some_and(Series::has_points)
+        };
         point(&mut history, 0..0);
         point(&mut history, 0..TOPICS_MAX + 1);
         assert!(has_chart(&history, 0) && !has_chart(&history, TOPICS_MAX));

@@ -4,8 +4,9 @@
 //! recovery. The broker does not depend on it: the console holds locks briefly, serves a limited
 //! number of connections, and makes changes only as a Kafka client (`sessions`). It listens on the
 //! loopback address by default, because it requires no login unless access control lists are
-//! enabled (`guard`).
+//! enabled (`auth`).
 
+mod auth;
 mod changes;
 mod condition;
 mod consumers;
@@ -15,7 +16,6 @@ mod events;
 mod exposure;
 mod graphite;
 mod group_metrics;
-mod guard;
 mod health;
 mod history;
 mod lag;

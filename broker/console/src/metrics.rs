@@ -24,8 +24,8 @@ use super::{group_metrics, observe, transactions};
 /// The maximum number of subjects of one kind of problem that get a series of their own.
 const SUBJECTS_MAX: usize = 10;
 
-/// Limits the pages that are rendered at once, because a page can only be charged when its size is
-/// known.
+/// Limits the pages that are rendered at once, because a page can only reserve its memory when its
+/// size is known.
 static RENDERING: TenantLimiter = TenantLimiter::new(4, 2);
 
 /// Handles `/metrics`.
@@ -95,8 +95,8 @@ pub(crate) async fn text(console: &Console, compat: &[Compat]) -> Result<String,
     tokio::task::spawn_blocking(write).await
 }
 
-/// Returns the facts about pipelines on the one broker that reports their problems, so that a round
-/// of scrapes collects them once.
+/// Returns the facts about pipelines on the one broker that reports their problems, so that one
+/// scrape of all brokers collects them once.
 async fn facts_to_report(console: &Console, broker: &Broker) -> Option<Arc<PipelineFacts>> {
     let reporter = reporter(&broker.image())?;
     if reporter == broker.node_id() { Some(console.pipelines(ANSWER_WAIT).await) } else { None }

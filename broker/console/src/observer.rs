@@ -1,5 +1,5 @@
-//! The observer: keeps this broker's history and events, and answers the questions of all consoles
-//! in the cluster.
+//! The observer: keeps this broker's history and events, and answers the queries of all consoles in
+//! the cluster.
 
 use std::net::SocketAddr;
 use std::sync::{Arc, OnceLock};
@@ -19,7 +19,7 @@ use server::peers::clock_check::Skew;
 use tokio::time::timeout;
 
 use super::events::{Events, EventsCopy};
-use super::history::{History, SAMPLE_INTERVAL, Track};
+use super::history::{History, SAMPLE_INTERVAL, Series};
 use super::lag::{self, GroupLag};
 use super::lag_history::LagHistory;
 use super::report::{Failure, LogDir, Report, Usage};
@@ -28,7 +28,7 @@ use super::report::{Failure, LogDir, Report, Usage};
 const MEASURE_WAIT: Duration = Duration::from_millis(800);
 
 /// The time that a [`lag::report`] waits for the leaders. It is shorter than [`MEASURE_WAIT`], so
-/// that a silent leader hides no group.
+/// that an unresponsive leader hides no group.
 const EXTENTS_WAIT: Duration = Duration::from_millis(500);
 
 /// The time that a broker may take to answer.
@@ -55,9 +55,9 @@ pub(crate) struct Observer {
     lag: Cached<Vec<GroupLag>>,
 }
 
-/// A question to a broker.
+/// A query from one console to another.
 #[derive(Clone, Debug, Deserialize, Serialize)]
-pub(crate) enum Question {
+pub(crate) enum PeerQuery {
     /// Asks for its [`Report`].
     Report,
     /// Asks for its [`lag::report`].
@@ -74,23 +74,23 @@ pub(crate) enum Question {
     Events,
 }
 
-/// A broker's reaction to a question.
+/// A broker's response to a [`PeerQuery`].
 #[derive(Debug)]
 pub(crate) enum PeerResponse<T> {
-    Given(T),
-    /// The broker is up, but has refused the question or does not know it.
-    Withheld,
+    Answered(T),
+    /// The broker is up, but has refused the query or does not know it.
+    Refused,
     /// The request failed, as it does if the broker's port is closed.
-    Failure,
+    Failed,
     /// The broker did not respond in time.
-    Silence,
+    TimedOut,
 }
 
 impl<T> PeerResponse<T> {
-    pub(crate) fn given(self) -> Option<T> {
+    pub(crate) fn into_answer(self) -> Option<T> {
         match self {
-            Self::Given(answer) => Some(answer),
-            Self::Withheld | Self::Failure | Self::Silence => None,
+            Self::Answered(answer) => Some(answer),
+            Self::Refused | Self::Failed | Self::TimedOut => None,
         }
     }
 }
@@ -99,12 +99,12 @@ impl<T> PeerResponse<T> {
 pub(crate) async fn query_all<T: DeserializeOwned>(
     observer: &Observer,
     broker: &Arc<Broker>,
-    question: &Question,
+    peer_query: &PeerQuery,
 ) -> Vec<(NodeId, PeerResponse<T>)> {
     let query_one = |(id, is_fenced): (NodeId, bool)| async move {
         let wait = if is_fenced { FENCED_WAIT } else { ANSWER_WAIT };
         let wait = if id == broker.node_id() { Duration::MAX } else { wait };
-        (id, query_broker(observer, broker, id, question, wait).await)
+        (id, query_broker(observer, broker, id, peer_query, wait).await)
     };
     let all: Vec<_> = broker.image().brokers().iter().map(|one| (one.id, one.fenced)).collect();
     join_all(all.into_iter().map(query_one)).await
@@ -115,36 +115,36 @@ async fn query_broker<T: DeserializeOwned>(
     observer: &Observer,
     broker: &Arc<Broker>,
     id: NodeId,
-    question: &Question,
+    peer_query: &PeerQuery,
     wait: Duration,
 ) -> PeerResponse<T> {
-    let question = encode(question).unwrap_or_default();
+    let peer_query = encode(peer_query).unwrap_or_default();
     let answer = async {
         if id == broker.node_id() {
-            Ok(observer.handle(broker, question).await)
+            Ok(observer.handle(broker, peer_query).await)
         } else {
-            Box::pin(broker.peers().fetch_report("console", id, question)).await
+            Box::pin(broker.peers().fetch_report("console", id, peer_query)).await
         }
     };
-    let Ok(answer) = timeout(wait, answer).await else { return PeerResponse::Silence };
-    let Ok(json) = answer else { return PeerResponse::Failure };
+    let Ok(answer) = timeout(wait, answer).await else { return PeerResponse::TimedOut };
+    let Ok(json) = answer else { return PeerResponse::Failed };
     let answer = json.and_then(|json| {
         let parse = || serde_json::from_slice(&json).ok();
         broker.platform().workers.block_in_place_if(json.len() > INLINE_BYTES_MAX, parse)
     });
-    answer.map_or(PeerResponse::Withheld, PeerResponse::Given)
+    answer.map_or(PeerResponse::Refused, PeerResponse::Answered)
 }
 
 /// Asks all brokers, and returns the answers that they give.
 pub(crate) async fn answers<T: DeserializeOwned>(
     observer: &Observer,
     broker: &Arc<Broker>,
-    question: &Question,
+    peer_query: &PeerQuery,
 ) -> Vec<T> {
-    query_all(observer, broker, question)
+    query_all(observer, broker, peer_query)
         .await
         .into_iter()
-        .filter_map(|(_, answer)| answer.given())
+        .filter_map(|(_, answer)| answer.into_answer())
         .collect()
 }
 
@@ -156,28 +156,28 @@ impl ConsoleHandler for Observer {
     fn handle<'a>(
         &'a self,
         broker: &'a Arc<Broker>,
-        question: Bytes,
+        peer_query: Bytes,
     ) -> BoxFuture<'a, Option<Bytes>> {
         Box::pin(async move {
-            match serde_json::from_slice(&question).ok()? {
-                Question::Report => encode(&self.report(broker).await),
-                Question::Lag => {
+            match serde_json::from_slice(&peer_query).ok()? {
+                PeerQuery::Report => encode(&self.report(broker).await),
+                PeerQuery::Lag => {
                     let broker = Arc::clone(broker);
                     let measure = move || async move {
                         Some(lag::report(broker.coordinators().groups_with_lag(EXTENTS_WAIT).await))
                     };
                     encode(&self.lag.get(MEASURE_WAIT, measure).await?)
                 }
-                Question::Notices => encode(&broker.notices().all()),
-                Question::LagHistory(group) => encode(&self.lag_history.lock().of(&group)),
-                Question::TopicHistory(topic) => {
-                    encode(&self.history.lock().topic(&topic).map(Track::rates).unwrap_or_default())
-                }
-                Question::Events => {
+                PeerQuery::Notices => encode(&broker.notices().all()),
+                PeerQuery::LagHistory(group) => encode(&self.lag_history.lock().of(&group)),
+                PeerQuery::TopicHistory(topic) => encode(
+                    &self.history.lock().topic(&topic).map(Series::rates).unwrap_or_default(),
+                ),
+                PeerQuery::Events => {
                     let copy = self.events.lock().copy();
                     encode(&copy)
                 }
-                Question::Requesters => {
+                PeerQuery::Requesters => {
                     let all = broker.requesters().all().into_iter();
                     let now = broker.platform().clock.instant();
                     let aged = all.map(|(at, request)| (now.since(at).as_millis() as u64, request));
@@ -204,8 +204,8 @@ impl Observer {
         // This broker's own start causes events. Let the others record them first.
         tokio::time::sleep(SAMPLE_INTERVAL).await;
         let requested_at = broker.date();
-        let answers = query_all::<EventsCopy>(self, broker, &Question::Events).await.into_iter();
-        let copies = answers.filter_map(|(id, answer)| Some((id, answer.given()?)));
+        let answers = query_all::<EventsCopy>(self, broker, &PeerQuery::Events).await.into_iter();
+        let copies = answers.filter_map(|(id, answer)| Some((id, answer.into_answer()?)));
         if let Some((id, copy)) = copies.min_by_key(|(_, copy)| copy.complete_since) {
             self.events.lock().adopt(id, copy, requested_at);
         }

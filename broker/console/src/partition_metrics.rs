@@ -79,7 +79,7 @@ impl<'a> PartitionMetrics<'a> {
         }
         let mut states = Vec::from_iter(states);
         if states.len() > listed_max {
-            states.sort_by_cached_key(|(_, state)| Reverse((state.trouble(), state.load())));
+            states.sort_by_cached_key(|(_, state)| Reverse((state.problems(), state.load())));
         }
         Self { listed: states.len().min(listed_max), states, hosted: all.len() }
     }
@@ -138,7 +138,7 @@ impl<'a> State<'a> {
     }
 
     /// Returns whether it has each kind of problem, the worst first.
-    fn trouble(&self) -> [bool; 4] {
+    fn problems(&self) -> [bool; 4] {
         let reported = self.known.filter(|_| self.reported_among.is_some());
         [
             self.replica.as_ref().is_some_and(|replica| replica.lost_records.is_some()),

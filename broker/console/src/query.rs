@@ -1,7 +1,7 @@
-//! An inquiry: the requests that one page sends to the cluster, within a common deadline.
+//! A cluster query: the requests that one page sends to the cluster, within a common deadline.
 //!
-//! An inquiry first finds out which brokers answer, and then asks only those. A request that fails
-//! or takes too long leaves a note, which the page shows above the data that did arrive.
+//! A query first finds out which brokers answer, and then asks only those. A request that fails or
+//! takes too long leaves a note, which the page shows above the data that did arrive.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -46,20 +46,20 @@ pub(crate) struct ClusterQuery {
     pub(crate) admin: Admin,
     /// The brokers that answer.
     pub(crate) reachable: BTreeSet<NodeId>,
-    /// The date at which the inquiry began.
+    /// The date at which the query began.
     pub(crate) now: TimestampMs,
     pub(crate) schemas: SchemaCache,
     image: Arc<Image>,
     deadline: Instant,
     notes: Mutex<Vec<String>>,
     /// True if notes and errors must not tell which brokers exist or have a problem.
-    is_discreet: bool,
+    is_redacted: bool,
 }
 
 impl ClusterQuery {
     /// Starts the clock, and probes all brokers. Fails if not even this broker answers.
     pub(crate) async fn begin(broker: &Broker, cluster: Cluster) -> Result<Self, Error> {
-        let mut inquiry = Self {
+        let mut cluster_query = Self {
             admin: Admin::new(cluster.clone()),
             reachable: BTreeSet::new(),
             now: broker.date(),
@@ -67,29 +67,29 @@ impl ClusterQuery {
             image: broker.image(),
             deadline: Instant::now() + PAGE_TIME,
             notes: Mutex::default(),
-            is_discreet: false,
+            is_redacted: false,
         };
-        let view = inquiry.call(cluster.refresh(TopicSelection::Brokers)).await?;
+        let view = cluster_query.call(cluster.refresh(TopicSelection::Brokers)).await?;
         let ids: Vec<NodeId> = broker.image().brokers().iter().map(|one| one.id).collect();
         let probes: Vec<_> = ids.iter().map(|id| probe(&cluster, *id)).collect();
         for (id, probed) in ids.iter().zip(join_all(probes).await) {
             let why = match probed {
                 Ok(()) => {
-                    inquiry.reachable.insert(*id);
+                    cluster_query.reachable.insert(*id);
                     continue;
                 }
                 Err(_) if !view.brokers.contains_key(id) => "is down".to_owned(),
                 Err(error) => format!("does not answer ({error})"),
             };
-            inquiry.note(format!("Broker {id} {why}. {BROKER_IS_MISSING}"));
+            cluster_query.note(format!("Broker {id} {why}. {BROKER_IS_MISSING}"));
         }
-        Ok(inquiry)
+        Ok(cluster_query)
     }
 
-    /// Returns an inquiry for a user who may not describe the cluster. It says that records are
+    /// Returns a query for a user who may not describe the cluster. It says that records are
     /// missing, but not why.
-    pub(crate) fn into_discreet(self) -> Self {
-        Self { notes: Mutex::default(), is_discreet: true, ..self }
+    pub(crate) fn into_redacted(self) -> Self {
+        Self { notes: Mutex::default(), is_redacted: true, ..self }
     }
 
     pub(crate) fn cluster(&self) -> &Cluster {
@@ -113,7 +113,7 @@ impl ClusterQuery {
     ) -> Result<T, Error> {
         let answer = timeout_at(self.step_deadline(), Box::pin(step)).await;
         match answer {
-            Ok(Err(error)) if self.is_discreet && error.kind() == Kind::Unreachable => {
+            Ok(Err(error)) if self.is_redacted && error.kind() == Kind::Unreachable => {
                 Err(timed_out(STEP_TIME))
             }
             Ok(answer) => answer,
@@ -130,7 +130,7 @@ impl ClusterQuery {
         async { answer.await.unwrap_or_else(|_| Err(RegistryError::Cluster(timed_out(STEP_TIME)))) }
     }
 
-    /// Like [`Self::call`], but notes a failure.
+    /// Like [`Self::call`], but adds a note about a failure.
     pub(crate) async fn get<T>(&self, step: impl Future<Output = Result<T, Error>>) -> Option<T> {
         self.call(step).await.inspect_err(|error| self.note(sentence(error))).ok()
     }
@@ -259,7 +259,7 @@ impl ClusterQuery {
     }
 
     pub(crate) fn note(&self, note: String) {
-        let note = if self.is_discreet { "Some records cannot be read.".to_owned() } else { note };
+        let note = if self.is_redacted { "Some records cannot be read.".to_owned() } else { note };
         let mut notes = self.notes.lock();
         if notes.len() < NOTES_MAX && !notes.contains(&note) {
             notes.push(note);
@@ -268,7 +268,7 @@ impl ClusterQuery {
 
     /// Withdraws the notes about brokers that do not answer, because the page needs nothing from
     /// them.
-    pub(crate) fn excuse_brokers(&self) {
+    pub(crate) fn drop_broker_notes(&self) {
         self.notes.lock().retain(|note| !note.ends_with(BROKER_IS_MISSING));
     }
 

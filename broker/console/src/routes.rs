@@ -11,9 +11,9 @@ use http_server::HttpConnection;
 use server::scheduling::TenantLimiter;
 
 use super::state::Console;
-use super::{guard, health, metrics, pages};
+use super::{auth, health, metrics, pages};
 
-/// Limits the requests that begin in one round of the scheduler.
+/// Limits the requests that begin in one pass of the scheduler.
 static BEGINNING: TenantLimiter = TenantLimiter::new(2, 1);
 
 impl Console {
@@ -23,12 +23,12 @@ impl Console {
             .merge(pages::router(&self))
             .layer(middleware::from_fn_with_state(self.clone(), pages::admit))
             .layer(middleware::from_fn(pages::confine))
-            .layer(middleware::from_fn_with_state(self.clone(), guard::require_login))
-            .layer(middleware::from_fn(take_turns))
+            .layer(middleware::from_fn_with_state(self.clone(), auth::require_login))
+            .layer(middleware::from_fn(schedule_fairly))
             .route("/healthz", get(health::live))
             .route("/readyz", get(health::ready))
             .route("/startupz", get(health::started))
-            .layer(middleware::from_fn_with_state(self.clone(), guard::require_known_host))
+            .layer(middleware::from_fn_with_state(self.clone(), auth::require_known_host))
             .with_state(self)
     }
 
@@ -37,15 +37,15 @@ impl Console {
         Router::new()
             .route("/", get(metrics::page))
             .route("/metrics", get(metrics::page))
-            .layer(middleware::from_fn(take_turns))
+            .layer(middleware::from_fn(schedule_fairly))
             .route("/-/healthy", get(health::live))
             .with_state(self)
     }
 }
 
-/// Lets requests begin one by one, and tenants take turns. The others sleep meanwhile, so a health
-/// check never queues behind them.
-async fn take_turns(
+/// Lets requests begin one by one, round-robin among tenants. The others sleep meanwhile, so a
+/// health check never queues behind them.
+async fn schedule_fairly(
     Extension(from): Extension<Arc<HttpConnection>>,
     request: Request,
     next: Next,

@@ -30,8 +30,8 @@ impl SchemaCache {
     }
 
     /// Looks up the schemas of these records, and returns a decoder for a worker. Returns `None` if
-    /// that takes longer than `wait`, if the registry is away, or if the user has no room for the
-    /// schemas.
+    /// that takes longer than `wait`, if the registry is unavailable, or if the user has no
+    /// headroom for the schemas.
     pub(crate) async fn decoder_for(
         &self,
         records: &[Record],

@@ -1,9 +1,9 @@
-//! Sessions: the connections over which the console sends a visitor's requests.
+//! Sessions: the connections over which the console sends a user's requests.
 //!
 //! The console is a Kafka client. It connects to the inter-broker listeners with the broker's
-//! credentials, and switches each connection to the visitor's principal and address before it uses
+//! credentials, and switches each connection to the user's principal and address before it uses
 //! it. ACLs, quotas and the audit log therefore apply as they do to any client
-//! (docs/decisions/console-acts-as-the-user.md). Without an authorizer, visitors have no principal,
+//! (docs/decisions/console-acts-as-the-user.md). Without an authorizer, users have no principal,
 //! and the connections stay the broker's.
 
 use std::collections::VecDeque;
@@ -35,7 +35,7 @@ pub(crate) const CHANGE_TIME: Duration = Duration::from_secs(10);
 /// need a new leader.
 const SEARCH_TIME: Duration = Duration::from_secs(30);
 
-/// The sessions of recent visitors, oldest first.
+/// The sessions of recent users, oldest first.
 #[derive(Debug, Default)]
 pub(crate) struct Sessions(Mutex<VecDeque<Session>>);
 

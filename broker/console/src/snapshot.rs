@@ -14,7 +14,7 @@ use raft::{QuorumInfo, RaftHost};
 use server::Broker;
 
 use super::condition::{self, UnhealthyPartition};
-use super::observer::{Observer, PeerResponse, Question, query_all};
+use super::observer::{Observer, PeerQuery, PeerResponse, query_all};
 use super::report::Report;
 
 /// The time after which a voter that has not responded to the active controller counts as down.
@@ -37,13 +37,13 @@ pub(crate) struct ClusterSnapshot {
     pub(crate) voters: Vec<(NodeId, bool)>,
     /// True if no other node has been heard from for a session timeout, and they may still be
     /// running.
-    pub(crate) is_cut_off: bool,
+    pub(crate) is_isolated: bool,
     /// The registered brokers, sorted by id.
     pub(crate) members: Vec<Member>,
     pub(crate) partitions: usize,
     /// The partitions that are not healthy: the worst first, and those of users before internal
     /// ones.
-    pub(crate) troubled: Vec<UnhealthyPartition>,
+    pub(crate) unhealthy: Vec<UnhealthyPartition>,
 }
 
 /// A registered broker.
@@ -79,7 +79,7 @@ pub(crate) enum Status {
     /// It responds, but the controller has fenced it.
     Fenced,
     /// It does not respond to this node, but the active controller has not fenced it.
-    Silent,
+    Unresponsive,
     /// It does not respond, and it is fenced or there is no controller that could fence it.
     Down,
 }
@@ -88,7 +88,7 @@ impl ClusterSnapshot {
     /// Asks all brokers and the active controller.
     pub(crate) async fn take(observer: Arc<Observer>, broker: Arc<Broker>) -> Option<Self> {
         let (answers, quorum) = tokio::join!(
-            query_all::<Report>(&observer, &broker, &Question::Report),
+            query_all::<Report>(&observer, &broker, &PeerQuery::Report),
             broker.controller().describe_quorum()
         );
         broker.blocking(move |broker| Self::of(broker, answers, quorum)).await.ok()
@@ -108,11 +108,11 @@ impl ClusterSnapshot {
             let registered = image.brokers().get(id)?;
             // A node that is only a controller may lack the settings to connect to brokers.
             let may_connect = is_broker || controller.is_none() || registered.fenced;
-            let has_timed_out = matches!(answer, PeerResponse::Silence);
-            let is_silent =
-                (has_timed_out || matches!(answer, PeerResponse::Failure)) && may_connect;
-            let status = Status::of(registered, is_silent, controller.is_some());
-            Some(Member { has_timed_out, ..Member::new(registered, status, answer.given()) })
+            let has_timed_out = matches!(answer, PeerResponse::TimedOut);
+            let is_unresponsive =
+                (has_timed_out || matches!(answer, PeerResponse::Failed)) && may_connect;
+            let status = Status::of(registered, is_unresponsive, controller.is_some());
+            Some(Member { has_timed_out, ..Member::new(registered, status, answer.into_answer()) })
         });
         let voters = quorum.voters.iter().map(|voter| {
             let is_unheard = voter.heard_ago().is_none_or(|ago| ago > VOTER_SILENCE_MAX);
@@ -123,10 +123,10 @@ impl ClusterSnapshot {
             taken: broker.date(),
             controller,
             voters: voters.collect(),
-            is_cut_off: broker.peers().is_cut_off(),
+            is_isolated: broker.peers().is_cut_off(),
             members: members.collect(),
             partitions: image.topics().partition_count(),
-            troubled: Vec::new(),
+            unhealthy: Vec::new(),
             image: Arc::clone(&image),
             quorum,
         };
@@ -135,7 +135,7 @@ impl ClusterSnapshot {
             snapshot.count_replicas(topic);
             snapshot.examine(broker, topic);
         }
-        snapshot.troubled.sort_by_key(UnhealthyPartition::rank);
+        snapshot.unhealthy.sort_by_key(UnhealthyPartition::rank);
         snapshot
     }
 
@@ -165,7 +165,7 @@ impl ClusterSnapshot {
     }
 
     fn date_outages(&mut self) {
-        // A broker that was cut off learns of an outage late, so use the earliest time.
+        // A broker that was isolated learns of an outage late, so use the earliest time.
         let mut since = BTreeMap::new();
         for (id, at) in self.reports().flat_map(|report| &report.fenced_since) {
             since.entry(*id).and_modify(|known: &mut i64| *known = *at.min(known)).or_insert(*at);
@@ -200,7 +200,7 @@ impl ClusterSnapshot {
             });
             let Some((condition, blamed)) = found else { continue };
             let id = TopicPartition { topic: topic.name.clone(), partition: index };
-            self.troubled.push(UnhealthyPartition { id, condition, blamed });
+            self.unhealthy.push(UnhealthyPartition { id, condition, blamed });
         }
     }
 }
@@ -232,13 +232,17 @@ impl Member {
 }
 
 impl Status {
-    const fn of(registered: &metadata::Broker, is_silent: bool, has_controller: bool) -> Self {
+    const fn of(
+        registered: &metadata::Broker,
+        is_unresponsive: bool,
+        has_controller: bool,
+    ) -> Self {
         match registered {
-            _ if is_silent && (registered.fenced || !has_controller) => Self::Down,
+            _ if is_unresponsive && (registered.fenced || !has_controller) => Self::Down,
             metadata::Broker { shutting_down: true, .. } => Self::Stopping,
             metadata::Broker { fenced: true, .. } => Self::Fenced,
             metadata::Broker { read_only: true, .. } => Self::ReadOnly,
-            _ if is_silent => Self::Silent,
+            _ if is_unresponsive => Self::Unresponsive,
             _ => Self::Up,
         }
     }

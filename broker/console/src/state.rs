@@ -25,7 +25,7 @@ use super::{events, sampler};
 
 /// The maximum time that a page waits for the state of the cluster. Brokers that do not respond
 /// take less.
-pub(crate) const SURVEY_WAIT: Duration = Duration::from_secs(20);
+pub(crate) const SNAPSHOT_WAIT: Duration = Duration::from_secs(20);
 
 /// The state behind the pages.
 #[derive(Clone, Debug)]
@@ -38,7 +38,7 @@ pub struct Console {
     pub(crate) exposure: Arc<Exposure>,
     pub(crate) is_https: bool,
     pub(crate) observer: Arc<Observer>,
-    surveys: Arc<Cached<ClusterSnapshot>>,
+    snapshots: Arc<Cached<ClusterSnapshot>>,
     pipelines: Arc<Cached<PipelineFacts>>,
     /// Empty until the metadata log is open.
     joining: Arc<OnceLock<Joining>>,
@@ -75,7 +75,7 @@ impl Console {
             exposure: Arc::new(Exposure::new(config, address)),
             is_https: config.telemetry.http_listener.is_secure,
             observer,
-            surveys: Arc::default(),
+            snapshots: Arc::default(),
             pipelines: Arc::default(),
             joining: Arc::default(),
             missing_quorum: Arc::default(),
@@ -128,7 +128,7 @@ impl Console {
     /// longer than `wait`.
     pub(crate) async fn snapshot(&self, wait: Duration) -> Option<Arc<ClusterSnapshot>> {
         let broker = self.broker()?;
-        self.surveys
+        self.snapshots
             .get(wait, || ClusterSnapshot::take(Arc::clone(&self.observer), Arc::clone(broker)))
             .await
     }
@@ -144,7 +144,7 @@ impl Console {
     /// Returns the quorum if the broker cannot start without it.
     pub(crate) async fn missing_quorum(&self) -> Option<Arc<MissingQuorum>> {
         let joining = self.joining.get()?;
-        self.missing_quorum.get(SURVEY_WAIT, || joining.clone().missing_quorum()).await
+        self.missing_quorum.get(SNAPSHOT_WAIT, || joining.clone().missing_quorum()).await
     }
 
     pub(crate) fn broker(&self) -> Option<&Arc<Broker>> {

@@ -21,7 +21,7 @@ use tokio::time::timeout;
 const RESULT_LIFETIME: Duration = Duration::from_secs(60);
 /// The reservation for a result, besides its texts.
 const RESULT_BYTES: usize = 4 << 10;
-/// The length to which a message is cut if its tenant has no room.
+/// The length to which a message is truncated if its tenant has no headroom.
 const BRIEF_CHARS: usize = 500;
 
 /// Issues the tokens that protect forms, and keeps the results of submitted forms.
@@ -123,10 +123,10 @@ impl Outcome {
 
     /// Drops the fields, and the end of a long message.
     fn into_brief(self) -> Self {
-        let cut = |text: &str| text.chars().take(BRIEF_CHARS).collect::<String>();
+        let truncate = |text: &str| text.chars().take(BRIEF_CHARS).collect::<String>();
         match self {
-            Self::Done(message) => Self::Done(cut(&message)),
-            Self::Failed(why, _) => Self::Failed(cut(&why), Fields::default()),
+            Self::Done(message) => Self::Done(truncate(&message)),
+            Self::Failed(why, _) => Self::Failed(truncate(&why), Fields::default()),
         }
     }
 }

@@ -13,14 +13,14 @@ pub(crate) fn as_text(data: &[u8]) -> Option<&str> {
 /// Returns the beginning of text as it is, and that of binary data as hexadecimal digits.
 pub(crate) fn readable(data: &[u8], chars_max: usize) -> String {
     if let Some(text) = as_text(data) {
-        return cut(text, chars_max);
+        return truncate(text, chars_max);
     }
     let shown = chars_max / 16;
     let digits: String = data.iter().take(shown).map(|byte| format!("{byte:02x}")).collect();
     format!("0x{digits}{}", if data.len() > shown { "…" } else { "" })
 }
 
-pub(crate) fn cut(text: &str, chars_max: usize) -> String {
+pub(crate) fn truncate(text: &str, chars_max: usize) -> String {
     match text.char_indices().nth(chars_max) {
         Some((end, _)) => format!("{}…", &text[..end]),
         None => text.to_owned(),
@@ -97,7 +97,7 @@ mod tests {
         assert_eq!(readable("größer\n".as_bytes(), 64), "größer\n");
         assert_eq!(readable(&[0, 255], 64), "0x00ff");
         assert_eq!(readable(&[0x80; 5], 64), "0x80808080…");
-        assert_eq!(cut("äää", 2), "ää…");
+        assert_eq!(truncate("äää", 2), "ää…");
     }
 
     #[test]

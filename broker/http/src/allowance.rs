@@ -60,7 +60,7 @@ impl Allowance {
 
     /// Reserves the memory of a step that holds a permit, and that never waits for the client. It
     /// counts like a request, and the number of permits bounds the sum.
-    pub fn charge_step(&self, bytes: usize) -> Reservation {
+    pub fn reserve_for_step(&self, bytes: usize) -> Reservation {
         self.0.reserve(MemoryCategory::Requests, bytes)
     }
 

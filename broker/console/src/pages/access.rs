@@ -22,14 +22,14 @@ use crate::query::sentence;
 const ROWS_MAX: usize = 1000;
 
 pub(super) async fn page(context: PageContext) -> Result<Markup, PageError> {
-    let inquiry = context.inquire().await?;
-    let admin = &inquiry.admin;
+    let cluster_query = context.begin_query().await?;
+    let admin = &cluster_query.admin;
     let any = AclFilter::default();
     let part = context.fields.text("q").trim();
     let (all_users, all_acls, all_quotas) = Box::pin(join3(
-        inquiry.call(admin.describe_users(&[])),
-        inquiry.call(admin.describe_acls(&any)),
-        inquiry.call(admin.describe_quotas(&[])),
+        cluster_query.call(admin.describe_users(&[])),
+        cluster_query.call(admin.describe_acls(&any)),
+        cluster_query.call(admin.describe_quotas(&[])),
     ))
     .await;
     let config = context.broker.config();
@@ -62,15 +62,15 @@ pub(super) async fn of_topic(
     Path(name): Path<String>,
     context: PageContext,
 ) -> Result<Markup, PageError> {
-    let inquiry = context.inquire().await?;
-    inquiry.topic(&name).await?;
+    let cluster_query = context.begin_query().await?;
+    cluster_query.topic(&name).await?;
     let filter = AclFilter {
         resource: Some(ResourceType::Topic),
         name: Some(name.clone()),
         pattern: PatternFilter::Match,
         ..AclFilter::default()
     };
-    let matching = inquiry.call(inquiry.admin.describe_acls(&filter)).await;
+    let matching = cluster_query.call(cluster_query.admin.describe_acls(&filter)).await;
     let content = html! {
         (heading(&name, "ACLs"))
         (acl_section(&context, matching, ""))

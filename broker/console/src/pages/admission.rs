@@ -1,5 +1,5 @@
-//! Admission: every request but a health check is charged to its tenant, from its login until its
-//! response has been sent.
+//! Admission: every request but a health check holds a reservation in its tenant's memory pool,
+//! from its login until its response has been sent.
 
 use axum::body::{Body, Bytes, HttpBody, to_bytes};
 use axum::extract::{Request, State};
@@ -19,22 +19,24 @@ use crate::state::Console;
 /// connections to the brokers.
 const REQUEST_BYTES: usize = 256 << 10;
 
-/// Refuses the request of a tenant that holds too much, and charges any other.
+/// Refuses the request of a tenant that holds too much, and reserves memory for any other.
 pub(crate) async fn admit(
     State(console): State<Console>,
     request: Request,
     next: Next,
 ) -> Response {
-    let visitor = console.broker().zip(request.extensions().get::<Impersonation>());
+    let logged_in = console.broker().zip(request.extensions().get::<Impersonation>());
     // A broker that is starting has no memory pools, and only small pages.
-    let Some(allowance) = visitor.map(|(broker, user)| Allowance::of(broker, user)) else {
+    let Some(allowance) = logged_in.map(|(broker, user)| Allowance::of(broker, user)) else {
         return next.run(request).await;
     };
-    let charged = match allowance.try_reserve(REQUEST_BYTES) {
-        Some(reservation) => charge_response(next.run(request).await, allowance, reservation).await,
+    let reserved_response = match allowance.try_reserve(REQUEST_BYTES) {
+        Some(reservation) => {
+            reserve_response(next.run(request).await, allowance, reservation).await
+        }
         None => None,
     };
-    match charged {
+    match reserved_response {
         Some(response) => response,
         None => add_security_headers(refusal().into_response()).await,
     }
@@ -47,15 +49,15 @@ pub(super) fn refusal() -> PageError {
     PageError(StatusCode::TOO_MANY_REQUESTS, why.into())
 }
 
-/// Makes a response hold a reservation until it is sent. Returns `None` if the tenant has no room
-/// for it.
-async fn charge_response(
+/// Makes a response hold a reservation until it is sent. Returns `None` if the tenant has no
+/// headroom for it.
+async fn reserve_response(
     response: Response,
     allowance: Allowance,
     request: Reservation,
 ) -> Option<Response> {
     if response.body().size_hint().exact().is_none() {
-        return Some(response.map(|body| charge_stream(body, allowance, request)));
+        return Some(response.map(|body| reserve_stream(body, allowance, request)));
     }
     let (head, body) = response.into_parts();
     let page = to_bytes(body, usize::MAX).await.expect("the page is in memory");
@@ -68,8 +70,9 @@ async fn charge_response(
     Some(Response::from_parts(head, Body::from(reservation.attach(page))))
 }
 
-/// Charges each chunk of a stream until it is sent, and the request until the stream ends.
-fn charge_stream(body: Body, allowance: Allowance, request: Reservation) -> Body {
+/// Reserves memory for each chunk of a stream until it is sent, and for the request until the
+/// stream ends.
+fn reserve_stream(body: Body, allowance: Allowance, request: Reservation) -> Body {
     Body::from_stream(body.into_data_stream().map(move |chunk| -> Result<Bytes, axum::Error> {
         let _held = &request;
         if allowance.is_exceeded() {

@@ -1,4 +1,4 @@
-//! `/brokers/{id}`: the load, the log dirs and the troubled partitions of one broker.
+//! `/brokers/{id}`: the load, the log dirs and the unhealthy partitions of one broker.
 
 use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
@@ -13,17 +13,17 @@ use super::layout::{layout, missing, scrolling_table};
 use super::viewer::Viewer;
 use super::widgets::{badge, fullness, or_dash, overloaded, size, tile};
 use super::{brokers, chart, numbers, widgets, words};
-use crate::history::Track;
+use crate::history::Series;
 use crate::report::{LogDir, Report};
 use crate::snapshot::{ClusterSnapshot, Member, Status};
-use crate::state::{Console, SURVEY_WAIT};
+use crate::state::{Console, SNAPSHOT_WAIT};
 
 pub(super) async fn page(
     State(console): State<Console>,
     Path(id): Path<String>,
     viewer: Viewer,
 ) -> Response {
-    let Some(snapshot) = console.snapshot(SURVEY_WAIT).await else { return overloaded() };
+    let Some(snapshot) = console.snapshot(SNAPSHOT_WAIT).await else { return overloaded() };
     let Some(member) = id.parse().ok().and_then(|id| snapshot.member(NodeId(id))) else {
         return missing("broker", &id, "/brokers");
     };
@@ -37,17 +37,17 @@ pub(super) async fn page(
         @match &member.report {
             Some(report) => {
                 (tiles(member, report))
-                (chart::load(&Track::sum([&report.history[..]])))
+                (chart::load(&Series::sum([&report.history[..]])))
                 h2 { "Log dirs" }
                 (log_dirs(report))
             }
-            None if matches!(member.status, Status::Down | Status::Silent) => {
+            None if matches!(member.status, Status::Down | Status::Unresponsive) => {
                 p.quiet { "It does not respond, so its load and its disks are unknown." }
             }
             None => p.quiet { "It gives no report. This node may lack the ClusterAction permission." }
         }
         h2 { "Unhealthy partitions that it affects" }
-        (brokers::troubled(&snapshot, &viewer, Some(member.id)))
+        (brokers::unhealthy(&snapshot, &viewer, Some(member.id)))
         h2 { "About this broker" }
         (facts(&snapshot, member))
         h2 { "On the command line" }

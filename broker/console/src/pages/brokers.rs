@@ -15,20 +15,20 @@ use super::widgets::{badge, fullness, health, or_dash, overloaded, size};
 use crate::condition::UnhealthyPartition;
 use crate::report::Report;
 use crate::snapshot::{ClusterSnapshot, Member, Status};
-use crate::state::{Console, SURVEY_WAIT};
+use crate::state::{Console, SNAPSHOT_WAIT};
 
 /// The maximum number of partitions that are listed by name.
 const NAMED_MAX: usize = 50;
 
 pub(super) async fn page(State(console): State<Console>, viewer: Viewer) -> Response {
-    let Some(snapshot) = console.snapshot(SURVEY_WAIT).await else { return overloaded() };
+    let Some(snapshot) = console.snapshot(SNAPSHOT_WAIT).await else { return overloaded() };
     let content = html! {
         h1 { "Brokers" }
         (table(&snapshot))
         h2 { "Controllers" }
         (controllers(&snapshot))
         h2 { "Partitions with problems" }
-        (troubled(&snapshot, &viewer, None))
+        (unhealthy(&snapshot, &viewer, None))
         h2 { "On the command line" }
         pre.command { "sapwood cluster health\nsapwood cluster health --can-stop " (snapshot.here) }
     };
@@ -81,8 +81,8 @@ pub(super) fn status(snapshot: &ClusterSnapshot, member: &Member) -> Markup {
         Status::Stopping => badge("planned", "stopping"),
         Status::ReadOnly => badge("degraded", "read-only"),
         Status::Fenced => badge("degraded", "fenced"),
-        Status::Silent => badge("degraded", "not responding"),
-        Status::Down if snapshot.is_cut_off || member.has_timed_out => {
+        Status::Unresponsive => badge("degraded", "not responding"),
+        Status::Down if snapshot.is_isolated || member.has_timed_out => {
             badge("degraded", "unreachable")
         }
         Status::Down => badge("critical", "down"),
@@ -90,15 +90,15 @@ pub(super) fn status(snapshot: &ClusterSnapshot, member: &Member) -> Markup {
     html! { (status) @if snapshot.controller == Some(member.id) { " " (badge("planned", "controller")) } }
 }
 
-/// Lists the troubled partitions, or only those that a broker affects. Those that reject writes
+/// Lists the unhealthy partitions, or only those that a broker affects. Those that reject writes
 /// come first.
-pub(super) fn troubled(
+pub(super) fn unhealthy(
     snapshot: &ClusterSnapshot,
     viewer: &Viewer,
     blamed: Option<NodeId>,
 ) -> Markup {
     let is_listed = |one: &&UnhealthyPartition| blamed.is_none_or(|id| one.blamed.contains(&id));
-    let all: Vec<&UnhealthyPartition> = snapshot.troubled.iter().filter(is_listed).collect();
+    let all: Vec<&UnhealthyPartition> = snapshot.unhealthy.iter().filter(is_listed).collect();
     let shown = all.iter().filter(|one| viewer.may_name_topic(&one.id.topic)).take(NAMED_MAX);
     let shown: Vec<_> = shown
         .filter_map(|one| Some((one, snapshot.image.partition(&one.id.topic, one.id.partition)?)))

@@ -5,7 +5,7 @@ use std::fmt::Write;
 use maud::{Markup, html};
 
 use super::numbers;
-use crate::history::{POINT, POINTS, Track};
+use crate::history::{POINT, POINTS, Series};
 
 /// A line of a chart.
 pub(super) struct Line {
@@ -23,18 +23,18 @@ const HEIGHT: f32 = 100.0;
 const SHORTEST: usize = 30;
 
 /// Draws the charts of bytes, records and requests, for a broker or for the cluster.
-pub(super) fn load(track: &Track) -> Markup {
-    let requests = [Line { name: "all", points: track.points(|rates| rates.requests) }];
-    html! { div.charts { (throughput(track)) (chart("Requests", &requests, numbers::per_second)) } }
+pub(super) fn load(series: &Series) -> Markup {
+    let requests = [Line { name: "all", points: series.points(|rates| rates.requests) }];
+    html! { div.charts { (throughput(series)) (chart("Requests", &requests, numbers::per_second)) } }
 }
 
 /// Draws the charts of bytes and records, for the broker or for a topic.
-pub(super) fn throughput(track: &Track) -> Markup {
+pub(super) fn throughput(series: &Series) -> Markup {
     let traffic = [
-        Line { name: "in", points: track.points(|rates| rates.bytes_in) },
-        Line { name: "out", points: track.points(|rates| rates.bytes_out) },
+        Line { name: "in", points: series.points(|rates| rates.bytes_in) },
+        Line { name: "out", points: series.points(|rates| rates.bytes_out) },
     ];
-    let records = [Line { name: "in", points: track.points(|rates| rates.records_in) }];
+    let records = [Line { name: "in", points: series.points(|rates| rates.records_in) }];
     html! {
         (chart("Traffic", &traffic, numbers::bytes_per_second))
         (chart("Records", &records, numbers::per_second))

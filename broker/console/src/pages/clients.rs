@@ -18,11 +18,11 @@ use crate::sessions;
 const TOPICS_MAX: usize = 3;
 
 pub(super) async fn page(context: PageContext) -> Result<Markup, PageError> {
-    let inquiry = context.inquire().await?;
+    let cluster_query = context.begin_query().await?;
     let fields = &context.fields;
     let part = fields.text("q").trim();
     let wants_all = fields.get("all").is_some();
-    let mut all = of_topic(&inquiry, fields.get("topic").map(str::trim)).await;
+    let mut all = of_topic(&cluster_query, fields.get("topic").map(str::trim)).await;
     all.retain(|it| {
         (wants_all || it.is_notable())
             && [&it.client_id, &it.principal, &it.address, &it.software]
@@ -31,7 +31,7 @@ pub(super) async fn page(context: PageContext) -> Result<Markup, PageError> {
     });
     let mut usage = if context.may(Operation::DescribeConfigs, ResourceType::Cluster, CLUSTER_NAME)
     {
-        inquiry.ask_all(&DescribeQuotaUsage {}, "describe the use of quotas").await
+        cluster_query.ask_all(&DescribeQuotaUsage {}, "describe the use of quotas").await
     } else {
         Vec::new()
     };
@@ -52,13 +52,16 @@ pub(super) async fn page(context: PageContext) -> Result<Markup, PageError> {
         p.quiet { "Rates cover the last 10 to 15 seconds. A client stays in the list for ten minutes after its last request." }
         @if !usage.is_empty() { h2 { "Quotas" } (quotas(usage)) (quota_links) }
     };
-    Ok(with_notes(&inquiry, "Clients", "/clients", &content))
+    Ok(with_notes(&cluster_query, "Clients", "/clients", &content))
 }
 
 /// Returns the clients of a topic, or all clients, the busiest first. The console comes last, since
-/// a visit to a topic makes it busy.
-pub(super) async fn of_topic(inquiry: &ClusterQuery, topic: Option<&str>) -> Vec<ClientActivity> {
-    let reports = inquiry.ask_all(&ListClients {}, "list the clients").await;
+/// opening a topic's page makes it busy.
+pub(super) async fn of_topic(
+    cluster_query: &ClusterQuery,
+    topic: Option<&str>,
+) -> Vec<ClientActivity> {
+    let reports = cluster_query.ask_all(&ListClients {}, "list the clients").await;
     let mut clients = merge_clients(reports.into_iter().map(|(_, client)| client), topic);
     clients.sort_by_key(|client| client.client_id == sessions::CLIENT_ID);
     clients

@@ -1,4 +1,4 @@
-//! A visit: a request for a page that asks the cluster on behalf of its user.
+//! The context of a request for a page, and the error page.
 
 use std::sync::Arc;
 
@@ -15,7 +15,7 @@ use server::Broker;
 use server::access::auth::Requester;
 
 use super::layout::layout;
-use crate::guard::{Mode, Reader};
+use crate::auth::{Mode, Reader};
 use crate::query::{ClusterQuery, sentence};
 use crate::state::Console;
 use crate::submissions::Fields;
@@ -44,7 +44,7 @@ impl FromRequestParts<Console> for PageContext {
     type Rejection = PageError;
 
     async fn from_request_parts(parts: &mut Parts, console: &Console) -> Result<Self, PageError> {
-        // The guard attaches a user only once the broker has started.
+        // The `auth` layer attaches a user only once the broker has started.
         let Some((broker, user)) =
             console.broker().zip(parts.extensions.get::<Impersonation>().cloned())
         else {
@@ -66,15 +66,15 @@ impl FromRequestParts<Console> for PageContext {
 
 impl PageContext {
     /// Begins to ask the cluster.
-    pub(super) async fn inquire(&self) -> Result<ClusterQuery, PageError> {
+    pub(super) async fn begin_query(&self) -> Result<ClusterQuery, PageError> {
         let cluster = self.console.sessions.for_reading(&self.broker, &self.user);
-        let inquiry = ClusterQuery::begin(&self.broker, cluster).await.map_err(|error| {
+        let cluster_query = ClusterQuery::begin(&self.broker, cluster).await.map_err(|error| {
             let cause = if self.is_reader { String::new() } else { sentence(&error) };
             // The failure is the broker's own, whatever its error code says.
             let why = format!("The console cannot use the inter-broker listener. {cause}");
             PageError(StatusCode::SERVICE_UNAVAILABLE, why)
         })?;
-        Ok(if self.is_reader { inquiry.into_discreet() } else { inquiry })
+        Ok(if self.is_reader { cluster_query.into_redacted() } else { cluster_query })
     }
 
     /// Returns whether the ACLs allow an operation. This only saves requests that would be denied:
@@ -90,12 +90,12 @@ impl PageContext {
 /// Renders a page below the reasons why it is incomplete. `here` is the path of the active menu
 /// entry.
 pub(super) fn with_notes(
-    inquiry: &ClusterQuery,
+    cluster_query: &ClusterQuery,
     title: &str,
     here: &str,
     content: &Markup,
 ) -> Markup {
-    let notes = inquiry.notes();
+    let notes = cluster_query.notes();
     let content = html! {
         @if !notes.is_empty() {
             div.message.partial role="status" {

@@ -1,11 +1,11 @@
-//! The controls of forms. Each takes its value from the fields of the visit, so that a form keeps
+//! The controls of forms. Each takes its value from the fields of the request, so that a form keeps
 //! its input after a search or a failure.
 
 use maud::{Markup, html};
 use protocol::acl::{CLUSTER_NAME, Operation, ResourceType};
 
 use super::context::PageContext;
-use crate::guard::Mode;
+use crate::auth::Mode;
 
 /// The permission that a change needs: an operation on a resource with a name.
 pub(super) type Permission<'a> = (Operation, ResourceType, &'a str);
@@ -117,8 +117,8 @@ pub(super) fn tabs(tabs: &[(String, String)], here: &str) -> Markup {
     }
 }
 
-/// Renders the state of a group. A group that is in trouble shows that instead, because "Stable"
-/// only describes its membership.
+/// Renders the state of a group. A group that is stuck or stopped shows that instead, because
+/// "Stable" only describes its membership.
 pub(super) fn group_badge(state: &str, trend: &str) -> Markup {
     badge(if matches!(trend, "stuck" | "stopped" | "abandoned") { trend } else { state })
 }

@@ -13,8 +13,8 @@ use super::widgets::title;
 use super::{numbers, paging, words};
 
 pub(super) async fn page(context: PageContext) -> Result<Markup, PageError> {
-    let inquiry = context.inquire().await?;
-    let mut all = inquiry.call(inquiry.admin.deleted_topics()).await?;
+    let cluster_query = context.begin_query().await?;
+    let mut all = cluster_query.call(cluster_query.admin.deleted_topics()).await?;
     let part = context.fields.text("q").trim();
     all.retain(|topic| topic.name.contains(part));
     all.sort_by(|one, other| (other.deleted_at, &one.name).cmp(&(one.deleted_at, &other.name)));
@@ -55,7 +55,7 @@ pub(super) async fn page(context: PageContext) -> Result<Markup, PageError> {
         @if topics.is_empty() { p.quiet { "There are no deleted topics to show." } } @else { (scrolling_table("Deleted topics", &head, &body)) (links) }
         p.quiet { "A topic returns with its records, its settings and the offsets of its groups. A disk that is under pressure purges it early." }
     };
-    Ok(with_notes(&inquiry, "Deleted topics", "/topics", &content))
+    Ok(with_notes(&cluster_query, "Deleted topics", "/topics", &content))
 }
 
 pub(super) async fn undelete(form: Form) -> Redirect {

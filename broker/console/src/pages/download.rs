@@ -20,12 +20,12 @@ use futures::stream;
 
 use super::admission::refusal;
 use super::context::{PageContext, PageError};
+use super::ranges::Extents;
 use super::record_query;
 use super::records::require_read;
-use super::stretches::Extents;
 use super::tail::credential_of;
 use crate::query::ClusterQuery;
-use crate::search::{Found, Goal, PAGE_WORKERS, Scan, Search, Stretch};
+use crate::search::{Found, Goal, PAGE_WORKERS, PartitionRange, Scan, Search};
 use crate::sessions;
 
 /// The number of records in a page.
@@ -33,7 +33,7 @@ const RECORDS: usize = 2_000;
 /// The size after which a chunk of the file ends. A page is printed only as fast as its client
 /// reads.
 const CHUNK_BYTES: usize = 128 << 10;
-/// The pause before a page is read again, if the tenant had no room for it.
+/// The pause before a page is read again, if the tenant had no headroom for it.
 const HEADROOM_PAUSE: Duration = Duration::from_secs(2);
 /// The number of those attempts after which the download fails.
 const ATTEMPTS_MAX: usize = 15;
@@ -41,18 +41,18 @@ const ATTEMPTS_MAX: usize = 15;
 /// The part of a page that has not been printed.
 struct Unprinted {
     pieces: Box<dyn Iterator<Item = String> + Send>,
-    /// Keeps the records charged.
+    /// Keeps the reservation for the records alive.
     _page: Found,
 }
 
 struct Download {
     context: PageContext,
     /// Collects the notes. Its deadline does not apply.
-    inquiry: ClusterQuery,
+    cluster_query: ClusterQuery,
     cluster: Cluster,
     search: Arc<Search>,
-    /// The stretches that remain. The last one is the next.
-    stretches: Vec<Stretch>,
+    /// The ranges that remain. The last one is the next.
+    ranges: Vec<PartitionRange>,
     unprinted: Option<Unprinted>,
     /// The credential with which the user has logged in.
     credential: Option<Arc<ScramCredential>>,
@@ -62,30 +62,31 @@ pub(super) async fn stream(
     Path(name): Path<String>,
     context: PageContext,
 ) -> Result<Response, PageError> {
-    let inquiry = context.inquire().await?;
-    let topic = inquiry.topic(&name).await?;
+    let cluster_query = context.begin_query().await?;
+    let topic = cluster_query.topic(&name).await?;
     require_read(&context, &name)?;
     let search = record_query::search(&context.fields, context.broker.date())?;
-    let extents = Extents::list(&inquiry, &topic, &context.fields).await?;
+    let extents = Extents::list(&cluster_query, &topic, &context.fields).await?;
     if extents.has_gaps {
-        let why = format!("Some partitions cannot be read. {}", inquiry.notes().join(" "));
+        let why = format!("Some partitions cannot be read. {}", cluster_query.notes().join(" "));
         return Err(PageError(StatusCode::SERVICE_UNAVAILABLE, why));
     }
     // The format has no place for a remark, so the name of the file carries it.
-    let remark = if extents.held_back(&inquiry).await > 0 { "-until-open-transaction" } else { "" };
-    let mut stretches = extents.narrow(&inquiry, &context.fields, &search).await?;
+    let remark =
+        if extents.held_back(&cluster_query).await > 0 { "-until-open-transaction" } else { "" };
+    let mut ranges = extents.narrow(&cluster_query, &context.fields, &search).await?;
     // A log is read fastest from its start, and the file can then be written to another topic in
     // the right order.
     let search = Arc::new(Search { newest_first: false, limit: RECORDS, ..search });
-    stretches.retain(|stretch| stretch.count() > 0);
-    stretches.reverse();
+    ranges.retain(|range| range.count() > 0);
+    ranges.reverse();
     let download = Box::new(Download {
         credential: credential_of(&context),
         cluster: sessions::for_searching(&context.broker, &context.user),
         context,
-        inquiry,
+        cluster_query,
         search,
-        stretches,
+        ranges,
         unprinted: None,
     });
     let pages = stream::try_unfold(download, |mut download| async move {
@@ -109,9 +110,9 @@ impl Download {
         let mut unprinted = match self.unprinted.take() {
             Some(unprinted) => unprinted,
             None => {
-                let Some(stretch) = self.stretches.pop() else { return Ok(None) };
-                let mut page = Box::pin(self.read_page(stretch)).await?;
-                self.stretches.append(&mut page.remaining);
+                let Some(range) = self.ranges.pop() else { return Ok(None) };
+                let mut page = Box::pin(self.read_page(range)).await?;
+                self.ranges.append(&mut page.remaining);
                 let records = std::mem::take(&mut page.records);
                 let pieces = Box::new(records.into_iter().flat_map(client::record_json::chunks));
                 Unprinted { pieces, _page: page }
@@ -134,26 +135,26 @@ impl Download {
         Ok(Some(chunk))
     }
 
-    /// Reads the first page of a stretch. Waits a while if the tenant has no room for its first
+    /// Reads the first page of a range. Waits a while if the tenant has no headroom for its first
     /// record.
-    async fn read_page(&mut self, stretch: Stretch) -> io::Result<Found> {
+    async fn read_page(&mut self, range: PartitionRange) -> io::Result<Found> {
         for _ in 0..ATTEMPTS_MAX {
             let mut scan = Scan::new(
                 Arc::clone(&self.search),
                 Goal::Page,
                 self.cluster.clone(),
-                &self.inquiry.schemas,
+                &self.cluster_query.schemas,
                 &self.context.allowance,
-                vec![stretch.clone()],
+                vec![range.clone()],
             );
-            scan.take_turn(&self.inquiry).await;
+            scan.run_time_slice(&self.cluster_query).await;
             tokio::time::sleep(scan.throttle).await;
             if credential_of(&self.context) != self.credential {
                 return Err(io::Error::other("the user's password has changed"));
             }
             let found = scan.finish();
             if found.has_gaps {
-                return Err(io::Error::other(self.inquiry.notes().join(" ")));
+                return Err(io::Error::other(self.cluster_query.notes().join(" ")));
             } else if !found.lacks_headroom || !found.records.is_empty() {
                 return Ok(found);
             }

@@ -19,7 +19,7 @@ use super::widgets::badge;
 use super::words::{self, agree, count};
 use crate::changes::{BrokerChange, Change, PartitionChange};
 use crate::events::{EVENTS_MAX, Event};
-use crate::observer::{Question, answers};
+use crate::observer::{PeerQuery, answers};
 use crate::state::Console;
 
 /// The maximum time between a request and the event that it is taken to have caused.
@@ -57,8 +57,8 @@ pub(super) async fn page(
     let Some(broker) = console.broker() else { return starting() };
     let now = broker.date();
     let (requests, notices) = tokio::join!(
-        answers::<Vec<(u64, Requested)>>(&console.observer, broker, &Question::Requesters),
-        answers::<Vec<Notice>>(&console.observer, broker, &Question::Notices)
+        answers::<Vec<(u64, Requested)>>(&console.observer, broker, &PeerQuery::Requesters),
+        answers::<Vec<Notice>>(&console.observer, broker, &PeerQuery::Notices)
     );
     let requests = requests.concat();
     let notices = notices.concat();

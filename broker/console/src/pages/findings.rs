@@ -38,7 +38,7 @@ pub(super) async fn with_banner(
     let findings = snapshot.map(|snapshot| {
         snapshot.work(broker, || diagnose(&snapshot, &|topic| viewer.may_name_topic(topic)))
     });
-    let pipelines = Pipelines::judge(broker, &facts, &viewer);
+    let pipelines = Pipelines::evaluate(broker, &facts, &viewer);
     BANNER.scope(banner(&pipelines.after(findings.unwrap_or_default())), next.run(request)).await
 }
 
@@ -86,7 +86,7 @@ const fn class(severity: Severity) -> &'static str {
 }
 
 /// Returns the page of a broker that cannot start without other controllers. It names no addresses,
-/// because nobody can log in yet.
+/// because no user can log in yet.
 fn waiting(MissingQuorum(voters): &MissingQuorum) -> Response {
     let down: Vec<_> = voters.iter().filter(|(_, is_up)| !is_up).map(|(id, _)| *id).collect();
     let majority = voters.len() / 2 + 1;

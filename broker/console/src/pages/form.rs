@@ -20,7 +20,7 @@ use tokio::time::timeout;
 use super::admission::refusal;
 use super::context::{PageContext, PageError};
 use super::layout::RESULT;
-use crate::guard::Mode;
+use crate::auth::Mode;
 use crate::query::{sentence, timed_out};
 use crate::sessions::{self, CHANGE_TIME};
 use crate::state::Console;

@@ -24,7 +24,7 @@ use super::widgets::title;
 use super::{groups, numbers, paging, queue, topology};
 use crate::consumers::{self, GroupLag, Position};
 use crate::lag_history::{self, Samples};
-use crate::observer::{Question, answers};
+use crate::observer::{PeerQuery, answers};
 use crate::query::ClusterQuery;
 
 /// The maximum number of partitions that the row of a member names.
@@ -34,11 +34,11 @@ pub(super) async fn page(
     Path(name): Path<String>,
     context: PageContext,
 ) -> Result<Markup, PageError> {
-    let inquiry = context.inquire().await?;
-    let question = Question::LagHistory(name.clone());
+    let cluster_query = context.begin_query().await?;
+    let peer_query = PeerQuery::LagHistory(name.clone());
     let (group, samples) = Box::pin(join(
-        find(&context, &inquiry, &name),
-        answers(&context.console.observer, &context.broker, &question),
+        find(&context, &cluster_query, &name),
+        answers(&context.console.observer, &context.broker, &peer_query),
     ))
     .await;
     let group = group?;
@@ -66,7 +66,7 @@ pub(super) async fn page(
         Some(
             Box::pin(queue::section(
                 &context,
-                &inquiry,
+                &cluster_query,
                 &group,
                 context.fields.text("offsets"),
                 &address("offsets"),
@@ -91,7 +91,7 @@ pub(super) async fn page(
         pre.command { (command_line("sapwood group lag", &name, "--watch")) "\n" (command_line("sapwood group seek", &name, "--to start")) }
         (context.deletion(&format!("/groups/{}/delete", in_path(&name)), needs, warning))
     };
-    Ok(with_notes(&inquiry, &name, "/groups", &content))
+    Ok(with_notes(&cluster_query, &name, "/groups", &content))
 }
 
 fn tiles(group: &GroupLag) -> Markup {
@@ -115,18 +115,20 @@ fn tiles(group: &GroupLag) -> Markup {
 /// Returns a group, or the reason why it cannot be shown.
 pub(super) async fn find(
     context: &PageContext,
-    inquiry: &ClusterQuery,
+    cluster_query: &ClusterQuery,
     name: &str,
 ) -> Result<GroupLag, PageError> {
     // Looking for a coordinator would create this topic.
     if context.broker.image().topic(TopicName::CONSUMER_OFFSETS).is_none() {
         return Err(PageError(StatusCode::NOT_FOUND, "The cluster has no groups yet.".into()));
     }
-    consumers::group(inquiry, name).await.map_err(|error| {
+    consumers::group(cluster_query, name).await.map_err(|error| {
         let is_outage = matches!(error.kind(), Kind::Unreachable | Kind::Failed);
         let PageError(status, why) = error.into();
-        let cause =
-            format!("The group's coordinator is not available. {}", inquiry.notes().join(" "));
+        let cause = format!(
+            "The group's coordinator is not available. {}",
+            cluster_query.notes().join(" ")
+        );
         PageError(status, if is_outage { format!("{cause} {why}") } else { why })
     })
 }

@@ -15,12 +15,12 @@ use crate::consumers::{self, GroupLag};
 const TOPICS_MAX: usize = 3;
 
 pub(super) async fn page(context: PageContext) -> Result<Markup, PageError> {
-    let inquiry = context.inquire().await?;
+    let cluster_query = context.begin_query().await?;
     let part = context.fields.text("q").trim();
     let is_wanted = |group: &str| {
         group.contains(part) && context.may(Operation::Describe, ResourceType::Group, group)
     };
-    let groups = consumers::groups(&inquiry, None, is_wanted).await;
+    let groups = consumers::groups(&cluster_query, None, is_wanted).await;
     let (rows, links) = paging::page(
         &groups,
         context.fields.text("page"),
@@ -35,7 +35,7 @@ pub(super) async fn page(context: PageContext) -> Result<Markup, PageError> {
         @if !groups.is_empty() {
             (table(rows))
             (links)
-        } @else if !inquiry.is_complete() {
+        } @else if !cluster_query.is_complete() {
             p.quiet { (NONE_FOUND) }
         } @else if part.is_empty() {
             p { "There are no consumer groups to show. A group is created by its first consumer:" }
@@ -44,7 +44,7 @@ pub(super) async fn page(context: PageContext) -> Result<Markup, PageError> {
             p.quiet { "No group has a name that contains " code { (part) } "." }
         }
     };
-    Ok(with_notes(&inquiry, "Groups", "/groups", &content))
+    Ok(with_notes(&cluster_query, "Groups", "/groups", &content))
 }
 
 /// Renders a table of groups, each with its lag.

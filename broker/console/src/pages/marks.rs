@@ -23,8 +23,8 @@ pub(super) fn marked(text: &str, mut marks: Vec<Range<usize>>) -> Markup {
     html! { @for (before, inside) in parts { (before) mark { (inside) } } (&text[done..]) }
 }
 
-/// Renders indented JSON with marks, and with its names and values highlighted. The text may be cut
-/// off at any point.
+/// Renders indented JSON with marks, and with its names and values highlighted. The text may be
+/// truncated at any point.
 pub(super) fn json(text: &str, filter: &Filter) -> Markup {
     let mut in_text = filter.value.marks(text);
     in_text.truncate(MARKS_MAX);

@@ -29,6 +29,7 @@ mod overview;
 mod paging;
 mod pipelines;
 mod queue;
+mod ranges;
 mod reader;
 mod record_query;
 mod record_row;
@@ -42,7 +43,6 @@ mod search_stream;
 mod send;
 mod settings;
 mod store;
-mod stretches;
 mod subject;
 mod subjects;
 mod tail;
@@ -66,7 +66,7 @@ use axum::routing::{MethodRouter, get, post};
 pub(crate) use admission::admit;
 pub(crate) use reader::confine;
 
-use super::guard::why_closed;
+use super::auth::why_closed;
 use super::state::Console;
 
 /// The content security policy: it forbids external resources, inline scripts and styles, framing,
@@ -135,7 +135,7 @@ async fn require_open(State(console): State<Console>, request: Request, next: Ne
     }
 }
 
-/// Serves an embedded file. Browsers revalidate it on each visit, so that a new version of the
+/// Serves an embedded file. Browsers revalidate it on each page load, so that a new version of the
 /// broker takes effect at once.
 fn file(content_type: &'static str, content: &'static str) -> MethodRouter<Console> {
     get(move || async move {

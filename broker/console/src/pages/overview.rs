@@ -12,12 +12,12 @@ use super::viewer::Viewer;
 use super::widgets::{overloaded, tile};
 use super::words::count;
 use super::{brokers, chart, controls, findings, numbers, store, topics, warnings};
-use crate::history::{Rates, Track};
+use crate::history::{Rates, Series};
 use crate::lag::{self, GroupLag};
-use crate::observer::{Question, answers};
+use crate::observer::{PeerQuery, answers};
 use crate::report::Report;
 use crate::snapshot::{ClusterSnapshot, Status};
-use crate::state::{Console, SURVEY_WAIT};
+use crate::state::{Console, SNAPSHOT_WAIT};
 
 /// The maximum number of topics and of groups in the overview. Their own pages show all of them.
 const SHOWN: usize = 8;
@@ -25,19 +25,19 @@ const SHOWN: usize = 8;
 pub(super) async fn page(State(console): State<Console>, viewer: Viewer) -> Response {
     let Some(broker) = console.broker() else { return starting() };
     let (snapshot, lags, facts) = tokio::join!(
-        console.snapshot(SURVEY_WAIT),
-        answers(&console.observer, broker, &Question::Lag),
-        console.pipelines(SURVEY_WAIT)
+        console.snapshot(SNAPSHOT_WAIT),
+        answers(&console.observer, broker, &PeerQuery::Lag),
+        console.pipelines(SNAPSHOT_WAIT)
     );
     let Some(snapshot) = snapshot else { return overloaded() };
     let found =
         snapshot.work(broker, || diagnose(&snapshot, &|topic| viewer.may_name_topic(topic)));
-    let pipelines = Pipelines::judge(broker, &facts, &viewer);
+    let pipelines = Pipelines::evaluate(broker, &facts, &viewer);
     let mut groups = snapshot.work(broker, || lag::combine(&lags));
     groups.retain(|group| viewer.may_name_group(&group.id));
     let mut listed = snapshot.work(broker, || topics::list(&snapshot, &viewer));
     listed.retain(|topic| !topic.name.is_internal());
-    let history = Track::sum(snapshot.reports().map(|report| &report.history[..]));
+    let history = Series::sum(snapshot.reports().map(|report| &report.history[..]));
     let content = html! {
         div.title {
             h1 { "Cluster overview" }
@@ -91,7 +91,7 @@ fn tiles(snapshot: &ClusterSnapshot, listed: &[TopicRow]) -> Markup {
     }
     let connections: i64 = snapshot.reports().map(|report| report.connections).sum();
     let stored: u64 = snapshot.reports().filter_map(Report::stored_bytes).sum();
-    let is_up = |status| !matches!(status, Status::Down | Status::Silent);
+    let is_up = |status| !matches!(status, Status::Down | Status::Unresponsive);
     let up = snapshot.members.iter().filter(|member| is_up(member.status)).count();
     html! {
         dl.tiles {

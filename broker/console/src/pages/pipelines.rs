@@ -7,7 +7,7 @@ use server::Broker;
 use super::diagnosis::{Finding, Severity};
 use super::viewer::Viewer;
 
-/// The maximum number of facts to judge on a thread that also serves clients.
+/// The maximum number of facts to evaluate on a thread that also serves clients.
 const INLINE_FACTS_MAX: usize = 500;
 
 /// The state of the pipelines, as far as a viewer may see it.
@@ -19,7 +19,7 @@ pub(super) struct Pipelines {
 }
 
 impl Pipelines {
-    pub(super) fn judge(broker: &Broker, facts: &PipelineFacts, viewer: &Viewer) -> Self {
+    pub(super) fn evaluate(broker: &Broker, facts: &PipelineFacts, viewer: &Viewer) -> Self {
         let sizes = facts.reports.iter().map(|report| {
             let writers: usize = report.topics.iter().map(|topic| 1 + topic.writers.len()).sum();
             writers + report.refusals.len() + report.backlogs.len()

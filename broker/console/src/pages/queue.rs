@@ -22,7 +22,7 @@ const REASONS_MAX: usize = 20;
 /// partitions.
 pub(super) async fn section(
     context: &PageContext,
-    inquiry: &ClusterQuery,
+    cluster_query: &ClusterQuery,
     group: &GroupLag,
     page: &str,
     address: &str,
@@ -31,8 +31,8 @@ pub(super) async fn section(
     let request = DescribeQueues { group: name.clone() };
     let resource = [Resource::Group(name.clone())];
     let (records, settings) = join(
-        inquiry.ask_all(&request, "describe the records of a share group"),
-        inquiry.call(inquiry.admin.describe_configs(&resource)),
+        cluster_query.ask_all(&request, "describe the records of a share group"),
+        cluster_query.call(cluster_query.admin.describe_configs(&resource)),
     )
     .await;
     let settings = settings.into_iter().flatten().flat_map(|(_, settings)| settings).flatten();
@@ -41,11 +41,11 @@ pub(super) async fn section(
     let queues = Queues::new(
         group.starts.clone(),
         records.into_iter().map(|(_, it)| it),
-        inquiry.is_complete(),
+        cluster_query.is_complete(),
     );
     let topic = settings.iter().find(|it| it.name == TOPIC_KEY).and_then(|it| it.value.as_deref());
-    let letters = match topic.and_then(|topic| TopicName::new(topic).ok()) {
-        Some(topic) => Box::pin(replay::section(context, inquiry, name, &topic)).await,
+    let dead_letters = match topic.and_then(|topic| TopicName::new(topic).ok()) {
+        Some(topic) => Box::pin(replay::section(context, cluster_query, name, &topic)).await,
         None => Markup::default(),
     };
     let reasons = queues.reasons(&group.description);
@@ -62,7 +62,7 @@ pub(super) async fn section(
         }
         h2 { "Partitions" }
         @if shown.is_empty() { p.quiet { "No partitions of the group are known." } } @else { (partitions(shown)) (links) }
-        (letters)
+        (dead_letters)
         @if !settings.is_empty() {
             h2 { "Settings" }
             ul { @for it in settings { li { code { (it.name) "=" (it.value.unwrap_or_default()) } } } }

@@ -13,7 +13,7 @@ use protocol::acl::{Operation, ResourceType};
 use super::context::{PageContext, PageError};
 use super::layout::{READER, layout, scrolling_table};
 use super::{add_security_headers, paging};
-use crate::guard::Reader;
+use crate::auth::Reader;
 
 /// The path of the list of readable topics.
 pub(super) const HOME: &str = "/records";

@@ -134,7 +134,7 @@ async fn pasted_schema(text: &str, user: &Allowance) -> Result<Schema, Error> {
 
 /// Chooses columns for log events, if these records are any.
 pub(super) async fn usual_columns(
-    inquiry: &ClusterQuery,
+    cluster_query: &ClusterQuery,
     user: &Allowance,
     records: &[Record],
 ) -> Vec<String> {
@@ -142,7 +142,7 @@ pub(super) async fn usual_columns(
         |it: &Record| it.value.as_ref().is_some_and(|value| value.len() <= SAMPLED_BYTES_MAX);
     let sample: Vec<_> =
         records.iter().filter(|record| is_small(record)).take(SAMPLE).cloned().collect();
-    let registered = decode::registered(inquiry, user, &sample).await;
+    let registered = decode::registered(cluster_query, user, &sample).await;
     let choose = move || {
         let deadline = Instant::now() + SAMPLE_TIME;
         let plain = |record: Record| {

@@ -23,7 +23,7 @@ const COPIES: usize = 3;
 /// its filter.
 ///
 /// Rows can be many times as large as their records, so this fails as soon as the tenant has no
-/// room for the next one.
+/// headroom for the next one.
 pub(super) fn rows(
     records: &[DisplayRecord],
     topic: &str,

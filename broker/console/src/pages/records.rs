@@ -13,14 +13,14 @@ use protocol::ids::{PartitionIndex, TopicPartition};
 
 use super::admission::refusal;
 use super::context::{PageContext, PageError, with_notes};
+use super::ranges::{Extents, positions_text, remaining_text};
 use super::record_query::{self, NO_COLUMNS, SAMPLE, SEARCH_FIELDS, repeat};
 use super::record_row::{data, more_headers, rows, value};
-use super::stretches::{Extents, positions_text, remaining_text};
 use super::topic::heading;
 use super::{numbers, search_bar};
 use crate::decode::LISTED_CHARS;
 use crate::query::ClusterQuery;
-use crate::search::{Found, Search, Stretch};
+use crate::search::{Found, PartitionRange, Search};
 use crate::submissions::Fields;
 
 /// The maximum number of characters of a key or value on the page of a single record.
@@ -49,16 +49,16 @@ pub(super) async fn page(
     Path(name): Path<String>,
     context: PageContext,
 ) -> Result<Response, PageError> {
-    let inquiry = context.inquire().await?;
-    let topic = inquiry.topic(&name).await?;
+    let cluster_query = context.begin_query().await?;
+    let topic = cluster_query.topic(&name).await?;
     require_read(&context, &name)?;
     if let Some(query) = record_query::changed(&context.fields)? {
         let address = format!("/topics/{name}/records?{query}");
         return Ok(Redirect::to(address.trim_end_matches(['&', '?'])).into_response());
     }
-    let results = Box::pin(Results::find(&context, &inquiry, &topic, &context.fields)).await;
+    let results = Box::pin(Results::find(&context, &cluster_query, &topic, &context.fields)).await;
     match &results {
-        Ok(results) if results.has_all_leaders => inquiry.excuse_brokers(),
+        Ok(results) if results.has_all_leaders => cluster_query.drop_broker_notes(),
         Err(PageError(status, _)) if *status == StatusCode::TOO_MANY_REQUESTS => {
             return Err(refusal());
         }
@@ -74,7 +74,7 @@ pub(super) async fn page(
             }
         }
     };
-    Ok(with_notes(&inquiry, &name, "/topics", &content).into_response())
+    Ok(with_notes(&cluster_query, &name, "/topics", &content).into_response())
 }
 
 /// Refuses a user who may not read the topic, whose fetches would all be denied.
@@ -95,7 +95,7 @@ pub(super) fn require_read(context: &PageContext, topic: &str) -> Result<(), Pag
 /// Renders the newest records of a topic, or the reason why they are not shown.
 pub(super) async fn newest(
     context: &PageContext,
-    inquiry: &ClusterQuery,
+    cluster_query: &ClusterQuery,
     topic: &Topic,
     limit: usize,
 ) -> Markup {
@@ -103,7 +103,7 @@ pub(super) async fn newest(
         return html! { p.quiet { (why) } };
     }
     let fields = Fields::parse(format!("limit={limit}").as_bytes());
-    match Box::pin(Results::find(context, inquiry, topic, &fields)).await {
+    match Box::pin(Results::find(context, cluster_query, topic, &fields)).await {
         Ok(results) => results.render(false),
         Err(PageError(_, why)) => html! { p.quiet { (why) } },
     }
@@ -112,19 +112,19 @@ pub(super) async fn newest(
 impl<'a> Results<'a> {
     async fn find(
         context: &PageContext,
-        inquiry: &ClusterQuery,
+        cluster_query: &ClusterQuery,
         topic: &'a Topic,
         fields: &'a Fields,
     ) -> Result<Self, PageError> {
         let search = record_query::search(fields, context.broker.date())?;
         let mut decoder = record_query::decoder(fields, LISTED_CHARS, &context.allowance).await?;
-        let extents = Extents::list(inquiry, topic, fields).await?;
+        let extents = Extents::list(cluster_query, topic, fields).await?;
         let ends = positions_text(&extents.ends());
-        let held_back = extents.held_back(inquiry).await;
+        let held_back = extents.held_back(cluster_query).await;
         let has_all_leaders = !extents.has_gaps;
-        let sampled = extents.stretches.iter().find(|stretch| stretch.count() > 0).cloned();
-        let stretches = extents.narrow(inquiry, fields, &search).await?;
-        let mut found = search.run(inquiry, &context.allowance, stretches).await;
+        let sampled = extents.ranges.iter().find(|range| range.count() > 0).cloned();
+        let ranges = extents.narrow(cluster_query, fields, &search).await?;
+        let mut found = search.run(cluster_query, &context.allowance, ranges).await;
         if found.lacks_headroom {
             return Err(refusal());
         }
@@ -136,14 +136,14 @@ impl<'a> Results<'a> {
             let other = if sampled.is_empty() {
                 None
             } else {
-                Some(any.run(inquiry, &context.allowance, sampled).await)
+                Some(any.run(cluster_query, &context.allowance, sampled).await)
             };
             let sample = other.as_ref().map_or(&records, |other| &other.records);
             decoder.columns =
-                record_query::usual_columns(inquiry, &context.allowance, sample).await;
+                record_query::usual_columns(cluster_query, &context.allowance, sample).await;
         }
         let columns = decoder.columns.clone();
-        let records = decoder.decode_all(inquiry, &context.allowance, records).await;
+        let records = decoder.decode_all(cluster_query, &context.allowance, records).await;
         Ok(Self {
             rows: rows(&records, topic.name.as_str(), fields, &search.filter, &context.allowance)?,
             shown: records.len(),
@@ -184,8 +184,8 @@ impl<'a> Results<'a> {
                 @if is_counted && is_first {
                     figure.histogram hidden tabindex="0" aria-label="Matches over time. The arrow keys choose a bar, and Enter zooms in." {}
                 }
-                p.message.partial role="status" data-notes hidden[!found.is_cut_short] {
-                    @if found.is_cut_short {
+                p.message.partial role="status" data-notes hidden[!found.is_truncated] {
+                    @if found.is_truncated {
                         "The search stopped at its limit of time or bytes, before it had seen all records. "
                         a href=(next) { "Continue the search" }
                     }
@@ -231,36 +231,36 @@ pub(super) async fn one(
     Path((name, index, offset)): Path<(String, i32, u64)>,
     context: PageContext,
 ) -> Result<Markup, PageError> {
-    let inquiry = context.inquire().await?;
-    let topic = inquiry.topic(&name).await?;
+    let cluster_query = context.begin_query().await?;
+    let topic = cluster_query.topic(&name).await?;
     require_read(&context, &name)?;
     let decoder = record_query::decoder(&context.fields, SINGLE_CHARS, &context.allowance).await?;
     let partition = TopicPartition { topic: topic.name.clone(), partition: PartitionIndex(index) };
     let offset = i64::try_from(offset).unwrap_or(i64::MAX);
     let search = Search { limit: 1, ..Search::default() };
-    let stretch =
-        Stretch { partition: partition.clone(), offsets: offset..offset.saturating_add(1) };
-    let found = search.run(&inquiry, &context.allowance, vec![stretch]).await;
+    let range =
+        PartitionRange { partition: partition.clone(), offsets: offset..offset.saturating_add(1) };
+    let found = search.run(&cluster_query, &context.allowance, vec![range]).await;
     if found.lacks_headroom {
         return Err(refusal());
     }
-    let mut records = decoder.decode_all(&inquiry, &context.allowance, found.records).await;
+    let mut records = decoder.decode_all(&cluster_query, &context.allowance, found.records).await;
     let Some(record) = records.pop() else {
-        let is_unread = found.is_cut_short || found.has_gaps;
-        if is_unread && Box::pin(may_exist(&inquiry, &partition, offset)).await {
+        let is_unread = found.is_truncated || found.has_gaps;
+        if is_unread && Box::pin(may_exist(&cluster_query, &partition, offset)).await {
             let why = format!(
                 "The record at offset {offset} of {name}-{index} cannot be read now. Try again later. {}",
-                inquiry.notes().join(" ")
+                cluster_query.notes().join(" ")
             );
             return Err(PageError(StatusCode::SERVICE_UNAVAILABLE, why));
         }
         let why = format!(
             "Found no committed record at offset {offset} of {name}-{index}. {}",
-            inquiry.notes().join(" ")
+            cluster_query.notes().join(" ")
         );
         return Err(PageError(StatusCode::NOT_FOUND, why));
     };
-    inquiry.excuse_brokers();
+    cluster_query.drop_broker_notes();
     let content = html! {
         (heading(&name, "Records"))
         dl.tiles {
@@ -283,15 +283,15 @@ pub(super) async fn one(
             button { "Show" }
         }
     };
-    Ok(with_notes(&inquiry, &name, "/topics", &content))
+    Ok(with_notes(&cluster_query, &name, "/topics", &content))
 }
 
 /// Returns false only if the partition does not exist, or if its leader says that the offset is
 /// outside its committed records.
-async fn may_exist(inquiry: &ClusterQuery, of: &TopicPartition, offset: i64) -> bool {
-    if inquiry.cluster().view().partition(of).is_none() {
+async fn may_exist(cluster_query: &ClusterQuery, of: &TopicPartition, offset: i64) -> bool {
+    if cluster_query.cluster().view().partition(of).is_none() {
         return false;
     }
-    let extents = inquiry.extents(std::slice::from_ref(of), Isolation::ReadCommitted).await;
+    let extents = cluster_query.extents(std::slice::from_ref(of), Isolation::ReadCommitted).await;
     extents.get(of).is_none_or(|(start, end)| (start.get()..end.get()).contains(&offset))
 }

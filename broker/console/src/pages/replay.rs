@@ -21,14 +21,14 @@ use super::layout::in_path;
 use super::numbers;
 use crate::query::{ClusterQuery, sentence};
 
-/// The time for which a replay waits for its turn, and the time after which it reads no more
+/// The time for which a replay waits for a permit, and the time after which it reads no more dead
 /// letters. Both leave a part of the form's time for the last transaction.
-const TURN_WAIT: Duration = Duration::from_secs(2);
+const PERMIT_WAIT: Duration = Duration::from_secs(2);
 const READING_TIME: Duration = Duration::from_secs(5);
 /// The size of the largest batch that the console replays from.
 const BATCH_BYTES_MAX: usize = 4 << 20;
-/// The reservation for a replay: a batch of letters and one of originals, each packed and unpacked,
-/// and the jobs, as records and in batches.
+/// The reservation for a replay: a batch of dead letters and one of originals, each compressed and
+/// decompressed, and the jobs, as records and in batches.
 const REPLAY_BYTES: usize = 7 * BATCH_BYTES_MAX;
 /// The number of failures that a message names.
 const FAILURES_MAX: usize = 10;
@@ -36,23 +36,23 @@ const FAILURES_MAX: usize = 10;
 /// Limits the replays that run at once on this broker.
 static REPLAYING: TenantLimiter = TenantLimiter::new(2, 1);
 
-/// Renders the number of letters that wait, and the form.
+/// Renders the number of dead letters that wait, and the form.
 pub(super) async fn section(
     context: &PageContext,
-    inquiry: &ClusterQuery,
+    cluster_query: &ClusterQuery,
     group: &str,
     topic: &TopicName,
 ) -> Markup {
-    let backlog = inquiry.call(Backlog::of_group(&inquiry.admin, group, topic)).await;
+    let backlog = cluster_query.call(Backlog::of_group(&cluster_query.admin, group, topic)).await;
     let position = position_group(group);
     let needs = (Operation::Write, ResourceType::TransactionalId, position.as_str());
     let controls = html! {
         p.whole {
-            "The jobs go back to their topics, where every group sees them again. Letters of other groups are skipped. "
-            "For many letters or large ones, use " code { (command_line("sapwood queue replay", group, "")) } "."
+            "The jobs go back to their topics, where every group sees them again. Dead letters of other groups are skipped. "
+            "For many records or large ones, use " code { (command_line("sapwood queue replay", group, "")) } "."
         }
         label {
-            span { "If a letter cannot be replayed" }
+            span { "If a record cannot be replayed" }
             select name="skip" { option value="0" { "stop there" } option value="1" { "skip it for good" } }
         }
         label { span { "Type " code { (group) } " to confirm" } input name="group" required autocomplete="off"; }
@@ -81,7 +81,7 @@ pub(super) async fn replay(Path(name): Path<String>, form: Form) -> Redirect {
         }
         let plan = plan(&name, form.fields.text("skip") == "1");
         let busy = || Error::Invalid("the console is busy: try again later".into());
-        let _permit = timeout(TURN_WAIT, REPLAYING.acquire(form.allowance().tenant()))
+        let _permit = timeout(PERMIT_WAIT, REPLAYING.acquire(form.allowance().tenant()))
             .await
             .map_err(|_| busy())?;
         let _reservation = form.allowance().try_reserve(REPLAY_BYTES).ok_or_else(busy)?;
@@ -126,9 +126,9 @@ fn summary(plan: &Replay, report: &Report) -> String {
     if report.deleted > 0 {
         sentences.push(format!("Deleted before their replay: {}", numbers::whole(report.deleted)));
     }
-    let fate = if plan.skips_failures { "was skipped for good" } else { "cannot be replayed" };
+    let outcome = if plan.skips_failures { "was skipped for good" } else { "cannot be replayed" };
     sentences.extend(report.failures.iter().map(|failure| {
-        format!("Offset {} of {} {fate}: {}", failure.offset, failure.partition, failure.why)
+        format!("Offset {} of {} {outcome}: {}", failure.offset, failure.partition, failure.why)
     }));
     let remaining = report.remaining.filter(|count| *count > 0);
     sentences.extend(remaining.map(|count| format!("Still to replay: {}", numbers::whole(count))));

@@ -46,10 +46,10 @@ pub(super) async fn page(
     Path(name): Path<String>,
     context: PageContext,
 ) -> Result<Markup, PageError> {
-    let inquiry = context.inquire().await?;
-    let group = find(&context, &inquiry, &name).await?;
+    let cluster_query = context.begin_query().await?;
+    let group = find(&context, &cluster_query, &name).await?;
     let steps = match context.fields.get("to") {
-        Some(_) => Some(plan(&inquiry, &group, &context.fields).await),
+        Some(_) => Some(plan(&cluster_query, &group, &context.fields).await),
         None => None,
     };
     let topics = group.topics().into_iter().map(|topic| (topic.as_str(), topic.as_str()));
@@ -76,17 +76,17 @@ pub(super) async fn page(
             None => p.quiet { "Nothing changes until you confirm the preview." },
         }
     };
-    Ok(with_notes(&inquiry, &name, "/groups", &content))
+    Ok(with_notes(&cluster_query, &name, "/groups", &content))
 }
 
 /// Computes the new offset of every selected partition of the group's topics. It is always within
 /// the partition's log.
 async fn plan(
-    inquiry: &ClusterQuery,
+    cluster_query: &ClusterQuery,
     group: &GroupLag,
     fields: &Fields,
 ) -> Result<Vec<Step>, Error> {
-    let view = inquiry.cluster().view();
+    let view = cluster_query.cluster().view();
     let only = fields.number("partition")?.map(PartitionIndex);
     let mut topics = group.topics();
     topics.retain(|topic| fields.get("topic").is_none_or(|wanted| wanted == topic.as_str()));
@@ -96,13 +96,17 @@ async fn plan(
     let needs = |what: &str| Error::Invalid(format!("enter {what}"));
     let at_time = match fields.text("to") {
         "time" => {
-            let at = OffsetAt::Timestamp(fields.time("time", inquiry.now)?.ok_or(needs("a time"))?);
+            let at = OffsetAt::Timestamp(
+                fields.time("time", cluster_query.now)?.ok_or(needs("a time"))?,
+            );
             let wanted: BTreeMap<_, _> = partitions.iter().map(|of| (of.clone(), at)).collect();
-            inquiry.call(inquiry.admin.list_offsets(&wanted, Isolation::ReadUncommitted)).await?
+            cluster_query
+                .call(cluster_query.admin.list_offsets(&wanted, Isolation::ReadUncommitted))
+                .await?
         }
         _ => BTreeMap::new(),
     };
-    let extents = inquiry.extents(&partitions, Isolation::ReadUncommitted).await;
+    let extents = cluster_query.extents(&partitions, Isolation::ReadUncommitted).await;
     let committed: BTreeMap<_, _> =
         group.positions.iter().map(|at| (&at.partition, at.committed)).collect();
     let mut steps = Vec::new();

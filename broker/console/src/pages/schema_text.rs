@@ -7,7 +7,7 @@ use maud::{Markup, html};
 use schemas::{Change, Format, Line, Version, difference};
 
 use super::words;
-use crate::text::{cut, indented};
+use crate::text::{indented, truncate};
 
 /// The maximum number of characters of a schema that are shown or compared.
 const CHARS_MAX: usize = 256 << 10;
@@ -46,7 +46,8 @@ impl Text {
     fn of(format: Format, schema: &str) -> Self {
         let json = (format != Format::Protobuf).then(|| indented(schema.as_bytes(), CHARS_MAX));
         let all = json.and_then(Result::ok).unwrap_or_else(|| schema.to_owned());
-        let lines: String = cut(&all, CHARS_MAX).split_inclusive('\n').take(LINES_MAX).collect();
+        let lines: String =
+            truncate(&all, CHARS_MAX).split_inclusive('\n').take(LINES_MAX).collect();
         Self { is_whole: lines == all, lines }
     }
 }

@@ -1,9 +1,9 @@
 //! `/topics/{topic}/search`: a search without a budget, which reports its progress as lines of
 //! JSON.
 //!
-//! The search advances by one turn for each line that the connection takes. A slow browser
-//! therefore slows its own search down and holds no turn meanwhile, and a closed connection cancels
-//! the search.
+//! The search advances by one time slice for each line that the connection accepts. A slow browser
+//! therefore slows its own search down and holds no permit meanwhile, and a closed connection
+//! cancels the search.
 
 use std::convert::Infallible;
 use std::sync::Arc;
@@ -21,9 +21,9 @@ use tokio::time::Instant;
 
 use super::admission::refusal;
 use super::context::{PageContext, PageError};
+use super::ranges::{Extents, remaining_text};
 use super::record_row::rows;
 use super::records::require_read;
-use super::stretches::{Extents, remaining_text};
 use super::tail::credential_of;
 use super::{histogram, numbers, record_query, words};
 use crate::decode::LISTED_CHARS;
@@ -34,7 +34,7 @@ use crate::sessions;
 struct Stream {
     context: PageContext,
     /// Collects the notes. Its deadline does not apply.
-    inquiry: ClusterQuery,
+    cluster_query: ClusterQuery,
     topic: String,
     search: Arc<Search>,
     goal: Goal,
@@ -93,8 +93,8 @@ pub(super) async fn stream(
 
 impl Stream {
     async fn begin(context: PageContext, name: String) -> Result<Self, PageError> {
-        let inquiry = context.inquire().await?;
-        let topic = inquiry.topic(&name).await?;
+        let cluster_query = context.begin_query().await?;
+        let topic = cluster_query.topic(&name).await?;
         require_read(&context, &name)?;
         let fields = &context.fields;
         let now = context.broker.date();
@@ -104,21 +104,21 @@ impl Stream {
         search.decodes.value |= goal == Goal::Count;
         let search = Arc::new(search);
         record_query::decoder(fields, LISTED_CHARS, &context.allowance).await?;
-        let extents = Extents::list(&inquiry, &topic, fields).await?;
+        let extents = Extents::list(&cluster_query, &topic, fields).await?;
         if !extents.has_gaps {
-            inquiry.excuse_brokers();
+            cluster_query.drop_broker_notes();
         }
-        let held_back = extents.held_back(&inquiry).await;
-        let stretches = extents.narrow(&inquiry, fields, &search).await?;
+        let held_back = extents.held_back(&cluster_query).await;
+        let ranges = extents.narrow(&cluster_query, fields, &search).await?;
         let cluster = sessions::for_searching(&context.broker, &context.user);
-        let schemas = &inquiry.schemas;
+        let schemas = &cluster_query.schemas;
         let user = &context.allowance;
-        let mut scan = Scan::new(Arc::clone(&search), goal, cluster, schemas, user, stretches);
+        let mut scan = Scan::new(Arc::clone(&search), goal, cluster, schemas, user, ranges);
         scan.chart_range(now);
         Ok(Self {
             credential: credential_of(&context),
             context,
-            inquiry,
+            cluster_query,
             topic: name,
             search,
             goal,
@@ -130,30 +130,30 @@ impl Stream {
         })
     }
 
-    /// Searches for one turn. Returns `None` if the user's password has changed.
+    /// Searches for one time slice. Returns `None` if the user's password has changed.
     async fn advance(&mut self) -> Option<Update> {
-        // A user who is over a quota waits without a turn.
+        // A user who is over a quota waits without a permit.
         tokio::time::sleep(self.scan.throttle).await;
-        self.scan.take_turn(&self.inquiry).await;
+        self.scan.run_time_slice(&self.cluster_query).await;
         if credential_of(&self.context) != self.credential {
             return None;
         }
         let found = self.scan.found();
         let rows = self.changed_rows(found.records).await;
-        let mut notes = self.inquiry.notes();
+        let mut notes = self.cluster_query.notes();
         if found.lacks_headroom || rows.is_err() {
             notes.push(refusal().1);
         }
-        let tally = &self.scan.tally;
+        let stats = &self.scan.stats;
         Some(Update {
             progress: 1.0 - self.scan.offsets_left() as f64 / self.offsets.max(1) as f64,
-            scanned: tally.scanned,
-            matches: tally.matches,
+            scanned: stats.scanned,
+            matches: stats.matches,
             held_back: self.held_back,
             summary: self.summary(),
             histogram: (self.goal == Goal::Count)
-                .then(|| histogram::chart(&tally.histogram).into_string()),
-            next: (!found.is_cut_short && rows.is_ok()).then(|| remaining_text(&found.remaining)),
+                .then(|| histogram::chart(&stats.histogram).into_string()),
+            next: (!found.is_truncated && rows.is_ok()).then(|| remaining_text(&found.remaining)),
             rows: rows.unwrap_or_default(),
             notes,
             done: self.scan.is_done(),
@@ -168,7 +168,8 @@ impl Stream {
         }
         let fields = &self.context.fields;
         let decoder = record_query::decoder(fields, LISTED_CHARS, &self.context.allowance).await?;
-        let records = decoder.decode_all(&self.inquiry, &self.context.allowance, records).await;
+        let records =
+            decoder.decode_all(&self.cluster_query, &self.context.allowance, records).await;
         let rows =
             rows(&records, &self.topic, fields, &self.search.filter, &self.context.allowance)?;
         self.sent = ids;
@@ -176,13 +177,13 @@ impl Stream {
     }
 
     fn summary(&self) -> String {
-        let tally = &self.scan.tally;
+        let stats = &self.scan.stats;
         let is_throttled = !self.scan.throttle.is_zero();
         format!(
             "{} {} in {}, {:.1}\u{a0}s{}",
-            numbers::whole(tally.matches),
-            words::agree(tally.matches as usize, "match", "matches"),
-            words::count(tally.scanned as usize, "record"),
+            numbers::whole(stats.matches),
+            words::agree(stats.matches as usize, "match", "matches"),
+            words::count(stats.scanned as usize, "record"),
             self.began.elapsed().as_secs_f64(),
             if is_throttled { ", slowed by a quota or the store" } else { "" },
         )

@@ -21,7 +21,7 @@ pub(super) async fn page(
     Path(name): Path<String>,
     context: PageContext,
 ) -> Result<Markup, PageError> {
-    context.inquire().await?.topic(&name).await?;
+    context.begin_query().await?.topic(&name).await?;
     let kinds = [
         ("text", "Text"),
         ("json", "JSON, checked"),

@@ -21,8 +21,8 @@ use super::form::{Done, Form};
 use super::layout::{in_path, layout, scrolling_table};
 use super::topic::{heading, sizes};
 use super::{numbers, words};
+use crate::auth::Mode;
 use crate::consumers;
-use crate::guard::Mode;
 use crate::query::{ClusterQuery, sentence};
 use crate::submissions::Fields;
 
@@ -30,7 +30,7 @@ use crate::submissions::Fields;
 const GROUPS_NAMED: usize = 10;
 
 /// The page of one resource's settings.
-struct Sheet<'a> {
+struct SettingsPage<'a> {
     context: &'a PageContext,
     /// The path of the page and of its form.
     path: String,
@@ -47,13 +47,13 @@ pub(super) async fn of_topic(
     Path(name): Path<String>,
     context: PageContext,
 ) -> Result<Markup, PageError> {
-    let inquiry = context.inquire().await?;
-    let topic = inquiry.topic(&name).await?;
+    let cluster_query = context.begin_query().await?;
+    let topic = cluster_query.topic(&name).await?;
     let resource = Resource::Topic(name.clone());
-    let entries = inquiry.call(inquiry.admin.describe_configs_with_synonyms(&resource));
+    let entries = cluster_query.call(cluster_query.admin.describe_configs_with_synonyms(&resource));
     let (entries, warning) =
-        Box::pin(join(entries, deletion_warning(&context, &inquiry, &topic))).await;
-    let sheet = Sheet {
+        Box::pin(join(entries, deletion_warning(&context, &cluster_query, &topic))).await;
+    let settings_page = SettingsPage {
         context: &context,
         path: format!("/topics/{name}/settings"),
         owner: Owner::Topic,
@@ -63,7 +63,7 @@ pub(super) async fn of_topic(
     let needs = (Operation::Delete, ResourceType::Topic, name.as_str());
     let content = html! {
         (heading(&name, "Settings"))
-        (sheet.render(entries))
+        (settings_page.render(entries))
         (context.deletion(&format!("/topics/{name}/delete"), needs, &warning))
     };
     Ok(layout(&name, "/topics", &content))
@@ -71,11 +71,18 @@ pub(super) async fn of_topic(
 
 /// Names the cluster, the size and the groups that deleting `topic` affects, and says whether it
 /// can be undone.
-async fn deletion_warning(context: &PageContext, inquiry: &ClusterQuery, topic: &Topic) -> String {
+async fn deletion_warning(
+    context: &PageContext,
+    cluster_query: &ClusterQuery,
+    topic: &Topic,
+) -> String {
     let all: Vec<_> = topic.topic_partitions().collect();
     let may_see = |group: &str| context.may(Operation::Describe, ResourceType::Group, group);
-    let (sizes, groups) =
-        join(sizes(inquiry, &all), consumers::groups(inquiry, Some(&topic.name), may_see)).await;
+    let (sizes, groups) = join(
+        sizes(cluster_query, &all),
+        consumers::groups(cluster_query, Some(&topic.name), may_see),
+    )
+    .await;
     let size = if sizes.len() == all.len() {
         numbers::bytes(sizes.values().sum::<i64>() as f64)
     } else {
@@ -102,20 +109,21 @@ async fn deletion_warning(context: &PageContext, inquiry: &ClusterQuery, topic: 
 }
 
 pub(super) async fn of_broker(context: PageContext) -> Result<Markup, PageError> {
-    let inquiry = context.inquire().await?;
+    let cluster_query = context.begin_query().await?;
     let id = broker(&context.fields)?;
     let image = context.broker.image();
     let here = context.broker.node_id();
     let example = image.brokers().active().map(|one| one.id).min_by_key(|id| *id != here);
     let entries = match id {
-        Some(_) => describe(&inquiry, id).await,
+        Some(_) => describe(&cluster_query, id).await,
         None => {
             let (set, own) =
-                Box::pin(join(describe(&inquiry, None), describe(&inquiry, example))).await;
+                Box::pin(join(describe(&cluster_query, None), describe(&cluster_query, example)))
+                    .await;
             set.map(|set| with_unset(set, &own.unwrap_or_default()))
         }
     };
-    let sheet = Sheet {
+    let settings_page = SettingsPage {
         context: &context,
         path: "/settings".into(),
         owner: Owner::Broker,
@@ -131,7 +139,7 @@ pub(super) async fn of_broker(context: PageContext) -> Result<Markup, PageError>
         @if let (None, Some(example)) = (id, example) {
             p.quiet { "These keys can be changed for all brokers at once. Until then, they show the values of broker " (example) "." }
         }
-        (sheet.render(entries))
+        (settings_page.render(entries))
     };
     Ok(layout("Broker settings", "/settings", &content))
 }
@@ -145,8 +153,13 @@ fn broker_page(id: Option<NodeId>) -> String {
     id.map_or("/settings".into(), |id| format!("/settings?broker={id}"))
 }
 
-async fn describe(inquiry: &ClusterQuery, id: Option<NodeId>) -> Result<Vec<ConfigEntry>, Error> {
-    inquiry.call(inquiry.admin.describe_configs_with_synonyms(&Resource::Broker(id))).await
+async fn describe(
+    cluster_query: &ClusterQuery,
+    id: Option<NodeId>,
+) -> Result<Vec<ConfigEntry>, Error> {
+    cluster_query
+        .call(cluster_query.admin.describe_configs_with_synonyms(&Resource::Broker(id)))
+        .await
 }
 
 /// Adds the keys that can be set for all brokers but are not, as one broker has them.
@@ -171,7 +184,7 @@ fn with_unset(mut entries: Vec<ConfigEntry>, example: &[ConfigEntry]) -> Vec<Con
     entries
 }
 
-impl Sheet<'_> {
+impl SettingsPage<'_> {
     fn render(&self, entries: Result<Vec<ConfigEntry>, Error>) -> Markup {
         let mut entries = match entries {
             Ok(entries) => entries,

@@ -30,12 +30,12 @@ pub(super) fn of_cluster(snapshot: &ClusterSnapshot) -> Markup {
 }
 
 /// Renders the totals and the partitions of a topic, as far as their leaders respond.
-pub(super) async fn of_topic(broker: &Broker, inquiry: &ClusterQuery, topic: &str) -> Markup {
+pub(super) async fn of_topic(broker: &Broker, cluster_query: &ClusterQuery, topic: &str) -> Markup {
     if broker.config().remote.store_url.is_none() {
         return Markup::default();
     }
     let request = DescribeUploads { topics: vec![topic.to_owned()] };
-    let reported = inquiry.ask_all(&request, "describe the uploads").await;
+    let reported = cluster_query.ask_all(&request, "describe the uploads").await;
     let mut all = Vec::from_iter(reported.into_iter().map(|(_, partition)| partition));
     if all.is_empty() {
         return Markup::default();

@@ -24,11 +24,11 @@ pub(super) async fn page(
     context: PageContext,
 ) -> Result<Markup, PageError> {
     let _permit = ASKING.acquire(context.allowance.tenant()).await;
-    let _reservation = context.allowance.charge_step(WORKSPACE_BYTES);
-    let inquiry = context.inquire().await?;
-    let registry = inquiry.registry();
-    let version = |number| inquiry.ask_registry(registry.version(&subject, number));
-    let mut all = inquiry.ask_registry(registry.versions(&subject)).await?;
+    let _reservation = context.allowance.reserve_for_step(WORKSPACE_BYTES);
+    let cluster_query = context.begin_query().await?;
+    let registry = cluster_query.registry();
+    let version = |number| cluster_query.ask_registry(registry.version(&subject, number));
+    let mut all = cluster_query.ask_registry(registry.versions(&subject)).await?;
     all.reverse();
     let shown = version(context.fields.number("version")?).await?;
     let previous = all.iter().copied().find(|number| *number < shown.version);
@@ -36,8 +36,8 @@ pub(super) async fn page(
         Some(number) => Some(version(Some(number)).await?),
         None => None,
     };
-    let compatibility = compatibility(&inquiry, &subject).await;
-    let versions = versions(&context, &inquiry, &shown, &all).await;
+    let compatibility = compatibility(&cluster_query, &subject).await;
+    let versions = versions(&context, &cluster_query, &shown, &all).await;
     let head = html! {
         (title("/schemas", "Schemas", &subject))
         dl.tiles {
@@ -55,15 +55,18 @@ pub(super) async fn page(
     let texts = PAGE_WORKERS.run(&context.allowance, render).await.ok_or_else(|| {
         PageError(StatusCode::SERVICE_UNAVAILABLE, "The schema cannot be shown.".into())
     })?;
-    inquiry.excuse_brokers();
+    cluster_query.drop_broker_notes();
     let content = html! { (head) (texts) (references) h2 { "Versions" } (versions) };
-    Ok(with_notes(&inquiry, &subject, "/schemas", &content))
+    Ok(with_notes(&cluster_query, &subject, "/schemas", &content))
 }
 
 /// Returns the compatibility level that applies to a subject, if the user may see it.
-async fn compatibility(inquiry: &ClusterQuery, subject: &str) -> Option<String> {
+async fn compatibility(cluster_query: &ClusterQuery, subject: &str) -> Option<String> {
     let target = format!("/config/{}?defaultToGlobal=true", escape(subject));
-    let config = inquiry.ask_registry(inquiry.registry().call("GET", &target, None)).await.ok()?;
+    let config = cluster_query
+        .ask_registry(cluster_query.registry().call("GET", &target, None))
+        .await
+        .ok()?;
     config["compatibilityLevel"].as_str().map(str::to_owned)
 }
 
@@ -109,14 +112,14 @@ fn qualified(subject: &str, referrer: &str) -> String {
 /// Renders a page of the versions, with their ids.
 async fn versions(
     context: &PageContext,
-    inquiry: &ClusterQuery,
+    cluster_query: &ClusterQuery,
     shown: &Version,
     all: &[i32],
 ) -> Markup {
     let here = address(&shown.subject);
     let pages = format!("{here}?version={}&page=", shown.version);
     let (rows, links) = paging::page(all, context.fields.text("page"), &pages);
-    let ids = ids(inquiry, &shown.subject, rows).await;
+    let ids = ids(cluster_query, &shown.subject, rows).await;
     let head = html! {
         th scope="col" { "Version" }
         th.number scope="col" { "Schema id" }
@@ -145,8 +148,8 @@ async fn versions(
 
 /// Returns the ids of as many versions as one step has time for. Each reply contains a schema, so
 /// they are requested one by one.
-async fn ids(inquiry: &ClusterQuery, subject: &str, numbers: &[i32]) -> BTreeMap<i32, i32> {
-    let registry = inquiry.registry();
+async fn ids(cluster_query: &ClusterQuery, subject: &str, numbers: &[i32]) -> BTreeMap<i32, i32> {
+    let registry = cluster_query.registry();
     let mut ids = BTreeMap::new();
     let step = async {
         for &number in numbers {
@@ -154,8 +157,8 @@ async fn ids(inquiry: &ClusterQuery, subject: &str, numbers: &[i32]) -> BTreeMap
         }
         Ok(())
     };
-    if let Err(error) = inquiry.ask_registry(step).await {
-        inquiry.note(format!("The ids of some versions are missing: {error}"));
+    if let Err(error) = cluster_query.ask_registry(step).await {
+        cluster_query.note(format!("The ids of some versions are missing: {error}"));
     }
     ids
 }

@@ -22,8 +22,8 @@ pub(super) static ASKING: TenantLimiter = TenantLimiter::new(4, 1);
 
 pub(super) async fn page(context: PageContext) -> Result<Markup, PageError> {
     let _permit = ASKING.acquire(context.allowance.tenant()).await;
-    let inquiry = context.inquire().await?;
-    let content = match inquiry.ask_registry(inquiry.registry().subjects()).await {
+    let cluster_query = context.begin_query().await?;
+    let content = match cluster_query.ask_registry(cluster_query.registry().subjects()).await {
         Ok(subjects) => list(&context, subjects).await?,
         Err(RegistryError::Absent(_)) => html! {
             p { "The schema registry is not enabled. To enable it, set " code { "schema.registry.enable=true" } " for all brokers." }
@@ -31,17 +31,17 @@ pub(super) async fn page(context: PageContext) -> Result<Markup, PageError> {
         },
         Err(error) => return Err(error.into()),
     };
-    inquiry.excuse_brokers();
-    Ok(with_notes(&inquiry, "Schemas", "/schemas", &html! { h1 { "Schemas" } (content) }))
+    cluster_query.drop_broker_notes();
+    Ok(with_notes(&cluster_query, "Schemas", "/schemas", &html! { h1 { "Schemas" } (content) }))
 }
 
 /// Renders a page of the subjects that match the search.
 async fn list(context: &PageContext, mut subjects: Vec<String>) -> Result<Markup, PageError> {
     let part = context.fields.text("q").trim();
     let wanted = part.to_owned();
-    let payer = context.allowance.clone();
+    let allowance = context.allowance.clone();
     let narrow = move || {
-        let reservation = payer.try_reserve(
+        let reservation = allowance.try_reserve(
             subjects.iter().map(|subject| size_of_val(subject) + subject.len()).sum(),
         )?;
         subjects.retain(|subject| subject.contains(&wanted));
@@ -97,14 +97,15 @@ pub(super) fn topic_link(context: &PageContext, subject: &str) -> Option<Markup>
 
 /// Renders the links to the subjects of a topic. A topic's page does not depend on the registry, so
 /// a failure renders nothing.
-pub(super) async fn of_topic(inquiry: &ClusterQuery, topic: &str) -> Markup {
-    let registry = inquiry.registry();
+pub(super) async fn of_topic(cluster_query: &ClusterQuery, topic: &str) -> Markup {
+    let registry = cluster_query.registry();
     let mut links = Vec::new();
     for (end, part) in PARTS {
         let subject = format!("{topic}{end}");
         // Unlike a request for the subject, a list leaves no denial in the audit log.
         let target = format!("/subjects?subjectPrefix={}&limit=1", escape(&subject));
-        let Ok(listed) = inquiry.ask_registry(registry.call("GET", &target, None)).await else {
+        let Ok(listed) = cluster_query.ask_registry(registry.call("GET", &target, None)).await
+        else {
             break;
         };
         if listed[0] == subject {

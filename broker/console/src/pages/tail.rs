@@ -20,12 +20,12 @@ use serde::Serialize;
 
 use super::admission::refusal;
 use super::context::{PageContext, PageError};
+use super::ranges::{Extents, Positions, parse_positions, positions_text};
 use super::record_query;
 use super::record_row::rows;
 use super::records::require_read;
-use super::stretches::{Extents, Positions, parse_positions, positions_text};
 use crate::decode::LISTED_CHARS;
-use crate::search::{Search, Stretch};
+use crate::search::{PartitionRange, Search};
 
 /// The pause between reads.
 const PAUSE: Duration = Duration::from_millis(500);
@@ -59,7 +59,7 @@ pub(super) async fn stream(
     headers: HeaderMap,
     context: PageContext,
 ) -> Result<Response, PageError> {
-    context.inquire().await?.topic(&topic).await?;
+    context.begin_query().await?.topic(&topic).await?;
     require_read(&context, &topic)?;
     let search = record_query::search(&context.fields, context.broker.date())?;
     let search = Search { newest_first: true, limit: RECORDS, ..search };
@@ -94,24 +94,26 @@ pub(super) fn credential_of(context: &PageContext) -> Option<Arc<ScramCredential
 impl Tail {
     /// Returns the records since the positions, and advances the positions to the end.
     async fn read(&mut self) -> Result<Update, PageError> {
-        let inquiry = self.context.inquire().await?;
+        let cluster_query = self.context.begin_query().await?;
         let fields = &self.context.fields;
-        let topic = inquiry.topic(&self.topic).await?;
+        let topic = cluster_query.topic(&self.topic).await?;
         let decoder = record_query::decoder(fields, LISTED_CHARS, &self.context.allowance).await?;
-        let Extents { mut stretches, has_gaps } = Extents::list(&inquiry, &topic, fields).await?;
+        let Extents { mut ranges, has_gaps } =
+            Extents::list(&cluster_query, &topic, fields).await?;
         if !has_gaps {
-            inquiry.excuse_brokers();
+            cluster_query.drop_broker_notes();
         }
-        for Stretch { partition, offsets } in &mut stretches {
+        for PartitionRange { partition, offsets } in &mut ranges {
             let shown = self.positions.insert(partition.partition, offsets.end);
             offsets.start = offsets.start.max(shown.unwrap_or(offsets.end));
         }
-        let found = self.search.run(&inquiry, &self.context.allowance, stretches).await;
-        let mut passed_over: i64 = found.remaining.iter().map(Stretch::count).sum();
-        let records = decoder.decode_all(&inquiry, &self.context.allowance, found.records).await;
+        let found = self.search.run(&cluster_query, &self.context.allowance, ranges).await;
+        let mut passed_over: i64 = found.remaining.iter().map(PartitionRange::count).sum();
+        let records =
+            decoder.decode_all(&cluster_query, &self.context.allowance, found.records).await;
         let rows =
             rows(&records, &topic.name, fields, &self.search.filter, &self.context.allowance);
-        let mut notes = inquiry.notes();
+        let mut notes = cluster_query.notes();
         if found.lacks_headroom || rows.is_err() {
             notes.push(refusal().1);
         }

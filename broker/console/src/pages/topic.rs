@@ -20,8 +20,8 @@ use super::widgets::{tile, title};
 use super::words::NONE_FOUND;
 use super::{clients, groups, numbers, records, store, subjects, topic_changes, words};
 use crate::consumers;
-use crate::history::{Rates, Track};
-use crate::observer::{ANSWER_WAIT, PeerResponse, Question, query_all};
+use crate::history::{Rates, Series};
+use crate::observer::{ANSWER_WAIT, PeerQuery, PeerResponse, query_all};
 use crate::query::ClusterQuery;
 
 /// The number of records to show, and of clients.
@@ -34,22 +34,22 @@ pub(super) async fn page(
     Path(name): Path<String>,
     context: PageContext,
 ) -> Result<Markup, PageError> {
-    let inquiry = context.inquire().await?;
-    let topic = inquiry.topic(&name).await?;
+    let cluster_query = context.begin_query().await?;
+    let topic = cluster_query.topic(&name).await?;
     let all: Vec<TopicPartition> = topic.topic_partitions().collect();
     let may_see = |group: &str| context.may(Operation::Describe, ResourceType::Group, group);
-    let question = Question::TopicHistory(name.clone());
+    let peer_query = PeerQuery::TopicHistory(name.clone());
     let (extents, sizes, newest, readers, traffic) = Box::pin(join5(
-        inquiry.extents(&all, Isolation::ReadUncommitted),
-        sizes(&inquiry, &all),
-        records::newest(&context, &inquiry, &topic, RECORDS),
-        consumers::groups(&inquiry, Some(&topic.name), may_see),
-        query_all(&context.console.observer, &context.broker, &question),
+        cluster_query.extents(&all, Isolation::ReadUncommitted),
+        sizes(&cluster_query, &all),
+        records::newest(&context, &cluster_query, &topic, RECORDS),
+        consumers::groups(&cluster_query, Some(&topic.name), may_see),
+        query_all(&context.console.observer, &context.broker, &peer_query),
     ))
     .await;
-    let clients = clients::of_topic(&inquiry, Some(&name)).await;
-    let uploads = Box::pin(store::of_topic(&context.broker, &inquiry, &name)).await;
-    let schemas = Box::pin(subjects::of_topic(&inquiry, &name)).await;
+    let clients = clients::of_topic(&cluster_query, Some(&name)).await;
+    let uploads = Box::pin(store::of_topic(&context.broker, &cluster_query, &name)).await;
+    let schemas = Box::pin(subjects::of_topic(&cluster_query, &name)).await;
     let last_write_ms = context.console.pipelines(ANSWER_WAIT).await.last_write_ms(&name);
     let content = html! {
         (heading(&name, "Overview"))
@@ -64,7 +64,7 @@ pub(super) async fn page(
         (uploads)
         (schemas)
         h2 { "Consumer groups" }
-        @if readers.is_empty() && !inquiry.is_complete() {
+        @if readers.is_empty() && !cluster_query.is_complete() {
             p.quiet { (NONE_FOUND) }
         } @else if readers.is_empty() {
             p.quiet { "No group has committed offsets for this topic." }
@@ -80,7 +80,7 @@ pub(super) async fn page(
         pre.command { (command_line("sapwood topic consume", &name, "-o end")) "\n" (command_line("sapwood topic describe", &name, "-p -c")) }
         p.quiet { "Topic id: " code { (topic.id) } }
     };
-    Ok(with_notes(&inquiry, &name, "/topics", &content))
+    Ok(with_notes(&cluster_query, &name, "/topics", &content))
 }
 
 /// Renders the name of a topic, and the links to its pages. `here` is the label of the current one.
@@ -97,10 +97,11 @@ pub(super) fn heading(name: &str, here: &str) -> Markup {
 }
 
 /// Returns the size of each partition on its leader.
-pub(super) async fn sizes(inquiry: &ClusterQuery, all: &[TopicPartition]) -> Sizes {
-    let led = inquiry.by_leader(all);
-    let requests = led.iter().map(|(leader, led)| inquiry.admin.sizes_on(*leader, led)).collect();
-    inquiry.get_all(requests).await.into_iter().flatten().collect()
+pub(super) async fn sizes(cluster_query: &ClusterQuery, all: &[TopicPartition]) -> Sizes {
+    let led = cluster_query.by_leader(all);
+    let requests =
+        led.iter().map(|(leader, led)| cluster_query.admin.sizes_on(*leader, led)).collect();
+    cluster_query.get_all(requests).await.into_iter().flatten().collect()
 }
 
 fn tiles(topic: &Topic, extents: &Extents, sizes: &Sizes) -> Markup {
@@ -148,15 +149,15 @@ fn charts(answers: Vec<(NodeId, PeerResponse<Vec<Rates>>)>) -> Markup {
     let mut histories = Vec::new();
     let mut missing = Vec::new();
     for (id, answer) in answers {
-        match answer.given() {
+        match answer.into_answer() {
             Some(history) => histories.push(history),
             None => missing.push(id),
         }
     }
-    let track = Track::sum(histories.iter().map(Vec::as_slice));
+    let series = Series::sum(histories.iter().map(Vec::as_slice));
     html! {
-        @if track.has_points() {
-            div.charts { (throughput(&track)) }
+        @if series.has_points() {
+            div.charts { (throughput(&series)) }
             @if !missing.is_empty() {
                 p.quiet {
                     "The charts leave out " (words::agree(missing.len(), "broker ", "brokers "))

@@ -16,7 +16,7 @@ use super::widgets::{health, or_dash, overloaded, size};
 use super::{numbers, paging, words};
 use crate::history::Rates;
 use crate::snapshot::{ClusterSnapshot, Member};
-use crate::state::{Console, SURVEY_WAIT};
+use crate::state::{Console, SNAPSHOT_WAIT};
 
 /// A row in the list of topics.
 pub(super) struct TopicRow {
@@ -64,8 +64,8 @@ pub(super) enum Sort {
 /// Returns the topics that the viewer may see, sorted by name.
 pub(super) fn list(snapshot: &ClusterSnapshot, viewer: &Viewer) -> Vec<TopicRow> {
     let mut worst = BTreeMap::new();
-    for troubled in &snapshot.troubled {
-        worst.entry(&troubled.id.topic).or_insert(troubled.condition);
+    for unhealthy in &snapshot.unhealthy {
+        worst.entry(&unhealthy.id.topic).or_insert(unhealthy.condition);
     }
     let visible = snapshot.image.topics().iter().filter(|topic| viewer.may_name_topic(&topic.name));
     let listed = visible.map(|topic| {
@@ -94,7 +94,7 @@ pub(super) async fn page(
     viewer: Viewer,
 ) -> Response {
     let Some(broker) = console.broker() else { return starting() };
-    let Some(snapshot) = console.snapshot(SURVEY_WAIT).await else { return overloaded() };
+    let Some(snapshot) = console.snapshot(SNAPSHOT_WAIT).await else { return overloaded() };
     let all = snapshot.work(broker, || list(&snapshot, &viewer));
     let wants_internal = params.internal.is_some();
     let mut shown: Vec<&TopicRow> = all

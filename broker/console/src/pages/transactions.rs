@@ -27,9 +27,10 @@ type Open = Vec<(String, TransactionDescription)>;
 type Blocked = (TopicPartition, Offset, Option<BlockingTransaction>);
 
 pub(super) async fn page(context: PageContext) -> Result<Markup, PageError> {
-    let inquiry = context.inquire().await?;
-    let (open, blocked) = Box::pin(join(open(&inquiry), blocked(&context, &inquiry))).await;
-    let none = |text: &'static str| if inquiry.is_complete() { text } else { NONE_FOUND };
+    let cluster_query = context.begin_query().await?;
+    let (open, blocked) =
+        Box::pin(join(open(&cluster_query), blocked(&context, &cluster_query))).await;
+    let none = |text: &'static str| if cluster_query.is_complete() { text } else { NONE_FOUND };
     let content = html! {
         h1 { "Transactions" }
         h2 { "Open transactions" }
@@ -42,47 +43,51 @@ pub(super) async fn page(context: PageContext) -> Result<Markup, PageError> {
         h2 { "On the command line" }
         pre.command { "sapwood txn list --states ongoing\nsapwood txn find-hanging" }
     };
-    Ok(with_notes(&inquiry, "Transactions", "/transactions", &content))
+    Ok(with_notes(&cluster_query, "Transactions", "/transactions", &content))
 }
 
 /// Returns the open transactions, oldest first.
-async fn open(inquiry: &ClusterQuery) -> Open {
-    inquiry.check_coordinators(TopicName::TRANSACTION_STATE);
+async fn open(cluster_query: &ClusterQuery) -> Open {
+    cluster_query.check_coordinators(TopicName::TRANSACTION_STATE);
     let states = ["Ongoing", "PrepareCommit", "PrepareAbort"].map(String::from).into();
-    let admin = &inquiry.admin;
+    let admin = &cluster_query.admin;
     let filter = TransactionFilter { states, ..TransactionFilter::default() };
     let lists =
-        inquiry.reachable.iter().map(|id| admin.list_transactions_of(*id, &filter)).collect();
-    let mut listed: Vec<_> = inquiry.get_all(lists).await.into_iter().flatten().collect();
-    limit(inquiry, &mut listed, "open transactions");
+        cluster_query.reachable.iter().map(|id| admin.list_transactions_of(*id, &filter)).collect();
+    let mut listed: Vec<_> = cluster_query.get_all(lists).await.into_iter().flatten().collect();
+    limit(cluster_query, &mut listed, "open transactions");
     let mut requests = Vec::new();
     for one in listed {
         requests.push(async move {
             admin.describe_transaction(&one.id).await.map(|found| (one.id, found))
         });
     }
-    let mut open = inquiry.get_all(requests).await;
+    let mut open = cluster_query.get_all(requests).await;
     open.sort_by_key(|(_, transaction)| transaction.started);
     open
 }
 
 /// Returns the partitions whose last stable offset is behind their high watermark, the longest idle
 /// first.
-async fn blocked(context: &PageContext, inquiry: &ClusterQuery) -> Vec<Blocked> {
-    let view =
-        inquiry.get(inquiry.cluster().refresh(TopicSelection::All)).await.unwrap_or_default();
+async fn blocked(context: &PageContext, cluster_query: &ClusterQuery) -> Vec<Blocked> {
+    let view = cluster_query
+        .get(cluster_query.cluster().refresh(TopicSelection::All))
+        .await
+        .unwrap_or_default();
     let all: Vec<_> = view.topics.values().flat_map(|topic| topic.topic_partitions()).collect();
     // The ends are listed first, so that records which arrive in between do not look like an open
     // transaction.
-    let ends = inquiry.offsets(&all, OffsetAt::End, Isolation::ReadUncommitted).await;
+    let ends = cluster_query.offsets(&all, OffsetAt::End, Isolation::ReadUncommitted).await;
     let mut stable =
-        Vec::from_iter(inquiry.offsets(&all, OffsetAt::End, Isolation::ReadCommitted).await);
+        Vec::from_iter(cluster_query.offsets(&all, OffsetAt::End, Isolation::ReadCommitted).await);
     stable.retain(|(of, stable)| ends.get(of).is_some_and(|end| stable < end));
-    limit(inquiry, &mut stable, "partitions with an open transaction");
+    limit(cluster_query, &mut stable, "partitions with an open transaction");
     let mut readable: Vec<_> = stable.iter().map(|(of, _)| of.clone()).collect();
     readable.retain(|of| context.may(Operation::Read, ResourceType::Topic, &of.topic));
-    let producers =
-        inquiry.get(inquiry.admin.describe_producers(readable)).await.unwrap_or_default();
+    let producers = cluster_query
+        .get(cluster_query.admin.describe_producers(readable))
+        .await
+        .unwrap_or_default();
     let describe = |(partition, offset): (TopicPartition, Offset)| {
         let mut known = producers.get(&partition).into_iter().flatten().flatten();
         let blocking =
@@ -99,9 +104,9 @@ async fn blocked(context: &PageContext, inquiry: &ClusterQuery) -> Vec<Blocked> 
     blocked
 }
 
-fn limit<T>(inquiry: &ClusterQuery, items: &mut Vec<T>, what: &str) {
+fn limit<T>(cluster_query: &ClusterQuery, items: &mut Vec<T>, what: &str) {
     if items.len() > DESCRIBED_MAX {
-        inquiry.note(format!("Only {DESCRIBED_MAX} of {} {what} are shown.", items.len()));
+        cluster_query.note(format!("Only {DESCRIBED_MAX} of {} {what} are shown.", items.len()));
         items.truncate(DESCRIBED_MAX);
     }
 }
@@ -150,7 +155,7 @@ fn blocked_table(context: &PageContext, blocked: &[Blocked], open: &Open) -> Mar
                 td.number.wide { (numbers::whole(offset.get())) }
                 @if let Some(one) = blocking {
                     // The timestamp of a record can be older than its transaction, so the
-                    // coordinator has the last word.
+                    // coordinator's start time takes precedence.
                     @let known = open.iter().find(|(_, known)| known.producer == one.producer && known.partitions.contains(partition));
                     td.wide { @match known { Some((id, _)) => (id), None => (one.producer) } }
                     td.number { (numbers::duration(one.idle)) " ago" }

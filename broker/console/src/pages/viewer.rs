@@ -15,7 +15,7 @@ use crate::state::Console;
 #[derive(Clone, Debug)]
 pub(super) struct Viewer {
     permissions: Option<Permissions>,
-    /// True if the broker has no authorizer. Otherwise a request without rights sees no names.
+    /// True if the broker has no authorizer. Otherwise a request without permissions sees no names.
     is_open: bool,
 }
 

@@ -1,4 +1,4 @@
-//! A quick test for Confluent's framing, so that a search pays nothing for schemas unless its
+//! A quick test for Confluent's framing, so that a search does no work for schemas unless its
 //! records name one.
 
 use client::consumer::Record;

@@ -57,10 +57,10 @@ pub(crate) struct Search {
     pub(crate) limit: usize,
 }
 
-/// Offsets that are to be searched. If a partition has two stretches, the second one is unlikely to
+/// Offsets that are to be searched. If a partition has two ranges, the second one is unlikely to
 /// have matches, and is read last.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Stretch {
+pub(crate) struct PartitionRange {
     pub(crate) partition: TopicPartition,
     pub(crate) offsets: Range<i64>,
 }
@@ -69,15 +69,16 @@ pub(crate) struct Stretch {
 #[derive(Debug)]
 pub(crate) struct Found {
     pub(crate) records: Vec<Record>,
-    /// The stretches for the next page. None of them is empty.
-    pub(crate) remaining: Vec<Stretch>,
+    /// The ranges for the next page. None of them is empty.
+    pub(crate) remaining: Vec<PartitionRange>,
     /// The number of records that were compared.
     pub(crate) scanned: u64,
     /// True if records that have not been scanned may still belong on the page.
-    pub(crate) is_cut_short: bool,
-    /// True if records could not be read, or not completely. The notes of the inquiry say why.
+    pub(crate) is_truncated: bool,
+    /// True if records could not be read, or not completely. The notes of the cluster query say
+    /// why.
     pub(crate) has_gaps: bool,
-    /// True if records are missing because the tenant has no room for them. They are in
+    /// True if records are missing because the tenant has no headroom for them. They are in
     /// `remaining`.
     pub(crate) lacks_headroom: bool,
     /// The reservation for the records, once their scan has ended.
@@ -88,18 +89,18 @@ impl Search {
     /// Searches until a page is complete, or its budget of time or bytes is spent.
     pub(crate) async fn run(
         &self,
-        inquiry: &ClusterQuery,
+        cluster_query: &ClusterQuery,
         user: &Allowance,
-        stretches: Vec<Stretch>,
+        ranges: Vec<PartitionRange>,
     ) -> Found {
-        let cluster = inquiry.cluster().clone();
+        let cluster = cluster_query.cluster().clone();
         let search = Arc::new(self.clone());
         let mut scan =
-            Scan::new(search, Goal::QuickPage, cluster, &inquiry.schemas, user, stretches);
-        let deadline = inquiry.step_deadline();
+            Scan::new(search, Goal::QuickPage, cluster, &cluster_query.schemas, user, ranges);
+        let deadline = cluster_query.step_deadline();
         let advance = async {
             let _permit = RUNNING.acquire(user.tenant()).await;
-            scan.advance(inquiry, deadline).await;
+            scan.advance(cluster_query, deadline).await;
         };
         // A window changes the scan only when it completes, so the deadline may cancel it at any
         // point.
@@ -108,7 +109,7 @@ impl Search {
     }
 }
 
-impl Stretch {
+impl PartitionRange {
     /// Returns the number of offsets.
     pub(crate) fn count(&self) -> i64 {
         (self.offsets.end - self.offsets.start).max(0)

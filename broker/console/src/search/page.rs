@@ -1,8 +1,8 @@
 //! A page: the first matches of a search.
 //!
-//! The matches of all stretches are merged by timestamp, but those of one stretch keep their order.
-//! The page therefore holds the beginning of each stretch's matches, and the next page can resume
-//! each stretch at a single offset.
+//! The matches of all ranges are merged by timestamp, but those of one range keep their order.
+//! The page therefore holds the beginning of each range's matches, and the next page can resume
+//! each range at a single offset.
 
 use std::collections::BTreeMap;
 
@@ -24,13 +24,13 @@ pub(super) struct Page {
     newest_first: bool,
     records: BTreeMap<Place, Record>,
     bytes: usize,
-    /// The size at which it is full. That much is charged from the start.
+    /// The size at which it is full. That much is reserved from the start.
     pub(super) bytes_max: usize,
     user: Allowance,
     reservation: Reservation,
-    /// True if the tenant had no room for a record or a batch.
+    /// True if the tenant had no headroom for a record or a batch.
     pub(super) lacks_headroom: bool,
-    /// The share of each stretch.
+    /// The share of each range.
     shares: Vec<Share>,
 }
 
@@ -38,7 +38,7 @@ pub(super) struct Page {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 struct Place {
     rank: i64,
-    stretch: usize,
+    range: usize,
     number: usize,
 }
 
@@ -54,9 +54,9 @@ struct Share {
 }
 
 impl Page {
-    pub(super) fn new(search: &Search, stretches: usize, user: &Allowance) -> Self {
+    pub(super) fn new(search: &Search, ranges: usize, user: &Allowance) -> Self {
         let mut bytes_max = PAGE_BYTES_MAX;
-        // Its records are also decoded and rendered, and the tenant's other pages need room too.
+        // Its records are also decoded and rendered, and the tenant's other pages need memory too.
         while bytes_max > PAGE_BYTES_MIN && !user.has_headroom(4 * bytes_max) {
             bytes_max /= 2;
         }
@@ -69,25 +69,25 @@ impl Page {
             user: user.clone(),
             reservation: user.reserve(bytes_max),
             lacks_headroom: false,
-            shares: vec![Share { rank: i64::MIN, count: 0, left_out: None }; stretches],
+            shares: vec![Share { rank: i64::MIN, count: 0, left_out: None }; ranges],
         }
     }
 
-    /// Returns the number of further matches of a stretch that may belong on the page.
-    pub(super) fn headroom_for(&self, stretch: usize) -> usize {
-        let share = &self.shares[stretch];
+    /// Returns the number of further matches of a range that may belong on the page.
+    pub(super) fn headroom_for(&self, range: usize) -> usize {
+        let share = &self.shares[range];
         if share.left_out.is_some() { 0 } else { self.limit.saturating_sub(share.count) }
     }
 
-    /// Returns the offset of the first match of a stretch that is not on the page.
-    pub(super) fn left_out(&self, stretch: usize) -> Option<i64> {
-        self.shares[stretch].left_out
+    /// Returns the offset of the first match of a range that is not on the page.
+    pub(super) fn left_out(&self, range: usize) -> Option<i64> {
+        self.shares[range].left_out
     }
 
-    /// Adds the next matches of a stretch, in the order of the search. `left_out` is the offset of
+    /// Adds the next matches of a range, in the order of the search. `left_out` is the offset of
     /// a match that follows them.
-    pub(super) fn add(&mut self, stretch: usize, matches: Vec<Record>, left_out: Option<i64>) {
-        let share = &mut self.shares[stretch];
+    pub(super) fn add(&mut self, range: usize, matches: Vec<Record>, left_out: Option<i64>) {
+        let share = &mut self.shares[range];
         if share.left_out.is_some() {
             return;
         }
@@ -97,12 +97,12 @@ impl Page {
             share.rank = share.rank.max(if self.newest_first { !time } else { time });
             share.count += 1;
             self.bytes += weight(&record);
-            self.records.insert(Place { rank: share.rank, stretch, number: share.count }, record);
+            self.records.insert(Place { rank: share.rank, range, number: share.count }, record);
         }
         while is_overfull(self.records.len(), self.limit, self.bytes, self.bytes_max) {
             self.leave_out_last();
         }
-        // Only a single record can exceed the size that is charged already.
+        // Only a single record can exceed the size that is reserved already.
         if !self.user.try_resize(&mut self.reservation, self.bytes.max(self.bytes_max)) {
             self.lacks_headroom = true;
             self.leave_out_last();
@@ -112,7 +112,7 @@ impl Page {
     fn leave_out_last(&mut self) {
         let (place, record) = self.records.pop_last().expect("an empty page fits");
         self.bytes -= weight(&record);
-        self.shares[place.stretch].left_out = Some(record.offset.get());
+        self.shares[place.range].left_out = Some(record.offset.get());
     }
 
     /// Returns the reservation for its records, which must live as long as they do.

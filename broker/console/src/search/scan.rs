@@ -1,4 +1,4 @@
-//! A scan: the progress of a search. It reads the windows of all stretches in rounds, a few at a
+//! A scan: the progress of a search. It reads the windows of all ranges round-robin, a few at a
 //! time.
 
 use std::collections::VecDeque;
@@ -16,14 +16,14 @@ use server::scheduling::TenantLimiter;
 use tokio::time::Instant;
 
 use super::page::Page;
-use super::window::{Reader, Tally, Window};
+use super::window::{Reader, SearchStats, Window};
 use super::workers::{PAGE_WORKERS, STREAM_WORKERS};
-use super::{BUDGET_BYTES, Found, Search, Stretch};
+use super::{BUDGET_BYTES, Found, PartitionRange, Search};
 use crate::query::{ClusterQuery, sentence};
 use crate::schema_cache::{SchemaCache, TOO_SLOW};
 
 /// The size of a fetch. For a quick page it shrinks with the number of partitions, so that one
-/// round fits into the budget.
+/// fetch from each partition fits into the budget.
 const FETCH_BYTES: Range<usize> = 16 << 10..1 << 20;
 /// The size of a window in a search without a budget. The last fetch of a window reads beyond its
 /// end, so large ones waste less.
@@ -35,13 +35,13 @@ const WINDOW_TIME: Duration = Duration::from_millis(250);
 const GROWTH_MAX: f64 = 16.0;
 /// The number of windows that a scan reads at once.
 const CONCURRENT_MAX: usize = 4;
-/// The room that its tenant needs before a scan reads more than one window at once.
+/// The headroom that its tenant needs before a scan reads more than one window at once.
 const CONCURRENT_HEADROOM_BYTES: usize = 24 << 20;
-/// The time after which a scan without a budget ends its turn.
-const TURN_TIME: Duration = Duration::from_millis(400);
+/// The time after which a scan without a budget releases its permit.
+const TIME_SLICE: Duration = Duration::from_millis(400);
 
-/// Limits the scans without a budget that read at once, and with them the memory for fetches. Those
-/// of one user take turns.
+/// Limits the scans without a budget that read at once, and with them the memory for fetches. The
+/// scans of one user run one at a time.
 static READING: TenantLimiter = TenantLimiter::new(4, 1);
 
 /// The point at which a scan ends.
@@ -62,22 +62,22 @@ pub(crate) struct Scan {
     goal: Goal,
     reader: Arc<Reader>,
     cursors: Vec<Cursor>,
-    /// The indexes of the cursors that wait for their next window: first stretches, and second
+    /// The indexes of the cursors that wait for their next window: first ranges, and second
     /// ones.
     queues: [VecDeque<usize>; 2],
     page: Page,
-    pub(crate) tally: Tally,
+    pub(crate) stats: SearchStats,
     spent_bytes: usize,
     /// The time for which a quota delays the next fetch.
     pub(crate) throttle: Duration,
     has_gaps: bool,
 }
 
-/// The progress in one stretch.
+/// The progress in one range.
 #[derive(Debug)]
 struct Cursor {
     /// The offsets that have not been scanned.
-    rest: Stretch,
+    rest: PartitionRange,
     is_second: bool,
     /// The number of offsets in the next window. It adapts to the size of the records.
     span: i64,
@@ -89,23 +89,23 @@ enum Outcome {
     Read(Box<Window>, Duration),
     /// Retention has overtaken the scan, and the log now starts at this offset.
     Deleted(i64),
-    /// The tenant has no room for the next batch.
+    /// The tenant has no headroom for the next batch.
     NoHeadroom,
     Failed(Error),
 }
 
 impl Scan {
-    /// Prepares a scan. The stretches of a partition must be adjacent in the list.
+    /// Prepares a scan. The ranges of a partition must be adjacent in the list.
     pub(crate) fn new(
         search: Arc<Search>,
         goal: Goal,
         cluster: Cluster,
         schemas: &SchemaCache,
         user: &Allowance,
-        stretches: Vec<Stretch>,
+        ranges: Vec<PartitionRange>,
     ) -> Self {
         let reader = if goal == Goal::QuickPage {
-            let share = BUDGET_BYTES / 4 / stretches.len().max(1);
+            let share = BUDGET_BYTES / 4 / ranges.len().max(1);
             let fetch_bytes = share.clamp(FETCH_BYTES.start, FETCH_BYTES.end);
             Reader {
                 cluster,
@@ -128,7 +128,7 @@ impl Scan {
         };
         let mut cursors = Vec::<Cursor>::new();
         let mut queues = <[VecDeque<usize>; 2]>::default();
-        for rest in stretches {
+        for rest in ranges {
             let is_second = cursors.last().is_some_and(|it| it.rest.partition == rest.partition);
             queues[usize::from(is_second)].push_back(cursors.len());
             cursors.push(Cursor { rest, is_second, span: search.limit as i64, has_failed: false });
@@ -140,7 +140,7 @@ impl Scan {
             reader: Arc::new(reader),
             cursors,
             queues,
-            tally: Tally::default(),
+            stats: SearchStats::default(),
             spent_bytes: 0,
             throttle: Duration::ZERO,
             has_gaps: false,
@@ -153,23 +153,23 @@ impl Scan {
         let times = self.search.filter.times;
         let last = times.to.map(|to| TimestampMs(to.get() - 1)).or(times.from.map(|_| now));
         for time in [times.from, last].into_iter().flatten() {
-            self.tally.histogram.cover(time);
+            self.stats.histogram.cover(time);
         }
     }
 
-    /// Waits for the user's turn, and advances until that ends. The caller must wait for
-    /// [`Self::throttle`] before the next turn.
-    pub(crate) async fn take_turn(&mut self, inquiry: &ClusterQuery) {
+    /// Waits for a permit, and advances for one time slice. The caller must wait for
+    /// [`Self::throttle`] before the next time slice.
+    pub(crate) async fn run_time_slice(&mut self, cluster_query: &ClusterQuery) {
         let _permit = READING.acquire(self.reader.user.tenant()).await;
-        self.advance(inquiry, Instant::now() + TURN_TIME).await;
+        self.advance(cluster_query, Instant::now() + TIME_SLICE).await;
     }
 
     /// Reads windows until the goal is reached, but begins none after the deadline. Problems become
-    /// notes of the inquiry.
+    /// notes of the cluster query.
     ///
     /// A scan without a budget also stops when a quota throttles it, so that its owner can wait
-    /// without holding a turn.
-    pub(super) async fn advance(&mut self, inquiry: &ClusterQuery, deadline: Instant) {
+    /// without holding a permit.
+    pub(super) async fn advance(&mut self, cluster_query: &ClusterQuery, deadline: Instant) {
         let mut running = FuturesUnordered::new();
         let mut has_time = true;
         loop {
@@ -186,11 +186,11 @@ impl Scan {
             let Some((index, outcome)) = running.next().await else { return };
             if let Some(gap) = self.apply(index, outcome) {
                 self.has_gaps = true;
-                inquiry.note(gap);
+                cluster_query.note(gap);
             }
             self.queues[usize::from(self.cursors[index].is_second)].push_back(index);
-            let should_rest = self.goal != Goal::QuickPage && !self.throttle.is_zero();
-            has_time = Instant::now() < deadline && !should_rest;
+            let should_pause = self.goal != Goal::QuickPage && !self.throttle.is_zero();
+            has_time = Instant::now() < deadline && !should_pause;
         }
     }
 
@@ -209,16 +209,16 @@ impl Scan {
         let may_add = |index| self.wants_more(index) && self.page.headroom_for(index) > 0;
         Found {
             records: self.page.records(),
-            remaining: remaining.filter(|stretch| stretch.count() > 0).collect(),
-            scanned: self.tally.scanned,
-            is_cut_short: (0..self.cursors.len()).any(may_add),
+            remaining: remaining.filter(|range| range.count() > 0).collect(),
+            scanned: self.stats.scanned,
+            is_truncated: (0..self.cursors.len()).any(may_add),
             has_gaps: self.has_gaps,
             lacks_headroom: self.page.lacks_headroom,
             _reservation: None,
         }
     }
 
-    /// Ends the scan, and returns its page. The records are charged until that is dropped.
+    /// Ends the scan, and returns its page. The records stay reserved until the page is dropped.
     pub(crate) fn finish(self) -> Found {
         let found = self.found();
         Found { _reservation: Some(self.page.into_reservation()), ..found }
@@ -307,20 +307,23 @@ impl Scan {
             cursor.rest.offsets.start = window.reached;
         }
         self.page.add(index, matches, window.left_out);
-        self.tally.merge(&window.tally);
+        self.stats.merge(&window.stats);
         let skipped =
             window.skipped.map(|(_, why)| format!("{} The batch is left out.", sentence(&why)));
         let headers =
             || format!("Only the first {} headers of a record are read.", Peek::HEADERS_MAX);
         let schemas = window.lacks_schemas.then(|| TOO_SLOW.to_owned());
         let undecoded = window.why_undecoded.as_ref().map(|why| {
-            format!("Some records were searched without decoding: {}.", crate::text::cut(why, 200))
+            format!(
+                "Some records were searched without decoding: {}.",
+                crate::text::truncate(why, 200)
+            )
         });
         skipped.or(window.lacks_headers.then(headers)).or(schemas).or(undecoded)
     }
 
-    /// Returns the offsets of a stretch that the page does not cover.
-    fn beyond_page(&self, index: usize) -> Stretch {
+    /// Returns the offsets of a range that the page does not cover.
+    fn beyond_page(&self, index: usize) -> PartitionRange {
         let mut rest = self.cursors[index].rest.clone();
         match self.page.left_out(index) {
             Some(next) if self.search.newest_first => rest.offsets.end = next + 1,
@@ -357,7 +360,7 @@ fn next_span(reader: &Reader, window: &Window, took: Duration) -> i64 {
     // Aborted records are fetched but not scanned, whereas the last fetch may be mostly outside the
     // window.
     let fetched = window.fetched_bytes.saturating_sub(reader.fetch_bytes);
-    let used = window.tally.bytes.max(fetched).max(1) as f64;
+    let used = window.stats.bytes.max(fetched).max(1) as f64;
     let in_time =
         if window.throttle.is_zero() { used * WINDOW_TIME.div_duration_f64(took) } else { 0.0 };
     let wanted = in_time.clamp(reader.fetch_bytes as f64, reader.window_bytes as f64);

@@ -30,7 +30,7 @@ use super::workspace::{BATCH_BYTES, Workspace};
 use super::{Histogram, Level, Search, weight};
 use crate::schema_cache::SchemaCache;
 
-/// The size of the records that a worker matches before other searches get their turn.
+/// The size of the records that a worker matches before it yields to other searches.
 const JOB_BYTES: usize = 4 << 20;
 /// The maximum number of records that wait for their schemas.
 const WAITING_MAX: usize = 8192;
@@ -69,7 +69,7 @@ pub(super) struct Window {
     match_bytes: usize,
     /// The offset of the next match in the order of the search.
     pub(super) left_out: Option<i64>,
-    pub(super) tally: Tally,
+    pub(super) stats: SearchStats,
     /// The size of the fetched batches, including their records outside the window.
     pub(super) fetched_bytes: usize,
     /// The time for which a quota delays the next fetch.
@@ -97,7 +97,7 @@ struct Fetched {
 
 /// The counts of a search, or of a part of it.
 #[derive(Debug, Default)]
-pub(crate) struct Tally {
+pub(crate) struct SearchStats {
     pub(crate) scanned: u64,
     /// The size of the scanned records after decompression, with their overhead.
     pub(crate) bytes: usize,
@@ -107,7 +107,7 @@ pub(crate) struct Tally {
 
 impl Reader {
     /// Reads a window to its end, unless it is too large or its partition has no more records.
-    /// Returns `None` if the tenant has no room for its first batch.
+    /// Returns `None` if the tenant has no headroom for its first batch.
     pub(super) async fn read(
         &self,
         of: &TopicPartition,
@@ -124,7 +124,8 @@ impl Reader {
                 window.reached < next && next < window.offsets.end && window.cost() < bytes_max;
             let ahead = (has_more && bytes <= BATCH_BYTES).then(|| self.fetch(of, next));
             let (sifted, ahead) =
-                join(Box::pin(self.sift(window, fetched)), OptionFuture::from(ahead)).await;
+                join(Box::pin(self.match_records(window, fetched)), OptionFuture::from(ahead))
+                    .await;
             window = sifted?;
             if !has_more || window.reached != next || window.is_out_of_time() {
                 return Ok(Some(window));
@@ -138,10 +139,10 @@ impl Reader {
         }
     }
 
-    /// Returns `None` if the broker has sent a large batch, for which the tenant has no room. Its
-    /// size is unknown until it arrives.
+    /// Returns `None` if the broker has sent a large batch, for which the tenant has no headroom.
+    /// Its size is unknown until it arrives.
     async fn fetch(&self, of: &TopicPartition, from: i64) -> Result<Option<Fetched>, Error> {
-        let mut reservation = self.user.charge_step(self.fetch_bytes);
+        let mut reservation = self.user.reserve_for_step(self.fetch_bytes);
         let fetch = || Peek::fetch(&self.cluster, of, Offset(from), self.fetch_bytes as i32);
         let peek = Box::pin(self.cluster.retrying(fetch)).await?;
         let bytes = peek.fetched_bytes();
@@ -153,13 +154,17 @@ impl Reader {
     }
 
     /// Matches the records of a fetch, in as many jobs as their size after decompression requires.
-    async fn sift(&self, mut window: Window, mut fetched: Fetched) -> Result<Window, Error> {
+    async fn match_records(
+        &self,
+        mut window: Window,
+        mut fetched: Fetched,
+    ) -> Result<Window, Error> {
         loop {
             if fetched.peek.is_paused() {
                 window.workspace.enlarge(&self.user).await;
             }
             let job = move || {
-                let has_more = window.sift(&mut fetched.peek);
+                let has_more = window.match_records(&mut fetched.peek);
                 (window, fetched, has_more)
             };
             let has_more;
@@ -168,7 +173,7 @@ impl Reader {
             if !window.waiting.is_empty() {
                 window = Box::pin(self.decode(window, fetched.peek.next_offset())).await?;
             }
-            if !has_more || window.tally.bytes >= 2 * self.window_bytes || window.is_out_of_time() {
+            if !has_more || window.stats.bytes >= 2 * self.window_bytes || window.is_out_of_time() {
                 drop(fetched);
                 // A quota or an unreachable leader can delay the next fetch.
                 window.workspace.shrink(window.match_bytes);
@@ -183,7 +188,7 @@ impl Reader {
         let decoder = self.schemas.decoder_for(&window.waiting, &self.user, LOOKUP_TIME).await;
         window.lacks_schemas |= decoder.is_none();
         let job = move || {
-            window.sift_waiting(decoder.as_ref(), next);
+            window.match_waiting(decoder.as_ref(), next);
             window
         };
         self.workers.run(&self.user, job).await.ok_or(Error::Closed)
@@ -207,7 +212,7 @@ impl Window {
             matches: VecDeque::new(),
             match_bytes: 0,
             left_out: None,
-            tally: Tally::default(),
+            stats: SearchStats::default(),
             fetched_bytes: 0,
             throttle: Duration::ZERO,
             skipped: None,
@@ -222,7 +227,7 @@ impl Window {
 
     /// Returns the number of bytes that the window has cost.
     pub(super) fn cost(&self) -> usize {
-        self.fetched_bytes.max(self.tally.bytes)
+        self.fetched_bytes.max(self.stats.bytes)
     }
 
     fn is_out_of_time(&self) -> bool {
@@ -230,14 +235,14 @@ impl Window {
     }
 
     /// Matches the next records of a fetch. Returns whether it may have more for this window.
-    fn sift(&mut self, peek: &mut Peek) -> bool {
+    fn match_records(&mut self, peek: &mut Peek) -> bool {
         self.workspace.begin_job(peek, JOB_BYTES, self.match_bytes);
-        let bytes_max = self.tally.bytes + JOB_BYTES;
+        let bytes_max = self.stats.bytes + JOB_BYTES;
         let mut times: Option<(TimestampMs, TimestampMs)> = None;
         let has_more = loop {
             if peek.next_offset().get() >= self.offsets.end {
                 break false;
-            } else if self.tally.bytes >= bytes_max || self.waiting.len() == WAITING_MAX {
+            } else if self.stats.bytes >= bytes_max || self.waiting.len() == WAITING_MAX {
                 break true;
             }
             match peek.next() {
@@ -250,7 +255,7 @@ impl Window {
                     self.take(record);
                 }
                 Some(Err(error)) => {
-                    self.tally.bytes += Peek::DECOMPRESSED_BYTES_MAX;
+                    self.stats.bytes += Peek::DECOMPRESSED_BYTES_MAX;
                     self.skipped.get_or_insert((peek.batch_offset().get(), error));
                 }
                 Some(Ok(_)) => break false,
@@ -259,8 +264,8 @@ impl Window {
         };
         // The chart spans all records, so that it also shows when there were no matches.
         if let Some((first, last)) = times {
-            self.tally.histogram.cover(first);
-            self.tally.histogram.cover(last);
+            self.stats.histogram.cover(first);
+            self.stats.histogram.cover(last);
         }
         if self.waiting.is_empty() {
             self.end_job(peek.next_offset());
@@ -270,7 +275,7 @@ impl Window {
 
     /// Matches the waiting records. If the time runs out, the window ends after the last one that
     /// was compared.
-    fn sift_waiting(&mut self, decoder: Option<&Decoder>, mut next: Offset) {
+    fn match_waiting(&mut self, decoder: Option<&Decoder>, mut next: Offset) {
         let deadline = Instant::now() + self.decode_time;
         for (index, record) in std::mem::take(&mut self.waiting).into_iter().enumerate() {
             if index > 0 && Instant::now() >= deadline {
@@ -286,7 +291,7 @@ impl Window {
                 self.why_undecoded =
                     decoder.and_then(|it| it.why_undecoded(schemas::Part::Value, &record));
             }
-            self.look_at(record, decoded.as_ref());
+            self.compare(record, decoded.as_ref());
         }
         self.decode_time = deadline.saturating_duration_since(Instant::now());
         self.end_job(next);
@@ -303,20 +308,20 @@ impl Window {
 
     /// Compares a record, unless it or an earlier one has to wait for a schema.
     fn take(&mut self, record: Record) {
-        self.tally.bytes += weight(&record);
+        self.stats.bytes += weight(&record);
         if self.waiting.is_empty() && !self.search.decodes.may_be_framed(&record) {
-            self.look_at(record, None)
+            self.compare(record, None)
         } else {
             self.waiting.push(record)
         }
     }
 
-    fn look_at(&mut self, record: Record, decoded: Option<&Record>) {
-        self.tally.scanned += 1;
+    fn compare(&mut self, record: Record, decoded: Option<&Record>) {
+        self.stats.scanned += 1;
         let seen = decoded.unwrap_or(&record);
         if self.search.filter.matches(seen) {
-            self.tally.matches += 1;
-            self.tally.histogram.count(record.timestamp, Level::of(seen.value.as_deref()));
+            self.stats.matches += 1;
+            self.stats.histogram.count(record.timestamp, Level::of(seen.value.as_deref()));
             self.lacks_headers |= record.headers.len() == Peek::HEADERS_MAX;
             self.keep(record);
         }
@@ -340,7 +345,7 @@ impl Window {
     }
 }
 
-impl Tally {
+impl SearchStats {
     pub(super) fn merge(&mut self, other: &Self) {
         self.scanned += other.scanned;
         self.bytes += other.bytes;

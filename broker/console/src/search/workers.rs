@@ -18,7 +18,7 @@ pub(super) static STREAM_WORKERS: LazyLock<Workers> = LazyLock::new(|| {
     Workers(TenantLimiter::new(count, count))
 });
 
-/// A limited number of threads, on which tenants take turns.
+/// A limited number of threads, which tenants share round-robin.
 #[derive(Debug)]
 pub(crate) struct Workers(TenantLimiter);
 

@@ -1,9 +1,9 @@
-//! A workspace: the memory in which a window decompresses and matches records. It is charged before
-//! it is used.
+//! A workspace: the memory in which a window decompresses and matches records. It is reserved
+//! before it is used.
 //!
 //! The size of a batch is unknown until it has been decompressed. So a window first allows a small
 //! size, and pauses before a larger batch. It then waits for the broker's only large workspace. It
-//! keeps that only for the records of one fetch, and never while it waits for a visitor or for
+//! keeps that only for the records of one fetch, and never while it waits for a user or for
 //! another fetch.
 
 use client::consumer::Peek;
@@ -16,7 +16,7 @@ pub(super) const BATCH_BYTES: usize = 2 << 20;
 /// Lets one window at a time decompress larger batches.
 static LARGE: TenantLimiter = TenantLimiter::new(1, 1);
 
-/// Room for one open batch, and for the matches so far.
+/// Memory for one open batch, and for the matches so far.
 #[derive(Debug)]
 pub(super) struct Workspace {
     reservation: Reservation,
@@ -25,7 +25,7 @@ pub(super) struct Workspace {
 
 impl Workspace {
     pub(super) fn new(user: &Allowance) -> Self {
-        Self { reservation: user.charge_step(BATCH_BYTES), large: None }
+        Self { reservation: user.reserve_for_step(BATCH_BYTES), large: None }
     }
 
     /// Waits until batches of any size may be decompressed.
@@ -41,8 +41,8 @@ impl Workspace {
         self.end_job(match_bytes);
     }
 
-    /// Charges a job that reads this many bytes and one more batch, and copies its matches. Limits
-    /// the batches of its fetch accordingly.
+    /// Reserves memory for a job that reads this many bytes and one more batch, and copies its
+    /// matches. Limits the batches of its fetch accordingly.
     pub(super) fn begin_job(&mut self, peek: &mut Peek, job_bytes: usize, match_bytes: usize) {
         peek.pause_above(self.large.is_none().then_some(BATCH_BYTES));
         let batch_bytes = self.batch_bytes();

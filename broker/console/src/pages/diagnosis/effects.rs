@@ -32,7 +32,7 @@ const PREDICATES: [(Condition, &str, &str); 5] = [
     ),
 ];
 
-/// The partitions that one cause troubles, in the order of the snapshot.
+/// The partitions that one cause affects, in the order of the snapshot.
 pub(super) struct Effects<'a> {
     pub(super) partitions: Vec<&'a UnhealthyPartition>,
     pub(super) may_name: &'a dyn Fn(&str) -> bool,

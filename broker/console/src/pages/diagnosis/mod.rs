@@ -1,7 +1,7 @@
 //! The diagnosis: turns a snapshot of the cluster into findings, each with a cause, its effects and
 //! a remedy.
 //!
-//! Causes are checked from the most general to the most specific. Each one claims the troubled
+//! Causes are checked from the most general to the most specific. Each one claims the unhealthy
 //! partitions that it explains, so that a dead broker is one finding instead of one for each
 //! symptom. Partitions that no cause claims get findings of their own.
 
@@ -47,9 +47,9 @@ pub(super) fn diagnose(
     snapshot: &ClusterSnapshot,
     may_name: &dyn Fn(&str) -> bool,
 ) -> Vec<Finding> {
-    let unexplained = snapshot.troubled.iter().collect();
+    let unexplained = snapshot.unhealthy.iter().collect();
     let mut diagnosis = Diagnosis { snapshot, may_name, unexplained, findings: Vec::new() };
-    if let Some(finding) = cut_off(snapshot) {
+    if let Some(finding) = isolation_finding(snapshot) {
         return vec![finding];
     }
     for outage in node_facts(snapshot).outages() {
@@ -68,9 +68,9 @@ pub(super) fn diagnose(
     diagnosis.findings
 }
 
-/// Returns the only finding of a node that is cut off, because its view of the other nodes is out
-/// of date.
-fn cut_off(snapshot: &ClusterSnapshot) -> Option<Finding> {
+/// Returns the only finding of a node that a network partition has isolated, because its view of
+/// the other nodes is out of date.
+fn isolation_finding(snapshot: &ClusterSnapshot) -> Option<Finding> {
     if snapshot.controller.is_some() {
         return None;
     }
@@ -86,7 +86,7 @@ fn cut_off(snapshot: &ClusterSnapshot) -> Option<Finding> {
         if report.is_active_controller {
             facts.controller = Some(member.id);
             controller = Some(format!("the active controller, node {}", member.id));
-        } else if snapshot.is_cut_off && !lacks_controller && controller.is_none() {
+        } else if snapshot.is_isolated && !lacks_controller && controller.is_none() {
             controller = Some(format!("the active controller, which broker {} reaches", member.id));
         }
     }
@@ -97,7 +97,7 @@ fn cut_off(snapshot: &ClusterSnapshot) -> Option<Finding> {
             "Open the console of another broker, and check the network between the nodes.",
         ),
         // A machine without power is as silent as one behind a broken network.
-        None if snapshot.is_cut_off && is_alone => (
+        None if snapshot.is_isolated && is_alone => (
             format!("No other node responds to this node ({here})."),
             "Either their machines are down, or this node is cut off from them and its view of the cluster is out of date.",
             "Open the console of another broker. If it loads, check the network between the nodes. Otherwise, start the other nodes.",
@@ -133,7 +133,7 @@ impl<'a> Diagnosis<'a> {
     fn outage(&mut self, outage: Outage) {
         let snapshot = self.snapshot;
         let effects =
-            self.claim(|troubled| troubled.blamed.iter().any(|id| outage.brokers.contains(id)));
+            self.claim(|unhealthy| unhealthy.blamed.iter().any(|id| outage.brokers.contains(id)));
         let mut severity = effects.severity();
         let mut sentences = effects.sentences();
         let mut page = match outage.brokers[..] {
@@ -144,7 +144,7 @@ impl<'a> Diagnosis<'a> {
             severity = Severity::Critical;
             page = "/brokers".to_owned();
             let rejecting =
-                snapshot.troubled.iter().filter(|one| one.condition.rejects_writes()).count();
+                snapshot.unhealthy.iter().filter(|one| one.condition.rejects_writes()).count();
             if rejecting == snapshot.partitions && rejecting > 0 {
                 sentences.insert(0, "Nothing can be written with acks=all.".into());
             }
@@ -175,7 +175,7 @@ impl<'a> Diagnosis<'a> {
 
     fn status(&mut self, member: &Member) {
         let (severity, problem, advice) = match member.status {
-            Status::Up | Status::Down | Status::Silent | Status::Fenced => return,
+            Status::Up | Status::Down | Status::Unresponsive | Status::Fenced => return,
             Status::Stopping => (
                 Severity::Notice,
                 "is stopping",
@@ -214,7 +214,7 @@ impl<'a> Diagnosis<'a> {
 
     fn remaining_partitions(&mut self) {
         let mut offline =
-            self.claim(|troubled| troubled.condition == Condition::Offline).sentences();
+            self.claim(|unhealthy| unhealthy.condition == Condition::Offline).sentences();
         if !offline.is_empty() {
             let advice = "Check the logs of the brokers that have these partitions. If the last complete replica was on a disk that \
                           is lost for good, accept the loss with `sapwood topic elect --unclean TOPIC`.";
@@ -227,7 +227,7 @@ impl<'a> Diagnosis<'a> {
                           and the load of the brokers that have these partitions.";
             self.add(effects.severity(), sentences.remove(0), sentences, advice, "/brokers");
         }
-        let moving: Vec<_> = self.unexplained.iter().map(|troubled| &troubled.id).collect();
+        let moving: Vec<_> = self.unexplained.iter().map(|unhealthy| &unhealthy.id).collect();
         if !moving.is_empty() {
             let statement =
                 format!("A reassignment is moving {}", count(moving.len(), "partition"));
@@ -237,9 +237,9 @@ impl<'a> Diagnosis<'a> {
         }
     }
 
-    /// Adds a finding about a broker, with the partitions that it troubles.
+    /// Adds a finding about a broker, with the partitions that it affects.
     fn blame(&mut self, member: &Member, least: Severity, cause: String, advice: &str) {
-        let effects = self.claim(|troubled| troubled.blamed.contains(&member.id));
+        let effects = self.claim(|unhealthy| unhealthy.blamed.contains(&member.id));
         let severity =
             if effects.severity() == Severity::Critical { Severity::Critical } else { least };
         self.add(severity, cause, effects.sentences(), advice, &format!("/brokers/{}", member.id));
@@ -284,14 +284,14 @@ fn node_facts(snapshot: &ClusterSnapshot) -> NodeFacts {
             let failures = report.peer_failures.iter().map(|failure| failure.0.clone());
             facts.peer_failures.insert(member.id, failures.collect());
         }
-        if matches!(member.status, Status::Down | Status::Silent | Status::Fenced) {
+        if matches!(member.status, Status::Down | Status::Unresponsive | Status::Fenced) {
             let since = member.fenced_since.filter(|_| member.status == Status::Down);
             facts.unavailable.push(UnavailableBroker {
                 id: member.id,
                 address: member.address.clone(),
                 rack: member.rack.as_deref().map(str::to_owned),
                 is_fenced: snapshot.controller.is_some()
-                    && member.status != Status::Silent
+                    && member.status != Status::Unresponsive
                     && !member.has_timed_out,
                 responds: member.status == Status::Fenced,
                 fenced_since: since.map(|at| words::time(at, snapshot.taken)),

@@ -29,7 +29,7 @@ fn cluster() -> ClusterSnapshot {
     }
 }
 
-fn trouble(
+fn add_unhealthy(
     snapshot: &mut ClusterSnapshot,
     topic: &str,
     count: i32,
@@ -39,9 +39,9 @@ fn trouble(
     for index in 0..count {
         let topic = TopicName::new(topic).expect("a valid name");
         let id = TopicPartition { topic, partition: PartitionIndex(index) };
-        snapshot.troubled.push(UnhealthyPartition { id, condition, blamed: vec![NodeId(blamed)] });
+        snapshot.unhealthy.push(UnhealthyPartition { id, condition, blamed: vec![NodeId(blamed)] });
     }
-    snapshot.troubled.sort_by_key(UnhealthyPartition::rank);
+    snapshot.unhealthy.sort_by_key(UnhealthyPartition::rank);
 }
 
 /// Returns a line for each finding. The topic `secret` may not be named.
@@ -64,9 +64,9 @@ fn a_dead_broker_is_one_finding_that_begins_with_the_partitions_that_reject_writ
     (snapshot.members[2].status, snapshot.members[2].fenced_since) =
         (Status::Down, Some(FOUR_PAST_FOUR));
     snapshot.voters[2].1 = true;
-    trouble(&mut snapshot, "__consumer_offsets", 50, Condition::UnderReplicated, 3);
-    trouble(&mut snapshot, "orders", 1, Condition::UnderReplicated, 3);
-    trouble(&mut snapshot, "old-audit", 3, Condition::Offline, 3);
+    add_unhealthy(&mut snapshot, "__consumer_offsets", 50, Condition::UnderReplicated, 3);
+    add_unhealthy(&mut snapshot, "orders", 1, Condition::UnderReplicated, 3);
+    add_unhealthy(&mut snapshot, "old-audit", 3, Condition::Offline, 3);
     let expected = "Critical: Broker 3 (three:9093, rack c) has been down since 04:04 UTC. \
         3 partitions are offline and reject reads and writes: old-audit-0, -1, -2. \
         51 partitions are under-replicated, but accept writes: orders-0, __consumer_offsets-0, -1, -2, -3, -4, -5 and 44 more. \
@@ -81,9 +81,9 @@ fn the_loss_of_the_majority_says_which_brokers_to_start() {
     let mut snapshot = cluster();
     snapshot.controller = None;
     (snapshot.members[1].status, snapshot.members[2].status) = (Status::Down, Status::Down);
-    trouble(&mut snapshot, "orders", 4, Condition::Stalled, 2);
+    add_unhealthy(&mut snapshot, "orders", 4, Condition::Stalled, 2);
     assert!(!read(&snapshot)[0].contains("Nothing can be written"), "one partition still works");
-    trouble(&mut snapshot, "logs", 1, Condition::Offline, 3);
+    add_unhealthy(&mut snapshot, "logs", 1, Condition::Offline, 3);
     let expected = "Critical: 2 of 3 brokers are down and there is no active controller. Nothing can be written with acks=all. \
         1 partition is offline and rejects reads and writes: logs-0. \
         4 partitions cannot acknowledge writes with acks=all: orders-0, -1, -2, -3. \
@@ -110,7 +110,7 @@ fn controllers_that_are_not_brokers_are_named_separately() {
 #[test]
 fn a_silent_broker_that_is_not_fenced_may_only_be_unreachable() {
     let mut snapshot = cluster();
-    snapshot.members[2].status = Status::Silent;
+    snapshot.members[2].status = Status::Unresponsive;
     let expected = "Degraded: Broker 3 (three:9093, rack c) is down or unreachable from node 1. \
         Start broker 3. If it is running, check its advertised.listeners and the network.";
     assert_eq!(read(&snapshot), [expected]);
@@ -119,7 +119,7 @@ fn a_silent_broker_that_is_not_fenced_may_only_be_unreachable() {
 #[test]
 fn a_node_that_is_cut_off_does_not_blame_the_others() {
     let mut snapshot = cluster();
-    (snapshot.controller, snapshot.is_cut_off) = (None, true);
+    (snapshot.controller, snapshot.is_isolated) = (None, true);
     snapshot.members[2].status = Status::Down;
     let causes = |snapshot: &ClusterSnapshot| -> Vec<String> {
         diagnose(snapshot, &|_| true).into_iter().map(|finding| finding.cause).collect()
@@ -128,7 +128,7 @@ fn a_node_that_is_cut_off_does_not_blame_the_others() {
     snapshot.members[1].report = Some(Report::default());
     let one_link = "This node (1) is cut off from the active controller, which broker 2 reaches.";
     assert_eq!(causes(&snapshot), [one_link]);
-    snapshot.is_cut_off = false;
+    snapshot.is_isolated = false;
     snapshot.members[1].report = Some(Report { is_active_controller: true, ..Report::default() });
     assert_eq!(causes(&snapshot), ["This node (1) is cut off from the active controller, node 2."]);
 
@@ -149,7 +149,7 @@ fn a_bad_log_dir_explains_its_broker_and_its_partitions() {
     snapshot.members[2].report =
         with(LogDir { path: "/b".into(), is_full: true, ..LogDir::default() });
     snapshot.members[2].status = Status::ReadOnly;
-    trouble(&mut snapshot, "logs", 1, Condition::Full, 3);
+    add_unhealthy(&mut snapshot, "logs", 1, Condition::Full, 3);
     let [full, failed] = &read(&snapshot)[..] else { panic!("{:?}", read(&snapshot)) };
     assert!(full.starts_with(
         "Critical: The log dir /b of broker 3 is full. 1 partition rejects writes: logs-0."
@@ -165,7 +165,7 @@ fn a_hanging_transaction_comes_before_a_reassignment_and_hidden_topics_are_only_
     let usage =
         Usage { hanging: vec![("secret".into(), 0), ("orders".into(), 4)], ..Usage::default() };
     snapshot.members[1].report = Some(Report { usage: Some(Arc::new(usage)), ..Report::default() });
-    trouble(&mut snapshot, "secret", 1, Condition::Moving, 2);
+    add_unhealthy(&mut snapshot, "secret", 1, Condition::Moving, 2);
     let [hanging, moving] = &read(&snapshot)[..] else { panic!("{:?}", read(&snapshot)) };
     assert!(
         hanging.starts_with(
@@ -178,7 +178,7 @@ fn a_hanging_transaction_comes_before_a_reassignment_and_hidden_topics_are_only_
 #[test]
 fn partitions_without_a_known_cause_are_still_reported() {
     let mut snapshot = cluster();
-    trouble(&mut snapshot, "orders", 1, Condition::BelowMinIsr, 2);
+    add_unhealthy(&mut snapshot, "orders", 1, Condition::BelowMinIsr, 2);
     let expected = "Critical: 1 partition is below min.insync.replicas and rejects writes with acks=all: orders-0.";
     assert!(read(&snapshot).concat().starts_with(expected));
 }
@@ -186,7 +186,7 @@ fn partitions_without_a_known_cause_are_still_reported() {
 #[test]
 fn an_offline_partition_on_running_brokers_is_not_expected_to_catch_up() {
     let mut snapshot = cluster();
-    trouble(&mut snapshot, "single", 1, Condition::Offline, 3);
+    add_unhealthy(&mut snapshot, "single", 1, Condition::Offline, 3);
     let [found] = &read(&snapshot)[..] else { panic!("{:?}", read(&snapshot)) };
     assert!(found.starts_with("Critical: 1 partition is offline"), "{found}");
     assert!(found.ends_with("`sapwood topic elect --unclean TOPIC`."), "{found}");

@@ -29,12 +29,12 @@ use super::state::Console;
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Reader;
 
-/// The extent to which the console acts on behalf of its visitors.
+/// The extent to which the console acts on behalf of its users.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Mode {
-    /// Visitors can read and make changes, within their ACLs.
+    /// Users can read and make changes, within their ACLs.
     ReadWrite,
-    /// Visitors can only read, for this reason.
+    /// Users can only read, for this reason.
     ReadOnly(&'static str),
     /// The console serves no pages, for this reason.
     Closed(&'static str),
@@ -153,7 +153,7 @@ fn ask_for_login() -> Response {
     (StatusCode::UNAUTHORIZED, challenge, text).into_response()
 }
 
-/// Returns the user's rights, if the password is right.
+/// Returns the user's permissions, if the password is right.
 async fn log_in(
     broker: &Broker,
     from: &HttpConnection,

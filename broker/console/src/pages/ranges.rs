@@ -9,14 +9,14 @@ use client::cluster::Topic;
 use protocol::ids::{PartitionIndex, TimestampMs, TopicPartition};
 
 use crate::query::ClusterQuery;
-use crate::search::{Search, Stretch};
+use crate::search::{PartitionRange, Search};
 use crate::submissions::Fields;
 
 /// The committed offsets of the partitions that a query selects.
 #[derive(Debug)]
 pub(super) struct Extents {
-    /// One stretch for each partition whose leader has answered.
-    pub(super) stretches: Vec<Stretch>,
+    /// One range for each partition whose leader has answered.
+    pub(super) ranges: Vec<PartitionRange>,
     /// True if a leader has not answered.
     pub(super) has_gaps: bool,
 }
@@ -26,7 +26,7 @@ pub(super) type Positions = BTreeMap<PartitionIndex, i64>;
 
 impl Extents {
     pub(super) async fn list(
-        inquiry: &ClusterQuery,
+        cluster_query: &ClusterQuery,
         topic: &Topic,
         fields: &Fields,
     ) -> Result<Self, Error> {
@@ -40,38 +40,35 @@ impl Extents {
                 topic.name
             )));
         }
-        let extents = inquiry.extents(&partitions, Isolation::ReadCommitted).await;
+        let extents = cluster_query.extents(&partitions, Isolation::ReadCommitted).await;
         let has_gaps = extents.len() < partitions.len();
-        if has_gaps && inquiry.is_complete() {
-            inquiry.note(format!("Some partitions of {} cannot be read.", topic.name));
+        if has_gaps && cluster_query.is_complete() {
+            cluster_query.note(format!("Some partitions of {} cannot be read.", topic.name));
         }
-        let stretches = extents.into_iter().map(|(partition, (start, end))| Stretch {
+        let ranges = extents.into_iter().map(|(partition, (start, end))| PartitionRange {
             partition,
             offsets: start.get()..end.get(),
         });
-        Ok(Self { stretches: stretches.collect(), has_gaps })
+        Ok(Self { ranges: ranges.collect(), has_gaps })
     }
 
     pub(super) fn ends(&self) -> Positions {
-        self.stretches
-            .iter()
-            .map(|stretch| (stretch.partition.partition, stretch.offsets.end))
-            .collect()
+        self.ranges.iter().map(|range| (range.partition.partition, range.offsets.end)).collect()
     }
 
     /// Returns the number of offsets that wait behind open transactions, and that no search can
     /// see.
-    pub(super) async fn held_back(&self, inquiry: &ClusterQuery) -> i64 {
-        let all = Vec::from_iter(self.stretches.iter().map(|stretch| stretch.partition.clone()));
-        let written = inquiry.offsets(&all, OffsetAt::End, Isolation::ReadUncommitted).await;
-        let is_longer = |it: &&Stretch| {
+    pub(super) async fn held_back(&self, cluster_query: &ClusterQuery) -> i64 {
+        let all = Vec::from_iter(self.ranges.iter().map(|range| range.partition.clone()));
+        let written = cluster_query.offsets(&all, OffsetAt::End, Isolation::ReadUncommitted).await;
+        let is_longer = |it: &&PartitionRange| {
             written.get(&it.partition).is_some_and(|end| end.get() > it.offsets.end)
         };
         let longer =
-            Vec::from_iter(self.stretches.iter().filter(is_longer).map(|it| it.partition.clone()));
+            Vec::from_iter(self.ranges.iter().filter(is_longer).map(|it| it.partition.clone()));
         // Those records may simply have arrived since. They are held back only if they are still
         // not stable.
-        let stable = inquiry.offsets(&longer, OffsetAt::End, Isolation::ReadCommitted).await;
+        let stable = cluster_query.offsets(&longer, OffsetAt::End, Isolation::ReadCommitted).await;
         let counts = stable.iter().filter_map(|(of, end)| Some(written.get(of)?.get() - end.get()));
         counts.filter(|count| *count > 0).sum()
     }
@@ -80,17 +77,17 @@ impl Extents {
     /// starting offset and the time range.
     pub(super) async fn narrow(
         self,
-        inquiry: &ClusterQuery,
+        cluster_query: &ClusterQuery,
         fields: &Fields,
         search: &Search,
-    ) -> Result<Vec<Stretch>, Error> {
+    ) -> Result<Vec<PartitionRange>, Error> {
         if let Some(remaining) = fields.get("at") {
             return Ok(self.intersect(remaining));
         }
-        let mut stretches = self.stretches;
+        let mut ranges = self.ranges;
         let shown = parse_positions(fields.text("shown"));
         let first = fields.number::<i64>("offset")?;
-        for Stretch { partition, offsets } in &mut stretches {
+        for PartitionRange { partition, offsets } in &mut ranges {
             offsets.end = shown
                 .get(&partition.partition)
                 .map_or(offsets.end, |end| offsets.end.min(*end).max(0));
@@ -103,47 +100,55 @@ impl Extents {
             }
         }
         if let Some(from) = search.filter.times.from {
-            stretches =
-                split(inquiry, stretches, from).await.into_iter().map(|[_, rest]| rest).collect();
+            ranges = split(cluster_query, ranges, from)
+                .await
+                .into_iter()
+                .map(|[_, rest]| rest)
+                .collect();
         }
         // The records after the end of the time range are searched too, because some of them may be
         // late. They are read last.
         if let Some(to) = search.filter.times.to.filter(|_| search.newest_first) {
-            stretches = split(inquiry, stretches, to).await.into_flattened();
+            ranges = split(cluster_query, ranges, to).await.into_flattened();
         }
-        Ok(stretches)
+        Ok(ranges)
     }
 
     /// Parses the result of [`remaining_text`], and keeps the offsets that exist. Ignores invalid
     /// parts.
-    fn intersect(&self, text: &str) -> Vec<Stretch> {
+    fn intersect(&self, text: &str) -> Vec<PartitionRange> {
         let extents: BTreeMap<_, _> =
-            self.stretches.iter().map(|stretch| (stretch.partition.partition, stretch)).collect();
+            self.ranges.iter().map(|range| (range.partition.partition, range)).collect();
         let parse = |part: &str| {
             let (index, offsets) = part.split_once(':')?;
             let (start, end) = offsets.split_once('-')?;
             let extent = extents.get(&PartitionIndex(index.parse().ok()?))?;
             let offsets = within(&extent.offsets, start.parse().ok()?)
                 ..within(&extent.offsets, end.parse().ok()?);
-            Some(Stretch { partition: extent.partition.clone(), offsets })
+            Some(PartitionRange { partition: extent.partition.clone(), offsets })
         };
         text.split(',').filter_map(parse).collect()
     }
 }
 
-/// Splits each stretch before the first record from this time on.
-async fn split(inquiry: &ClusterQuery, all: Vec<Stretch>, time: TimestampMs) -> Vec<[Stretch; 2]> {
+/// Splits each range before the first record from this time on.
+async fn split(
+    cluster_query: &ClusterQuery,
+    all: Vec<PartitionRange>,
+    time: TimestampMs,
+) -> Vec<[PartitionRange; 2]> {
     let partitions: Vec<TopicPartition> = all.iter().map(|it| it.partition.clone()).collect();
-    let found =
-        inquiry.listed(&partitions, OffsetAt::Timestamp(time), Isolation::ReadCommitted).await;
-    let halves = |Stretch { partition, offsets }| {
+    let found = cluster_query
+        .listed(&partitions, OffsetAt::Timestamp(time), Isolation::ReadCommitted)
+        .await;
+    let halves = |PartitionRange { partition, offsets }| {
         let at = match found.get(&partition) {
             Some(first) => within(&offsets, first.map_or(i64::MAX, |first| first.get())),
             // Without an answer from the leader, any record may be that recent.
             None => offsets.start,
         };
         [offsets.start..at, at..offsets.end]
-            .map(|offsets| Stretch { partition: partition.clone(), offsets })
+            .map(|offsets| PartitionRange { partition: partition.clone(), offsets })
     };
     all.into_iter().map(halves).collect()
 }
@@ -152,12 +157,12 @@ fn within(range: &Range<i64>, offset: i64) -> i64 {
     offset.min(range.end).max(range.start)
 }
 
-/// Formats stretches as `0:5-12,3:0-40`.
-pub(super) fn remaining_text(stretches: &[Stretch]) -> String {
-    let text = |it: &Stretch| {
+/// Formats ranges as `0:5-12,3:0-40`.
+pub(super) fn remaining_text(ranges: &[PartitionRange]) -> String {
+    let text = |it: &PartitionRange| {
         format!("{}:{}-{}", it.partition.partition, it.offsets.start, it.offsets.end)
     };
-    stretches.iter().map(text).collect::<Vec<_>>().join(",")
+    ranges.iter().map(text).collect::<Vec<_>>().join(",")
 }
 
 /// Formats positions as `0:12,3:40`.
