@@ -9,7 +9,9 @@ use engine::metadata::backup::{BackupKind, BackupName};
 use engine::restore::Destination;
 use jiff::SignedDuration;
 use protocol::ids::TimestampMs;
-use server::backups::restore::{Depth, RestoreError, Source, Verified, foresee};
+use server::backups::restore::{
+    RestoreError, Source, Verification, VerifyProgress, predict_losses,
+};
 
 use super::{Node, list};
 
@@ -26,7 +28,7 @@ pub(super) struct Choice {
     /// A sentence for each loss that its restore would cause.
     pub(super) losses: Vec<String>,
     /// The objects whose content was read, with `--verify`.
-    pub(super) verified: Option<Verified>,
+    pub(super) verified: Option<VerifyProgress>,
 }
 
 /// A cluster in the store. One that has only announced itself, as an interrupted restore does, is
@@ -83,7 +85,7 @@ impl ChoiceArgs {
         let name = self.select(&clusters, node.now())?.clone();
         let mut status = Status::default();
         let mut verified = None;
-        let mut show = |progress: Verified| {
+        let mut show = |progress: VerifyProgress| {
             status.show(format!(
                 "verified {} of {}",
                 size(progress.bytes),
@@ -91,8 +93,9 @@ impl ChoiceArgs {
             ));
             verified = Some(progress);
         };
-        let depth = if verifies { Depth::Content(&mut show) } else { Depth::Listing };
-        let inspected = Box::pin(inspect(node, &name, to, depth)).await;
+        let verification =
+            if verifies { Verification::Content(&mut show) } else { Verification::Listing };
+        let inspected = Box::pin(inspect(node, &name, to, verification)).await;
         status.finish();
         match inspected {
             Ok((source, losses)) => {
@@ -141,7 +144,7 @@ impl ChoiceArgs {
         others
             .retain(|it| it.cluster_id == refused.cluster_id && *it != refused && self.allows(it));
         for name in others.into_iter().take(ATTEMPTS_MAX) {
-            match Box::pin(inspect(node, name, to, Depth::Listing)).await {
+            match Box::pin(inspect(node, name, to, Verification::Listing)).await {
                 // The first backup of a cluster is complete, and of no use.
                 Ok((source, _)) if source.backup.logs.is_empty() => {}
                 Ok((source, losses)) if source.missing.is_empty() && losses.is_empty() => {
@@ -228,10 +231,10 @@ async fn inspect(
     node: &Node,
     name: &BackupName,
     to: &Destination,
-    depth: Depth<'_>,
+    verification: Verification<'_>,
 ) -> Result<(Source, Vec<String>), RestoreError> {
-    let source = Source::open(&*node.store, &node.platform.workers, name, depth).await?;
-    let losses = foresee(&*node.store, &node.config, &source, to).await?;
+    let source = Source::open(&*node.store, &node.platform.workers, name, verification).await?;
+    let losses = predict_losses(&*node.store, &node.config, &source, to).await?;
     Ok((source, losses))
 }
 

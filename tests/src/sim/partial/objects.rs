@@ -19,7 +19,7 @@ use protocol::extension::ListBackups;
 use protocol::ids::{NodeId, Offset, TopicPartition};
 use rand::RngExt;
 use rand::seq::{IndexedRandom, SliceRandom};
-use server::backups::restore::{Depth, Request, Source};
+use server::backups::restore::{Request, Source, Verification};
 use storage::disk::MemDisk;
 use storage::remote::{INCREMENTAL_SEGMENTS_PREFIX, REMOTE_SEGMENTS_PREFIX, RemoteSegmentName};
 use tokio::time::{Instant, sleep};
@@ -293,7 +293,7 @@ async fn verify(harness: &Harness, name: &BackupName) -> Result<Source> {
     let store = harness.world.bucket.store_of(MemDisk::new());
     let workers = Workers::simulated(|| Duration::ZERO);
     let source =
-        Box::pin(Source::open(&*store, &workers, name, Depth::Content(&mut |_| {}))).await?;
+        Box::pin(Source::open(&*store, &workers, name, Verification::Content(&mut |_| {}))).await?;
     ensure!(source.missing.is_empty(), "{:?}", source.missing);
     Ok(source)
 }

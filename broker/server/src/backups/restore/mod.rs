@@ -3,18 +3,22 @@
 //!
 //! The steps must keep their order:
 //!
-//! 1. Lock the dirs, and refuse those with other data. Refuse a new cluster that has already run,
-//!    and a backup that the store lacks.
-//! 2. Write an empty backup of the new cluster. The old one, if it is alive, deletes no remote
-//!    segments or incremental segments from then on.
-//! 3. Read the backup, and check that its objects exist.
-//! 4. Write the logs, and then the metadata, with which the next start founds or joins the cluster
-//!    ([`raft::Adopted`]).
+//! 1. Lock the dirs, and refuse those with other data (`dirs`). Refuse a new cluster that has
+//!    already run, and a backup that the store lacks.
+//! 2. Write the *announcement*: an empty backup of the new cluster. The old cluster, if it is
+//!    alive, sees a foreign backup, and collects no more garbage.
+//! 3. Read the backup, and check that its objects exist (`source`). Before step 2, the old cluster
+//!    could still delete an object after this check.
+//! 4. Decide which ranges of which objects each log needs (`layout`, `plan`).
+//! 5. Erase the dirs, and mark them so that the node cannot start.
+//! 6. Write the logs (`transfer`, `reader`, `replica`), and then those of the coordinators.
+//! 7. Write the metadata, with which the next start bootstraps or joins the cluster
+//!    ([`raft::Adopted`]), and remove the marks.
 //!
 //! All replicas of a partition get the same batches. A node that was interrupted, or has other logs
-//! than the cluster's founder, does not start. One that was never restored is like a node with a
-//! new disk: it founds no cluster beside a restored controller, and reports its replicas as lost
-//! before it could lead them.
+//! than the node that bootstraps the cluster, does not start. One that was never restored is like a
+//! node with a new disk: it bootstraps no cluster beside a restored controller, and reports its
+//! replicas as lost before it could lead them.
 
 mod dirs;
 mod error;
@@ -33,7 +37,7 @@ use std::sync::Arc;
 
 use aws_lc_rs::digest;
 use config::BrokerConfig;
-use engine::metadata::backup::{Backup, BackupName, CoordinatorBackup};
+use engine::metadata::backup::{Backup, BackupName, CoordinatorRecord};
 use engine::metadata::{BackupRecord, Image, Record, RemoteLogRecord};
 use engine::restore::{Destination, Restored};
 use futures::future::join_all;
@@ -48,10 +52,10 @@ use uuid::Uuid;
 use self::dirs::ErasableDirs;
 pub use self::error::RestoreError;
 use self::layout::Layout;
-use self::replica::{Replica, SharedState, Writer, Written};
-pub use self::source::{Depth, Source, Verified, list, superseding};
-use self::transfer::{Copied, Loss, Transfer};
-use crate::backups::retention_defaults;
+use self::replica::{LogWriter, Replica, RestoreTarget, WrittenLog};
+pub use self::source::{Source, Verification, VerifyProgress, list, superseding};
+use self::transfer::{CopyResult, Loss, Transfer};
+use super::retention_defaults;
 use crate::logs::hosted::Key;
 
 /// The size of a GET. The memory of a restore is about 64 times as large.
@@ -66,7 +70,7 @@ const FILES: Budget = Budget { files_max: 4 * WRITERS, maps_max: WRITERS };
 /// The arguments of a restore, which must be the same on all nodes.
 #[derive(Clone, Debug)]
 pub struct Request {
-    /// The backup.
+    /// The backup to restore.
     pub backup: BackupName,
     /// The new cluster.
     pub to: Destination,
@@ -77,7 +81,7 @@ pub struct Request {
     pub downloads: bool,
 }
 
-/// The state of a running restore.
+/// The progress of a running restore.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Progress {
     /// The number of replicas that are written.
@@ -99,7 +103,7 @@ pub struct Outcome {
     pub bytes: u64,
     /// The number of abort markers in those replicas.
     pub aborted_transactions: usize,
-    /// Sentences about everything that was dropped, changed or lost.
+    /// Messages for the operator about everything that was dropped, changed or lost.
     pub notes: Vec<String>,
 }
 
@@ -128,9 +132,9 @@ pub fn metadata(source: &Source, config: &BrokerConfig, request: &Request) -> Re
     restored
 }
 
-/// Returns a sentence for each loss that a restore would cause. It reads no batches, so it finds no
+/// Returns a message for each loss that a restore would cause. It reads no batches, so it finds no
 /// damage in them.
-pub async fn foresee(
+pub async fn predict_losses(
     store: &dyn Store,
     config: &BrokerConfig,
     source: &Source,
@@ -142,6 +146,7 @@ pub async fn foresee(
     Ok(layout.describe_gaps())
 }
 
+/// The inputs of a restore. Tests choose a smaller `chunk_bytes`.
 struct Restore<'a> {
     disk: &'a AnyDisk,
     platform: &'a Platform,
@@ -150,12 +155,28 @@ struct Restore<'a> {
     chunk_bytes: u64,
 }
 
-/// The logs so far.
+/// The results of the logs that have been written, or only checked.
 #[derive(Default)]
-struct Tally {
-    logs: Vec<Written>,
+struct LogResults {
+    logs: Vec<WrittenLog>,
     losses: BTreeMap<Key, Loss>,
+    /// The size of the batches that were read.
     bytes: u64,
+}
+
+impl LogResults {
+    fn add(&mut self, CopyResult { key, written, loss }: CopyResult) {
+        if let Some(log) = written {
+            self.logs.push(log);
+        }
+        if let Some(loss) = loss {
+            self.losses.insert(key, loss);
+        }
+    }
+
+    fn progress(&self, partitions_total: usize) -> Progress {
+        Progress { partitions: self.logs.len(), partitions_total, bytes: self.bytes }
+    }
 }
 
 impl Restore<'_> {
@@ -165,13 +186,59 @@ impl Restore<'_> {
     ) -> Result<Outcome, RestoreError> {
         let Self { platform, config, request, .. } = *self;
         let announcement = engine::restore::announcement(&request.backup, &request.to);
-        let Some(vacant) = self.lock(announcement.clone()).await? else {
+
+        // Step 1. An announcement stops the garbage collection of a live cluster, so every check
+        // that needs none comes first.
+        let Some(dirs) = self.lock(announcement.clone()).await? else {
             return Ok(Outcome { was_restored_before: true, ..Outcome::default() });
         };
         self.check_brokers()?;
         let store = platform.store.as_deref().ok_or(RestoreError::NoStore)?;
-        // An announcement stops the garbage collections of a live cluster, so a wrong key or URL
-        // must not leave one.
+        self.check_store(store).await?;
+
+        // Step 2. A rehearsal writes nothing, so its objects have no such protection.
+        if !config.remote.store_read_only {
+            requests::put(store, &announcement.key(), Backup::default().encode()).await?;
+        }
+
+        // Steps 3 and 4.
+        let workers = &platform.workers;
+        let backup = &request.backup;
+        let source = Box::pin(Source::open(store, workers, backup, Verification::Listing)).await?;
+        let Restored { image, mut notes } = metadata(&source, config, request);
+        let layout = self.plan(store, &source, &image).await?;
+
+        // Steps 5 and 6.
+        let metadata_dir = dirs.metadata_dir.clone();
+        let target = self.erase(dirs).await?;
+        let LogResults { logs, losses, bytes } =
+            self.write_logs(store, &target, &source, &image, layout, progress).await?;
+
+        // Step 7.
+        assert!(request.accepts_loss || losses.is_empty(), "only the operator can accept a loss");
+        let mut records = drop_incomplete_remote_logs(&image, &losses);
+        records.push(fingerprint(&announcement, &source, request.downloads, &losses).into());
+        let image = image.apply(&records);
+        let partitions = logs.len();
+        let aborted_transactions = logs.iter().map(|log| log.aborted_transactions).sum();
+        blocking(workers, move || dirs::finish(&target, &logs, &metadata_dir, image)).await?;
+
+        notes.extend(source.missing);
+        for loss in losses.into_values() {
+            for gap in loss.gaps {
+                notes.push(gap.description);
+            }
+        }
+        // Consumers wait only at a gap in the store. A downloaded log simply skips it.
+        if !request.downloads {
+            notes.extend(source.remedies);
+        }
+        Ok(Outcome { was_restored_before: false, partitions, bytes, aborted_transactions, notes })
+    }
+
+    /// Fails if the new cluster has already run, or if the store lacks the backup.
+    async fn check_store(&self, store: &dyn Store) -> Result<(), RestoreError> {
+        let request = self.request;
         let names = list(store).await?;
         if superseding(&names, &request.to.cluster_id).is_some() {
             return Err(RestoreError::Superseded(request.to.cluster_id.clone()));
@@ -179,46 +246,26 @@ impl Restore<'_> {
         if !names.contains(&request.backup) {
             return Err(RestoreError::NoBackup(request.backup.key()));
         }
-        if !config.remote.store_read_only {
-            requests::put(store, &announcement.key(), Backup::default().encode()).await?;
-        }
-        let source =
-            Box::pin(Source::open(store, &platform.workers, &request.backup, Depth::Listing))
-                .await?;
-        let Restored { image, mut notes } = metadata(&source, config, request);
-        let layout = self.lay_out(store, &source, &image).await?;
-
-        let metadata_dir = vacant.metadata_dir.clone();
-        let site = self.begin(vacant).await?;
-        let Tally { logs, losses, bytes } =
-            self.write_logs(store, &site, (&source, &image), layout, progress).await?;
-        let mut records = abandon_copies(&image, &losses);
-        records.push(fingerprint(&announcement, &source, request.downloads, &losses).into());
-        let image = image.apply(&records);
-        let partitions = logs.len();
-        let aborted_transactions = logs.iter().map(|log| log.aborted_transactions).sum();
-        let finish = move || dirs::finish(&site, &logs, &metadata_dir, image);
-        blocking(&platform.workers, finish).await?;
-
-        notes.extend(source.missing);
-        notes.extend(losses.into_values().flat_map(|loss| loss.gaps).map(|gap| gap.description));
-        notes.extend(source.remedies.into_iter().filter(|_| !request.downloads));
-        Ok(Outcome { was_restored_before: false, partitions, bytes, aborted_transactions, notes })
+        Ok(())
     }
 
+    /// Returns the id of the new cluster, if this node can use it.
     fn cluster_id(&self) -> Result<ClusterId, RestoreError> {
         let id = &self.request.to.cluster_id;
         let refuse = |why: String| RestoreError::ClusterId { id: id.clone(), why };
         if *id == self.request.backup.cluster_id {
             return Err(refuse("the old cluster has it. Choose a new one".into()));
         }
-        if let Some(configured) = self.config.node.cluster_id.as_ref().filter(|it| *it != id) {
+        if let Some(configured) = &self.config.node.cluster_id
+            && configured != id
+        {
             return Err(refuse(format!("cluster.id is {configured}. Change or remove that key")));
         }
         let invalid = || refuse("it must be one word. Choose another".into());
         ClusterId::new(id).ok_or_else(invalid)
     }
 
+    /// Fails unless the list of new brokers has this node exactly if it has the broker role.
     fn check_brokers(&self) -> Result<(), RestoreError> {
         let me = self.config.cluster.node_id;
         let brokers = &self.request.to.brokers;
@@ -230,6 +277,7 @@ impl Restore<'_> {
         }
     }
 
+    /// Locks the dirs. Returns `None` if the node already belongs to the new cluster.
     async fn lock(&self, announcement: BackupName) -> Result<Option<ErasableDirs>, RestoreError> {
         let disk = self.disk.clone();
         let cluster_id = self.cluster_id()?;
@@ -239,7 +287,7 @@ impl Restore<'_> {
     }
 
     /// Plans the work, and refuses a loss that is already known, unless it is accepted.
-    async fn lay_out(
+    async fn plan(
         &self,
         store: &dyn Store,
         source: &Source,
@@ -257,107 +305,112 @@ impl Restore<'_> {
         if !accepts_loss && let Some(first) = layout.describe_gaps().into_iter().next() {
             return Err(RestoreError::Incomplete(first));
         }
-        layout.spread(self.config);
+        layout.assign_log_dirs(self.config);
         Ok(layout)
     }
 
-    async fn begin(&self, vacant: ErasableDirs) -> Result<Arc<SharedState>, RestoreError> {
+    /// Deletes the content of the dirs. The node cannot start until the restore has finished.
+    async fn erase(&self, dirs: ErasableDirs) -> Result<Arc<RestoreTarget>, RestoreError> {
         let random = self.platform.random.clone();
-        let dirs = blocking(&self.platform.workers, move || vacant.begin(&random)).await?;
+        let dirs = blocking(&self.platform.workers, move || dirs.erase(&random)).await?;
         let files = OpenFiles::new(self.disk.clone(), FILES);
         let now = self.platform.clock.wall();
         let backup_time = self.request.backup.time;
-        Ok(Arc::new(SharedState { dirs, files, now, backup_time }))
+        Ok(Arc::new(RestoreTarget { dirs, files, now, backup_time }))
     }
 
+    /// Writes all replicas of this node.
     async fn write_logs(
         &self,
         store: &dyn Store,
-        site: &Arc<SharedState>,
-        (source, image): (&Source, &Image),
+        target: &Arc<RestoreTarget>,
+        source: &Source,
+        image: &Image,
         layout: Layout,
         progress: &mut (dyn FnMut(Progress) + Send),
-    ) -> Result<Tally, RestoreError> {
-        let partitions_total = layout.replicas();
-        let mut tally = Tally::default();
-        let mut report = |tally: &Tally| {
-            progress(Progress {
-                partitions: tally.logs.len(),
-                partitions_total,
-                bytes: tally.bytes,
-            });
-        };
-        report(&tally);
+    ) -> Result<LogResults, RestoreError> {
+        let partitions_total = layout.replica_count();
+        let mut results = LogResults::default();
+        progress(results.progress(partitions_total));
+
         let workers = &self.platform.workers;
         let accepts_loss = self.request.accepts_loss;
         let transfer =
-            Transfer { store, workers, site, chunk_bytes: self.chunk_bytes, accepts_loss };
-        let mut note = |finished: Vec<Copied>, bytes: u64| {
-            for Copied { key, written, loss } in finished {
-                tally.logs.extend(written);
-                tally.losses.extend(loss.map(|loss| (key, loss)));
+            Transfer { store, workers, target, chunk_bytes: self.chunk_bytes, accepts_loss };
+        let mut record_window = |finished: Vec<CopyResult>, bytes: u64| {
+            for result in finished {
+                results.add(result);
             }
-            tally.bytes += bytes;
-            report(&tally);
+            results.bytes += bytes;
+            progress(results.progress(partitions_total));
         };
-        transfer.run(layout.tasks, &mut note).await?;
+        transfer.run(layout.tasks, &mut record_window).await?;
 
+        // The coordinators come last, because their offsets depend on the losses of the other logs.
         let mut jobs = Vec::new();
         for replica in layout.coordinators {
-            jobs.push(coordinator_job(
-                site,
-                replica,
-                (&source.backup, image),
-                self.request.downloads,
-                &tally.losses,
-            ));
+            let records =
+                self.coordinator_records(&replica, &source.backup, image, &results.losses);
+            let target = Arc::clone(target);
+            jobs.push(move || {
+                let mut writer = LogWriter::create(&target, &replica, Offset::ZERO)?;
+                writer.append_records(&target, &records)?;
+                writer.finish(&target, Offset::ZERO)
+            });
         }
-        tally.logs.extend(in_parallel(workers, jobs).await?);
-        report(&tally);
-        Ok(tally)
+        results.logs.extend(in_parallel(workers, jobs).await?);
+        progress(results.progress(partitions_total));
+
+        // The metadata will list each of them as a replica that has all records.
+        assert_eq!(results.logs.len(), partitions_total, "every replica must have been written");
+        Ok(results)
+    }
+
+    /// Returns the records of a coordinator's log. No offset in them exceeds the end of the
+    /// restored records, so a group skips nothing.
+    fn coordinator_records(
+        &self,
+        replica: &Replica,
+        backup: &Backup,
+        image: &Image,
+        losses: &BTreeMap<Key, Loss>,
+    ) -> Vec<CoordinatorRecord> {
+        let downloads = self.request.downloads;
+        let restored_end = |key: Key| match losses.get(&key) {
+            Some(loss) => Some(loss.end),
+            None => backup.log(key).map(|log| plan::local_offsets(log, downloads).end),
+        };
+        let id = &replica.id;
+        for coordinator in &backup.coordinators {
+            if coordinator.topic == id.topic && coordinator.partition == id.partition {
+                return engine::restore::coordinator_records(coordinator, image, restored_end);
+            }
+        }
+        // For example, a backup has no transaction coordinators.
+        Vec::new()
     }
 }
 
-/// Returns the job that writes a coordinator's log. No offset in it exceeds the end of the restored
-/// records, so a group skips nothing.
-fn coordinator_job(
-    site: &Arc<SharedState>,
-    replica: Replica,
-    (backup, image): (&Backup, &Image),
-    downloads: bool,
-    losses: &BTreeMap<Key, Loss>,
-) -> impl FnOnce() -> Result<Written, RestoreError> + Send + use<> {
-    let end_of = |key: Key| match losses.get(&key) {
-        Some(loss) => Some(loss.end),
-        None => backup.log(key).map(|log| plan::local_offsets(log, downloads).end),
-    };
-    let is_its = |it: &&CoordinatorBackup| {
-        it.topic == replica.id.topic && it.partition == replica.id.partition
-    };
-    let coordinator = backup.coordinators.iter().find(is_its);
-    let records = coordinator.map(|it| engine::restore::coordinator_records(it, image, end_of));
-    let records = records.unwrap_or_default();
-    let site = Arc::clone(site);
-    move || {
-        let mut writer = Writer::create(&site, &replica, Offset::ZERO)?;
-        writer.append_records(&site, &records)?;
-        writer.finish(&site, Offset::ZERO)
-    }
-}
-
-/// Returns the records that give up the remote segments of the compacted logs with a loss. Their
+/// Returns the records that drop the remote logs of the compacted partitions with a loss. Their
 /// leaders then upload them again, so the new cluster's backups are complete.
-fn abandon_copies(image: &Image, losses: &BTreeMap<Key, Loss>) -> Vec<Record> {
-    let has_copy = |key: &Key| image.remote().log(*key).is_some_and(|log| log.is_compacted);
-    let record = |(topic_id, partition): Key| RemoteLogRecord { topic_id, partition, update: None };
-    losses.keys().copied().filter(has_copy).map(record).map(Record::from).collect()
+fn drop_incomplete_remote_logs(image: &Image, losses: &BTreeMap<Key, Loss>) -> Vec<Record> {
+    let mut records = Vec::new();
+    for &key in losses.keys() {
+        // The remote log of any other partition may have the only copy of its records.
+        if image.remote().log(key).is_some_and(|log| log.is_compacted) {
+            let (topic_id, partition) = key;
+            records.push(RemoteLogRecord { topic_id, partition, update: None }.into());
+        }
+    }
+    records
 }
 
-/// Returns an incremental series without backups that stands for the ends and gaps of the logs. A
-/// node joins only a cluster that has its incremental series.
+/// Returns a hash of the ends and gaps of the restored logs, as the id of an incremental series
+/// without backups. A node joins only a cluster that knows all incremental series of its restored
+/// metadata, so nodes with different hashes cannot form one cluster.
 ///
 /// An object may vanish between the restores of two nodes. Their logs would then have different
-/// markers in the same epoch, which replication does not notice.
+/// abort markers in the same epoch, which replication does not notice.
 fn fingerprint(
     announcement: &BackupName,
     source: &Source,
@@ -367,7 +420,7 @@ fn fingerprint(
     let mut hash = digest::Context::new(&digest::SHA256);
     hash.update(announcement.key().as_bytes());
     hash.update(&[u8::from(downloads)]);
-    for ((topic, index), (remote_segment, _)) in &source.overhangs {
+    for ((topic, index), (remote_segment, _)) in &source.overlong_segments {
         hash.update(format!(" {topic} {index} from {}", remote_segment.first).as_bytes());
     }
     for ((topic, index), loss) in losses {
@@ -392,17 +445,17 @@ async fn blocking<T: Send + 'static>(
     })
 }
 
-/// Runs such jobs, several at a time. It waits for all of them even after an error, so that none
+/// Runs jobs that block on a disk, several at a time. It waits for all of them even after an error, so that none
 /// keeps the dirs locked.
 async fn in_parallel<T: Send + 'static>(
     workers: &Workers,
     jobs: Vec<impl FnOnce() -> Result<T, RestoreError> + Send + 'static>,
 ) -> Result<Vec<T>, RestoreError> {
-    let turns = &Semaphore::new(WRITERS);
+    let permits = &Semaphore::new(WRITERS);
     let mut running = Vec::new();
     for job in jobs {
         running.push(async move {
-            let _turn = turns.acquire().await;
+            let _permit = permits.acquire().await;
             blocking(workers, job).await
         });
     }

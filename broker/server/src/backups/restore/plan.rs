@@ -41,16 +41,16 @@ pub(super) struct Chunk {
     pub(super) is_last: bool,
 }
 
-/// The sources of a log.
+/// The ranges of objects from which a log is restored.
 #[derive(Debug, Default)]
 pub(super) struct Plan {
     /// The offsets of the local log.
     pub(super) offsets: Range<Offset>,
-    /// They ascend, but may overlap, and reach beyond `offsets`.
+    /// Their offsets ascend, but may overlap, and reach beyond `offsets`.
     pub(super) chunks: Vec<Chunk>,
     /// The offsets whose objects are missing.
     pub(super) gaps: Vec<Range<Offset>>,
-    /// True if the log is compacted or has its remote segments, and so continues after a gap. Any
+    /// True if the log is compacted or includes its remote segments, and so continues after a gap. Any
     /// other log ends at its first gap.
     pub(super) skips_gaps: bool,
 }
@@ -66,8 +66,8 @@ pub(super) fn local_offsets(log: &LogBackup, downloads: bool) -> Range<Offset> {
     }
 }
 
-/// Returns whether the remote segments belong on the disk. Clients read all other history from the
-/// store.
+/// Returns whether the remote segments belong on the disk. Otherwise, clients read their records
+/// from the store.
 fn needs_remote_segments(log: &LogBackup, downloads: bool) -> bool {
     (downloads || log.remote.is_compacted) && !log.remote.epoch_ranges.is_empty()
 }
@@ -82,39 +82,43 @@ impl Plan {
         downloads: bool,
         chunk_bytes: u64,
     ) -> Self {
-        if let Some(&(remote_segment, end)) = source.overhangs.get(&log.partition) {
-            slices.push(Extent {
-                offsets: remote_segment.first..end,
-                ..Extent::of_remote_segment(log.partition, remote_segment)
-            });
+        // The needed part of an overlong remote segment is read like a slice.
+        if let Some(&(remote_segment, end)) = source.overlong_segments.get(&log.partition) {
+            let whole = Extent::of_remote_segment(log.partition, remote_segment);
+            slices.push(Extent { offsets: remote_segment.first..end, ..whole });
         }
+        // Of the slices with the same start, the longest comes first, and makes the others useless.
         slices.sort_by_key(|slice| (slice.offsets.start, Reverse(slice.offsets.end)));
-        let (remote_segments, mut missing) = if needs_remote_segments(log, downloads) {
-            (source.remote_segments(log.partition), source.missing_remote_segments(log))
-        } else {
-            Default::default()
-        };
-        missing.extend(gaps(
-            log.incremental_start..log.end,
-            slices.iter().map(|slice| slice.offsets.clone()),
-        ));
+
+        let reads_remote_segments = needs_remote_segments(log, downloads);
+        let mut extents = Vec::new();
+        let mut missing = Vec::new();
+        if reads_remote_segments {
+            for remote_segment in source.remote_segments(log.partition) {
+                extents.push(Extent::of_remote_segment(log.partition, *remote_segment));
+            }
+            missing = source.missing_remote_segments(log);
+        }
+        let sliced_offsets = slices.iter().map(|slice| slice.offsets.clone());
+        missing.extend(gaps(log.incremental_start..log.end, sliced_offsets));
+        extents.extend(slices);
+
         let Range { start, mut end } = local_offsets(log, downloads);
-        let skips_gaps = is_compacted || needs_remote_segments(log, downloads);
-        if !skips_gaps && let Some(first) = missing.first() {
-            let lost = first.start..end;
+        let skips_gaps = is_compacted || reads_remote_segments;
+        if !skips_gaps && let Some(first_gap) = missing.first() {
+            // The log ends at its first gap, so all later records are lost too.
+            let lost = first_gap.start..end;
             end = lost.start;
             missing = Vec::from_iter([lost]);
         }
 
         let mut chunks = Vec::new();
-        let mut covered = start;
-        for extent in remote_segments
-            .iter()
-            .map(|remote_segment| Extent::of_remote_segment(log.partition, *remote_segment))
-            .chain(slices)
-        {
-            if extent.offsets.start.max(covered) < extent.offsets.end.min(end) {
-                covered = extent.offsets.end;
+        let mut covered_to = start;
+        for extent in extents {
+            // Extents may overlap. One is read only if it has offsets that no earlier one has.
+            let new_offsets = extent.offsets.start.max(covered_to)..extent.offsets.end.min(end);
+            if !new_offsets.is_empty() {
+                covered_to = extent.offsets.end;
                 chunks.extend(extent.chunks(chunk_bytes));
             }
         }
@@ -140,6 +144,7 @@ impl Extent {
         Some(Self { location, offsets: slice.first..slice.end, object_end: slice.end })
     }
 
+    /// Divides the extent into chunks of at most `chunk_bytes`.
     fn chunks(&self, chunk_bytes: u64) -> impl Iterator<Item = Chunk> {
         let Location { key, range } = &self.location;
         range.clone().step_by(chunk_bytes as usize).map(move |start| {
@@ -162,14 +167,20 @@ pub(super) async fn find_slices(
     source: &Source,
     logs: &BTreeMap<Key, &LogBackup>,
 ) -> Result<BTreeMap<Key, Vec<Extent>>, RestoreError> {
-    let writers = BTreeSet::from_iter(logs.values().filter_map(|log| log.slice_sequence));
-    let writers = BTreeSet::from_iter(writers.iter().map(|writer| (writer.series, writer.node)));
+    // Only the objects of the brokers that led these logs can have their slices.
+    let mut writers = BTreeSet::new();
+    for log in logs.values() {
+        if let Some(sequence) = log.slice_sequence {
+            writers.insert((sequence.series, sequence.node));
+        }
+    }
     let mut incremental_segments = Vec::from_iter(source.incremental_segments.iter().copied());
     incremental_segments.retain(|name| writers.contains(&(name.series, name.node)));
+
     let mut slices = BTreeMap::<Key, Vec<Extent>>::new();
-    for some in incremental_segments.chunks(REQUESTS_MAX) {
+    for names in incremental_segments.chunks(REQUESTS_MAX) {
         let mut requests = Vec::new();
-        for &name in some {
+        for &name in names {
             requests.push(slices_in(store, name, logs));
         }
         for (partition, slice) in try_join_all(requests).await?.into_iter().flatten() {
@@ -179,26 +190,35 @@ pub(super) async fn find_slices(
     Ok(slices)
 }
 
+/// Returns the slices of one incremental segment that these logs need.
 async fn slices_in(
     store: &dyn Store,
     name: IncrementalSegmentName,
     logs: &BTreeMap<Key, &LogBackup>,
 ) -> Result<Vec<(Key, Extent)>, RestoreError> {
-    let at = Location { key: name.key().into(), range: 0..u64::from(name.directory_bytes) };
-    let bytes = requests::get(store, &at).await?;
-    let slices =
-        IncrementalSegmentDirectory::decode(&bytes).map(|directory| directory.0).unwrap_or_else(|error| {
-            tracing::warn!(incremental_segment = %at.key, %error, "cannot read the directory of an incremental segment");
-            Vec::new()
-        });
-    let needed = |slice: &IncrementalSlice| {
-        let log = logs.get(&slice.partition)?;
-        let slice_sequence =
-            SliceSequence { series: name.series, node: name.node, number: slice.slice_sequence };
-        if log.slice_sequence != Some(slice_sequence) || slice.end <= log.incremental_start {
-            return None;
+    let location = Location { key: name.key().into(), range: 0..u64::from(name.directory_bytes) };
+    let bytes = requests::get(store, &location).await?;
+    let directory = match IncrementalSegmentDirectory::decode(&bytes) {
+        Ok(directory) => directory,
+        // Its slices then show up as gaps in the plans.
+        Err(error) => {
+            tracing::warn!(incremental_segment = %location.key, %error, "cannot read the directory of an incremental segment");
+            return Ok(Vec::new());
         }
-        Some((slice.partition, Extent::of_slice(&at, name.bytes, slice)?))
     };
-    Ok(slices.iter().filter_map(needed).collect())
+    let mut needed = Vec::new();
+    for slice in &directory.0 {
+        let Some(log) = logs.get(&slice.partition) else { continue };
+        // A slice of another sequence may have other records at the same offsets, from before a
+        // truncation or a change of leader.
+        let sequence =
+            SliceSequence { series: name.series, node: name.node, number: slice.slice_sequence };
+        if log.slice_sequence != Some(sequence) || slice.end <= log.incremental_start {
+            continue;
+        }
+        if let Some(extent) = Extent::of_slice(&location, name.bytes, slice) {
+            needed.push((slice.partition, extent));
+        }
+    }
+    Ok(needed)
 }

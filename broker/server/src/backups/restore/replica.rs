@@ -17,15 +17,16 @@ use super::RestoreError;
 /// The size up to which batches share an append.
 const APPEND_BYTES_MAX: usize = 1 << 20;
 
-/// The number of offsets that one append may span. A segment must have room for them.
+/// The number of offsets that one append may span. A segment stores offsets relative to its base
+/// offset, in 32 bits.
 const APPEND_OFFSETS_MAX: i64 = i32::MAX as i64;
 
 /// The size at which a batch of a coordinator's records is full.
 const COORDINATOR_BATCH_BYTES: usize = 64 << 10;
 
-/// The state that all writers share. The dirs stay locked while one of them runs.
+/// The dirs that a restore writes to. They stay locked while any writer refers to them.
 #[derive(Debug)]
-pub(super) struct SharedState {
+pub(super) struct RestoreTarget {
     pub(super) dirs: Restoring,
     pub(super) files: OpenFiles,
     pub(super) now: TimestampMs,
@@ -43,13 +44,13 @@ pub(super) struct Replica {
     pub(super) config: LogConfig,
     /// The epoch of the records that the restore adds.
     pub(super) epoch: LeaderEpoch,
-    /// The time at which its topic has gone to the trash, if it is there.
+    /// The time at which its topic was moved to the trash, if it is there.
     pub(super) deleted_at: Option<TimestampMs>,
 }
 
-/// A log that is closed.
+/// A log that is complete and closed.
 #[derive(Debug)]
-pub(super) struct Written {
+pub(super) struct WrittenLog {
     pub(super) replica: Replica,
     pub(super) offsets: Range<Offset>,
     pub(super) aborted_transactions: usize,
@@ -57,28 +58,29 @@ pub(super) struct Written {
 
 /// A log that is being written.
 #[derive(Debug)]
-pub(super) struct Writer {
+pub(super) struct LogWriter {
     replica: Replica,
     log: Log,
 }
 
-impl Writer {
+impl LogWriter {
+    /// Creates an empty log that starts at `start`.
     pub(super) fn create(
-        site: &SharedState,
+        target: &RestoreTarget,
         replica: &Replica,
         start: Offset,
     ) -> Result<Self, RestoreError> {
-        let path = path_of(site, replica);
+        let path = path_of(target, replica);
         let opening = OpenContext {
             topic_id: Some(replica.topic_id),
             clean_shutdown: false,
             recovery_point: Offset::ZERO,
             log_start_offset: start,
-            now: site.now,
+            now: target.now,
         };
         // The log would sync its log dir for this name. One sync at the end covers all names.
-        site.files.disk().create_dir(&path).map_err(|error| RestoreError::disk(&path, &error))?;
-        let (log, _) = Log::open(&site.files, &path, replica.config, opening)
+        target.files.disk().create_dir(&path).map_err(|error| RestoreError::disk(&path, &error))?;
+        let (log, _) = Log::open(&target.files, &path, replica.config, opening)
             .map_err(|error| RestoreError::disk(&path, &error))?;
         Ok(Self { replica: replica.clone(), log })
     }
@@ -86,7 +88,7 @@ impl Writer {
     /// Appends batches that continue the log.
     pub(super) fn append(
         &mut self,
-        site: &SharedState,
+        target: &RestoreTarget,
         batches: &[RecordBatch],
     ) -> Result<(), RestoreError> {
         let bytes_max = APPEND_BYTES_MAX.min(self.replica.config.segment_bytes as usize);
@@ -96,18 +98,18 @@ impl Writer {
             let fits = batch.header().next_offset().get() - first.get() <= APPEND_OFFSETS_MAX
                 && records.len() + batch.size_in_bytes() <= bytes_max;
             if !fits {
-                self.write(site, std::mem::take(&mut records))?;
+                self.write(target, std::mem::take(&mut records))?;
                 first = batch.header().base_offset;
             }
             records.extend_from_slice(batch.bytes());
         }
-        self.write(site, records)
+        self.write(target, records)
     }
 
     /// Appends the records of a coordinator.
     pub(super) fn append_records(
         &mut self,
-        site: &SharedState,
+        target: &RestoreTarget,
         records: &[CoordinatorRecord],
     ) -> Result<(), RestoreError> {
         let options = BatchOptions { leader_epoch: self.replica.epoch, ..BatchOptions::default() };
@@ -117,11 +119,11 @@ impl Writer {
             while builder.size_in_bytes() < COORDINATOR_BATCH_BYTES
                 && let Some(CoordinatorRecord { key, value }) = records.next()
             {
-                builder.append(site.backup_time, Some(&key[..]), Some(&value[..]), &[]);
+                builder.append(target.backup_time, Some(&key[..]), Some(&value[..]), &[]);
             }
             let batch =
                 builder.build(self.log.end_offset()).map_err(|error| self.failed(&error))?;
-            self.append(site, &[batch])?;
+            self.append(target, &[batch])?;
         }
         Ok(())
     }
@@ -129,24 +131,26 @@ impl Writer {
     /// Aborts the open transactions, and closes the log. Without any batch, it starts at `end`.
     pub(super) fn finish(
         mut self,
-        site: &SharedState,
+        target: &RestoreTarget,
         end: Offset,
-    ) -> Result<Written, RestoreError> {
+    ) -> Result<WrittenLog, RestoreError> {
+        // New records must not reuse the offsets of the deleted or remote ones. The log is empty,
+        // so the truncation deletes nothing.
         if self.log.size_bytes() == 0 && self.log.end_offset() < end {
             let moved = self.log.truncate_fully_and_start_at(end, |_| Ok(()));
             moved.map_err(|error| self.failed(&error))?;
         }
-        let markers = self.abort_markers(site.backup_time);
-        self.append(site, &markers)?;
+        let markers = self.abort_markers(target.backup_time);
+        self.append(target, &markers)?;
         let end = self.log.close().map_err(|error| self.failed(&error))?;
         let Self { replica, log } = self;
         let start = log.start_offset();
         let path = log.dir().to_owned();
         drop(log);
         if replica.deleted_at.is_some() {
-            move_to_trash(site, &replica, &path, start..end)?;
+            move_to_trash(target, &replica, &path, start..end)?;
         }
-        Ok(Written { replica, offsets: start..end, aborted_transactions: markers.len() })
+        Ok(WrittenLog { replica, offsets: start..end, aborted_transactions: markers.len() })
     }
 
     /// Returns the markers that end the open transactions, and fence their producers.
@@ -155,21 +159,26 @@ impl Writer {
     /// ones, and its index lists the aborted ones.
     fn abort_markers(&self, time: TimestampMs) -> Vec<RecordBatch> {
         let mut markers = Vec::new();
-        for (id, state) in self.log.producers().iter().filter(|(_, it)| it.open_since.is_some()) {
+        for (id, state) in self.log.producers().iter() {
+            if state.open_since.is_none() {
+                continue;
+            }
             let coordinator_epoch = state.coordinator_epoch.max(0);
             let marker = EndTransactionMarker { outcome: Outcome::Abort, coordinator_epoch };
-            let fence = ProducerEpoch(state.epoch.get().saturating_add(1));
+            // With the next epoch, a producer that has outlived the cluster cannot continue.
+            let fencing_epoch = ProducerEpoch(state.epoch.get().saturating_add(1));
             let offset = self.log.end_offset().plus(markers.len() as i64);
-            markers.push(marker.batch(id, fence, time, self.replica.epoch, offset));
+            markers.push(marker.batch(id, fencing_epoch, time, self.replica.epoch, offset));
         }
         markers
     }
 
-    fn write(&mut self, site: &SharedState, records: Vec<u8>) -> Result<(), RestoreError> {
+    /// Appends whole batches with one write.
+    fn write(&mut self, target: &RestoreTarget, records: Vec<u8>) -> Result<(), RestoreError> {
         if records.is_empty() {
             return Ok(());
         }
-        self.log.append_follower(records.into(), site.now).map_err(|error| match error {
+        self.log.append_follower(records.into(), target.now).map_err(|error| match error {
             AppendError::Failed(cause) => self.failed(&cause),
             other => self.failed(&other),
         })?;
@@ -190,8 +199,8 @@ impl Writer {
 
 /// Returns the directory in which a log is written. Another topic may have the name of a deleted
 /// one.
-fn path_of(site: &SharedState, replica: &Replica) -> PathBuf {
-    let dir = &site.dirs.log_dirs()[replica.log_dir];
+fn path_of(target: &RestoreTarget, replica: &Replica) -> PathBuf {
+    let dir = &target.dirs.log_dirs()[replica.log_dir];
     match replica.deleted_at {
         None => dir.partition_path(&replica.id),
         Some(_) => dir.path().join(format!("{}_{}", replica.topic_id.0, replica.id.partition)),
@@ -199,7 +208,7 @@ fn path_of(site: &SharedState, replica: &Replica) -> PathBuf {
 }
 
 fn move_to_trash(
-    site: &SharedState,
+    target: &RestoreTarget,
     replica: &Replica,
     path: &Path,
     Range { start, end }: Range<Offset>,
@@ -212,6 +221,6 @@ fn move_to_trash(
         high_watermark: end,
         end,
     };
-    let moved = site.files.disk().rename(path, &path.with_file_name(log.folder().name()));
+    let moved = target.files.disk().rename(path, &path.with_file_name(log.folder().name()));
     moved.map_err(|error| RestoreError::disk(path, &error))
 }

@@ -31,27 +31,28 @@ pub(super) async fn put(store: &dyn Store, key: &str, bytes: Bytes) -> Result<()
 }
 
 /// Reads a whole range, which a listing has shown to exist.
-pub(super) async fn get(store: &dyn Store, at: &Location) -> Result<Bytes, RestoreError> {
-    match Retries::MANY.run(|| store.get(&at.key, at.range.clone())).await {
-        Ok(bytes) if bytes.len() as u64 == at.bytes() => Ok(bytes),
+pub(super) async fn get(store: &dyn Store, location: &Location) -> Result<Bytes, RestoreError> {
+    match Retries::MANY.run(|| store.get(&location.key, location.range.clone())).await {
+        Ok(bytes) if bytes.len() as u64 == location.bytes() => Ok(bytes),
         Err(error) if error.kind != StoreErrorKind::NotFound => Err(error.into()),
         _ => Err(RestoreError::Incomplete(format!(
             "{} was deleted or changed during the restore",
-            at.key
+            location.key
         ))),
     }
 }
 
-/// Reads several ranges in parallel. Neighbors share a GET of up to `bytes_max`.
+/// Reads several ranges in parallel. Neighbors share a GET of up to `bytes_max`. The results are
+/// in the order of `wanted`.
 pub(super) async fn get_all(
     store: &dyn Store,
     wanted: &[&Location],
     bytes_max: u64,
 ) -> Result<Vec<Bytes>, RestoreError> {
-    let turns = Semaphore::new(REQUESTS_MAX);
+    let permits = Semaphore::new(REQUESTS_MAX);
     let mut requests = Vec::new();
-    for group in Group::all(wanted, bytes_max) {
-        requests.push(group.get(store, &turns));
+    for group in CoalescedGet::all(wanted, bytes_max) {
+        requests.push(group.get(store, &permits));
     }
     let mut parts = try_join_all(requests).await?.concat();
     parts.sort_unstable_by_key(|(index, _)| *index);
@@ -59,31 +60,32 @@ pub(super) async fn get_all(
 }
 
 /// One GET, and the wanted ranges within it, each with its index.
-struct Group {
+struct CoalescedGet {
     whole: Location,
     parts: Vec<(usize, Range<u64>)>,
 }
 
-impl Group {
+impl CoalescedGet {
+    /// Merges ranges that are close to each other in the same object.
     fn all(wanted: &[&Location], bytes_max: u64) -> Vec<Self> {
         let mut sorted = Vec::from_iter(wanted.iter().copied().enumerate());
-        sorted.sort_by_key(|&(_, at)| (&at.key, at.range.start));
+        sorted.sort_by_key(|&(_, location)| (&location.key, location.range.start));
         let mut groups = Vec::<Self>::new();
-        for (index, at) in sorted {
-            let part = (index, at.range.clone());
-            match groups.last_mut().filter(|last| last.reaches(at, bytes_max)) {
+        for (index, location) in sorted {
+            let part = (index, location.range.clone());
+            match groups.last_mut().filter(|last| last.should_include(location, bytes_max)) {
                 Some(last) => {
-                    last.whole.range.end = last.whole.range.end.max(at.range.end);
+                    last.whole.range.end = last.whole.range.end.max(location.range.end);
                     last.parts.push(part);
                 }
-                None => groups.push(Self { whole: at.clone(), parts: vec![part] }),
+                None => groups.push(Self { whole: location.clone(), parts: vec![part] }),
             }
         }
         groups
     }
 
     /// Returns whether it is cheaper to extend this GET than to send another.
-    fn reaches(&self, next: &Location, bytes_max: u64) -> bool {
+    fn should_include(&self, next: &Location, bytes_max: u64) -> bool {
         let Location { key, range } = &self.whole;
         *key == next.key
             && next.range.start <= range.end + bytes_max / 8
@@ -94,9 +96,9 @@ impl Group {
     async fn get(
         self,
         store: &dyn Store,
-        turns: &Semaphore,
+        permits: &Semaphore,
     ) -> Result<Vec<(usize, Bytes)>, RestoreError> {
-        let _turn = turns.acquire().await;
+        let _permit = permits.acquire().await;
         let bytes = get(store, &self.whole).await?;
         let first = self.whole.range.start;
         let copy = |(index, range): (usize, Range<u64>)| {

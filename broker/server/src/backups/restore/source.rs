@@ -34,7 +34,7 @@ pub async fn list(store: &dyn Store) -> Result<Vec<BackupName>, RestoreError> {
 
 /// Returns the newest consistent backup of the *new* cluster among `names`, which ascend. All
 /// partitions had a leader then, so that cluster waits for no restore, and a node that is restored
-/// now would take old records for the current ones.
+/// now would treat old records as the current ones.
 pub fn superseding<'a>(names: &'a [BackupName], cluster_id: &str) -> Option<&'a BackupName> {
     names.iter().rfind(|name| name.cluster_id == cluster_id && name.kind == BackupKind::Consistent)
 }
@@ -42,11 +42,11 @@ pub fn superseding<'a>(names: &'a [BackupName], cluster_id: &str) -> Option<&'a 
 /// A backup that was read, and whose objects were checked.
 #[derive(Debug)]
 pub struct Source {
-    /// Its name.
+    /// The name of the backup.
     pub name: BackupName,
-    /// Its content.
+    /// The content of the backup.
     pub backup: Backup,
-    /// One sentence for each missing or damaged incremental segment, and for each range of missing
+    /// One message for each missing or damaged incremental segment, and for each range of missing
     /// or damaged remote segments.
     pub missing: Vec<String>,
     /// The remedy for each partition whose consumers would wait at a missing remote segment.
@@ -57,29 +57,29 @@ pub struct Source {
     remote_segments: BTreeMap<Key, Vec<RemoteSegment>>,
     /// The remote segments that reach beyond the backup's epoch ranges, each with the end of its
     /// epoch range. A repair has written them later.
-    pub(super) overhangs: BTreeMap<Key, (RemoteSegment, Offset)>,
+    pub(super) overlong_segments: BTreeMap<Key, (RemoteSegment, Offset)>,
 }
 
-/// The state of a verification.
+/// The progress of a verification.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Verified {
+pub struct VerifyProgress {
     /// The number of objects that were read.
     pub objects: usize,
-    /// Their size.
+    /// Their size in bytes.
     pub bytes: u64,
     /// The size of all objects to read.
     pub bytes_total: u64,
 }
 
 /// The objects whose content [`Source::open`] reads.
-pub enum Depth<'a> {
+pub enum Verification<'a> {
     /// Only those that the backup knows as damaged. Of the others, it checks the lengths.
     Listing,
     /// All that the backup needs. The function gets the progress.
-    Content(&'a mut (dyn FnMut(Verified) + Send)),
+    Content(&'a mut (dyn FnMut(VerifyProgress) + Send)),
 }
 
-impl std::fmt::Debug for Depth<'_> {
+impl std::fmt::Debug for Verification<'_> {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.write_str(if matches!(self, Self::Listing) { "Listing" } else { "Content" })
     }
@@ -91,7 +91,7 @@ impl Source {
         store: &dyn Store,
         workers: &Workers,
         name: &BackupName,
-        depth: Depth<'_>,
+        verification: Verification<'_>,
     ) -> Result<Self, RestoreError> {
         let backup = read(store, name).await?;
         let image = Image::default().apply(&backup.records);
@@ -102,24 +102,31 @@ impl Source {
             remedies: Vec::new(),
             incremental_segments: BTreeSet::new(),
             remote_segments: BTreeMap::new(),
-            overhangs: BTreeMap::new(),
+            overlong_segments: BTreeMap::new(),
         };
         source.list_objects(store).await?;
-        let damaged = match depth {
-            Depth::Content(progress) => {
-                verify(store, workers, source.objects().collect(), progress).await?
-            }
-            Depth::Listing => {
-                let known = image.remote().damage().remote_segments();
-                let is_suspect = |name: &ObjectName| matches!(name, ObjectName::RemoteSegment(remote_segment) if known.overlaps(RemoteOffsetRange::of_remote_segment(remote_segment)));
-                verify(store, workers, source.objects().filter(is_suspect).collect(), &mut |_| {})
-                    .await?
+        let mut objects = source.objects();
+        let damaged = match verification {
+            Verification::Content(progress) => verify(store, workers, objects, progress).await?,
+            Verification::Listing => {
+                // An operator may have put an object back since the backup recorded the damage.
+                let known_damage = image.remote().damage().remote_segments();
+                objects.retain(|name| match name {
+                    ObjectName::RemoteSegment(segment) => {
+                        known_damage.overlaps(RemoteOffsetRange::of_remote_segment(segment))
+                    }
+                    ObjectName::IncrementalSegment(_) => false,
+                });
+                verify(store, workers, objects, &mut |_| {}).await?
             }
         };
+        // From here on, a damaged object counts as missing.
         for name in &damaged {
-            source.forget(name);
+            source.remove(name);
         }
-        source.cut_at_overhangs();
+        for index in 0..source.backup.logs.len() {
+            source.shorten_epoch_ranges(index);
+        }
         source.describe_missing(&image);
         Ok(source)
     }
@@ -134,109 +141,109 @@ impl Source {
             .min()
     }
 
-    /// Finds the objects that it needs. One with an impossible length counts as missing.
+    /// Finds the objects that the backup needs. One with an impossible length counts as missing.
     async fn list_objects(&mut self, store: &dyn Store) -> Result<(), RestoreError> {
         let needed = RemoteOffsetRanges::from_iter(self.backup.offset_ranges());
         for prefix in [REMOTE_SEGMENTS_PREFIX, INCREMENTAL_SEGMENTS_PREFIX] {
             let mut pages = Pages::new(store, prefix, Retries::MANY);
             while let Some(page) = pages.next_page().await? {
                 for object in page {
-                    match ObjectName::parse(&object.key)
-                        .filter(|name| name.allows_length(object.bytes))
+                    if let Some(name) = ObjectName::parse(&object.key)
+                        && name.allows_length(object.bytes)
                     {
-                        Some(ObjectName::RemoteSegment(name))
-                            if needed.overlaps(RemoteOffsetRange::of_remote_segment(&name)) =>
-                        {
-                            self.remote_segments
-                                .entry(name.partition)
-                                .or_default()
-                                .push(name.remote_segment);
-                        }
-                        Some(ObjectName::IncrementalSegment(name))
-                            if self.backup.incremental_segments.binary_search(&name).is_ok() =>
-                        {
-                            self.incremental_segments.insert(name);
-                        }
-                        _ => {}
+                        self.add_if_needed(name, &needed);
                     }
                 }
             }
         }
-        for remote_segments in self.remote_segments.values_mut() {
-            remote_segments.sort_by_key(|remote_segment| {
-                (remote_segment.first, remote_segment.end, remote_segment.bytes)
-            });
+        for segments in self.remote_segments.values_mut() {
+            segments.sort_by_key(|segment| (segment.first, segment.end, segment.bytes));
         }
         Ok(())
     }
 
-    fn objects(&self) -> impl Iterator<Item = ObjectName> {
-        let remote_segments =
-            self.remote_segments.iter().flat_map(|(&partition, remote_segments)| {
-                remote_segments
-                    .iter()
-                    .map(move |&remote_segment| RemoteSegmentName { partition, remote_segment })
-            });
-        remote_segments
-            .map(ObjectName::RemoteSegment)
-            .chain(self.incremental_segments.iter().copied().map(ObjectName::IncrementalSegment))
-    }
-
-    fn forget(&mut self, name: &ObjectName) {
+    fn add_if_needed(&mut self, name: ObjectName, needed: &RemoteOffsetRanges) {
         match name {
-            ObjectName::RemoteSegment(name) => self
-                .remote_segments
-                .entry(name.partition)
-                .or_default()
-                .retain(|remote_segment| *remote_segment != name.remote_segment),
-            ObjectName::IncrementalSegment(name) => _ = self.incremental_segments.remove(name),
+            ObjectName::RemoteSegment(name) => {
+                if needed.overlaps(RemoteOffsetRange::of_remote_segment(&name)) {
+                    self.remote_segments
+                        .entry(name.partition)
+                        .or_default()
+                        .push(name.remote_segment);
+                }
+            }
+            ObjectName::IncrementalSegment(name) => {
+                if self.backup.incremental_segments.binary_search(&name).is_ok() {
+                    self.incremental_segments.insert(name);
+                }
+            }
         }
     }
 
-    /// Handles the repairs that have joined several lost remote segments into one, which now
-    /// reaches beyond the end of this backup's epoch range. The new cluster cannot count such a
-    /// remote segment, because it writes other records there. So its epoch range ends earlier, and
-    /// the rest is downloaded like an incremental segment.
-    fn cut_at_overhangs(&mut self) {
-        for at in 0..self.backup.logs.len() {
-            let log = &self.backup.logs[at];
-            let Some(remote_segments) = self.remote_segments.get_mut(&log.partition) else {
-                continue;
-            };
-            let beyond = Vec::from_iter(
-                remote_segments
-                    .extract_if(.., |remote_segment| !log.remote.contains(remote_segment)),
-            );
-            let Some(gap) = self
-                .missing_remote_segments(log)
-                .pop()
-                .filter(|gap| gap.end == log.incremental_start)
-            else {
-                continue;
-            };
-            let Some(remote_segment) = beyond.into_iter().find(|remote_segment| {
-                remote_segment.first <= gap.start && gap.end < remote_segment.end
-            }) else {
-                continue;
-            };
-            let before = self
-                .remote_segments(log.partition)
-                .iter()
-                .rfind(|remote_segment| remote_segment.end == gap.start);
-            let last_epoch =
-                before.map_or(LeaderEpoch::NONE, |remote_segment| remote_segment.last_epoch);
-            let log = &mut self.backup.logs[at];
-            let shortened = log.remote.epoch_ranges.iter().map(|epoch_range| EpochRange {
-                end: epoch_range.end.min(gap.start),
-                ..*epoch_range
-            });
-            log.remote.epoch_ranges = shortened
-                .filter(|epoch_range| epoch_range.end > epoch_range.first.max(log.remote.start))
-                .collect();
-            log.remote.last_epoch = last_epoch;
-            log.incremental_start = gap.start;
-            self.overhangs.insert(log.partition, (remote_segment, gap.end));
+    /// Returns the needed objects that the store has.
+    fn objects(&self) -> Vec<ObjectName> {
+        let mut objects = Vec::new();
+        for (&partition, segments) in &self.remote_segments {
+            for &remote_segment in segments {
+                let name = RemoteSegmentName { partition, remote_segment };
+                objects.push(ObjectName::RemoteSegment(name));
+            }
         }
+        for &name in &self.incremental_segments {
+            objects.push(ObjectName::IncrementalSegment(name));
+        }
+        objects
+    }
+
+    /// Treats an object as missing. It stays in the store.
+    fn remove(&mut self, name: &ObjectName) {
+        match name {
+            ObjectName::RemoteSegment(name) => {
+                let segments = self.remote_segments.entry(name.partition).or_default();
+                segments.retain(|segment| *segment != name.remote_segment);
+            }
+            ObjectName::IncrementalSegment(name) => {
+                self.incremental_segments.remove(name);
+            }
+        }
+    }
+
+    /// Handles an *overlong* remote segment in the log with this index in the backup.
+    ///
+    /// After the backup, a repair may have replaced several lost remote segments with a single one,
+    /// which reaches beyond the end of the backup's epoch range. The new cluster cannot include it
+    /// in its remote log, because it writes other records at those later offsets. So the epoch
+    /// range ends earlier, and the rest is downloaded like an incremental segment.
+    fn shorten_epoch_ranges(&mut self, index: usize) {
+        let log = &self.backup.logs[index];
+        let Some(segments) = self.remote_segments.get_mut(&log.partition) else { return };
+        let outside =
+            Vec::from_iter(segments.extract_if(.., |segment| !log.remote.contains(segment)));
+
+        // Only a gap right before the incremental segments can be downloaded along with them.
+        let Some(gap) = self.missing_remote_segments(log).pop() else { return };
+        if gap.end != log.incremental_start {
+            return;
+        }
+        let covers_gap =
+            |segment: &RemoteSegment| segment.first <= gap.start && gap.end < segment.end;
+        let Some(overlong) = outside.into_iter().find(covers_gap) else { return };
+        let segments = self.remote_segments(log.partition);
+        let before_gap = segments.iter().rfind(|segment| segment.end == gap.start);
+        let last_epoch = before_gap.map_or(LeaderEpoch::NONE, |segment| segment.last_epoch);
+
+        let log = &mut self.backup.logs[index];
+        let mut shortened = Vec::new();
+        for range in log.remote.epoch_ranges.iter() {
+            let end = range.end.min(gap.start);
+            if end > range.first.max(log.remote.start) {
+                shortened.push(EpochRange { end, ..*range });
+            }
+        }
+        log.remote.epoch_ranges = shortened.into();
+        log.remote.last_epoch = last_epoch;
+        log.incremental_start = gap.start;
+        self.overlong_segments.insert(log.partition, (overlong, gap.end));
     }
 
     /// Returns the remote segments of a partition.
@@ -246,36 +253,32 @@ impl Source {
 
     /// Returns the offsets of a partition's epoch ranges that no remote segment has.
     pub(super) fn missing_remote_segments(&self, log: &LogBackup) -> Vec<Range<Offset>> {
-        let remote_segments = self.remote_segments(log.partition);
-        let of_epoch_range = |epoch_range: &EpochRange| {
-            let remote_segments = &remote_segments[remote_segments
-                .partition_point(|remote_segment| remote_segment.first < epoch_range.first)..];
-            let wanted = epoch_range.first.max(log.remote.start)..epoch_range.end;
-            gaps(
-                wanted,
-                remote_segments
-                    .iter()
-                    .map(|remote_segment| remote_segment.first..remote_segment.end),
-            )
-        };
-        log.remote.epoch_ranges.iter().flat_map(of_epoch_range).collect()
+        let segments = self.remote_segments(log.partition);
+        let mut missing = Vec::new();
+        for range in log.remote.epoch_ranges.iter() {
+            let first_index = segments.partition_point(|segment| segment.first < range.first);
+            let present = segments[first_index..].iter().map(|segment| segment.first..segment.end);
+            // The records before the log start are deleted, and need no object.
+            let wanted = range.first.max(log.remote.start)..range.end;
+            missing.extend(gaps(wanted, present));
+        }
+        missing
     }
 
+    /// Fills in `missing` and `remedies`.
     fn describe_missing(&mut self, image: &Image) {
-        for incremental_segment in
-            self.backup.incremental_segments.iter().filter(|incremental_segment| {
-                !self.incremental_segments.contains(incremental_segment)
-            })
-        {
-            self.missing.push(format!("{} is missing or damaged", incremental_segment.key()));
+        for name in &self.backup.incremental_segments {
+            if !self.incremental_segments.contains(name) {
+                self.missing.push(format!("{} is missing or damaged", name.key()));
+            }
         }
         for log in &self.backup.logs {
             let (id, index) = log.partition;
             let gaps = self.missing_remote_segments(log);
             let Some(first) = gaps.first() else { continue };
-            let trashed = image.trash().get(id).map(|it| &it.topic);
+            let trashed = image.trash().get(id).map(|trashed| &trashed.topic);
             let topic = image.topics().by_id(id).or(trashed);
-            let topic = topic.map_or_else(|| id.to_string(), |it| it.name.to_string());
+            let topic = topic.map_or_else(|| id.to_string(), |topic| topic.name.to_string());
             for Range { start, end } in &gaps {
                 let last = end.plus(-1);
                 let prefix = RemoteSegmentName::prefix(log.partition);
@@ -295,11 +298,11 @@ async fn verify(
     store: &dyn Store,
     workers: &Workers,
     objects: Vec<ObjectName>,
-    progress: &mut (dyn FnMut(Verified) + Send),
+    progress: &mut (dyn FnMut(VerifyProgress) + Send),
 ) -> Result<Vec<ObjectName>, StoreError> {
-    let mut verified = Verified {
+    let mut verified = VerifyProgress {
         bytes_total: objects.iter().map(ObjectName::bytes).sum(),
-        ..Verified::default()
+        ..VerifyProgress::default()
     };
     let mut waiting = objects.into_iter();
     let mut reading = FuturesUnordered::new();
@@ -320,7 +323,7 @@ async fn verify(
     }
 }
 
-/// Describes the way past the first gap in a history. A trim beyond it would delete intact records;
+/// Describes the way past the first gap in a remote log. A trim beyond it would delete intact records;
 /// `doctor` names the next gap.
 fn remedy(topic: &str, index: PartitionIndex, gap: Range<Offset>) -> String {
     let Range { start, end } = gap;
@@ -336,6 +339,7 @@ fn remedy(topic: &str, index: PartitionIndex, gap: Range<Offset>) -> String {
     )
 }
 
+/// Reads a backup, and checks that its content is plausible.
 async fn read(store: &dyn Store, name: &BackupName) -> Result<Backup, RestoreError> {
     let key = name.key();
     let unreadable = |why: String| RestoreError::Unreadable { key: name.key(), why };
@@ -343,7 +347,8 @@ async fn read(store: &dyn Store, name: &BackupName) -> Result<Backup, RestoreErr
         return Err(unreadable("it only announces a cluster, and has no data".into()));
     }
     let objects = Pages::new(store, BACKUPS_PREFIX, Retries::MANY).collect().await?;
-    let Some(bytes) = objects.iter().find(|object| object.key == key).map(|it| it.bytes) else {
+    let Some(bytes) = objects.iter().find(|object| object.key == key).map(|object| object.bytes)
+    else {
         return Err(RestoreError::NoBackup(key));
     };
     let whole = Location { key: key.into(), range: 0..bytes };

@@ -42,7 +42,7 @@ const EPOCH: LeaderEpoch = LeaderEpoch(0);
 const TIME: TimestampMs = TimestampMs(1_000);
 const DIRS: [&str; 3] = ["/a", "/b", "/metadata"];
 
-/// Less than a batch, so that batches span chunks, and logs span waves.
+/// Less than a batch, so that batches span chunks, and logs span windows.
 const TINY_CHUNKS: u64 = 30;
 
 static CLOCK_ERROR: AtomicI64 = AtomicI64::new(0);
@@ -351,7 +351,7 @@ fn logs_in(dir: &LogDir) -> Vec<Found> {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_node_gets_incremental_segments_and_compacted_runs_and_aborts_open_transactions() {
+async fn a_node_gets_incremental_segments_and_compacted_logs_and_aborts_open_transactions() {
     let mut setup = varied();
     let disk = MemDisk::new();
     let objects = Mutex::new(setup.store.objects.lock().clone());

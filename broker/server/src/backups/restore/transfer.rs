@@ -1,8 +1,8 @@
-//! Copies logs from the store in *waves* of a limited size. One wave is fetched while the one
-//! before it is written.
+//! Copies logs from the store in *windows* of a limited size, with double buffering: one window is
+//! fetched while the previous one is written.
 //!
-//! A wave has the chunks of many small logs, so that their slices share GETs. A large log spans
-//! several waves.
+//! A window has the chunks of many small logs, so that their slices share GETs. A large log spans
+//! several windows. Only the last log of a window can continue in the next one.
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -13,19 +13,19 @@ use platform::{Store, Workers};
 use protocol::ids::{LeaderEpoch, Offset, TopicPartition};
 
 use super::plan::{Chunk, Plan};
-use super::reader::Reader;
-use super::replica::{Replica, SharedState, Writer, Written};
+use super::reader::BatchReader;
+use super::replica::{LogWriter, Replica, RestoreTarget, WrittenLog};
 use super::requests::{REQUESTS_MAX, get_all};
 use super::{RestoreError, in_parallel};
 use crate::logs::hosted::Key;
 
-/// A wave has at most this number of logs for each chunk that it has room for, even if they are
-/// empty.
+/// The number of logs that count as one chunk in the size of a window. This limits the number of
+/// logs in a window even if they are empty.
 const LOGS_PER_CHUNK: u64 = 256;
 
-/// A log to read.
+/// A log to copy from the store, or only to check.
 #[derive(Debug)]
-pub(super) struct Task {
+pub(super) struct CopyTask {
     pub(super) key: Key,
     pub(super) id: TopicPartition,
     /// The epoch that no batch exceeds.
@@ -51,7 +51,7 @@ pub(super) struct Gap {
     pub(super) description: String,
 }
 
-impl Task {
+impl CopyTask {
     /// Returns the gaps that are known before any batch is read.
     pub(super) fn planned_gaps(&self) -> Vec<Gap> {
         let why = "an object is missing, truncated or unreadable";
@@ -77,22 +77,22 @@ impl Task {
 
 /// The result of a task.
 #[derive(Debug)]
-pub(super) struct Copied {
+pub(super) struct CopyResult {
     pub(super) key: Key,
-    pub(super) written: Option<Written>,
+    pub(super) written: Option<WrittenLog>,
     pub(super) loss: Option<Loss>,
 }
 
-/// The part of a task in one wave.
-struct Step {
-    task: Arc<Task>,
+/// The part of a task in one window.
+struct TaskPart {
+    task: Arc<CopyTask>,
     chunks: Range<usize>,
 }
 
 /// The state of a task between two chunks.
-struct Cursor {
-    reader: Reader,
-    writer: Option<Writer>,
+struct CopyState {
+    reader: BatchReader,
+    writer: Option<LogWriter>,
     /// The gaps that damage has caused so far.
     damage: Vec<Gap>,
     /// True after damage: until the end of the extent if the plan skips gaps, and otherwise for
@@ -100,152 +100,163 @@ struct Cursor {
     is_skipping: bool,
 }
 
-/// The state of a task after a step.
-enum Advance {
-    Paused(Box<Cursor>),
-    Finished(Box<Copied>),
+/// The state of a task after one of its parts.
+enum TaskState {
+    Paused(Box<CopyState>),
+    Finished(Box<CopyResult>),
 }
 
 /// The parameters of the copy.
 pub(super) struct Transfer<'a> {
     pub(super) store: &'a dyn Store,
     pub(super) workers: &'a Workers,
-    pub(super) site: &'a Arc<SharedState>,
+    pub(super) target: &'a Arc<RestoreTarget>,
     pub(super) chunk_bytes: u64,
     pub(super) accepts_loss: bool,
 }
 
 impl Transfer<'_> {
-    /// Performs the tasks. After each wave, `report` gets those that it has finished, and its size.
+    /// Performs the tasks. After each window, `report` gets those that it has finished, and its size.
     pub(super) async fn run(
         &self,
-        tasks: Vec<Task>,
-        report: &mut (dyn FnMut(Vec<Copied>, u64) + Send),
+        tasks: Vec<CopyTask>,
+        report: &mut (dyn FnMut(Vec<CopyResult>, u64) + Send),
     ) -> Result<(), RestoreError> {
-        let mut waves = waves(tasks, self.chunk_bytes).into_iter();
-        let mut wave = waves.next().unwrap_or_default();
-        let mut content = self.fetch(&wave).await?;
+        let mut windows = windows(tasks, self.chunk_bytes).into_iter();
+        let mut window = windows.next().unwrap_or_default();
+        let mut content = self.fetch(&window).await?;
         let mut paused = None;
-        while !wave.is_empty() {
+        while !window.is_empty() {
             let bytes = content.iter().map(|chunk| chunk.len() as u64).sum();
-            let next = waves.next().unwrap_or_default();
+            let next = windows.next().unwrap_or_default();
+            // Unlike `try_join`, this waits for the writers after a failed fetch, so that none of
+            // them keeps the dirs locked.
             let (written, fetched) =
-                join(self.write(wave, content, paused.take()), self.fetch(&next)).await;
+                join(self.write(window, content, paused.take()), self.fetch(&next)).await;
             let mut finished = Vec::new();
-            for advance in written? {
-                match advance {
-                    Advance::Paused(cursor) => paused = Some(cursor),
-                    Advance::Finished(copied) => finished.push(*copied),
+            for state in written? {
+                match state {
+                    TaskState::Paused(copy_state) => paused = Some(copy_state),
+                    TaskState::Finished(copied) => finished.push(*copied),
                 }
             }
             report(finished, bytes);
-            (wave, content) = (next, fetched?);
+            window = next;
+            content = fetched?;
         }
         Ok(())
     }
 
-    async fn fetch(&self, wave: &[Step]) -> Result<Vec<Bytes>, RestoreError> {
-        let wanted = Vec::from_iter(wave.iter().flat_map(Step::chunks).map(|it| &it.location));
+    async fn fetch(&self, window: &[TaskPart]) -> Result<Vec<Bytes>, RestoreError> {
+        let wanted =
+            Vec::from_iter(window.iter().flat_map(TaskPart::chunks).map(|chunk| &chunk.location));
         get_all(self.store, &wanted, self.chunk_bytes).await
     }
 
-    /// `paused` is the state of the first task, if the last wave has begun it.
+    /// `paused` is the state of the first task, if the last window has begun it.
     async fn write(
         &self,
-        wave: Vec<Step>,
+        window: Vec<TaskPart>,
         content: Vec<Bytes>,
-        mut paused: Option<Box<Cursor>>,
-    ) -> Result<Vec<Advance>, RestoreError> {
+        mut paused: Option<Box<CopyState>>,
+    ) -> Result<Vec<TaskState>, RestoreError> {
         let mut content = content.into_iter();
         let mut jobs = Vec::new();
-        for step in wave {
-            let content = Vec::from_iter(content.by_ref().take(step.chunks.len()));
-            let site = Arc::clone(self.site);
-            let cursor = paused.take();
+        for part in window {
+            let content = Vec::from_iter(content.by_ref().take(part.chunks.len()));
+            let target = Arc::clone(self.target);
+            let copy_state = paused.take();
             let accepts_loss = self.accepts_loss;
-            jobs.push(move || step.perform(&site, cursor, content, accepts_loss));
+            jobs.push(move || part.perform(&target, copy_state, content, accepts_loss));
         }
         in_parallel(self.workers, jobs).await
     }
 }
 
-/// Divides tasks into waves that fill all requests in flight.
-fn waves(tasks: Vec<Task>, chunk_bytes: u64) -> Vec<Vec<Step>> {
+/// Divides tasks into windows that fill all requests in flight.
+fn windows(tasks: Vec<CopyTask>, chunk_bytes: u64) -> Vec<Vec<TaskPart>> {
     let bytes_max = chunk_bytes * REQUESTS_MAX as u64;
-    let mut waves = Vec::new();
-    let mut wave = Vec::new();
+    let mut windows = Vec::new();
+    let mut window = Vec::new();
     let mut bytes = 0;
     for task in tasks.into_iter().map(Arc::new) {
         let mut first = 0;
-        for (at, chunk) in task.plan.chunks.iter().enumerate() {
+        for (index, chunk) in task.plan.chunks.iter().enumerate() {
             if bytes >= bytes_max {
-                wave.push(Step { task: Arc::clone(&task), chunks: first..at });
-                waves.push(std::mem::take(&mut wave));
-                (first, bytes) = (at, 0);
+                window.push(TaskPart { task: Arc::clone(&task), chunks: first..index });
+                windows.push(std::mem::take(&mut window));
+                first = index;
+                bytes = 0;
             }
             bytes += chunk.location.bytes();
         }
-        wave.push(Step { chunks: first..task.plan.chunks.len(), task });
+        window.push(TaskPart { chunks: first..task.plan.chunks.len(), task });
         bytes += chunk_bytes / LOGS_PER_CHUNK;
         if bytes >= bytes_max {
-            waves.push(std::mem::take(&mut wave));
+            windows.push(std::mem::take(&mut window));
             bytes = 0;
         }
     }
-    waves.push(wave);
-    waves
+    windows.push(window);
+    windows
 }
 
-impl Step {
+impl TaskPart {
     fn chunks(&self) -> &[Chunk] {
         &self.task.plan.chunks[self.chunks.clone()]
     }
 
-    /// Writes the batches in its chunks, except for those that damage takes. Blocks.
+    /// Writes the batches in its chunks, except for the damaged ones. Blocks.
     fn perform(
         &self,
-        site: &SharedState,
-        cursor: Option<Box<Cursor>>,
+        target: &RestoreTarget,
+        copy_state: Option<Box<CopyState>>,
         content: Vec<Bytes>,
         accepts_loss: bool,
-    ) -> Result<Advance, RestoreError> {
+    ) -> Result<TaskState, RestoreError> {
         let task = &*self.task;
-        let mut cursor = match cursor {
-            Some(cursor) => cursor,
-            None => Box::new(Cursor::new(site, task)?),
+        assert_eq!(content.len(), self.chunks.len(), "each chunk must have been fetched");
+        let is_continuation = self.chunks.start > 0;
+        assert_eq!(copy_state.is_some(), is_continuation, "a log must continue where it paused");
+        let mut copy_state = match copy_state {
+            Some(copy_state) => copy_state,
+            None => Box::new(CopyState::new(target, task)?),
         };
         for (chunk, bytes) in self.chunks().iter().zip(content) {
-            if !cursor.is_skipping {
-                cursor.copy(site, task, chunk, bytes)?;
+            if !copy_state.is_skipping {
+                copy_state.copy(target, task, chunk, bytes)?;
             }
             if chunk.is_last && task.plan.skips_gaps {
-                cursor.is_skipping = false;
+                copy_state.is_skipping = false;
             }
         }
-        if let Some(gap) = cursor.damage.first().filter(|_| !accepts_loss) {
+        if !accepts_loss && let Some(gap) = copy_state.damage.first() {
             return Err(RestoreError::Incomplete(gap.description.clone()));
         }
         if self.chunks.end < task.plan.chunks.len() {
-            Ok(Advance::Paused(cursor))
+            Ok(TaskState::Paused(copy_state))
         } else {
-            Ok(Advance::Finished(Box::new(cursor.finish(site, task)?)))
+            Ok(TaskState::Finished(Box::new(copy_state.finish(target, task)?)))
         }
     }
 }
 
-impl Cursor {
-    fn new(site: &SharedState, task: &Task) -> Result<Self, RestoreError> {
+impl CopyState {
+    fn new(target: &RestoreTarget, task: &CopyTask) -> Result<Self, RestoreError> {
         let offsets = task.plan.offsets.clone();
-        let writer = task.replica.as_ref().map(|it| Writer::create(site, it, offsets.start));
-        let writer = writer.transpose()?;
-        let reader = Reader::new(offsets, task.epoch);
+        let writer = match &task.replica {
+            Some(replica) => Some(LogWriter::create(target, replica, offsets.start)?),
+            None => None,
+        };
+        let reader = BatchReader::new(offsets, task.epoch);
         Ok(Self { reader, writer, damage: Vec::new(), is_skipping: false })
     }
 
+    /// Checks the batches of a chunk, and appends those before any damage.
     fn copy(
         &mut self,
-        site: &SharedState,
-        task: &Task,
+        target: &RestoreTarget,
+        task: &CopyTask,
         chunk: &Chunk,
         bytes: Bytes,
     ) -> Result<(), RestoreError> {
@@ -253,21 +264,35 @@ impl Cursor {
         if let Err(why) = self.reader.read(chunk, bytes, &mut batches) {
             let why = format!("{} is damaged ({why})", chunk.location.key);
             let first = self.reader.end().max(chunk.offsets.start);
-            self.damage.push(task.gap(first..chunk.offsets.end.min(task.plan.offsets.end), &why));
-            self.reader.leave_extent();
+            // The batches after a damaged one cannot be found, so the rest of the extent is lost.
+            let end = chunk.offsets.end.min(task.plan.offsets.end);
+            self.damage.push(task.gap(first..end, &why));
+            self.reader.end_extent();
             self.is_skipping = true;
         }
-        self.writer.as_mut().map_or(Ok(()), |writer| writer.append(site, &batches))
+        if let Some(writer) = &mut self.writer {
+            writer.append(target, &batches)?;
+        }
+        Ok(())
     }
 
-    fn finish(self, site: &SharedState, task: &Task) -> Result<Copied, RestoreError> {
+    /// Closes the log, and returns its losses.
+    fn finish(self, target: &RestoreTarget, task: &CopyTask) -> Result<CopyResult, RestoreError> {
         let Self { reader, writer, damage: mut gaps, .. } = self;
+        // A log that cannot skip gaps has ended at its damage, before any planned gap.
         if task.plan.skips_gaps || gaps.is_empty() {
             gaps.extend(task.planned_gaps());
         }
-        let loss = (!gaps.is_empty()).then_some(Loss { end: reader.end(), gaps });
-        let end = loss.as_ref().map_or(task.plan.offsets.end, |loss| loss.end);
-        let written = writer.map(|writer| writer.finish(site, end)).transpose()?;
-        Ok(Copied { key: task.key, written, loss })
+        let mut end = task.plan.offsets.end;
+        let mut loss = None;
+        if !gaps.is_empty() {
+            end = reader.end();
+            loss = Some(Loss { end, gaps });
+        }
+        let written = match writer {
+            Some(writer) => Some(writer.finish(target, end)?),
+            None => None,
+        };
+        Ok(CopyResult { key: task.key, written, loss })
     }
 }

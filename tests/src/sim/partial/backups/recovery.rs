@@ -16,7 +16,7 @@ use parking_lot::Mutex;
 use platform::Workers;
 use protocol::extension::ClaimBackups;
 use rand::RngExt;
-use server::backups::restore::{self, Depth, Request, Source};
+use server::backups::restore::{self, Request, Source, Verification};
 use storage::disk::MemDisk;
 use tokio::time::{Instant, sleep};
 
@@ -81,7 +81,7 @@ async fn choose_backup(world: &World) -> Result<Source> {
             &*store,
             &Workers::simulated(|| Duration::ZERO),
             name,
-            Depth::Listing,
+            Verification::Listing,
         ))
         .await
         {
