@@ -1,5 +1,8 @@
-//! Ends a transaction (by request, on a timeout, or for a new producer), and tracks its markers
-//! until they are written.
+//! The two-phase commit that ends a transaction: by request, on a timeout, or for a new producer.
+//!
+//! 1. `prepare` logs the outcome. Once that record is committed, the outcome is final, and the
+//!    markers are requested.
+//! 2. `complete` logs that all partitions have their markers.
 
 use std::collections::BTreeSet;
 
@@ -8,14 +11,15 @@ use protocol::control::Outcome;
 
 use super::ids::TransactionalId;
 use super::input::{EndTransaction, Markers, Output, Reply};
-use super::machine::{Coordinator, MARKERS_WAIT, Response};
+use super::machine::{Coordinator, MARKER_RETRY_INTERVAL, Response};
 use super::records::Record;
 use super::timers::Timer;
 use super::transaction::{State, Transaction};
 use crate::machine::{Now, Out, Producer};
 
 impl Coordinator {
-    pub(super) fn end(
+    /// Handles EndTxn. `request.next` is set if the end bumps the producer's epoch (KIP-890).
+    pub(super) fn end_transaction(
         &mut self,
         now: Now,
         request: &EndTransaction,
@@ -24,39 +28,47 @@ impl Coordinator {
         let EndTransaction { id, producer, outcome, next } = request;
         let refused = |error| Response::Now(Reply::EndTransaction(Err(error)));
         let ended = |producer| Response::Committed(Reply::EndTransaction(Ok(producer)));
-        let known = match self.transaction_of(id, *producer) {
-            Ok(known) => known,
+        let transaction = match self.transaction_of(id, *producer) {
+            Ok(transaction) => transaction,
             Err(error) => {
-                let again = self.handle_retried_end(request).unwrap_or(Err(error));
-                return again.map_or_else(refused, ended);
+                // The sender may not be fenced: the end of its own transaction has bumped the
+                // epoch.
+                return match self.handle_retried_end(request) {
+                    Some(Ok(successor)) => ended(successor),
+                    Some(Err(retry_error)) => refused(retry_error),
+                    None => refused(error),
+                };
             }
         };
-        match (known.state, *next) {
+        match (transaction.state, *next) {
             (State::Ongoing, None) => {
-                let value = known.clone();
-                self.decide(now, id.clone(), value, *outcome, out);
+                let value = transaction.clone();
+                self.prepare(now, id.clone(), value, *outcome, out);
                 ended(*producer)
             }
             (State::Ongoing, Some(next)) => {
-                let next_id = (next.id != producer.id).then_some(next.id);
-                let value = Transaction { next_id, ..with_next_epoch(known) };
+                // The markers need the old producer id, so a new one takes effect only after them.
+                let next_id = if next.id == producer.id { None } else { Some(next.id) };
+                let value = Transaction { next_id, ..with_next_epoch(transaction) };
                 self.previous_producers.insert(id.clone(), *producer);
-                self.decide(now, id.clone(), value, *outcome, out);
+                self.prepare(now, id.clone(), value, *outcome, out);
                 ended(next)
             }
             // A retry: the producer did not receive the first response.
             (State::Preparing(decided) | State::Complete(decided), None) if decided == *outcome => {
                 ended(*producer)
             }
-            (State::Preparing(_), Some(_)) => Response::Later,
+            // The sender has the bumped epoch, so it means its next transaction.
+            (State::Preparing(_), Some(_)) => Response::Parked,
             // No partition was added to the transaction, but some of its records may be in flight.
+            // The new epoch fences them, and no marker is needed.
             (State::Empty | State::Complete(_), Some(next)) if *outcome == Outcome::Abort => {
                 let state = State::Complete(Outcome::Abort);
                 let value = Transaction {
                     producer: next,
                     state,
                     updated: now.wall,
-                    ..with_next_epoch(known)
+                    ..with_next_epoch(transaction)
                 };
                 out.record(Record { id: id.clone(), value: Some(value) });
                 ended(next)
@@ -68,13 +80,13 @@ impl Coordinator {
     /// Returns the response to a retried EndTxn, or to an EndTxn for a transaction that the
     /// coordinator has aborted; otherwise `None`.
     fn handle_retried_end(&self, request: &EndTransaction) -> Option<Result<Producer, ErrorCode>> {
-        let known = self.transaction(&request.id)?;
-        if request.next.is_none() || known.ended_by != Some(request.producer) {
+        let transaction = self.transaction(&request.id)?;
+        if request.next.is_none() || transaction.ended_by != Some(request.producer) {
             return None;
         }
-        match known.state {
+        match transaction.state {
             State::Preparing(decided) | State::Complete(decided) if decided == request.outcome => {
-                known.successor().map(Ok)
+                transaction.successor().map(Ok)
             }
             // The transaction has timed out. The client aborts it, and continues.
             State::Preparing(Outcome::Abort) | State::Complete(Outcome::Abort) => {
@@ -86,19 +98,20 @@ impl Coordinator {
 
     /// Aborts a transaction on the coordinator's initiative, and fences the producer.
     pub(super) fn abort(&mut self, now: Now, id: TransactionalId, out: &mut Out<Self>) {
-        let Some(known) = self.transaction(&id).filter(|known| known.state == State::Ongoing)
-        else {
+        let Some(transaction) = self.transaction(&id) else { return };
+        if transaction.state != State::Ongoing {
             return;
-        };
-        let ended = with_next_epoch(known);
-        let producer = known.producer;
+        }
+        // The markers carry the next epoch, so the partitions refuse late records of the producer.
+        let ended = with_next_epoch(transaction);
+        let producer = transaction.producer;
         self.previous_producers.insert(id.clone(), producer);
-        self.decide(now, id, ended, Outcome::Abort, out);
+        self.prepare(now, id, ended, Outcome::Abort, out);
     }
 
-    /// Makes the final decision on how a transaction ends. The markers are written once the
-    /// decision is on disk.
-    fn decide(
+    /// Phase one: makes the final decision on how a transaction ends. The markers are written once
+    /// the decision is on disk.
+    fn prepare(
         &mut self,
         now: Now,
         id: TransactionalId,
@@ -106,14 +119,16 @@ impl Coordinator {
         outcome: Outcome,
         out: &mut Out<Self>,
     ) {
+        assert_eq!(ended.state, State::Ongoing, "the outcome of a transaction is decided once");
         let value = Transaction { state: State::Preparing(outcome), updated: now.wall, ..ended };
-        self.timers.cancel(&Timer::Open(id.clone()));
-        self.timers.set(Timer::Markers(id.clone()), now.instant.after(MARKERS_WAIT));
+        self.timers.cancel(&Timer::Timeout(id.clone()));
+        self.timers.set(Timer::Markers(id.clone()), now.instant.after(MARKER_RETRY_INTERVAL));
         let decision = self.next_decision();
         self.request_markers(&id, &value, outcome, decision, out);
         out.record(Record { id, value: Some(value) });
     }
 
+    /// Returns a number that no earlier decision of this coordinator has.
     pub(super) fn next_decision(&mut self) -> u64 {
         self.decisions += 1;
         self.decisions
@@ -123,41 +138,50 @@ impl Coordinator {
     pub(super) fn request_markers(
         &mut self,
         id: &TransactionalId,
-        known: &Transaction,
+        transaction: &Transaction,
         outcome: Outcome,
         decision: u64,
         out: &mut Out<Self>,
     ) {
-        assert_eq!(known.state, State::Preparing(outcome), "markers carry the stored decision");
+        assert_eq!(
+            transaction.state,
+            State::Preparing(outcome),
+            "markers carry the stored decision"
+        );
         self.pending_markers.insert(id.clone(), decision);
-        let partitions = known.partitions.clone();
-        let bumps_epoch = known.ended_by.is_some();
+        let partitions = transaction.partitions.clone();
+        let bumps_epoch = transaction.ended_by.is_some();
         let id = id.clone();
-        let producer = known.producer;
+        let producer = transaction.producer;
         let markers = Markers { id, decision, producer, outcome, bumps_epoch, partitions };
+        // A marker must not precede the decision in the log. After a failover, the next coordinator
+        // could otherwise abort a transaction that some partitions have committed.
         out.commit_then(Output::Markers(markers));
     }
 
-    pub(super) fn written(
+    /// Phase two: records that all partitions have the markers of this decision.
+    pub(super) fn complete(
         &mut self,
         now: Now,
         id: TransactionalId,
         decision: u64,
         out: &mut Out<Self>,
     ) {
+        // Retried markers are confirmed more than once. A late confirmation must not complete the
+        // id's next transaction.
         if !self.awaits_markers(&id, decision) {
             return;
         }
         self.pending_markers.remove(&id);
-        let Some(known) = self.transaction(&id) else { return };
-        let State::Preparing(outcome) = known.state else { return };
+        let Some(transaction) = self.transaction(&id) else { return };
+        let State::Preparing(outcome) = transaction.state else { return };
         let value = Transaction {
-            producer: known.next_id.map_or(known.producer, Producer::first),
+            producer: transaction.next_id.map_or(transaction.producer, Producer::first),
             state: State::Complete(outcome),
             partitions: BTreeSet::new(),
             updated: now.wall,
             next_id: None,
-            ..known.clone()
+            ..transaction.clone()
         };
         self.timers.cancel(&Timer::Markers(id.clone()));
         if self.waiting.contains_key(&id) {
@@ -169,8 +193,8 @@ impl Coordinator {
 }
 
 /// Returns the transaction with its producer epoch bumped, which fences the current epoch.
-fn with_next_epoch(known: &Transaction) -> Transaction {
-    let producer = known.producer.fencing();
-    let ended_by = Some(known.producer);
-    Transaction { producer, ended_by, ..known.clone() }
+fn with_next_epoch(transaction: &Transaction) -> Transaction {
+    let producer = transaction.producer.fencing();
+    let ended_by = Some(transaction.producer);
+    Transaction { producer, ended_by, ..transaction.clone() }
 }

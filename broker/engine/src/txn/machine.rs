@@ -1,4 +1,5 @@
-//! The coordinator's state machine.
+//! The state machine of the transaction coordinator: the coordinator of a two-phase commit
+//! (KIP-98), with epoch bumps (KIP-360, KIP-890). `ending` has the two phases.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
@@ -35,16 +36,16 @@ pub struct Coordinator {
     pub(super) pending_markers: BTreeMap<TransactionalId, u64>,
     /// Soft state: the number of decisions so far.
     pub(super) decisions: u64,
-    /// The number of stored transactions that write their commit markers.
+    /// The number of stored transactions in the state PrepareCommit.
     committing: usize,
-    /// The number of commits that the applied records have decided. It depends on how much of the
-    /// log was compacted.
+    /// The number of PrepareCommit records that were applied. It depends on how much of the log was
+    /// compacted.
     commits: u64,
     pub(super) timers: Timers,
     /// Soft state: the ids whose footprints may have changed since the host last asked.
     pub(super) resized: BTreeSet<TransactionalId>,
     /// Soft state: true after the first input, which starts the timers of the stored transactions.
-    awake: bool,
+    has_started: bool,
 }
 
 /// The result of a request.
@@ -54,11 +55,11 @@ pub(super) enum Response {
     /// A reply to send at once, because it does not depend on anything being on disk.
     Now(Reply),
     /// The request waits until the markers are written.
-    Later,
+    Parked,
 }
 
 /// The time after which missing markers are requested again.
-pub(super) const MARKERS_WAIT: Duration = Duration::from_secs(30);
+pub(super) const MARKER_RETRY_INTERVAL: Duration = Duration::from_secs(30);
 
 impl Machine for Coordinator {
     type Input = Input;
@@ -66,41 +67,50 @@ impl Machine for Coordinator {
     type Output = Output;
 
     fn handle(&mut self, now: Now, input: Input, out: &mut Out<Self>) {
-        self.wake(now);
-        let earlier = out.records().len();
+        self.start_timers(now);
+        let earlier_records = out.records().len();
         match input {
             Input::Request(ticket, request) => self.handle_request(now, ticket, request, out),
-            Input::Written(id, decision) => self.written(now, id, decision, out),
+            Input::Written(id, decision) => self.complete(now, id, decision, out),
             Input::Tick => self.tick(now, Some(now.wall), out),
             Input::TickWithoutWallClock => self.tick(now, None, out),
         }
-        for record in out.records().iter().skip(earlier) {
-            if let Some(known) = self.stored.get(&record.id) {
-                known.check_change(record.value.as_ref());
+        // Only new records are checked. A replay must accept any sequence, because compaction
+        // removes intermediate states.
+        for record in out.records().iter().skip(earlier_records) {
+            if let Some(transaction) = self.stored.get(&record.id) {
+                transaction.assert_legal_transition(record.value.as_ref());
             }
         }
     }
 
     fn apply(&mut self, record: &Record) {
         // The host measures all ids after a replay.
-        if self.awake {
+        if self.has_started {
             self.resized.insert(record.id.clone());
         }
-        let before = match &record.value {
+        let replaced = match &record.value {
             Some(value) => self.stored.insert(record.id.clone(), Box::new(value.clone())),
             None => self.stored.remove(&record.id),
         };
-        let commits = record.value.as_ref().is_some_and(is_committing);
-        self.commits += u64::from(commits);
-        self.committing += usize::from(commits);
-        self.committing -= usize::from(before.as_deref().is_some_and(is_committing));
+        if record.value.as_ref().is_some_and(is_committing) {
+            self.commits += 1;
+            self.committing += 1;
+        }
+        if replaced.as_deref().is_some_and(is_committing) {
+            self.committing -= 1;
+        }
     }
 
     fn wake_at(&self) -> Option<Instant> {
-        if self.awake {
+        if self.has_started {
             self.timers.next()
+        } else if self.stored.is_empty() {
+            None
         } else {
-            self.stored.first_key_value().map(|_| Instant::default())
+            // Ask for a tick at once: replayed transactions need their timers even if no client
+            // sends a request.
+            Some(Instant::default())
         }
     }
 }
@@ -119,7 +129,7 @@ impl Coordinator {
             commits: 0,
             timers: Timers::default(),
             resized: BTreeSet::new(),
-            awake: false,
+            has_started: false,
         }
     }
 
@@ -152,13 +162,17 @@ impl Coordinator {
 
     /// Drops the coordinator, and answers all waiting requests with `error`.
     pub fn abandon(self, error: ErrorCode) -> Vec<Output> {
-        let waiting = self.waiting.into_values().flatten();
-        waiting.map(|(_, ticket, request)| Output::Reply(ticket, request.refused(error))).collect()
+        let mut replies = Vec::new();
+        for (_, ticket, request) in self.waiting.into_values().flatten() {
+            replies.push(Output::Reply(ticket, request.refused(error)));
+        }
+        replies
     }
 
     /// Checks the invariants that hold between inputs. The error names the one that is violated.
     pub fn check(&self) -> Result<(), String> {
-        if self.stored.values().filter(|it| is_committing(it)).count() != self.committing {
+        let committing = self.stored.values().filter(|transaction| is_committing(transaction));
+        if committing.count() != self.committing {
             return Err("the commits that write their markers are miscounted".into());
         }
         self.stored.values().try_for_each(|transaction| transaction.check())
@@ -166,19 +180,23 @@ impl Coordinator {
 
     /// Starts the timers after a replay: open transactions get the rest of their timeout, and
     /// missing markers are requested again.
-    fn wake(&mut self, now: Now) {
-        if std::mem::replace(&mut self.awake, true) {
+    fn start_timers(&mut self, now: Now) {
+        if self.has_started {
             return;
         }
+        self.has_started = true;
         self.timers.set(Timer::Expiry, now.instant.after(self.config.expiry_interval));
         for (id, transaction) in &self.stored {
             match transaction.state {
                 State::Ongoing => {
-                    let open = now.wall.get().saturating_sub(transaction.started.get());
-                    let open = Duration::from_millis(u64::try_from(open).unwrap_or(0));
-                    let left = transaction.timeout.saturating_sub(open);
-                    self.timers.set(Timer::Open(id.clone()), now.instant.after(left));
+                    // The start time may be from another broker's clock. If it lies in the future,
+                    // the transaction gets its full timeout.
+                    let age_ms = now.wall.get().saturating_sub(transaction.started.get());
+                    let age = Duration::from_millis(u64::try_from(age_ms).unwrap_or(0));
+                    let time_left = transaction.timeout.saturating_sub(age);
+                    self.timers.set(Timer::Timeout(id.clone()), now.instant.after(time_left));
                 }
+                // The log does not say which markers the previous coordinator has written.
                 State::Preparing(_) => self.timers.set(Timer::Markers(id.clone()), now.instant),
                 State::Empty | State::Complete(_) => {}
             }
@@ -187,10 +205,10 @@ impl Coordinator {
 
     fn handle_request(&mut self, now: Now, ticket: Ticket, request: Request, out: &mut Out<Self>) {
         let response = match &request {
-            Request::InitProducer(request) => self.init(now, request, out),
-            Request::AddPartitions(request) => self.add(now, request, out),
-            Request::VerifyPartitions(request) => self.verify(request),
-            Request::EndTransaction(request) => self.end(now, request, out),
+            Request::InitProducer(request) => self.init_producer(now, request, out),
+            Request::AddPartitions(request) => self.add_partitions(now, request, out),
+            Request::VerifyPartitions(request) => self.verify_partitions(request),
+            Request::EndTransaction(request) => self.end_transaction(now, request, out),
             Request::DescribeTransaction(request) => {
                 let found = self.transaction(&request.id).cloned();
                 let found = found.ok_or(ErrorCode::TransactionalIdNotFound);
@@ -204,7 +222,7 @@ impl Coordinator {
         match response {
             Response::Committed(reply) => out.commit_then(Output::Reply(ticket, reply)),
             Response::Now(reply) => out.now(Output::Reply(ticket, reply)),
-            Response::Later => {
+            Response::Parked => {
                 let id = request.id().expect("only requests with an id wait").clone();
                 let until = now.instant.after(self.config.reply_timeout);
                 self.waiting.entry(id.clone()).or_default().push_back((until, ticket, request));
@@ -213,49 +231,59 @@ impl Coordinator {
         }
     }
 
-    fn init(&mut self, now: Now, request: &InitProducer, out: &mut Out<Self>) -> Response {
+    /// Handles InitProducerId: ends the id's open transaction, and assigns the next epoch.
+    fn init_producer(&mut self, now: Now, request: &InitProducer, out: &mut Out<Self>) -> Response {
         let refused = |error| Response::Now(Reply::InitProducer(Err(error)));
         let InitProducer { id, timeout, expected, fresh } = request;
         if timeout.is_zero() || *timeout > self.config.timeout_max {
             return refused(ErrorCode::InvalidTransactionTimeout);
         }
-        let Some(known) = self.transaction(id) else {
-            return self.begin(now, request, Producer::first(*fresh), out);
+        let Some(transaction) = self.transaction(id) else {
+            return self.install_producer(now, request, Producer::first(*fresh), out);
         };
-        let before = self.previous_producers.get(id).copied().or(known.ended_by);
-        if expected.is_some_and(|it| !known.belongs_to(it)) && *expected != before {
+        // A producer that sends its epoch must be the current one, or the previous one that has
+        // missed the last bump. `previous_producers` is lost in a failover; `ended_by` is not.
+        let previous = self.previous_producers.get(id).copied().or(transaction.ended_by);
+        if let Some(sender) = *expected
+            && !transaction.belongs_to(sender)
+            && Some(sender) != previous
+        {
             return refused(ErrorCode::ProducerFenced);
         }
-        match known.state {
+        match transaction.state {
             State::Ongoing => {
+                // The request is handled again once the abort markers are written, so that no
+                // record of the new producer can become part of the old transaction.
                 self.abort(now, id.clone(), out);
-                Response::Later
+                Response::Parked
             }
-            State::Preparing(_) => Response::Later,
+            State::Preparing(_) => Response::Parked,
             // The producer has missed a response, or its transaction was ended by the coordinator.
             // Its next epoch is already stored.
             State::Empty | State::Complete(_)
-                if expected.is_some_and(|it| it != known.producer) =>
+                if expected.is_some_and(|sender| sender != transaction.producer) =>
             {
-                let next = known.successor().unwrap_or(Producer::first(*fresh));
-                self.begin(now, request, next, out)
+                let next = transaction.successor().unwrap_or(Producer::first(*fresh));
+                self.install_producer(now, request, next, out)
             }
             State::Empty | State::Complete(_) => {
-                let last = known.producer;
-                let next = known.producer.next();
+                let current = transaction.producer;
+                // A producer id whose epochs are exhausted is replaced by a new one.
+                let next = current.next().unwrap_or(Producer::first(*fresh));
                 // Only a producer that sent its epoch may repeat the request. A new producer sends
                 // none, and fences its predecessor.
-                match expected {
-                    Some(_) => drop(self.previous_producers.insert(id.clone(), last)),
-                    None => drop(self.previous_producers.remove(id)),
+                if expected.is_some() {
+                    self.previous_producers.insert(id.clone(), current);
+                } else {
+                    self.previous_producers.remove(id);
                 }
-                self.begin(now, request, next.unwrap_or(Producer::first(*fresh)), out)
+                self.install_producer(now, request, next, out)
             }
         }
     }
 
     /// Makes `producer` the current producer of the id, which fences all earlier ones.
-    fn begin(
+    fn install_producer(
         &self,
         now: Now,
         request: &InitProducer,
@@ -267,55 +295,77 @@ impl Coordinator {
         Response::Committed(Reply::InitProducer(Ok(producer)))
     }
 
-    /// Returns the transaction of an id, if `producer` is its current producer.
+    /// Returns the transaction of an id, if `producer` is its current producer. Another epoch of
+    /// the same producer id is fenced.
     pub(super) fn transaction_of(
         &self,
         id: &TransactionalId,
         producer: Producer,
     ) -> Result<&Transaction, ErrorCode> {
         match self.transaction(id) {
-            Some(known) if known.belongs_to(producer) => Ok(known),
-            Some(known) if known.producer.id == producer.id => Err(ErrorCode::ProducerFenced),
+            Some(transaction) if transaction.belongs_to(producer) => Ok(transaction),
+            Some(transaction) if transaction.producer.id == producer.id => {
+                Err(ErrorCode::ProducerFenced)
+            }
             None if id.is_empty() => Err(ErrorCode::InvalidRequest),
             _ => Err(ErrorCode::InvalidProducerIdMapping),
         }
     }
 
-    fn add(&mut self, now: Now, request: &AddPartitions, out: &mut Out<Self>) -> Response {
+    /// Handles AddPartitionsToTxn. The first partition begins a transaction.
+    fn add_partitions(
+        &mut self,
+        now: Now,
+        request: &AddPartitions,
+        out: &mut Out<Self>,
+    ) -> Response {
         let AddPartitions { id, producer, partitions } = request;
-        let known = match self.transaction_of(id, *producer) {
-            Ok(known) => known,
+        let transaction = match self.transaction_of(id, *producer) {
+            Ok(transaction) => transaction,
             Err(error) => return Response::Now(Reply::AddPartitions(Err(error))),
         };
-        let is_open = known.state == State::Ongoing;
-        if matches!(known.state, State::Preparing(_)) {
-            return Response::Later;
+        let is_open = transaction.state == State::Ongoing;
+        // These partitions belong to the next transaction. A marker of the previous one could end
+        // it if it began now.
+        if matches!(transaction.state, State::Preparing(_)) {
+            return Response::Parked;
         }
-        if !known.partitions.is_superset(partitions) {
+        if !transaction.partitions.is_superset(partitions) {
             let value = Transaction {
                 state: State::Ongoing,
-                partitions: known.partitions.union(partitions).cloned().collect(),
-                started: if is_open { known.started } else { now.wall },
+                partitions: transaction.partitions.union(partitions).cloned().collect(),
+                started: if is_open { transaction.started } else { now.wall },
                 updated: now.wall,
                 ended_by: None,
-                ..known.clone()
+                ..transaction.clone()
             };
+            // The timeout runs from the first partition. Later ones do not extend it.
             if !is_open {
-                self.timers.set(Timer::Open(id.clone()), now.instant.after(value.timeout));
+                self.timers.set(Timer::Timeout(id.clone()), now.instant.after(value.timeout));
             }
             out.record(Record { id: id.clone(), value: Some(value) });
         }
+        // Even a repeated request waits for the log. If the producer wrote to a partition that a
+        // failover then forgets, that partition would never get its marker.
         Response::Committed(Reply::AddPartitions(Ok(())))
     }
 
-    fn verify(&self, request: &VerifyPartitions) -> Response {
-        let missing = self.transaction_of(&request.id, request.producer).map(|known| {
-            // Once its outcome is decided, a transaction accepts no more records.
-            let open = if known.state == State::Ongoing { Some(&known.partitions) } else { None };
-            let is_missing = |one: &&_| !open.is_some_and(|open| open.contains(*one));
-            request.partitions.iter().filter(is_missing).cloned().collect::<BTreeSet<_>>()
-        });
-        Response::Committed(Reply::VerifyPartitions(missing))
+    /// Replies with the partitions of the request that are not in the producer's open transaction.
+    /// Records there would never get a marker, and so begin a hanging transaction (KIP-890).
+    fn verify_partitions(&self, request: &VerifyPartitions) -> Response {
+        let transaction = match self.transaction_of(&request.id, request.producer) {
+            Ok(transaction) => transaction,
+            Err(error) => return Response::Committed(Reply::VerifyPartitions(Err(error))),
+        };
+        // Once its outcome is decided, a transaction accepts no more records.
+        let is_open = transaction.state == State::Ongoing;
+        let mut missing = BTreeSet::new();
+        for partition in &request.partitions {
+            if !is_open || !transaction.partitions.contains(partition) {
+                missing.insert(partition.clone());
+            }
+        }
+        Response::Committed(Reply::VerifyPartitions(Ok(missing)))
     }
 
     /// Runs the timers that are due. Stops once a timer emits records, so that they are applied
@@ -324,30 +374,35 @@ impl Coordinator {
     fn tick(&mut self, now: Now, date: Option<TimestampMs>, out: &mut Out<Self>) {
         while out.records().is_empty() {
             match self.timers.pop_due(now.instant) {
-                Some(Timer::Open(id)) => self.abort(now, id, out),
+                Some(Timer::Timeout(id)) => self.abort(now, id, out),
                 Some(Timer::Markers(id)) => self.retry_markers(now, id, out),
-                Some(Timer::Waiting(id)) => self.serve_waiting(now, &id, out),
+                Some(Timer::Waiting(id)) => self.resume_waiting(now, &id, out),
                 Some(Timer::Expiry) => self.expire_ids(now, date, out),
                 None => return,
             }
         }
     }
 
+    /// Requests the markers of a prepared transaction again, after a timeout or a replay.
     fn retry_markers(&mut self, now: Now, id: TransactionalId, out: &mut Out<Self>) {
-        let Some(known) = self.transaction(&id).cloned() else { return };
-        let State::Preparing(outcome) = known.state else { return };
-        let decision =
-            self.pending_markers.get(&id).copied().unwrap_or_else(|| self.next_decision());
-        self.request_markers(&id, &known, outcome, decision, out);
-        self.timers.set(Timer::Markers(id), now.instant.after(MARKERS_WAIT));
+        let Some(transaction) = self.transaction(&id).cloned() else { return };
+        let State::Preparing(outcome) = transaction.state else { return };
+        // A retry keeps the number of its decision, so that a late confirmation of an earlier
+        // attempt still counts. A replayed decision has no number yet.
+        let decision = match self.pending_markers.get(&id) {
+            Some(decision) => *decision,
+            None => self.next_decision(),
+        };
+        self.request_markers(&id, &transaction, outcome, decision, out);
+        self.timers.set(Timer::Markers(id), now.instant.after(MARKER_RETRY_INTERVAL));
     }
 
     /// Handles the first waiting request of a transactional id, if the markers are written or the
     /// request has waited for too long.
-    fn serve_waiting(&mut self, now: Now, id: &TransactionalId, out: &mut Out<Self>) {
+    fn resume_waiting(&mut self, now: Now, id: &TransactionalId, out: &mut Out<Self>) {
         let Some(waiting) = self.waiting.get_mut(id) else { return };
-        let is_settled = |known: &Transaction| !matches!(known.state, State::Preparing(_));
-        let is_ready = self.stored.get(id).is_none_or(|known| is_settled(known));
+        let state = self.stored.get(id).map(|transaction| transaction.state);
+        let is_ready = !matches!(state, Some(State::Preparing(_)));
         let next = waiting.pop_front_if(|(until, ..)| is_ready || *until <= now.instant);
         if waiting.is_empty() {
             self.waiting.remove(id);
@@ -356,6 +411,7 @@ impl Coordinator {
             Some((_, ticket, request)) if is_ready => {
                 self.handle_request(now, ticket, request, out)
             }
+            // The request has timed out. The client retries after this error.
             Some((_, ticket, request)) => {
                 let reply = request.refused(ErrorCode::ConcurrentTransactions);
                 out.now(Output::Reply(ticket, reply));
@@ -363,6 +419,7 @@ impl Coordinator {
             None => {}
         }
         self.schedule_waiting(id);
+        // The next request runs from a timer, so that it sees the records of this one applied.
         if is_ready && self.waiting.contains_key(id) {
             self.timers.set(Timer::Waiting(id.clone()), now.instant);
         }
@@ -381,10 +438,14 @@ impl Coordinator {
     fn expire_ids(&mut self, now: Now, date: Option<TimestampMs>, out: &mut Out<Self>) {
         self.timers.set(Timer::Expiry, now.instant.after(self.config.expiry_interval));
         let Some(date) = date else { return };
-        let kept = i64::try_from(self.config.id_expiration.as_millis()).unwrap_or(i64::MAX);
-        for (id, known) in &self.stored {
-            let is_idle = matches!(known.state, State::Empty | State::Complete(_));
-            if is_idle && date.get().saturating_sub(known.updated.get()) >= kept {
+        let expiration_ms =
+            i64::try_from(self.config.id_expiration.as_millis()).unwrap_or(i64::MAX);
+        for (id, transaction) in &self.stored {
+            let is_idle = matches!(transaction.state, State::Empty | State::Complete(_));
+            let idle_ms = date.get().saturating_sub(transaction.updated.get());
+            // An open or prepared transaction never expires: its partitions still need their
+            // markers. `assert_legal_transition` enforces this for each tombstone.
+            if is_idle && idle_ms >= expiration_ms {
                 out.record(Record { id: id.clone(), value: None });
                 self.previous_producers.remove(id);
             }
@@ -405,8 +466,11 @@ mod tests {
     #[test]
     fn only_commits_are_counted_and_only_once_all_have_their_markers() {
         let mut coordinator = Coordinator::new(TransactionConfig::default());
-        let empty =
-            Transaction::empty(Producer::first(ProducerId(1)), MARKERS_WAIT, TimestampMs(0));
+        let empty = Transaction::empty(
+            Producer::first(ProducerId(1)),
+            MARKER_RETRY_INTERVAL,
+            TimestampMs(0),
+        );
         for (id, state, expected) in [
             ("a", State::Ongoing, Some(0)),
             ("a", State::Preparing(Outcome::Abort), Some(0)),

@@ -45,6 +45,7 @@ impl Record {
     }
 }
 
+/// The states, indexed by Kafka's code for each.
 const STATES: [State; 6] = [
     State::Empty,
     State::Ongoing,
@@ -63,8 +64,8 @@ fn to_value(transaction: &Transaction) -> (i16, TransactionValue) {
         transaction;
     let code = STATES.iter().position(|known| known == state).expect("STATES contains every state");
     let mut topics: BTreeMap<&TopicName, Vec<i32>> = BTreeMap::new();
-    for one in partitions.iter() {
-        topics.entry(&one.topic).or_default().push(one.partition.get());
+    for partition in partitions {
+        topics.entry(&partition.topic).or_default().push(partition.partition.get());
     }
     let topics = topics
         .into_iter()
@@ -83,7 +84,9 @@ fn to_value(transaction: &Transaction) -> (i16, TransactionValue) {
         client_transaction_version: EPOCH_BUMP_VERSION,
         ..TransactionValue::default()
     };
-    (ended_by.is_some().into(), value)
+    // Only version 1 has the tagged fields that record an epoch bump.
+    let version = if ended_by.is_some() { 1 } else { 0 };
+    (version, value)
 }
 
 fn from_value(value: TransactionValue) -> Result<Transaction, FieldError> {
@@ -93,11 +96,12 @@ fn from_value(value: TransactionValue) -> Result<Transaction, FieldError> {
     let state = usize::try_from(code).ok().and_then(|code| STATES.get(code).copied());
     let state = state.ok_or(FieldError::State(code))?;
     let mut partitions = BTreeSet::new();
-    for of in value.transaction_partitions.unwrap_or_default() {
-        let topic = TopicName::new(&of.topic)?;
-        let indexes = of.partition_ids.into_iter().map(PartitionIndex);
-        partitions
-            .extend(indexes.map(|partition| TopicPartition { topic: topic.clone(), partition }));
+    for listed in value.transaction_partitions.unwrap_or_default() {
+        let topic = TopicName::new(&listed.topic)?;
+        for index in listed.partition_ids {
+            partitions
+                .insert(TopicPartition { topic: topic.clone(), partition: PartitionIndex(index) });
+        }
     }
     let is_ended = matches!(state, State::Preparing(_) | State::Complete(_));
     let is_bumped = is_ended && value.client_transaction_version >= EPOCH_BUMP_VERSION;
@@ -169,10 +173,10 @@ mod tests {
             let record = of(value);
             let Encoded { key, value } = record.encode();
             assert_eq!(&key[..], b"\x00\x00\x00\x06copier");
-            let written = value
+            let complete = value
                 .as_ref()
                 .map(|value| value.iter().map(|byte| format!("{byte:02x}")).collect::<String>());
-            assert_eq!(written.as_deref(), Some(bytes));
+            assert_eq!(complete.as_deref(), Some(bytes));
             assert_eq!(Record::decode(key, value), Ok(Some(record)));
         }
     }

@@ -6,7 +6,7 @@ use super::ids::TransactionalId;
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Timer {
     /// A transaction has reached its timeout.
-    Open(TransactionalId),
+    Timeout(TransactionalId),
     /// It is time to request the markers of a transaction, for the first time or again.
     Markers(TransactionalId),
     /// The first request that is parked on this transactional id may be ready, or may have timed

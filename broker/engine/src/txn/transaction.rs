@@ -97,7 +97,8 @@ impl Transaction {
 
     /// Panics if the change to `next` would leave a partition without its marker, or give it the
     /// wrong one. `None` deletes the id.
-    pub(super) fn check_change(&self, next: Option<&Self>) {
+    pub(super) fn assert_legal_transition(&self, next: Option<&Self>) {
+        // A decision needs an open transaction, and can neither be changed nor deleted.
         let is_legal = match (self.state, next.map(|next| next.state)) {
             (State::Empty | State::Complete(_), to) => !matches!(to, Some(State::Preparing(_))),
             // Kafka can store an open transaction without partitions, which an import may replace.

@@ -91,8 +91,8 @@ pub(super) const MUTATIONS: &[Mutation] = &[
         description: "a producer with an earlier epoch is not fenced (KIP-890)",
         by: By::Broker,
         file: "broker/engine/src/txn/machine.rs",
-        place: "Some(known) if «known.belongs_to(producer)» => Ok(known),",
-        wrong: "known.producer.id == producer.id",
+        place: "Some(transaction) if «transaction.belongs_to(producer)» => Ok(transaction),",
+        wrong: "transaction.producer.id == producer.id",
     },
     Mutation {
         description: "a restarted coordinator does not complete prepared transactions",
