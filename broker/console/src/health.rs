@@ -120,7 +120,7 @@ fn controller(broker: &Broker) -> Check {
 }
 
 fn replicas(broker: &Broker) -> Check {
-    let behind = broker.replication().copies_behind(&broker.image(), broker.node_id());
+    let behind = broker.replication().replicas_behind(&broker.image(), broker.node_id());
     let detail = match behind {
         0 => "all replicas have caught up since startup".to_owned(),
         _ => format!("{behind} replicas on this broker have not caught up since startup"),

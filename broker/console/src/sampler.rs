@@ -37,7 +37,7 @@ pub(crate) async fn run_for_lag(broker: &Arc<Broker>, observer: &Observer) {
     let mut sampler = LagSampler::default();
     loop {
         samples.tick().await;
-        drop(broker.blocking(|broker| broker.review_writers()).await);
+        drop(broker.blocking(|broker| broker.refresh_activity()).await);
         let groups = Box::pin(sampler.tick(broker.coordinators(), ANSWER_WAIT)).await;
         let complete = groups.iter().filter(|group| group.is_complete());
         let lags = complete.map(|group| (group.id.to_string(), group.lag())).collect();

@@ -11,7 +11,7 @@ use std::time::Duration;
 use engine::txn::ListTransactions;
 use protocol::ids::{Offset, ProducerId, TopicPartition};
 use server::Broker;
-use server::coordinators::groups::in_turn;
+use server::coordinators::groups::await_sequentially;
 use server::coordinators::positions::COORDINATOR_TIMEOUT;
 use server::logs::hosted::HostedPartition;
 use tokio::time::timeout;
@@ -30,7 +30,8 @@ pub(crate) struct Coordinated {
 /// Queries all coordinators. Those that do not respond in time are left out.
 pub(crate) async fn coordinated(broker: &Arc<Broker>) -> Coordinated {
     let pending = broker.transactions().call_all(&ListTransactions::default());
-    let listed = timeout(COORDINATOR_TIMEOUT, in_turn(pending)).await.unwrap_or_default();
+    let listed =
+        timeout(COORDINATOR_TIMEOUT, await_sequentially(pending)).await.unwrap_or_default();
     let mut found = Coordinated::default();
     for (_, _, state) in listed.into_iter().flat_map(|listed| listed.transactions) {
         *found.states.entry(state.name()).or_default() += 1;

@@ -33,7 +33,7 @@ use crate::scheduling::{FairScheduler, MemoryPools};
 use crate::telemetry::Metrics;
 
 /// The least memory for other nodes, in bytes. They get half as much as the clients otherwise.
-const RESERVE_BYTES_MIN: usize = 64 << 20;
+const INTER_BROKER_BYTES_MIN: usize = 64 << 20;
 
 /// A running broker, as shared by all its tasks.
 #[derive(Debug)]
@@ -41,7 +41,7 @@ pub struct Broker {
     pub(crate) node: Arc<NodeContext>,
     pub(crate) memory_pools: Arc<MemoryPools>,
     /// The memory for the requests of other nodes, which clients cannot use up.
-    pub(crate) reserve: Arc<MemoryPools>,
+    pub(crate) inter_broker_memory: Arc<MemoryPools>,
     /// The connections of clients, once their listeners are open.
     pub(crate) connections: OnceLock<Arc<ConnectionCounts>>,
     pub(crate) scheduler: Arc<FairScheduler>,
@@ -128,7 +128,7 @@ impl Broker {
             );
         }
         self.memory_pools.set_budget(budget);
-        self.reserve.set_budget(RESERVE_BYTES_MIN.max(budget / 2));
+        self.inter_broker_memory.set_budget(INTER_BROKER_BYTES_MIN.max(budget / 2));
     }
 
     /// Returns the limits that have recently refused a client, and those that soon will.

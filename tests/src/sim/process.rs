@@ -167,7 +167,7 @@ impl Process {
                 tokio::time::sleep(Duration::from_secs(1)).await;
             }
         });
-        node.enter().await;
+        node.start_serving().await;
         Ok(node)
     }
 

@@ -17,7 +17,7 @@ use protocol::extension::{ClientActivity, ClientError, ClientName, TopicActivity
 use protocol::ids::{TopicId, TopicName};
 use protocol::{Acks, ApiKey, ErrorCode};
 
-use super::allowance;
+use super::tracking_budget;
 use super::usage::{Pauses, RecentRate};
 use crate::scheduling::{MemoryPool, Reservation, Tenant};
 use crate::telemetry::choices::MemoryCategory;
@@ -114,7 +114,7 @@ impl Clients {
         table.sweep(now);
         let known = table.by_address.get(&key.0);
         let is_new = known.is_none_or(|known| !known.contains_key(&key.1));
-        if is_new && !allowance::covers(memory_pool, ENTRY_BYTES) {
+        if is_new && !tracking_budget::covers(memory_pool, ENTRY_BYTES) {
             key.1 = name([principal, OTHERS, OTHERS]);
             if matches!(memory_pool.tenant(), Tenant::Principal(_)) {
                 key.0 = Ipv4Addr::UNSPECIFIED.into();
@@ -180,7 +180,7 @@ impl Table {
             named.retain(|_, it| {
                 let mut counts = it.counts.lock();
                 counts.just_written.clear();
-                let is_recent = if allowance::is_scarce(it.memory_pool()) {
+                let is_recent = if tracking_budget::is_scarce(it.memory_pool()) {
                     !counts.requests.is_idle(now)
                 } else {
                     now.since(counts.last_request) < KEPT_FOR
@@ -229,7 +229,7 @@ impl Activity {
 
     /// Counts the bytes of a topic at the time of the latest request, which saves reading the
     /// clock.
-    pub(crate) fn note_bytes(&self, topic: &TopicName, direction: Direction, bytes: usize) {
+    pub(crate) fn record_bytes(&self, topic: &TopicName, direction: Direction, bytes: usize) {
         let Counts { topics, other_topics, last_request: now, .. } = &mut *self.counts.lock();
         let index = topics.iter().position(|(name, _)| name == topic).or_else(|| {
             if topics.len() == TOPICS_MAX {

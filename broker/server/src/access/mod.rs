@@ -5,19 +5,19 @@
 //! Clients retry them many times a second, so the broker's log reports each distinct failure once a
 //! minute. Both logs have a limit per client (`LogLimit`).
 
-mod allowance;
 pub mod audit;
 pub(crate) mod audit_writer;
 pub mod auth;
 pub(crate) mod client_quotas;
 pub(crate) mod clients;
+mod event_timing;
 mod log_limit;
 mod login_throttle;
 pub mod permissions;
 mod quota_usage;
 pub(crate) mod refusals;
 pub mod requesters;
-mod rhythm;
+mod tracking_budget;
 mod usage;
 mod writers;
 

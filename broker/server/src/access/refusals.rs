@@ -22,8 +22,8 @@ use protocol::{ApiKey, ErrorCode};
 
 use super::audit::{Client, Interface};
 use super::clients::OTHERS;
+use super::event_timing::TimingMeter;
 use super::permissions::Denial;
-use super::rhythm::RhythmMeter;
 use super::writers::is_broker;
 
 /// The maximum number of addresses of one owner in a table.
@@ -149,7 +149,7 @@ impl Key {
 /// A series of equal refusals.
 #[derive(Debug)]
 struct Series {
-    meter: RhythmMeter,
+    meter: TimingMeter,
     /// The cause of the last refusal, if its error has several. The text varies, so it is not part
     /// of the key.
     fault: Option<String>,
@@ -162,7 +162,7 @@ struct Series {
 
 impl Series {
     fn new(now: Instant) -> Self {
-        Self { meter: RhythmMeter::new(now), fault: None, has_logged_in: false, is_shared: false }
+        Self { meter: TimingMeter::new(now), fault: None, has_logged_in: false, is_shared: false }
     }
 
     fn note(&mut self, now: Instant) {
@@ -315,7 +315,10 @@ impl Refusals {
     }
 
     /// Returns the clients whose logins have failed, for the list of clients.
-    pub(crate) fn locked_out(&self, now: Instant) -> impl Iterator<Item = ClientActivity> + use<> {
+    pub(crate) fn failed_logins(
+        &self,
+        now: Instant,
+    ) -> impl Iterator<Item = ClientActivity> + use<> {
         let refusals = self.logins.lock().list(now);
         refusals.into_iter().map(|Refusal { client, error, .. }| ClientActivity {
             principal: if client.principal.is_empty() {

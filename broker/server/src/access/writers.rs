@@ -18,8 +18,8 @@ use protocol::extension::{ClientName, TopicWrites, Writer};
 use protocol::ids::TopicId;
 
 use super::clients::{Activity, OTHERS};
-use super::rhythm::{PERIOD, RhythmMeter};
-use super::{allowance, audit_writer};
+use super::event_timing::{PERIOD, TimingMeter};
+use super::{audit_writer, tracking_budget};
 use crate::scheduling::Reservation;
 use crate::telemetry::choices::MemoryCategory;
 
@@ -41,8 +41,8 @@ pub(crate) struct Writers {
 /// The writes to one topic.
 #[derive(Clone, Debug)]
 struct Written {
-    all: RhythmMeter,
-    writers: SmallMap<Arc<ClientName>, (RhythmMeter, Arc<Reservation>)>,
+    all: TimingMeter,
+    writers: SmallMap<Arc<ClientName>, (TimingMeter, Arc<Reservation>)>,
     /// The last time at which a writer found no room.
     crowded_at: Option<Instant>,
     /// The sum of its leader epochs at the last review.
@@ -64,9 +64,9 @@ impl Writers {
         written.all.note(now, PERIOD);
         if let Some((writer, _)) = written.writers.get_mut(client) {
             writer.note(now, PERIOD);
-        } else if client.client_id != OTHERS && allowance::covers(memory_pool, WRITER_BYTES) {
+        } else if client.client_id != OTHERS && tracking_budget::covers(memory_pool, WRITER_BYTES) {
             let reservation = Arc::new(memory_pool.reserve(MemoryCategory::Activity, WRITER_BYTES));
-            written.writers.insert(Arc::clone(client), (RhythmMeter::new(now), reservation));
+            written.writers.insert(Arc::clone(client), (TimingMeter::new(now), reservation));
         } else {
             written.crowded_at = Some(now);
         }
@@ -117,7 +117,7 @@ pub(super) fn is_broker(ClientName { client_id: id, .. }: &ClientName) -> bool {
 impl Written {
     fn new(now: Instant) -> Self {
         Self {
-            all: RhythmMeter::new(now),
+            all: TimingMeter::new(now),
             writers: SmallMap::default(),
             crowded_at: None,
             epochs: None,

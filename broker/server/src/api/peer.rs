@@ -240,8 +240,11 @@ impl ClientConnection {
             return known.unwrap_or_else(|| broker.memory_pools.of(&self.tenant()));
         }
         let open = || {
-            let memory_pools =
-                if self.is_node(broker) { &broker.reserve } else { &broker.memory_pools };
+            let memory_pools = if self.is_node(broker) {
+                &broker.inter_broker_memory
+            } else {
+                &broker.memory_pools
+            };
             memory_pools.of(&self.tenant())
         };
         self.memory_pool.get_or_init(open).clone()
@@ -253,7 +256,7 @@ impl ClientConnection {
     pub(super) fn claim_node(&mut self, broker: &Broker) {
         self.claims_node = true;
         let pays_as_client =
-            self.memory_pool.get().is_some_and(|it| !it.belongs_to(&broker.reserve));
+            self.memory_pool.get().is_some_and(|it| !it.belongs_to(&broker.inter_broker_memory));
         if pays_as_client && self.is_node(broker) {
             self.memory_pool.take();
         }

@@ -86,7 +86,7 @@ impl Dispatcher {
     /// Runs the part of a request that must finish before the connection's next request is handled.
     pub(crate) fn dispatch(&self, peer: &mut ClientConnection, mut frame: Bytes) -> RawResponse {
         peer.audit_certificate(&self.broker);
-        if peer.login.takes_bare_token() {
+        if peer.login.expects_bare_token() {
             return match sasl_authenticate::log_in(&self.broker, peer, "", &frame) {
                 Some((Ok(token), delay)) => {
                     let length = u32::try_from(token.len()).expect("SASL tokens are short");

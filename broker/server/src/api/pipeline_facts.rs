@@ -37,10 +37,10 @@ impl Broker {
 
     /// Dates the changes of leaders for the rule about silent topics, and forgets old writers. Must
     /// be called every few seconds.
-    pub fn review_writers(&self) {
+    pub fn refresh_activity(&self) {
         let now = self.node.platform.clock.instant();
-        self.access.writers.review(&self.image(), now);
-        self.access.clients.sweep(now);
+        self.access.writers.refresh(&self.image(), now);
+        self.access.clients.evict_idle(now);
     }
 
     /// Returns only the writes to these topics.

@@ -98,7 +98,7 @@ impl<'a> Attempt<'a> {
         }
         let peers = &self.broker.node.peers;
         let task = ("backups", Lane::Shared);
-        let call = Box::pin(peers.call_patiently(task, to, (request, 0), step.limit()));
+        let call = Box::pin(peers.call_with_extra_timeout(task, to, (request, 0), step.limit()));
         let reply = timeout(step.limit(), call).await.map_err(|late| late.to_string())?;
         let reply = reply.map_err(|code| code.to_string())?;
         reply.content.ok_or_else(|| reply.error_message.unwrap_or_default().to_string())

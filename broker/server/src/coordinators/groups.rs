@@ -83,7 +83,9 @@ impl Coordinators {
 
 /// Waits for replies one after the other. `join_all` polls all of them whenever one arrives,
 /// which takes quadratic time: for the offsets of 110,000 groups it took five seconds.
-pub async fn in_turn<T>(replies: impl IntoIterator<Item = impl Future<Output = T>>) -> Vec<T> {
+pub async fn await_sequentially<T>(
+    replies: impl IntoIterator<Item = impl Future<Output = T>>,
+) -> Vec<T> {
     let mut answers = Vec::new();
     for reply in replies {
         answers.push(reply.await);

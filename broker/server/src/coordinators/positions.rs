@@ -17,7 +17,7 @@ use protocol::ids::{Offset, PartitionIndex, TopicName, TopicPartition};
 use tokio::time::timeout;
 
 use super::Coordinators;
-use super::groups::in_turn;
+use super::groups::await_sequentially;
 
 /// The maximum time to wait for a coordinator. A coordinator responds only after its last write has
 /// been synced, and a hung disk must not block the page that would report the problem.
@@ -126,7 +126,7 @@ impl Position {
 /// not respond in time are left out.
 pub(super) async fn list(coordinators: &Coordinators) -> Vec<ListedGroup> {
     let listed = coordinators.groups.call_all(&ListGroups::default()).into_iter();
-    let listed = in_turn(listed.map(|reply| timeout(COORDINATOR_TIMEOUT, reply))).await;
+    let listed = await_sequentially(listed.map(|reply| timeout(COORDINATOR_TIMEOUT, reply))).await;
     let groups = listed.into_iter().flatten().flat_map(|reply| reply.groups);
     let mut listed: Vec<_> = groups.collect();
     listed.sort_by(|a, b| a.group.cmp(&b.group));
@@ -139,7 +139,7 @@ pub(super) async fn describe(coordinators: &Coordinators, listed: Vec<ListedGrou
     // Send all requests before waiting for a reply, so that they all wait for the same sync.
     let groups: Vec<_> = listed.into_iter().map(|listed| group(coordinators, listed)).collect();
     let (mut groups, rosters): (Vec<_>, Vec<_>) =
-        in_turn(groups).await.into_iter().flatten().unzip();
+        await_sequentially(groups).await.into_iter().flatten().unzip();
     let shares = groups.iter_mut().zip(&rosters).filter_map(|(group, roster)| match roster {
         DescribedRoster::Share(share) => Some(add_starts(coordinators, group, share)),
         _ => None,

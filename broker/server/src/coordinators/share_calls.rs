@@ -193,8 +193,7 @@ pub(crate) async fn call_group_coordinator<R: Call>(
         .ok_or(ErrorCode::GroupIdNotFound)?
         .1;
     let leader = leader.ok_or(ErrorCode::CoordinatorNotAvailable)?;
-    Box::pin(coordinators.node.peers.call_in_lane("colleague", lane, leader, request, version))
-        .await
+    Box::pin(coordinators.node.peers.call_in_lane("peer", lane, leader, request, version)).await
 }
 
 /// Converts the error code of a response.

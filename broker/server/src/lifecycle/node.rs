@@ -21,7 +21,9 @@ use super::heartbeats;
 use super::lost_replicas;
 use super::metadata_dir::MetadataDir;
 use super::parts::Parts;
-use super::quorum::{NodeIdentity, addresses, check_founding, founders, join_quorum, named};
+use super::quorum::{
+    NodeIdentity, addresses, check_founding, configured_controllers, founders, join_quorum,
+};
 use super::reconciler::Reconciler;
 use super::registration::{register, registration};
 use crate::Broker;
@@ -95,7 +97,7 @@ impl OpenedNode {
     }
 
     /// Bootstraps the cluster or rejoins it, registers as reachable at `endpoints`, and opens the
-    /// partitions. The node leads and follows partitions only after [`enter`](Node::enter) is
+    /// partitions. The node leads and follows partitions only after [`Node::start_serving`] is
     /// called.
     #[boxed]
     pub async fn join(self, endpoints: Vec<Endpoint>) -> Result<Node, StartError> {
@@ -226,7 +228,7 @@ impl Node {
     /// Reports that clients are served from now on, and waits until the controller has unfenced
     /// this broker.
     #[boxed]
-    pub async fn enter(&self) {
+    pub async fn start_serving(&self) {
         if !self.is_broker() {
             return;
         }
@@ -348,7 +350,10 @@ async fn open_controller(
         adopted: metadata.adopted.clone(),
         endpoints: identity.endpoints,
         addresses: addresses(config),
-        controllers: named(config).into_iter().map(|named| named.endpoints).collect(),
+        controllers: configured_controllers(config)
+            .into_iter()
+            .map(|named| named.endpoints)
+            .collect(),
         ..alone
     };
     let controller = controller::Options {

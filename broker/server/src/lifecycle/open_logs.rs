@@ -12,7 +12,7 @@ use storage::log::Log;
 use tracing::{error, warn};
 
 use super::reconciler::Reconciler;
-use super::restoration::why_unverified;
+use super::undelete::why_unverified;
 use crate::Broker;
 use crate::logs::dirs::FoundLog;
 use crate::logs::hosted::Partition;
@@ -116,7 +116,7 @@ impl Reconciler {
                 continue;
             }
             if !self.broker.partitions.dirs[log_dir].lists(&partition) {
-                self.folders.unlisted.insert(partition.clone());
+                self.disk_tasks.unlisted.insert(partition.clone());
             }
             let dirs = &self.broker.partitions.dirs;
             let was_closed = dirs[log_dir].store.last_shutdown().is_clean();
@@ -144,7 +144,7 @@ impl Reconciler {
             });
             if is_spare
                 && self.broker.partitions.dirs.is_damaged(&id)
-                && !self.folders.busy.contains(&id)
+                && !self.disk_tasks.busy.contains(&id)
             {
                 self.remove(image, &id, TopicId::ZERO, RetireReason::Stray);
             }
@@ -160,7 +160,7 @@ impl Reconciler {
         let mut found = partitions.dirs.to_open_again();
         found.retain(|it| {
             partitions.dirs[it.log_dir].is_responsive()
-                && !self.folders.busy.contains(&it.partition)
+                && !self.disk_tasks.busy.contains(&it.partition)
         });
         if found.is_empty() || began < self.open_again_at {
             return;

@@ -88,7 +88,7 @@ impl Parts {
             node,
             memory_pools,
             scheduler: FairScheduler::for_runtime(),
-            reserve: MemoryPools::new(budget, Arc::clone(&metrics)),
+            inter_broker_memory: MemoryPools::new(budget, Arc::clone(&metrics)),
             connections: OnceLock::new(),
             partitions,
             access,

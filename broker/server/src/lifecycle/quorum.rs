@@ -52,12 +52,12 @@ fn arrival(config: &BrokerConfig, initial: Option<&InitialControllers>) -> JoinO
     let is_controller = node.process_roles.controller;
     let role = if is_controller && joins { QuorumRole::Voter } else { QuorumRole::Observer };
     let may_bootstrap = is_controller && initial != Some(&InitialControllers::Others);
-    JoinOptions { controllers: named(config), may_bootstrap, role }
+    JoinOptions { controllers: configured_controllers(config), may_bootstrap, role }
 }
 
 /// Returns the controllers that the configuration names, with their node ids if these are
 /// configured.
-pub fn named(config: &BrokerConfig) -> Vec<ConfiguredController> {
+pub fn configured_controllers(config: &BrokerConfig) -> Vec<ConfiguredController> {
     let fixed = addresses(config).into_iter();
     let fixed: Vec<_> =
         fixed.map(|(id, endpoints)| ConfiguredController { id: Some(id), endpoints }).collect();

@@ -1,7 +1,7 @@
 //! The reconciler: brings this broker into the state that the metadata requires.
 //!
 //! It waits for a new image, asks `reconcile` for the necessary actions, and performs them one
-//! after the other. Actions that need a disk [run in the background](super::folders). A failure is
+//! after the other. Actions that need a disk [run in the background](super::partition_dirs). A failure is
 //! logged and retried by a later pass. Partitions on a hung disk are left for later too, and do not
 //! delay the others. Only the reconciler adds partitions to the registry and removes them.
 
@@ -22,9 +22,9 @@ use tokio::task::JoinError;
 use tracing::error;
 
 use super::disk_tasks::{DiskTask, Finished};
-use super::folders::Folders;
-use super::leaderships;
-use super::restoration::{self, Restoration};
+use super::isr_metrics;
+use super::partition_dirs::DiskTasks;
+use super::undelete::{self, TrashState};
 use crate::Broker;
 use crate::logs::hosted::{HostedPartition, PartitionGuard};
 
@@ -40,8 +40,8 @@ pub(super) struct Reconciler {
     /// The failures of the last pass, with the topics to plan again. Each is logged once, however
     /// often it is retried.
     failures: BTreeMap<String, Option<TopicName>>,
-    pub(super) folders: Folders,
-    pub(super) restoration: Restoration,
+    pub(super) disk_tasks: DiskTasks,
+    pub(super) trash: TrashState,
     /// The earliest time at which to retry the logs that could not be opened.
     pub(super) open_again_at: Instant,
     /// True if the last change of the broker's settings has not reached every log.
@@ -65,8 +65,8 @@ impl Reconciler {
             local: Local::default(),
             image: Arc::default(),
             failures: BTreeMap::new(),
-            folders: Folders::default(),
-            restoration: Restoration::default(),
+            disk_tasks: DiskTasks::default(),
+            trash: TrashState::default(),
             open_again_at: Instant::default(),
             is_half_configured: false,
         };
@@ -85,7 +85,7 @@ impl Reconciler {
     pub(super) async fn catch_up(mut self) -> Result<Self, JoinError> {
         self.image = self.broker.image();
         self = self.pass(Cause::Review).await?;
-        while let Some(finished) = self.folders.running.join_next().await {
+        while let Some(finished) = self.disk_tasks.running.join_next().await {
             self = self.pass(Cause::Progress(finished?)).await?;
         }
         Ok(self)
@@ -93,8 +93,7 @@ impl Reconciler {
 
     /// Applies each new metadata image until the broker stops.
     pub(super) async fn run(self) {
-        let reports =
-            restoration::report_lost(Arc::clone(&self.broker), self.restoration.lost.subscribe());
+        let reports = undelete::report_lost(Arc::clone(&self.broker), self.trash.lost.subscribe());
         if let (Err(failure), ()) = tokio::join!(self.follow_images(), reports) {
             propagate_panic(failure);
         }
@@ -105,11 +104,11 @@ impl Reconciler {
         let mut images = broker.node.controller.subscribe();
         let mut retry = tokio::time::interval(RETRY);
         loop {
-            let had_failures = !self.failures.is_empty() || !self.folders.failed.is_empty();
+            let had_failures = !self.failures.is_empty() || !self.disk_tasks.failed.is_empty();
             let cause = tokio::select! {
                 biased;
                 _ = retry.tick(), if had_failures => Cause::Review,
-                Some(finished) = self.folders.running.join_next() => Cause::Progress(finished?),
+                Some(finished) = self.disk_tasks.running.join_next() => Cause::Progress(finished?),
                 () = broker.partitions.events.verification_ended.notified() => Cause::Progress(Vec::new()),
                 changed = images.changed() => match changed {
                     Ok(()) => Cause::Progress(Vec::new()),
@@ -130,9 +129,9 @@ impl Reconciler {
         let broker = Arc::clone(&self.broker);
         let image = self.broker.image();
         let diff = Diff::between(&self.image, &image);
-        leaderships::count(broker.node.id, &self.image, &image, &diff, &broker.node.metrics);
+        isr_metrics::count(broker.node.id, &self.image, &image, &diff, &broker.node.metrics);
         let now = broker.node.platform.clock.instant();
-        broker.node.peers.recently_failed.follow(&diff.brokers, &self.image, &image, now);
+        broker.node.peers.recently_failed.apply_changes(&diff.brokers, &self.image, &image, now);
         broker.coordinators.groups.follow_topics(
             &TopicMove::between(&self.image, &image),
             &Vec::from_iter(diff.removed().cloned()),
@@ -150,7 +149,7 @@ impl Reconciler {
         let mut this = broker.blocking(work).await?;
         this.start_tasks();
         if have_brokers_changed {
-            broker.replication.candidates.record_all(broker.partitions.registry.partitions());
+            broker.replication.isr_candidates.add_all(broker.partitions.registry.partitions());
         }
         Ok(this)
     }
@@ -205,10 +204,10 @@ impl Reconciler {
 
     fn perform(&mut self, image: &Image, actions: Vec<Action>) {
         let logged = std::mem::take(&mut self.failures);
-        self.restoration.waiting.clear();
+        self.trash.waiting.clear();
         for action in actions {
             if action.partition().is_some_and(|id| {
-                self.folders.busy.contains(&id) || self.restoration.waiting.contains(&id)
+                self.disk_tasks.busy.contains(&id) || self.trash.waiting.contains(&id)
             }) {
                 continue;
             }
@@ -224,7 +223,7 @@ impl Reconciler {
                 self.failures.insert(failure, topic);
             }
         }
-        self.broker.partitions.registry.remove(&std::mem::take(&mut self.folders.retired));
+        self.broker.partitions.registry.remove(&std::mem::take(&mut self.disk_tasks.retired));
         self.broker.partitions.registry.changed.send_modify(|count| *count += 1);
     }
 
@@ -270,7 +269,7 @@ impl Reconciler {
             self.broker.partitions.following.forget(&hosted);
             return Ok(None);
         }
-        if self.folders.unlisted.contains(&hosted.id) {
+        if self.disk_tasks.unlisted.contains(&hosted.id) {
             self.queue(id, hosted.log_dir(), DiskTask::List);
             return Ok(None);
         }
@@ -313,7 +312,7 @@ impl Reconciler {
             // After a crash, no follower would be there to restore the high watermark.
             self.broker.partitions.dirs[hosted.log_dir()].want_checkpoints();
         }
-        self.broker.replication.candidates.note(&hosted);
+        self.broker.replication.isr_candidates.add(&hosted);
         self.record_role(
             partition,
             Role::Leader { epoch: *epoch, partition_epoch: *partition_epoch },

@@ -24,7 +24,7 @@ impl Reconciler {
         for problem in self.broker.set_dynamic_config(all, own) {
             warn!("{problem}");
         }
-        self.broker.queues.review_all();
+        self.broker.queues.wake_all();
         let new = Arc::new(self.broker.settings().topic(&ConfigValues::new()));
         let old = self.broker.partitions.registry.swap_defaults(Arc::clone(&new));
         if may_hasten_maintenance(&old, &new)

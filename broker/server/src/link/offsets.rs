@@ -20,7 +20,7 @@ use super::change::groups::link_groups;
 use super::describe;
 use super::sources::{CopiedOffsets, LinkSource};
 use crate::Broker;
-use crate::coordinators::groups::in_turn;
+use crate::coordinators::groups::await_sequentially;
 
 /// The pause between two rounds.
 const INTERVAL: Duration = Duration::from_secs(5);
@@ -93,7 +93,7 @@ async fn round(
                 commits.push((group, due.to_vec()));
             }
         }
-        let replies = in_turn(replies).await;
+        let replies = await_sequentially(replies).await;
         for ((group, due), reply) in commits.into_iter().zip(replies) {
             let mut codes =
                 reply.topics.iter().flat_map(|topic| &topic.partitions).map(|(_, code)| *code);

@@ -28,7 +28,7 @@ pub(super) async fn run(peers: Arc<Peers>) {
         // arrives.
         let sent_at = peers.clock.now();
         let compared = peers.controller.compare_clocks(peers.clock, PAUSE).await;
-        peers.clock_check.note(sent_at, &compared);
+        peers.clock_check.record_comparison(sent_at, &compared);
         let has_jumped = peers.clock_check.awaits_correction(sent_at);
         if !std::mem::replace(&mut had_jumped, has_jumped) && has_jumped {
             warn!(

@@ -57,7 +57,7 @@ pub struct ClockCheck {
     is_wrong: AtomicBool,
     /// A recent time of this node's clock with which a producer's timestamp has agreed, in
     /// milliseconds.
-    witnessed_ms: AtomicI64,
+    confirmed_ms: AtomicI64,
 }
 
 const NO_MAJORITY: i64 = i64::MIN;
@@ -117,14 +117,14 @@ impl Default for ClockCheck {
             state,
             majority_began_ms,
             is_wrong: AtomicBool::new(false),
-            witnessed_ms: AtomicI64::new(0),
+            confirmed_ms: AtomicI64::new(0),
         }
     }
 }
 
 impl ClockCheck {
     /// Records the result of a comparison.
-    pub(crate) fn note(&self, now: Now, compared: &ClockComparison) {
+    pub(crate) fn record_comparison(&self, now: Now, compared: &ClockComparison) {
         match compared {
             ClockComparison::Alone => self.found_none(now, UNHEARD_MAX),
             ClockComparison::NoReadings => self.found_none(now, 1),
@@ -187,11 +187,11 @@ impl ClockCheck {
     }
 
     /// Notes the timestamp that a producer has given to a batch, which has arrived at `now`.
-    pub(crate) fn witness(&self, timestamp: TimestampMs, now: TimestampMs) {
+    pub(crate) fn record_producer_timestamp(&self, timestamp: TimestampMs, now: TimestampMs) {
         // Each append calls this, so it rarely writes.
-        let is_news = now.get().abs_diff(self.witnessed_ms.load(Ordering::Relaxed)) > 10_000;
+        let is_news = now.get().abs_diff(self.confirmed_ms.load(Ordering::Relaxed)) > 10_000;
         if is_news && is_close(timestamp.get(), now.get()) {
-            self.witnessed_ms.store(now.get(), Ordering::Relaxed);
+            self.confirmed_ms.store(now.get(), Ordering::Relaxed);
         }
     }
 
@@ -201,7 +201,7 @@ impl ClockCheck {
         let elapsed = now.instant.since(last.instant);
         now.wall.get() - last.wall.get() > millis(elapsed + SKEW_MAX)
             && elapsed < CORRECTION
-            && !is_close(self.witnessed_ms.load(Ordering::Relaxed), now.wall.get())
+            && !is_close(self.confirmed_ms.load(Ordering::Relaxed), now.wall.get())
     }
 
     /// Returns whether this is the only clock, and it has just jumped forward.
@@ -320,12 +320,12 @@ mod tests {
     fn a_clock_is_trusted_after_a_comparison_or_if_it_is_the_only_one() {
         let check = ClockCheck::default();
         assert!(!check.is_trusted(at(0, 0)));
-        check.note(at(0, 0), &ClockComparison::NoReadings);
+        check.record_comparison(at(0, 0), &ClockComparison::NoReadings);
         assert!(!check.is_trusted(at(0, 0)), "the controller may be new");
-        check.note(at(1, 0), &ClockComparison::Alone);
+        check.record_comparison(at(1, 0), &ClockComparison::Alone);
         assert!(check.is_trusted(at(1, 0)));
         check.compared(at(2, WEEK_MS), &[-WEEK_MS, -WEEK_MS]);
-        check.note(at(3, WEEK_MS), &ClockComparison::Alone);
+        check.record_comparison(at(3, WEEK_MS), &ClockComparison::Alone);
         assert!(!check.is_trusted(at(3, WEEK_MS)), "the others have left, but were right");
     }
 
@@ -350,15 +350,15 @@ mod tests {
     fn the_only_clock_gets_time_to_be_corrected_after_it_jumps_forward() {
         let check = ClockCheck::default();
         let trusts = |seconds, off_ms| {
-            check.note(at(seconds, off_ms), &ClockComparison::Alone);
+            check.record_comparison(at(seconds, off_ms), &ClockComparison::Alone);
             check.is_trusted(at(seconds, off_ms))
         };
         assert!(trusts(0, 0) && !trusts(2, WEEK_MS) && !trusts(890, WEEK_MS) && trusts(892, 0));
         assert!(!trusts(894, WEEK_MS) && trusts(1_800, WEEK_MS), "the machine was suspended");
         assert!(trusts(1_802, -WEEK_MS) && !trusts(1_804, 0));
-        check.witness(at(1_805, -WEEK_MS).wall, at(1_805, 0).wall);
+        check.record_producer_timestamp(at(1_805, -WEEK_MS).wall, at(1_805, 0).wall);
         assert!(!trusts(1_806, 0), "the producer disagrees");
-        check.witness(at(1_807, 0).wall, at(1_807, 0).wall);
+        check.record_producer_timestamp(at(1_807, 0).wall, at(1_807, 0).wall);
         assert!(trusts(1_808, 0));
     }
 

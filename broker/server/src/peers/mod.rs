@@ -193,7 +193,7 @@ impl Peers {
         request: &R,
         version: i16,
     ) -> Result<R::Response, ErrorCode> {
-        self.call_for_task("colleague", peer, request, version).await
+        self.call_for_task("peer", peer, request, version).await
     }
 
     /// Like [`Self::call`], but the connection belongs to one task, so the requests of other tasks
@@ -218,11 +218,11 @@ impl Peers {
         request: &R,
         version: i16,
     ) -> Result<R::Response, ErrorCode> {
-        self.call_patiently((task, lane), peer, (request, version), Duration::ZERO).await
+        self.call_with_extra_timeout((task, lane), peer, (request, version), Duration::ZERO).await
     }
 
     /// Like [`Self::call_in_lane`], for a request that may take `wait` longer than others.
-    pub(crate) async fn call_patiently<R: client::connection::Call>(
+    pub(crate) async fn call_with_extra_timeout<R: client::connection::Call>(
         &self,
         (task, lane): (&'static str, Lane),
         peer: NodeId,

@@ -21,7 +21,7 @@ use protocol::ids::NodeId;
 
 /// The time for which a broker is suspected. If its process has exited, the controllers detect that
 /// within this time. If only a connection was lost, responses are delayed by at most this time.
-pub(crate) const SUSPICION: Duration = Duration::from_secs(1);
+pub(crate) const SUSPECTED_FOR: Duration = Duration::from_secs(1);
 
 /// The time for which a dead broker is still listed. Clients have moved on by then.
 const LISTED: Duration = Duration::from_secs(10);
@@ -35,41 +35,41 @@ pub(crate) struct RecentlyFailed(Mutex<BTreeMap<NodeId, Instant>>);
 impl RecentlyFailed {
     /// Suspects a broker, because the connection to it has ended or the metadata says that it is
     /// gone.
-    pub(crate) fn lost(&self, broker: NodeId, now: Instant) {
+    pub(crate) fn suspect(&self, broker: NodeId, now: Instant) {
         self.0.lock().insert(broker, now);
     }
 
     /// Stops suspecting a broker, because it responds or serves again.
-    pub(crate) fn found(&self, broker: NodeId) {
+    pub(crate) fn clear(&self, broker: NodeId) {
         self.0.lock().remove(&broker);
     }
 
     /// Updates the list, given the brokers that have changed between two images.
-    pub(crate) fn follow(&self, changed: &[NodeId], old: &Image, new: &Image, now: Instant) {
+    pub(crate) fn apply_changes(&self, changed: &[NodeId], old: &Image, new: &Image, now: Instant) {
         for id in changed.iter().copied() {
             match (old.brokers().is_active(id), new.brokers().is_active(id)) {
-                (true, false) => self.lost(id, now),
-                (false, true) => self.found(id),
+                (true, false) => self.suspect(id, now),
+                (false, true) => self.clear(id),
                 _ => {}
             }
         }
     }
 
     /// Returns the brokers that are suspected now.
-    pub(crate) fn now(&self, now: Instant) -> Vec<NodeId> {
-        self.lost_within(SUSPICION, now)
+    pub(crate) fn suspected(&self, now: Instant) -> Vec<NodeId> {
+        self.failed_within(SUSPECTED_FOR, now)
     }
 
     /// Returns the fenced brokers that responses should still list.
     pub(crate) fn listed(&self, image: &Image, now: Instant) -> Vec<NodeId> {
-        let mut listed = self.lost_within(LISTED, now);
-        let just_left = self.lost_within(LISTED_AFTER_HANDOVER, now);
+        let mut listed = self.failed_within(LISTED, now);
+        let just_left = self.failed_within(LISTED_AFTER_HANDOVER, now);
         let has_stopped = |id| image.brokers().get(id).is_some_and(|broker| broker.shutting_down);
         listed.retain(|id| !has_stopped(*id) || just_left.contains(id));
         listed
     }
 
-    fn lost_within(&self, time: Duration, now: Instant) -> Vec<NodeId> {
+    fn failed_within(&self, time: Duration, now: Instant) -> Vec<NodeId> {
         let mut known = self.0.lock();
         if known.is_empty() {
             return Vec::new();
@@ -87,12 +87,12 @@ mod tests {
     fn a_broker_is_suspected_for_a_second_and_listed_for_ten_unless_it_responds() {
         let failed = RecentlyFailed::default();
         let at = |millis| Instant(Duration::from_millis(millis));
-        failed.lost(NodeId(1), at(0));
-        failed.lost(NodeId(2), at(500));
-        assert_eq!(failed.now(at(999)), [NodeId(1), NodeId(2)]);
-        assert_eq!(failed.now(at(1_000)), [NodeId(2)]);
+        failed.suspect(NodeId(1), at(0));
+        failed.suspect(NodeId(2), at(500));
+        assert_eq!(failed.suspected(at(999)), [NodeId(1), NodeId(2)]);
+        assert_eq!(failed.suspected(at(1_000)), [NodeId(2)]);
         assert_eq!(failed.listed(&Image::default(), at(9_999)), [NodeId(1), NodeId(2)]);
-        failed.found(NodeId(2));
+        failed.clear(NodeId(2));
         assert_eq!(failed.listed(&Image::default(), at(9_999)), [NodeId(1)]);
         assert_eq!(failed.listed(&Image::default(), at(10_000)), []);
     }

@@ -277,7 +277,7 @@ async fn prepare_topic(
     let image = queues.node.image();
     let topic = image.topic(name).ok_or_else(|| format!("topic {name} does not exist"))?;
     let config = queues.partitions.resolve_topic(&image, name);
-    match unfitness(&config) {
+    match why_unsuitable(&config) {
         Some(why) => Err(format!("topic {name} {why}")),
         None if image.links().is_copy(topic.id) => {
             Err(format!("topic {name} is the copy of a link"))
@@ -287,7 +287,7 @@ async fn prepare_topic(
 }
 
 /// Returns the reason why a topic with this configuration takes no dead letters.
-pub(crate) fn unfitness(config: &TopicConfig) -> Option<&'static str> {
+pub(crate) fn why_unsuitable(config: &TopicConfig) -> Option<&'static str> {
     match (config.accepts_dead_letters, config.cleanup_policy.compact) {
         (false, _) => Some("needs errors.deadletterqueue.group.enable=true"),
         (_, true) => {

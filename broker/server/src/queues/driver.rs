@@ -71,7 +71,7 @@ async fn await_abandonment(share: &SharePartition) {
     }
 }
 
-/// Runs rounds until the coordinator fences this window, or deletes or resets its state.
+/// Runs round trips until the coordinator fences this window, or deletes or resets its state.
 async fn store(queues: &Arc<Queues>, share: &SharePartition) {
     let mut changed = share.changed.subscribe();
     let state_epoch = Box::pin(loading::load(queues, share)).await;
@@ -83,9 +83,9 @@ async fn store(queues: &Arc<Queues>, share: &SharePartition) {
             if std::mem::replace(&mut leader_epoch, state.epoch.get()) != leader_epoch {
                 state.window.iter_mut().for_each(Window::touch);
             }
-            state.begin_round(|| !queues.node.peers.lease.current().is_confirmed())
+            state.begin_round_trip(|| !queues.node.peers.lease.current().is_confirmed())
         };
-        let Some((round, changes)) = share.with(begin) else {
+        let Some((round_trip, changes)) = share.with(begin) else {
             changed.changed().await.expect("the share-partition has the sender");
             continue;
         };
@@ -113,7 +113,7 @@ async fn store(queues: &Arc<Queues>, share: &SharePartition) {
                 window.stored(version);
             }
         });
-        share.end_round(round);
+        share.end_round_trip(round_trip);
         share.changed.send_replace(());
     }
 }
@@ -178,7 +178,7 @@ impl Driver {
             (window.take_events(), window.wake_at(now, self.queues.node.date()))
         })?;
         self.report(&events);
-        let is_crowded = self.share.charge_window();
+        let is_crowded = self.share.reserve_for_window();
         let wake_at =
             if is_crowded || date.is_none() { Some(now.after(POLL_INTERVAL)) } else { wake_at };
         wake_at.map(|at| clock.deadline(at))

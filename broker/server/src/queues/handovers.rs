@@ -15,7 +15,7 @@ use tokio::time::{Instant, sleep};
 use tracing::{info, warn};
 
 use super::Queues;
-use super::sessions::Place;
+use super::sessions::PartitionKey;
 
 /// The interval at which a stopping broker looks at the locks.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
@@ -46,8 +46,9 @@ impl Pause {
 
 impl Queues {
     /// Returns a group that holds records of a partition, or that could still acquire some.
-    pub(crate) fn undrained_group(&self, place: Place) -> Option<Arc<str>> {
-        let shares = Vec::from_iter(self.share_partitions.lock().of_partition(place).cloned());
+    pub(crate) fn undrained_group(&self, partition_key: PartitionKey) -> Option<Arc<str>> {
+        let shares =
+            Vec::from_iter(self.share_partitions.lock().of_partition(partition_key).cloned());
         let undrained = shares.iter().find(|share| !share.is_drained())?;
         Some(Arc::clone(&undrained.key.group))
     }

@@ -17,8 +17,8 @@ mod loading;
 pub(crate) mod notifier;
 mod originals;
 mod oversized;
-mod pace;
 pub(crate) mod partition;
+mod processing_time;
 pub(crate) mod sessions;
 mod share_partitions;
 mod tasks;
@@ -125,7 +125,7 @@ impl Queues {
 
     /// Wakes the tasks of all share-partitions, after a change that the metadata does not show, or
     /// not at the same time.
-    pub(crate) fn review_all(&self) {
+    pub(crate) fn wake_all(&self) {
         for share in self.share_partitions.lock().all() {
             share.outdated.notify_one();
         }

@@ -3,7 +3,7 @@
 //!
 //! **Rounds.** The leader has one request in flight to the share coordinator. It is a write if the
 //! window has changed, and otherwise a check that the stored state is still this window's. A
-//! response to a member waits for a round that began after its request arrived. That stores its
+//! response to a member waits for a round trip that began after its request arrived. That stores its
 //! acknowledgements. It also keeps a replaced leader, or a window from before a reset, from
 //! delivering records.
 //!
@@ -64,7 +64,7 @@ pub(crate) struct SharePartition {
     pub(crate) changed: watch::Sender<()>,
     /// Notifies its task that its leader or its settings may have changed.
     pub(super) outdated: Notify,
-    /// The number of completed rounds, and whether it is closed.
+    /// The number of completed round trips, and whether it is closed.
     progress: watch::Sender<(u64, bool)>,
 }
 
@@ -96,9 +96,9 @@ pub(crate) struct State {
     /// leader.
     pub(super) was_copy: bool,
     pause: Option<Pause>,
-    rounds_begun: u64,
-    /// The last round that a request waits for.
-    round_wanted: u64,
+    round_trips_begun: u64,
+    /// The last round trip that a request waits for.
+    round_trip_wanted: u64,
     sessions: usize,
     /// True if a fetch has been in the queue since the last review.
     is_fetched: bool,
@@ -134,15 +134,15 @@ impl State {
         self.window.as_mut().filter(|_| self.pause.is_none())
     }
 
-    /// Returns the first round that begins from now on.
-    pub(crate) fn next_round(&self) -> u64 {
-        self.rounds_begun + 1
+    /// Returns the first round trip that begins from now on.
+    pub(crate) fn next_round_trip(&self) -> u64 {
+        self.round_trips_begun + 1
     }
 
-    /// Asks for that round, and returns it.
-    pub(crate) fn want_round(&mut self) -> u64 {
-        self.round_wanted = self.next_round();
-        self.round_wanted
+    /// Asks for that round trip, and returns it.
+    pub(crate) fn request_round_trip(&mut self) -> u64 {
+        self.round_trip_wanted = self.next_round_trip();
+        self.round_trip_wanted
     }
 
     /// Returns whether no member fetches and nothing is pending, so that a reset of the stored
@@ -151,36 +151,36 @@ impl State {
         !self.is_fetched && self.window.as_ref().is_some_and(Window::is_settled)
     }
 
-    /// Asks for a round that checks whether the stored state has been reset or deleted.
+    /// Asks for a round trip that checks whether the stored state has been reset or deleted.
     pub(super) fn review(&mut self) {
         self.is_fetched = self.is_awaited();
-        self.want_round();
+        self.request_round_trip();
     }
 
-    /// Begins a round if the window has changed or a request waits for one. Returns its number, and
+    /// Begins a round trip if the window has changed or a request waits for one. Returns its number, and
     /// the changes to write.
     ///
     /// If this broker may have been replaced, so may the coordinator that it knows. Only a
     /// replicated write proves otherwise.
-    pub(crate) fn begin_round(
+    pub(crate) fn begin_round_trip(
         &mut self,
         may_be_fenced: impl FnOnce() -> bool,
     ) -> Option<(u64, Option<Changes>)> {
         let window = self.window.as_mut()?;
-        let is_wanted = self.round_wanted > self.rounds_begun;
+        let is_wanted = self.round_trip_wanted > self.round_trips_begun;
         if is_wanted && may_be_fenced() {
             window.touch();
         }
         let changes = window.begin_write();
         (is_wanted || changes.is_some()).then(|| {
-            self.rounds_begun += 1;
-            (self.rounds_begun, changes)
+            self.round_trips_begun += 1;
+            (self.round_trips_begun, changes)
         })
     }
 
     /// Puts a fetch into the queue. Returns the offset at which to read if it is the first one, or
     /// if `may_overtake`.
-    pub(crate) fn take_turn(
+    pub(crate) fn enqueue_fetch(
         &mut self,
         notifier: &Arc<Notifier>,
         is_new: bool,
@@ -199,9 +199,11 @@ impl State {
     }
 
     /// Takes a fetch out of the queue.
-    pub(crate) fn leave(&mut self, notifier: &Arc<Notifier>) {
-        let place = self.queue.iter().position(|one| Arc::ptr_eq(one, notifier));
-        if place.and_then(|place| self.queue.remove(place)).is_some() && place == Some(0) {
+    pub(crate) fn dequeue_fetch(&mut self, notifier: &Arc<Notifier>) {
+        let position = self.queue.iter().position(|one| Arc::ptr_eq(one, notifier));
+        if position.and_then(|position| self.queue.remove(position)).is_some()
+            && position == Some(0)
+        {
             self.wanted = None;
         }
         self.backlog_watcher.take_if(|_| self.queue.is_empty()).into_iter().for_each(Wake::wake);
@@ -289,8 +291,8 @@ impl SharePartition {
             epoch,
             was_copy: image.links().is_copy(key.topic),
             pause: None,
-            rounds_begun: 0,
-            round_wanted: 0,
+            round_trips_begun: 0,
+            round_trip_wanted: 0,
             sessions: 0,
             is_fetched: false,
             is_closed: false,
@@ -322,7 +324,7 @@ impl SharePartition {
 
     /// Charges the window at its current size, and stops its growth while its tenant cannot keep
     /// more. Returns whether it is stopped.
-    pub(super) fn charge_window(&self) -> bool {
+    pub(super) fn reserve_for_window(&self) -> bool {
         self.with(|state| {
             let Some(window) = &mut state.window else { return false };
             let size = window.size();
@@ -343,7 +345,13 @@ impl SharePartition {
         let mut state = self.state.lock();
         let work_for_task = |state: &State| {
             let version = state.window.as_ref().map(Window::version);
-            (version, state.round_wanted, state.sessions, state.is_fetched, state.pause.is_some())
+            (
+                version,
+                state.round_trip_wanted,
+                state.sessions,
+                state.is_fetched,
+                state.pause.is_some(),
+            )
         };
         let before = work_for_task(&state);
         let result = work(&mut state);
@@ -396,15 +404,15 @@ impl SharePartition {
         state.pause.is_some() && is_quiet
     }
 
-    /// Waits until a round is complete. Fails if the share-partition is closed first.
-    pub(crate) async fn confirmed(&self, round: u64) -> Result<(), ErrorCode> {
+    /// Waits until a round trip is complete. Fails if the share-partition is closed first.
+    pub(crate) async fn confirmed(&self, round_trip: u64) -> Result<(), ErrorCode> {
         let mut progress = self.progress.subscribe();
-        drop(progress.wait_for(|(done, is_closed)| *done >= round || *is_closed).await);
-        if progress.borrow().0 >= round { Ok(()) } else { Err(ErrorCode::NotLeaderOrFollower) }
+        drop(progress.wait_for(|(done, is_closed)| *done >= round_trip || *is_closed).await);
+        if progress.borrow().0 >= round_trip { Ok(()) } else { Err(ErrorCode::NotLeaderOrFollower) }
     }
 
-    pub(crate) fn end_round(&self, round: u64) {
-        self.progress.send_modify(|(done, _)| *done = round);
+    pub(crate) fn end_round_trip(&self, round_trip: u64) {
+        self.progress.send_modify(|(done, _)| *done = round_trip);
     }
 
     pub(crate) fn is_closed(&self) -> bool {
@@ -415,8 +423,9 @@ impl SharePartition {
     /// it is closed.
     pub(crate) fn close_if_idle(&self) -> bool {
         let mut state = self.state.lock();
-        let is_settled =
-            |window: &Window| window.is_settled() && state.round_wanted <= self.progress.borrow().0;
+        let is_settled = |window: &Window| {
+            window.is_settled() && state.round_trip_wanted <= self.progress.borrow().0
+        };
         state.is_closed |= state.sessions == 0 && state.window.as_ref().is_none_or(is_settled);
         state.is_closed
     }
@@ -436,7 +445,7 @@ impl SharePartition {
         self.with(|state| state.window = (!state.is_closed).then(|| load(state.rules.clone())));
     }
 
-    /// Adds a session, unless it is closed. A round checks that the group's offsets have not been
+    /// Adds a session, unless it is closed. A round trip checks that the group's offsets have not been
     /// reset since it was loaded.
     pub(super) fn attach(self: &Arc<Self>, holder: &Arc<str>) -> Option<Attachment> {
         self.with(|state| {
@@ -445,7 +454,7 @@ impl SharePartition {
                 Attachment {
                     share: Arc::clone(self),
                     holder: Arc::clone(holder),
-                    round: state.want_round(),
+                    round_trip: state.request_round_trip(),
                 }
             })
         })
@@ -491,8 +500,8 @@ pub(crate) struct Attachment {
     pub(crate) share: Arc<SharePartition>,
     /// The session, as the window names it.
     pub(crate) holder: Arc<str>,
-    /// The first round after it was made.
-    pub(crate) round: u64,
+    /// The first round trip after it was made.
+    pub(crate) round_trip: u64,
 }
 
 impl Drop for Attachment {

@@ -10,8 +10,8 @@ use platform::watch;
 use protocol::ErrorCode;
 use protocol::ids::{PartitionIndex, TopicId};
 
-use super::pace::ProcessingTime;
 use super::partition::Attachment;
+use super::processing_time::ProcessingTime;
 use crate::scheduling::{MemoryPool, Reservation};
 use crate::telemetry::choices::MemoryCategory;
 
@@ -24,7 +24,7 @@ const SUBSCRIPTION_BYTES: usize = 192;
 pub(crate) type SessionKey = [Arc<str>; 3];
 
 /// A partition.
-pub(crate) type Place = (TopicId, PartitionIndex);
+pub(crate) type PartitionKey = (TopicId, PartitionIndex);
 
 /// All share sessions of this broker.
 #[derive(Debug, Default)]
@@ -50,8 +50,8 @@ pub(crate) struct SessionState {
     epoch: i32,
     /// The number of fetches so far, which decides the partition that the next one reads first.
     pub(crate) fetches: usize,
-    pub(crate) pace: ProcessingTime,
-    pub(crate) partitions: BTreeMap<Place, Subscription>,
+    pub(crate) processing_time: ProcessingTime,
+    pub(crate) partitions: BTreeMap<PartitionKey, Subscription>,
     reservation: Reservation,
 }
 
@@ -92,7 +92,7 @@ impl Session {
 
     /// Charges its partitions. Returns `false` if its tenant cannot keep them, and the session must
     /// end.
-    pub(crate) fn charge_partitions(&self) -> bool {
+    pub(crate) fn reserve_for_partitions(&self) -> bool {
         let mut state = self.state.lock();
         let bytes = own_bytes(&self.key) + state.partitions.len() * SUBSCRIPTION_BYTES;
         let fits = state.reservation.try_resize(bytes);
@@ -145,7 +145,7 @@ impl Sessions {
             state: Mutex::new(SessionState {
                 epoch: 0,
                 fetches: 0,
-                pace: ProcessingTime::default(),
+                processing_time: ProcessingTime::default(),
                 partitions: BTreeMap::new(),
                 reservation,
             }),

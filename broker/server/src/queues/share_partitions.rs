@@ -43,10 +43,10 @@ impl<T> SharePartitions<T> {
 
     pub(super) fn of_partition(
         &self,
-        place: (TopicId, PartitionIndex),
+        partition_key: (TopicId, PartitionIndex),
     ) -> impl Iterator<Item = &T> {
-        let keys = self.by_topic.get(&place.0).into_iter().flatten();
-        keys.filter(move |key| key.partition == place.1).filter_map(|key| self.get(key))
+        let keys = self.by_topic.get(&partition_key.0).into_iter().flatten();
+        keys.filter(move |key| key.partition == partition_key.1).filter_map(|key| self.get(key))
     }
 
     pub(super) fn insert(&mut self, key: Key, value: T) {

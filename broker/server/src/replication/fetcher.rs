@@ -109,7 +109,7 @@ impl Fetcher {
                         .node
                         .peers
                         .recently_failed
-                        .lost(leader, self.replication.node.platform.clock.instant());
+                        .suspect(leader, self.replication.node.platform.clock.instant());
                     info!(%leader, %error, "cannot fetch from a leader; retrying");
                 }
             }
@@ -145,7 +145,7 @@ impl Fetcher {
         self.handle_response(&mut session, 0, first).await?;
         self.session_id = session.id;
         (*is_logged, *backoff) = (false, BACKOFF_MIN);
-        self.replication.node.peers.recently_failed.found(self.source.leader);
+        self.replication.node.peers.recently_failed.clear(self.source.leader);
         session.enqueue(&self.replication, &self.source, FetchKind::Long).await?;
         while !self.source.is_empty() && !session.needs_replacement() && self.does_disk_work() {
             let resume_at = session.next_resumes_at();

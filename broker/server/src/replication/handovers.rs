@@ -64,7 +64,7 @@ pub(super) async fn run(replication: Arc<Replication>) {
         if is_suspended != replication.node.peers.is_unanswered() {
             is_suspended = !is_suspended;
             // Share groups pause for a handover only while it can end.
-            replication.queues.review_all();
+            replication.queues.wake_all();
         }
         if is_suspended {
             // A cluster whose controllers are down must keep serving.

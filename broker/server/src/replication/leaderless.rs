@@ -82,7 +82,7 @@ pub(crate) async fn describe_replicas<T>(
         DescribableLogDirTopic::default().with_topic(name).with_partitions(partitions)
     });
     let request = DescribeLogDirsRequest::default().with_topics(Some(topics.collect()));
-    let response = node.peers.call_even_if_fenced("colleague", peer, &request, VERSION);
+    let response = node.peers.call_even_if_fenced("peer", peer, &request, VERSION);
     let Ok(Some(response)) = timeout(RESPONSE_WAIT_MAX, response).await else {
         return BTreeMap::new();
     };

@@ -10,22 +10,22 @@
 //!
 //! [`partition`](engine::partition) decides what a leader concludes from its followers' fetches,
 //! and what a follower does with a response. This module has the tasks that act on these decisions:
-//! the [`fetchers`] of each leader and log dir, and [`in_sync`]. [`unclean`] elects the best
+//! the [`fetchers`] of each leader and log dir, and [`isr`]. [`unclean`] elects the best
 //! available leader when no in-sync or eligible replica is alive. [`balancer`] moves replicas if
-//! `cluster.balance=auto`. [`comparison`] checks replicas after a crash or damage. [`handovers`]
+//! `cluster.balance=auto`. [`verification`] checks replicas after a crash or damage. [`handovers`]
 //! lets a successor catch up before a planned change of leader.
 
 mod balancer;
-pub(crate) mod candidates;
-mod comparison;
 mod fetcher;
 mod fetchers;
 pub(crate) mod handovers;
-mod in_sync;
+mod isr;
+pub(crate) mod isr_candidates;
 pub(crate) mod leaderless;
 mod out_of_sync;
 mod session;
 mod unclean;
+mod verification;
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -34,8 +34,8 @@ use engine::metadata::{Image, Partition};
 use platform::Tasks;
 use protocol::ids::NodeId;
 
-use self::candidates::Candidates;
-pub(crate) use self::comparison::ReplicaVerifier;
+use self::isr_candidates::IsrCandidates;
+pub(crate) use self::verification::ReplicaVerifier;
 use crate::context::NodeContext;
 use crate::logs::Partitions;
 use crate::queues::Queues;
@@ -50,7 +50,7 @@ pub struct Replication {
     /// A handover waits until share groups have finished the records that they hold.
     queues: Arc<Queues>,
     /// The partitions whose ISR may have to change.
-    pub(crate) candidates: Arc<Candidates>,
+    pub(crate) isr_candidates: Arc<IsrCandidates>,
     /// Throttles replication while partitions are reassigned.
     pub(crate) throttles: Throttles,
     /// True once all replicas on this broker have been in sync since its start.
@@ -69,7 +69,7 @@ impl Replication {
             node,
             partitions,
             queues,
-            candidates: Arc::default(),
+            isr_candidates: Arc::default(),
             throttles: Throttles::default(),
             caught_up: AtomicBool::new(false),
             is_shutting_down: AtomicBool::new(false),
@@ -79,7 +79,7 @@ impl Replication {
     /// Returns how many replicas on this broker have yet to catch up since it started. Once the
     /// count reaches 0, it stays 0. A rolling restart must wait until then; otherwise two replicas
     /// of a partition would be offline at once.
-    pub fn copies_behind(&self, image: &Image, me: NodeId) -> usize {
+    pub fn replicas_behind(&self, image: &Image, me: NodeId) -> usize {
         if self.caught_up.load(Ordering::Relaxed) {
             return 0;
         }
@@ -98,7 +98,7 @@ impl Replication {
 
 /// Starts the tasks.
 pub(crate) fn start(replication: &Arc<Replication>, tasks: &Tasks) {
-    tasks.spawn_critical("the tracking of in-sync replicas", in_sync::run(Arc::clone(replication)));
+    tasks.spawn_critical("the tracking of in-sync replicas", isr::run(Arc::clone(replication)));
     tasks.spawn_critical("the comparison of replicas", ReplicaVerifier::new(replication).run());
     tasks.spawn_critical("the election of unclean leaders", unclean::run(Arc::clone(replication)));
     tasks.spawn_critical("the handovers of partitions", handovers::run(Arc::clone(replication)));

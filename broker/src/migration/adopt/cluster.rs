@@ -8,7 +8,7 @@ use engine::controller::has_foreign_state_topic;
 use engine::metadata::{FeatureRecord, Image, Record, SHARE_VERSION};
 use protocol::ids::NodeId;
 use serde_json::Value;
-use server::lifecycle::quorum::named;
+use server::lifecycle::quorum::configured_controllers;
 use storage::dir::DirectoryId;
 use storage::disk::{AnyDisk, read_file};
 
@@ -50,7 +50,7 @@ pub(super) fn check(
         ));
     }
     // A node that names no controller is a cluster of one.
-    let configured = named(config).len().max(1);
+    let configured = configured_controllers(config).len().max(1);
     if config.node.process_roles.controller && configured < voters.len() {
         problems.push(Problem::error(
             format!(

@@ -6,7 +6,7 @@ use cli::Failure;
 use config::BrokerConfig;
 use engine::restore::Destination;
 use protocol::ids::NodeId;
-use server::lifecycle::quorum::named;
+use server::lifecycle::quorum::configured_controllers;
 use storage::dir::ClusterId;
 
 use super::Node;
@@ -67,7 +67,9 @@ impl DestinationArgs {
 /// Returns whether this node is the whole cluster.
 pub(super) fn is_alone(config: &BrokerConfig, to: &Destination) -> bool {
     let is_only_broker = to.brokers.iter().all(|(id, _)| *id == config.cluster.node_id);
-    is_only_broker && config.node.process_roles.controller && named(config).len() <= 1
+    is_only_broker
+        && config.node.process_roles.controller
+        && configured_controllers(config).len() <= 1
 }
 
 /// Returns the value of `--brokers`.
@@ -85,7 +87,7 @@ fn default_brokers(config: &BrokerConfig) -> Result<Vec<Broker>, Failure> {
     let roles = &config.node.process_roles;
     let voters = &config.cluster.voters;
     let is_combined = roles.broker && roles.controller;
-    if is_combined && named(config).len() <= 1 {
+    if is_combined && configured_controllers(config).len() <= 1 {
         Ok(vec![(config.cluster.node_id, None)])
     } else if is_combined && !voters.is_empty() {
         Ok(voters.iter().map(|voter| (voter.id, None)).collect())

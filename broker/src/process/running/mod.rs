@@ -64,7 +64,7 @@ impl Running {
         // connections wait in the backlog.
         console.opened(&node.broker, &node.tasks);
         let registry = Arc::new(SchemaRegistry::new(&node.broker));
-        node.enter().await;
+        node.start_serving().await;
         if let Some(port) = &registry_port {
             port.open_to(&node.broker, &registry);
         }

@@ -147,7 +147,7 @@ pub(super) const MUTATIONS: &[Mutation] = &[
         description: "the loss of a partition directory before the first checkpoint goes unnoticed (was a real bug)",
         by: By::Cluster,
         file: "broker/server/src/lifecycle/reconciler.rs",
-        place: "if «self.folders.unlisted.contains(&hosted.id)» {",
+        place: "if «self.disk_tasks.unlisted.contains(&hosted.id)» {",
         wrong: "false",
     },
     Mutation {

@@ -27,7 +27,7 @@ pub(super) const MUTATIONS: &[Mutation] = &[
     Mutation {
         description: "a replica without its copy of an undeleted partition stays in sync",
         by: By::Undelete,
-        file: "broker/server/src/lifecycle/restoration.rs",
+        file: "broker/server/src/lifecycle/undelete.rs",
         place: "        let is_lost = «!is_complete»",
         wrong: "false",
     },

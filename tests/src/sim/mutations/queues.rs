@@ -7,7 +7,7 @@ pub(super) const MUTATIONS: &[Mutation] = &[
         description: "an acknowledgement is confirmed before it is stored",
         by: By::Broker,
         file: "broker/server/src/api/share/exchange.rs",
-        place: "share.confirmed(«round»)",
+        place: "share.confirmed(«round_trip»)",
         wrong: "0",
     },
     Mutation {

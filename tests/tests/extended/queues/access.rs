@@ -407,7 +407,7 @@ async fn a_user_does_not_escape_its_quota_with_the_client_id_of_a_broker() {
     queue.write_batch([Record::new(name(TOPIC), vec![b'x'; 500_000])]);
     ada.join();
     let request = ada.request(1, 30_000);
-    let disguised = encode_request(2, 7, Some("broker-1-colleague"), &request).expect("a frame");
+    let disguised = encode_request(2, 7, Some("broker-1-peer"), &request).expect("a frame");
     let response = ada.client.send(&disguised.into_bytes());
     assert!(RawClient::decode::<ShareFetchRequest>(2, response).throttle_time_ms > 0);
 }

@@ -113,7 +113,7 @@ impl Login {
     }
 
     /// Returns whether the next frame is a raw token rather than a request.
-    pub fn takes_bare_token(&self) -> bool {
+    pub fn expects_bare_token(&self) -> bool {
         matches!(self, Self::Pending { chosen: Some((Framing::Bare, ..)), .. })
     }
 

@@ -89,11 +89,11 @@ fn login_steps_out_of_order_are_rejected() {
     let other = login.choose("SCRAM-SHA-512", Framing::Requests);
     assert_eq!(other, Err(ErrorCode::UnsupportedSaslMechanism));
     assert_eq!(login.choose("PLAIN", Framing::Bare), Ok(()));
-    assert!(login.takes_bare_token());
+    assert!(login.expects_bare_token());
     assert_eq!(login.choose("PLAIN", Framing::Bare), Err(ErrorCode::IllegalSaslState));
     assert_eq!(login.evaluate(b"\0ada\0hers", context(&nobody)), Ok(Bytes::new()));
     assert_eq!(login.evaluate(b"\0ada\0hers", context(&nobody)), Err(ErrorCode::IllegalSaslState));
-    assert!(login.is_accepted() && !login.takes_bare_token());
+    assert!(login.is_accepted() && !login.expects_bare_token());
     assert_eq!(
         Login::NotRequired.choose("PLAIN", Framing::Requests),
         Err(ErrorCode::IllegalSaslState)

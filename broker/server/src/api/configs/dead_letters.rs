@@ -17,7 +17,7 @@ use crate::access::permissions::Permissions;
 use crate::api::prelude::*;
 use crate::coordinators::share_calls;
 use crate::peers::Lane;
-use crate::queues::dead_letters::unfitness;
+use crate::queues::dead_letters::why_unsuitable;
 use crate::scheduling::Tenant;
 
 const TOPIC: &str = DelegatingKey::TOPIC.name;
@@ -91,7 +91,7 @@ pub(super) async fn authorize(
     require(Operation::Write, topic, &format!("topic {topic}"))?;
     let named = image.topic(topic).filter(|_| new(TOPIC).is_some());
     if let Some(why) =
-        named.and_then(|it| unfitness(&broker.partitions.resolve_topic(&image, &it.name)))
+        named.and_then(|it| why_unsuitable(&broker.partitions.resolve_topic(&image, &it.name)))
     {
         return Err(ApiError::new(
             ErrorCode::InvalidConfig,

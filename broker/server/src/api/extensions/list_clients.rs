@@ -23,8 +23,8 @@ impl Handler for ListClients {
             let mut clients = from.broker.access.clients.list(now, is_visible, may_name);
             let holders = add_memory_usage(&mut clients, from.broker.memory_pools());
             clients.extend(holders.into_iter().filter(|holder| is_visible(&holder.principal)));
-            let locked_out = from.broker.access.refusals.locked_out(now);
-            clients.extend(locked_out.filter(|it| is_visible(&it.principal)));
+            let failed_logins = from.broker.access.refusals.failed_logins(now);
+            clients.extend(failed_logins.filter(|it| is_visible(&it.principal)));
             clients
         })
         .await

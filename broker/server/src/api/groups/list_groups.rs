@@ -8,7 +8,7 @@ use protocol::messages::{GroupId, ListGroupsRequest, ListGroupsResponse};
 
 use crate::api::call::FILTERS_MAX;
 use crate::api::prelude::*;
-use crate::coordinators::groups::in_turn;
+use crate::coordinators::groups::await_sequentially;
 
 impl Api for ListGroupsRequest {
     const VERSIONS: RangeInclusive<i16> = 0..=5;
@@ -43,7 +43,7 @@ impl Api for ListGroupsRequest {
             types: request.types_filter.iter().map(|kind| kind.to_string()).collect(),
         };
         let replies = call.broker.coordinators.groups.call_all(&list);
-        Stage::waiting(async move { response(version, &in_turn(replies).await) })
+        Stage::waiting(async move { response(version, &await_sequentially(replies).await) })
     }
 }
 

@@ -34,7 +34,7 @@ use protocol::{ErrorCode, StrBytes, messages};
 use super::call::{Call, Stage};
 use super::convert::wire;
 use super::pipeline::{ApiEntry, row};
-use crate::coordinators::groups::in_turn;
+use crate::coordinators::groups::await_sequentially;
 
 pub(super) const APIS: &[ApiEntry] = &[
     row::<messages::ConsumerGroupDescribeRequest>(),
@@ -89,7 +89,7 @@ where
     let work = async move {
         let mut replies = Vec::new();
         while !in_flight.is_empty() {
-            replies.extend(in_turn(in_flight).await);
+            replies.extend(await_sequentially(in_flight).await);
             in_flight = send_some();
         }
         respond(replies)

@@ -17,7 +17,7 @@ use crate::Broker;
 use crate::access::permissions::Permissions;
 use crate::api::prelude::*;
 use crate::queues::partition::SharePartition;
-use crate::queues::sessions::{Place, Session};
+use crate::queues::sessions::{PartitionKey, Session};
 
 /// The session epoch of the request that opens a session, and of the one that ends it.
 pub(super) const OPEN: i32 = 0;
@@ -34,9 +34,9 @@ pub(super) struct Exchange {
     pub(super) listener: Arc<str>,
     permissions: Permissions,
     authorized: BTreeMap<TopicId, Result<(), ErrorCode>>,
-    /// The results of the acknowledgements. Those that were applied wait for a round of their
+    /// The results of the acknowledgements. Those that were applied wait for a round trip of their
     /// share-partition.
-    acknowledged: BTreeMap<Place, Result<(Arc<SharePartition>, u64), ApiError>>,
+    acknowledged: BTreeMap<PartitionKey, Result<(Arc<SharePartition>, u64), ApiError>>,
 }
 
 /// Authorizes the group. A session has partitions that the request does not name, so its topics are
@@ -103,7 +103,7 @@ impl Exchange {
 
     /// Applies acknowledgements, and asks for their changes to be stored.
     pub(super) fn acknowledge(&mut self, topics: &[AcknowledgeTopic], may_renew: bool) {
-        let mut all = BTreeMap::<Place, Vec<_>>::new();
+        let mut all = BTreeMap::<PartitionKey, Vec<_>>::new();
         for (topic, partition) in
             topics.iter().flat_map(|topic| topic.partitions.iter().map(move |it| (topic, it)))
         {
@@ -120,7 +120,7 @@ impl Exchange {
 
     fn apply(
         &mut self,
-        place: Place,
+        place: PartitionKey,
         batches: &[AcknowledgementBatch],
         may_renew: bool,
     ) -> Result<(Arc<SharePartition>, u64), ApiError> {
@@ -151,16 +151,16 @@ impl Exchange {
         let share = &attachment.share;
         let now = self.broker.node.platform.clock.instant();
         share.check_leader().map_err(plain)?;
-        let round = share.with(|state| {
+        let round_trip = share.with(|state| {
             state.window.as_mut().ok_or_else(not_held)?.acknowledge(
                 &attachment.holder,
                 now,
                 batches,
                 may_renew,
             )?;
-            Ok(state.want_round())
+            Ok(state.request_round_trip())
         });
-        round.map(|round| (Arc::clone(share), round))
+        round_trip.map(|round_trip| (Arc::clone(share), round_trip))
     }
 
     /// Returns the time until which a response may wait for the share coordinators.
@@ -172,12 +172,12 @@ impl Exchange {
     pub(super) async fn settle(
         &mut self,
         deadline: Instant,
-    ) -> BTreeMap<Place, Result<(), ApiError>> {
+    ) -> BTreeMap<PartitionKey, Result<(), ApiError>> {
         let mut results = BTreeMap::new();
         for (place, applied) in std::mem::take(&mut self.acknowledged) {
             let stored = async {
-                let (share, round) = applied?;
-                match timeout_at(deadline, share.confirmed(round)).await {
+                let (share, round_trip) = applied?;
+                match timeout_at(deadline, share.confirmed(round_trip)).await {
                     Ok(confirmed) => confirmed.map_err(|code| ApiError::new(code, "")),
                     Err(_) => Err(ApiError::new(
                         ErrorCode::CoordinatorNotAvailable,
@@ -210,7 +210,7 @@ impl Exchange {
 
 /// Groups the results of partitions by topic.
 pub(super) fn by_topic<P, T>(
-    results: impl IntoIterator<Item = (Place, P)>,
+    results: impl IntoIterator<Item = (PartitionKey, P)>,
     topic: impl Fn(uuid::Uuid, Vec<P>) -> T,
 ) -> Vec<T> {
     let mut topics = BTreeMap::<TopicId, Vec<P>>::new();

@@ -27,7 +27,7 @@ use crate::api::operations::{self, Operations};
 use crate::api::prelude::*;
 use crate::api::shape::{keep_first, push};
 use crate::peers::lease::Redirect;
-use crate::peers::recently_failed::SUSPICION;
+use crate::peers::recently_failed::SUSPECTED_FOR;
 
 /// The first version that may name a topic by its id. Versions 10 and 11 have the field, but their
 /// responses need a name.
@@ -140,7 +140,8 @@ fn respond(call: &Call<'_>, request: MetadataRequest) -> Stage<MetadataResponse>
         topic: operations::TOPIC.if_requested(request.include_topic_authorized_operations),
     };
     if missing.is_empty() {
-        let suspected = broker.node.peers.recently_failed.now(broker.node.platform.clock.instant());
+        let suspected =
+            broker.node.peers.recently_failed.suspected(broker.node.platform.clock.instant());
         if suspected.is_empty() {
             return Stage::Ready(to_response(
                 &broker, &image, &listener, version, requested, allowed,
@@ -206,13 +207,13 @@ fn record_missing(
 }
 
 /// Waits until the brokers that are suspected to have failed no longer lead any partition, or until
-/// `SUSPICION` has elapsed.
+/// `SUSPECTED_FOR` has elapsed.
 async fn await_successors(broker: &Broker, suspected: &[NodeId]) {
     let mut images = broker.node.controller.subscribe();
     let is_settled = |image: &Arc<Image>| {
         !suspected.iter().any(|id| image.topics().state_index().leads_any(*id))
     };
-    drop(timeout(SUSPICION, images.wait_for(is_settled)).await);
+    drop(timeout(SUSPECTED_FOR, images.wait_for(is_settled)).await);
 }
 
 /// The operations that the client may perform, if it has asked for them (KIP-430).

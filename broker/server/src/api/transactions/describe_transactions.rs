@@ -8,7 +8,7 @@ use protocol::messages::{
 };
 
 use crate::api::prelude::*;
-use crate::coordinators::groups::in_turn;
+use crate::coordinators::groups::await_sequentially;
 use crate::coordinators::transactions::by_topic;
 
 impl Api for DescribeTransactionsRequest {
@@ -41,7 +41,7 @@ impl Api for DescribeTransactionsRequest {
             ids.map(|id| call.broker.coordinators.transactions.call(DescribeTransaction { id }));
         let pending: Vec<_> = pending.collect();
         Stage::waiting(async move {
-            let described = in_turn(pending).await.into_iter().map(state);
+            let described = await_sequentially(pending).await.into_iter().map(state);
             DescribeTransactionsResponse::default().with_transaction_states(described.collect())
         })
     }

@@ -14,7 +14,7 @@ use protocol::messages::{
 use crate::api::call::FILTERS_MAX;
 use crate::api::pattern;
 use crate::api::prelude::*;
-use crate::coordinators::groups::in_turn;
+use crate::coordinators::groups::await_sequentially;
 
 impl Api for ListTransactionsRequest {
     const VERSIONS: RangeInclusive<i16> = 0..=2;
@@ -56,7 +56,8 @@ impl Api for ListTransactionsRequest {
         let workers = call.broker.node.platform.workers.clone();
         Stage::waiting(async move {
             let mut states = Vec::new();
-            for TransactionListing { error, mut transactions } in in_turn(pending).await {
+            for TransactionListing { error, mut transactions } in await_sequentially(pending).await
+            {
                 if error != ErrorCode::None {
                     return response.with_error_code(error.code());
                 }

@@ -113,7 +113,7 @@ impl Writer<'_> {
             let Some((log_dir, group)) = take_group(&mut waiting) else { break };
             let headroom = CHUNK_BYTES.min(bytes_max - content.bytes);
             let read = move |partitions: &Partitions| read_chunk(partitions, group, headroom);
-            let Some(chunk) = in_turn(partitions, log_dir, read).await else { continue };
+            let Some(chunk) = await_sequentially(partitions, log_dir, read).await else { continue };
             content.add(chunk.slices, chunk.batches);
             for unsent in chunk.rest.into_iter().rev() {
                 waiting.push_front(unsent);
@@ -151,7 +151,8 @@ async fn locate(partitions: &Arc<Partitions>, unsent: Vec<Unsent>) -> Vec<Unsent
         let locate_all = move |partitions: &Partitions| {
             Vec::from_iter(group.into_iter().filter_map(|unsent| unsent.locate(partitions)))
         };
-        located.extend(in_turn(partitions, log_dir, locate_all).await.unwrap_or_default());
+        located
+            .extend(await_sequentially(partitions, log_dir, locate_all).await.unwrap_or_default());
     }
     located
 }
@@ -169,7 +170,7 @@ fn take_group(waiting: &mut VecDeque<Unsent>) -> Option<(LogDirId, VecDeque<Unse
 }
 
 /// Runs reads in the turn of the uploads. Returns `None` if the disk does not respond.
-async fn in_turn<T: Send + 'static>(
+async fn await_sequentially<T: Send + 'static>(
     partitions: &Arc<Partitions>,
     log_dir: LogDirId,
     read: impl FnOnce(&Partitions) -> T + Send + 'static,

@@ -44,7 +44,7 @@ async fn start(dir: &TempDir) -> Node {
     let bound = bind_all(settings.broker()).await.expect("a free port");
     let opened = OpenedNode::open(Platform::system(), settings, Vec::new()).await;
     let node = opened.expect("it opens").join(endpoints(&bound)).await.expect("it joins");
-    node.enter().await;
+    node.start_serving().await;
     node
 }
 

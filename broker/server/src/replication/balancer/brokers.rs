@@ -16,7 +16,7 @@ use protocol::ids::{NodeId, TopicPartition};
 use protocol::placement::{Move, State};
 use tracing::{info, warn};
 
-use super::pace::{BalanceSchedule, Overloads};
+use super::schedule::{BalanceSchedule, Overloads};
 use crate::replication::Replication;
 
 /// The maximum number of partitions that move at once.
@@ -28,7 +28,7 @@ const TIMEOUT_INTERVALS: u32 = 5;
 /// Balances the load between the cluster's brokers.
 #[derive(Debug, Default)]
 pub(super) struct BrokerBalancer {
-    pace: BalanceSchedule<NodeId>,
+    schedule: BalanceSchedule<NodeId>,
     overloads: Overloads,
     /// The moves of the current plan that have not started yet.
     waiting: VecDeque<Move>,
@@ -58,10 +58,10 @@ impl BrokerBalancer {
                 Err(why) => warn!(why, "automatic balancing has abandoned its plan"),
             }
             (self.waiting, self.started) = Default::default();
-            self.pace.rest(clock.instant());
+            self.schedule.rest(clock.instant());
         } else {
             let interval = replication.node.config().replication.cluster_balance_interval;
-            if self.pace.begin_check(clock.instant(), interval) {
+            if self.schedule.begin_check(clock.instant(), interval) {
                 self.check(replication, &image).await;
             }
         }
@@ -117,7 +117,7 @@ impl BrokerBalancer {
         });
         let Ok((moves, imbalance)) = planned.await else { return };
         let is_overloaded = self.overloads.note(imbalance.overloaded);
-        if self.pace.end_check(open, imbalance.is_significant || is_overloaded) {
+        if self.schedule.end_check(open, imbalance.is_significant || is_overloaded) {
             self.overloads = Overloads::default();
             let partitions = moves.len();
             let bytes = moves.iter().map(Move::bytes).sum::<u64>();
@@ -134,7 +134,7 @@ impl BrokerBalancer {
             return Ok(());
         }
         let mut rooms = open(&survey(replication, image).await.ok_or("a broker does not respond")?);
-        if !rooms.keys().eq(self.pace.places()) {
+        if !rooms.keys().eq(self.schedule.places()) {
             return Err("the available brokers have changed".into());
         }
         let batch = self.waiting.drain(..BATCH_MAX.min(self.waiting.len()));

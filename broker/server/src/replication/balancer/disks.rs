@@ -7,13 +7,13 @@ use std::sync::Arc;
 use protocol::placement::{DiskMove, balance_disks};
 use tracing::info;
 
-use super::pace::BalanceSchedule;
+use super::schedule::BalanceSchedule;
 use crate::replication::Replication;
 
 /// Balances the replicas between this broker's log dirs.
 #[derive(Debug, Default)]
 pub(super) struct DiskBalancer {
-    pace: BalanceSchedule<String>,
+    schedule: BalanceSchedule<String>,
 }
 
 impl DiskBalancer {
@@ -23,18 +23,24 @@ impl DiskBalancer {
         let now = replication.node.platform.clock.instant();
         let interval = config.replication.cluster_balance_interval;
         let is_live = replication.node.image().brokers().may_lead(replication.node.id);
-        if config.cluster.log_dirs.len() < 2 || !is_live || !self.pace.begin_check(now, interval) {
+        if config.cluster.log_dirs.len() < 2
+            || !is_live
+            || !self.schedule.begin_check(now, interval)
+        {
             return;
         }
         let Some(surveyed) = super::survey(replication, replication.node.id).await else { return };
         if surveyed.is_moving() {
-            return self.pace.rest(now);
+            return self.schedule.rest(now);
         }
         let disks = surveyed.disks(|_| true);
         let moves = balance_disks(&disks);
         let is_significant = DiskMove::are_significant(&moves, &disks);
-        if self.pace.end_check(disks.into_iter().map(|disk| disk.path).collect(), is_significant) {
-            self.pace.rest(now);
+        if self
+            .schedule
+            .end_check(disks.into_iter().map(|disk| disk.path).collect(), is_significant)
+        {
+            self.schedule.rest(now);
             let replicas = moves.len();
             let bytes = moves.iter().map(|one| one.bytes).sum::<u64>();
             info!(replicas, bytes, "automatic balancing is moving replicas between log dirs");

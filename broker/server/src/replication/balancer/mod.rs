@@ -2,12 +2,12 @@
 //! planners of `sapwood cluster balance`.
 //!
 //! One broker balances the [`brokers`], and each broker balances its own [`disks`]. Both act only
-//! while the cluster is settled, and a [`pace::BalanceSchedule`] keeps them from oscillating. All
+//! while the cluster is settled, and a [`schedule::BalanceSchedule`] keeps them from oscillating. All
 //! their state is soft. `docs/decisions/balancing.md` explains the design.
 
 mod brokers;
 mod disks;
-mod pace;
+mod schedule;
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -23,7 +23,7 @@ impl FetchContext {
                     if let Some(activity) =
                         self.activity.as_ref().filter(|_| !records.bytes.is_empty())
                     {
-                        activity.note_bytes(
+                        activity.record_bytes(
                             &records.hosted.id.topic,
                             Direction::Out,
                             records.bytes.len(),

@@ -392,7 +392,7 @@ impl FetchContext {
                 && partition.following().is_none()
                 && partition.update_follower(id, broker_epoch, wanted, now())?
             {
-                self.broker.replication.candidates.note(hosted?);
+                self.broker.replication.isr_candidates.add(hosted?);
             }
             if let Some(subscription) = subscription {
                 subscription.renew(hosted?, &partition, self.interests());

@@ -107,7 +107,7 @@ impl ProduceContext {
         let record_count = u64::from(batch.header().record_count.unsigned_abs());
         let origin = Origin::Client { verified: verified_at.is_some() };
         let now = broker.date();
-        broker.node.peers.clock_check.witness(batch.header().max_timestamp, now);
+        broker.node.peers.clock_check.record_producer_timestamp(batch.header().max_timestamp, now);
         let admission = Admission::new(self, &hosted, &batch, verified_at, now);
 
         // One lock covers the checks and the append, so no handover or transaction marker can come
@@ -210,9 +210,9 @@ impl ProduceContext {
 
     fn record_write(&self, hosted: &HostedPartition, bytes: usize, acks: Acks) {
         let Some(activity) = &self.activity else { return };
-        activity.note_bytes(&hosted.id.topic, Direction::In, bytes);
+        activity.record_bytes(&hosted.id.topic, Direction::In, bytes);
         if let Some(now) = activity.record_write(hosted.topic_id, acks) {
-            self.broker.access.writers.note(hosted.topic_id, activity, now);
+            self.broker.access.writers.record(hosted.topic_id, activity, now);
         }
     }
 

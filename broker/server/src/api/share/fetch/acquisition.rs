@@ -27,7 +27,7 @@ use crate::logs::reads::Chunk;
 use crate::logs::remote::cache::{LoadCompletion, NotRead};
 use crate::queues::notifier::Notifier;
 use crate::queues::partition::{Attachment, SharePartition, State, isolation};
-use crate::queues::sessions::{Place, Session};
+use crate::queues::sessions::{PartitionKey, Session};
 use crate::scheduling::{OversizePermit, Reservation};
 use crate::telemetry::choices::MemoryCategory;
 
@@ -86,7 +86,7 @@ pub(super) struct Acquisition {
     /// arrived.
     arrivals: Vec<LoadCompletion>,
     /// The partitions, in the order in which they are read.
-    queue_slots: Vec<(Place, Result<QueueSlot, ErrorCode>)>,
+    queue_slots: Vec<(PartitionKey, Result<QueueSlot, ErrorCode>)>,
     /// The number of records that the member has asked for, and the number that it may take
     /// although others wait.
     records_max: i64,
@@ -96,7 +96,7 @@ pub(super) struct Acquisition {
     bytes_left: usize,
     bytes_min: usize,
     deadline: Instant,
-    deliveries: BTreeMap<Place, Result<Delivery, ErrorCode>>,
+    deliveries: BTreeMap<PartitionKey, Result<Delivery, ErrorCode>>,
 }
 
 impl Acquisition {
@@ -115,7 +115,8 @@ impl Acquisition {
         let first = state.fetches % places.len().max(1);
         places.rotate_left(first);
         state.fetches += 1;
-        let quick_records = if fetches { state.pace.record_fetch(Instant::now()) } else { 0 };
+        let quick_records =
+            if fetches { state.processing_time.record_fetch(Instant::now()) } else { 0 };
         drop(state);
         let memory = call.peer.memory_pool(&broker).reserve(MemoryCategory::Responses, 0);
         let affordable_bytes = affordable_bytes(memory.memory_pool());
@@ -156,7 +157,7 @@ impl Acquisition {
     }
 
     /// Returns a queue slot at a share-partition, and attaches the session to it if needed.
-    fn queue_slot(&self, place: Place) -> Result<QueueSlot, ErrorCode> {
+    fn queue_slot(&self, place: PartitionKey) -> Result<QueueSlot, ErrorCode> {
         let known =
             self.session.state.lock().partitions.get(&place).and_then(|it| it.attachment.clone());
         let attachment = match known.filter(|it| !it.share.is_closed()) {
@@ -184,17 +185,17 @@ impl Acquisition {
     /// exceed the room of the tenant.
     pub(super) async fn run(
         mut self,
-    ) -> (BTreeMap<Place, Result<Delivery, ErrorCode>>, Option<OversizePermit>) {
+    ) -> (BTreeMap<PartitionKey, Result<Delivery, ErrorCode>>, Option<OversizePermit>) {
         let mut queue_slots = std::mem::take(&mut self.queue_slots);
         let mut has_ended = self.session.has_ended.subscribe();
         let loaded_by = Instant::now() + LOAD_WAIT;
-        for Attachment { share, round, .. } in queue_slots
+        for Attachment { share, round_trip, .. } in queue_slots
             .iter()
             .flat_map(|(_, queue_slot)| queue_slot)
             .map(|queue_slot| &*queue_slot.attachment)
         {
             if share.with(|state| state.state_failure.is_none()) {
-                drop(timeout_at(loaded_by, share.confirmed(*round)).await);
+                drop(timeout_at(loaded_by, share.confirmed(*round_trip)).await);
             }
         }
         let mut reseated = BTreeSet::new();
@@ -246,7 +247,7 @@ impl Acquisition {
             }
         }
         if let records @ 1.. = self.deliveries.values().flatten().map(Delivery::records).sum() {
-            self.session.state.lock().pace.record_delivery(Instant::now(), records);
+            self.session.state.lock().processing_time.record_delivery(Instant::now(), records);
         }
         self.deliveries.extend(
             queue_slots
@@ -258,7 +259,7 @@ impl Acquisition {
 
     /// Returns the number of records that this fetch may take. A slow member leaves the waiting
     /// ones their parts of the backlog.
-    fn allowance(&self, queue_slots: &[(Place, Result<QueueSlot, ErrorCode>)]) -> i64 {
+    fn allowance(&self, queue_slots: &[(PartitionKey, Result<QueueSlot, ErrorCode>)]) -> i64 {
         if self.records_max <= self.quick_records {
             return self.records_max;
         }
@@ -281,7 +282,7 @@ impl Acquisition {
 
     /// Returns whether the member still has the permissions with which its fetch began. If not, its
     /// next fetch gets the error.
-    fn may_still_read(&self, queue_slots: &[(Place, Result<QueueSlot, ErrorCode>)]) -> bool {
+    fn may_still_read(&self, queue_slots: &[(PartitionKey, Result<QueueSlot, ErrorCode>)]) -> bool {
         let image = self.broker.image();
         let may_read =
             |resource, name: &str| self.permissions.may_still_read(&image, resource, name);
@@ -296,7 +297,7 @@ impl Acquisition {
     /// does not wait for its turn.
     async fn visit(
         &mut self,
-        place: Place,
+        place: PartitionKey,
         queue_slot: &mut QueueSlot,
         is_last: bool,
     ) -> Result<(), ErrorCode> {
@@ -314,7 +315,7 @@ impl Acquisition {
             for window in state.window.iter_mut() {
                 window.follow_log_start(offsets.start.get());
             }
-            let from = state.take_turn(&queue_slot.watch.notifier, is_new, is_last)?;
+            let from = state.enqueue_fetch(&queue_slot.watch.notifier, is_new, is_last)?;
             ReadPosition::new(state, from, self.demand.records)
         });
         let Some(turn) = turn else { return Ok(()) };
@@ -347,12 +348,12 @@ impl Acquisition {
             let is_alone = share.with_window(|window| window.is_last_delivery(count)) == Some(true);
             self.bytes_left = self.bytes_left.saturating_sub(bytes.len());
             let attachment = Arc::clone(&queue_slot.attachment);
-            let round = queue_slot.round;
+            let round_trip = queue_slot.round_trip;
             self.memory.resize(self.memory.bytes() + bytes.len());
             // A fetch that may wait for more must not keep deleted files on the disk.
             let may_wait = self.memory.bytes() < self.bytes_min;
             let bytes = if may_wait { bytes::Bytes::copy_from_slice(&bytes) } else { bytes };
-            let delivery = Delivery { attachment, round, acquired, bytes };
+            let delivery = Delivery { attachment, round_trip, acquired, bytes };
             self.demand.records -= if is_alone { self.demand.records } else { delivery.records() };
             self.demand.has_others = true;
             self.deliveries.insert(place, Ok(delivery));
@@ -423,8 +424,8 @@ impl Acquisition {
             let acquired = window.acquire(&self.demand, time, turn.from, &batches);
             let next = window.wanted();
             state.has_delivered |= !acquired.is_empty();
-            if !acquired.is_empty() && state.next_round() == queue_slot.round {
-                state.want_round();
+            if !acquired.is_empty() && state.next_round_trip() == queue_slot.round_trip {
+                state.request_round_trip();
             }
             (acquired, next)
         });

@@ -30,7 +30,7 @@ use crate::api::forward::code_and_message;
 use crate::api::meter::QuotaMeter;
 use crate::api::prelude::*;
 use crate::api::records::leader_hints;
-use crate::queues::sessions::Place;
+use crate::queues::sessions::PartitionKey;
 
 /// The maximum number of partitions in a session that do not exist. A client may be ahead of this
 /// broker's metadata.
@@ -130,11 +130,14 @@ fn contradiction(request: &ShareFetchRequest) -> Option<&'static str> {
 
 /// Changes the partitions of the session, and charges them. Returns the added ones. After an error,
 /// the session must end.
-fn subscribe(exchange: &Exchange, request: &ShareFetchRequest) -> Result<Vec<Place>, ApiError> {
+fn subscribe(
+    exchange: &Exchange,
+    request: &ShareFetchRequest,
+) -> Result<Vec<PartitionKey>, ApiError> {
     let Some(added) = change_partitions(exchange, request) else {
         return Err(ApiError::new(ErrorCode::InvalidRequest, "Too many partitions do not exist."));
     };
-    if !exchange.session.charge_partitions() {
+    if !exchange.session.reserve_for_partitions() {
         let why = "The client has used up its part of client.memory.max.bytes.";
         return Err(ApiError::new(ErrorCode::ShareSessionLimitReached, why));
     }
@@ -143,7 +146,10 @@ fn subscribe(exchange: &Exchange, request: &ShareFetchRequest) -> Result<Vec<Pla
 
 /// Adds the named partitions to the session, and stops fetching the forgotten ones. Returns the new
 /// ones, or `None` if too many do not exist.
-fn change_partitions(exchange: &Exchange, request: &ShareFetchRequest) -> Option<Vec<Place>> {
+fn change_partitions(
+    exchange: &Exchange,
+    request: &ShareFetchRequest,
+) -> Option<Vec<PartitionKey>> {
     let partitions = &mut exchange.session.state.lock().partitions;
     let mut added = Vec::new();
     for topic in &request.topics {
@@ -168,23 +174,23 @@ fn change_partitions(exchange: &Exchange, request: &ShareFetchRequest) -> Option
         it.is_fetched || it.attachment.as_ref().is_some_and(|it| !it.share.is_closed())
     });
     let image = exchange.broker.image();
-    let is_unknown = |(topic, index): &&Place| {
+    let is_unknown = |(topic, index): &&PartitionKey| {
         image.topics().by_id(*topic).and_then(|it| it.partition(*index)).is_none()
     };
     (partitions.len() <= UNKNOWN_MAX || partitions.keys().filter(is_unknown).count() <= UNKNOWN_MAX)
         .then_some(added)
 }
 
-/// Waits for the rounds that store the acknowledgements and allow the deliveries. As in Kafka, the
+/// Waits for the round trips that store the acknowledgements and allow the deliveries. As in Kafka, the
 /// response lists the partitions that the request has `added`, even if they have no records.
 async fn respond(
     mut exchange: Exchange,
-    added: Vec<Place>,
-    deliveries: BTreeMap<Place, Result<Delivery, ErrorCode>>,
+    added: Vec<PartitionKey>,
+    deliveries: BTreeMap<PartitionKey, Result<Delivery, ErrorCode>>,
     stored_by: Instant,
     activity: Option<Arc<Activity>>,
 ) -> ShareFetchResponse {
-    let empty = |place: &Place| {
+    let empty = |place: &PartitionKey| {
         PartitionData::default()
             .with_partition_index(place.1.get())
             .with_records(Some(Bytes::new()))
@@ -202,8 +208,11 @@ async fn respond(
         let result = results.entry(place).or_insert_with(|| empty(&place));
         match delivery {
             Ok(delivery) => {
-                match timeout_at(confirmed_by, delivery.attachment.share.confirmed(delivery.round))
-                    .await
+                match timeout_at(
+                    confirmed_by,
+                    delivery.attachment.share.confirmed(delivery.round_trip),
+                )
+                .await
                 {
                     Ok(Ok(())) => send(delivery, result, activity.as_deref()),
                     _ => delivery.revoke(),
@@ -218,7 +227,7 @@ async fn respond(
 /// Names the new leaders, and counts the results.
 fn response(
     exchange: &Exchange,
-    mut results: BTreeMap<Place, PartitionData>,
+    mut results: BTreeMap<PartitionKey, PartitionData>,
 ) -> ShareFetchResponse {
     let topics = exchange.broker.partitions.registry.topics();
     let endpoints = leader_hints::in_share(&exchange.broker, &exchange.listener, |leader_of| {
@@ -257,7 +266,8 @@ fn send(delivery: Delivery, result: &mut PartitionData, activity: Option<&Activi
     let size = bytes.len();
     share.hosted.metrics.bytes_out.add(size as u64);
     share.hosted.traffic.bytes_out.add(size as u64);
-    activity.inspect(|activity| activity.note_bytes(&share.hosted.id.topic, Direction::Out, size));
+    activity
+        .inspect(|activity| activity.record_bytes(&share.hosted.id.topic, Direction::Out, size));
     let ranges = acquired.into_iter().map(|it| {
         AcquiredRecords::default()
             .with_first_offset(it.offsets.start)

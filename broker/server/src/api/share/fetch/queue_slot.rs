@@ -11,8 +11,8 @@ use crate::queues::partition::Attachment;
 /// Records of one partition that a member has acquired.
 pub(super) struct Delivery {
     pub(super) attachment: Arc<Attachment>,
-    /// The round that must be complete before they are sent.
-    pub(super) round: u64,
+    /// The round trip that must be complete before they are sent.
+    pub(super) round_trip: u64,
     pub(super) acquired: Vec<Acquired>,
     pub(super) bytes: Bytes,
 }
@@ -35,8 +35,8 @@ impl Delivery {
 /// A fetch's place in the queue of a share-partition. Dropping it passes the turn on.
 pub(super) struct QueueSlot {
     pub(super) attachment: Arc<Attachment>,
-    /// The first round after the request arrived.
-    pub(super) round: u64,
+    /// The first round trip after the request arrived.
+    pub(super) round_trip: u64,
     pub(super) is_queued: bool,
     /// It is parked while the fetch waits for new records.
     pub(super) watch: LogWatch,
@@ -44,12 +44,12 @@ pub(super) struct QueueSlot {
 
 impl QueueSlot {
     pub(super) fn new(attachment: Arc<Attachment>, notifier: Arc<Notifier>) -> Self {
-        let round = attachment.share.with(|state| {
+        let round_trip = attachment.share.with(|state| {
             state.queue_slots += 1;
-            state.next_round()
+            state.next_round_trip()
         });
         let watch = LogWatch::new(&attachment.share.hosted, notifier);
-        Self { attachment, round, is_queued: false, watch }
+        Self { attachment, round_trip, is_queued: false, watch }
     }
 }
 
@@ -58,7 +58,7 @@ impl Drop for QueueSlot {
         self.attachment.share.with(|state| {
             state.queue_slots -= 1;
             if self.is_queued {
-                state.leave(&self.watch.notifier);
+                state.dequeue_fetch(&self.watch.notifier);
             }
         });
     }

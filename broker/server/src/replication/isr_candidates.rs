@@ -11,18 +11,18 @@ use crate::logs::hosted::HostedPartition;
 
 /// A partition may be in the list more than once.
 #[derive(Debug, Default)]
-pub(crate) struct Candidates {
-    noted: SharedMutex<Vec<Arc<HostedPartition>>>,
+pub(crate) struct IsrCandidates {
+    pending: SharedMutex<Vec<Arc<HostedPartition>>>,
     notify: Notify,
 }
 
-impl Candidates {
-    pub(crate) fn note(&self, hosted: &Arc<HostedPartition>) {
-        self.record_all([Arc::clone(hosted)]);
+impl IsrCandidates {
+    pub(crate) fn add(&self, hosted: &Arc<HostedPartition>) {
+        self.add_all([Arc::clone(hosted)]);
     }
 
-    pub(crate) fn record_all(&self, these: impl IntoIterator<Item = Arc<HostedPartition>>) {
-        self.noted.lock().extend(these);
+    pub(crate) fn add_all(&self, partitions: impl IntoIterator<Item = Arc<HostedPartition>>) {
+        self.pending.lock().extend(partitions);
         self.notify.notify_one();
     }
 
@@ -36,9 +36,9 @@ impl Candidates {
     pub(crate) async fn next(&self) -> Vec<Arc<HostedPartition>> {
         loop {
             self.notify.notified().await;
-            let noted = std::mem::take(&mut *self.noted.lock());
-            if !noted.is_empty() {
-                return noted;
+            let pending = std::mem::take(&mut *self.pending.lock());
+            if !pending.is_empty() {
+                return pending;
             }
         }
     }
@@ -46,14 +46,14 @@ impl Candidates {
 
 /// The partition owns its alarm, so the references are weak.
 struct Alarm {
-    candidates: Weak<Candidates>,
+    candidates: Weak<IsrCandidates>,
     hosted: Weak<HostedPartition>,
 }
 
 impl Wake for Alarm {
     fn wake(self: Arc<Self>) {
         if let Some((candidates, hosted)) = self.candidates.upgrade().zip(self.hosted.upgrade()) {
-            candidates.note(&hosted);
+            candidates.add(&hosted);
         }
     }
 }

@@ -92,12 +92,12 @@ mod tests {
     #[test]
     fn a_plan_needs_a_lasting_imbalance_and_a_rest_unless_the_places_change() {
         let at = |minutes: u64| Instant(Duration::from_secs(60 * minutes));
-        let mut pace = BalanceSchedule::default();
+        let mut schedule = BalanceSchedule::default();
         let mut starts = |minute, places: u8, is_uneven| {
-            let starts = pace.begin_check(at(minute), Duration::from_secs(60))
-                && pace.end_check((0..places).collect(), is_uneven);
+            let starts = schedule.begin_check(at(minute), Duration::from_secs(60))
+                && schedule.end_check((0..places).collect(), is_uneven);
             if starts {
-                pace.rest(at(minute));
+                schedule.rest(at(minute));
             }
             starts
         };

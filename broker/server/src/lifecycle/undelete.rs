@@ -34,7 +34,7 @@ const REPORT_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The state of the logs that enter or leave the trash.
 #[derive(Debug)]
-pub(super) struct Restoration {
+pub(super) struct TrashState {
     /// The logs that have not reached the trash yet.
     pub(super) trashing: BTreeSet<Key>,
     /// The partitions that cannot get a log in this pass.
@@ -43,7 +43,7 @@ pub(super) struct Restoration {
     pub(super) lost: watch::Sender<BTreeSet<Key>>,
 }
 
-impl Default for Restoration {
+impl Default for TrashState {
     fn default() -> Self {
         Self {
             trashing: BTreeSet::new(),
@@ -66,7 +66,7 @@ impl Reconciler {
         let is_live = image.topic(&id.topic).is_some_and(|topic| topic.id == topic_id);
         match image.trash().deleted_at(topic_id).filter(|_| !is_live) {
             Some(deleted_at) => {
-                self.restoration.trashing.insert((topic_id, id.partition));
+                self.trash.trashing.insert((topic_id, id.partition));
                 DiskTask::Trash(Trashing { hosted, topic_id, deleted_at, closed: OnceLock::new() })
             }
             None if image.trash().is_purged(topic_id) => {
@@ -98,16 +98,16 @@ impl Reconciler {
         let is_lost = !is_complete
             && is_counted_on(&self.broker, image, key)
             && !self.broker.node.controller.is_alone();
-        let is_trashing = self.restoration.trashing.contains(&key);
+        let is_trashing = self.trash.trashing.contains(&key);
         let must_report = is_lost && !is_trashing;
-        let is_news = self.restoration.lost.send_if_modified(|lost| {
+        let is_news = self.trash.lost.send_if_modified(|lost| {
             if must_report { lost.insert(key) } else { lost.remove(&key) }
         });
         if must_report && is_news {
             error!(partition = %id, "this broker has no complete copy of an undeleted partition; it is copied from other replicas, if those have it");
         }
         if is_lost || is_trashing {
-            self.restoration.waiting.insert(id.clone());
+            self.trash.waiting.insert(id.clone());
             return true;
         }
         let Some(copy) = copy else { return false };

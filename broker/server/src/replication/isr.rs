@@ -52,7 +52,7 @@ pub(super) async fn run(replication: Arc<Replication>) {
                 let due = std::mem::take(&mut active);
                 (due.values().filter_map(Weak::upgrade).collect::<Vec<_>>(), true)
             }
-            noted = replication.candidates.next() => (noted, false),
+            noted = replication.isr_candidates.next() => (noted, false),
             () = sleep(RETRY_BACKOFF), if !retries.is_empty() => (Vec::new(), false),
         };
         let Retries { mut open, refused } = std::mem::take(&mut retries);
@@ -78,7 +78,7 @@ pub(super) async fn run(replication: Arc<Replication>) {
                 if !(is_periodic && held.try_quiesce()) {
                     active.insert(hosted.key(), Arc::downgrade(&hosted));
                 } else if held.has_others_in_sync() {
-                    let alarm = replication.candidates.alarm(&hosted);
+                    let alarm = replication.isr_candidates.alarm(&hosted);
                     hosted.subscribers.set_waker(&held, alarm);
                 }
                 proposal

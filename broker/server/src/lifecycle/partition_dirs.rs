@@ -16,7 +16,7 @@ use tracing::error;
 
 use super::disk_tasks::{self, DiskTask, Finished};
 use super::reconciler::Reconciler;
-use super::restoration::why_unverified;
+use super::undelete::why_unverified;
 use crate::logs::Partitions;
 use crate::logs::damage::conditions::PendingFolder;
 use crate::logs::dirs::LogDirId;
@@ -32,7 +32,7 @@ type Lane = (LogDirId, bool);
 
 /// The disk tasks in all their stages.
 #[derive(Debug, Default)]
-pub(super) struct Folders {
+pub(super) struct DiskTasks {
     /// The partitions whose task is queued, running, or waiting for a retry.
     pub(super) busy: BTreeSet<TopicPartition>,
     queued: BTreeMap<Lane, Vec<(TopicPartition, DiskTask)>>,
@@ -49,7 +49,7 @@ pub(super) struct Folders {
     arriving: BTreeMap<LogDirId, usize>,
 }
 
-impl Folders {
+impl DiskTasks {
     fn end(&mut self, id: &TopicPartition) {
         self.busy.remove(id);
         self.ended.push(id.clone());
@@ -61,15 +61,15 @@ impl Reconciler {
         let mut pending = self.broker.partitions.pending_folders.lock();
         let has_failed = pending.get(id).is_some_and(|folder| folder.has_failed);
         pending.insert(id.clone(), PendingFolder { log_dir, has_failed });
-        self.folders.busy.insert(id.clone());
-        *self.folders.arriving.entry(log_dir).or_default() += usize::from(task.adds_a_log());
+        self.disk_tasks.busy.insert(id.clone());
+        *self.disk_tasks.arriving.entry(log_dir).or_default() += usize::from(task.adds_a_log());
         let lane = (log_dir, task.is_removal());
-        self.folders.queued.entry(lane).or_default().push((id.clone(), task));
+        self.disk_tasks.queued.entry(lane).or_default().push((id.clone(), task));
     }
 
     /// Starts the tasks of a pass.
     pub(super) fn start_tasks(&mut self) {
-        let Folders { busy, queued, running, threads, ended, .. } = &mut self.folders;
+        let DiskTasks { busy, queued, running, threads, ended, .. } = &mut self.disk_tasks;
         for ((log_dir, removes), tasks) in std::mem::take(queued) {
             let needs_headroom = self.broker.partitions.dirs[log_dir].space.is_nearly_full()
                 && tasks.iter().any(|(_, task)| matches!(task, DiskTask::Create(..)));
@@ -88,8 +88,8 @@ impl Reconciler {
     /// Repeats the failed removals and restorations. The next plan contains the other failed tasks,
     /// if they are still needed.
     pub(super) fn retry_tasks(&mut self) {
-        for (id, task) in std::mem::take(&mut self.folders.failed) {
-            self.folders.end(&id);
+        for (id, task) in std::mem::take(&mut self.disk_tasks.failed) {
+            self.disk_tasks.end(&id);
             let folder = self.broker.partitions.pending_folders.lock().get(&id).copied();
             if let Some(folder) =
                 folder.filter(|_| task.is_removal() || matches!(task, DiskTask::Restore(..)))
@@ -108,7 +108,7 @@ impl Reconciler {
         }
         let partitions = &self.broker.partitions;
         let mut loads = partitions.by_dir.counts().to_vec();
-        for (dir, count) in &self.folders.arriving {
+        for (dir, count) in &self.disk_tasks.arriving {
             loads[dir.index()] += count;
         }
         for dir in partitions.dirs.unopened_dirs().iter() {
@@ -140,7 +140,7 @@ impl Reconciler {
         if let Some(hosted) = self.hosted_of(id, topic_id) {
             hosted.retire();
             self.broker.partitions.following.forget(&hosted);
-            self.folders.retired.push(Arc::clone(&hosted));
+            self.disk_tasks.retired.push(Arc::clone(&hosted));
             self.broker.partitions.retired.lock().insert(id.clone(), Arc::clone(&hosted));
             let log_dir = hosted.log_dir();
             let task = self.removal(image, (id, topic_id), Some(hosted), how);
@@ -149,7 +149,7 @@ impl Reconciler {
             let task = self.removal(image, (id, topic_id), None, how);
             self.queue(id, log_dir, task);
         }
-        self.folders.unlisted.remove(id);
+        self.disk_tasks.unlisted.remove(id);
         if let Some(topic) = self.local.topics.get_mut(&id.topic) {
             topic.partitions.remove(&id.partition);
             if topic.partitions.is_empty() {
@@ -163,18 +163,19 @@ impl Reconciler {
     pub(super) fn finish_tasks(&mut self, image: &Image, finished: Vec<Finished>) {
         let mut created = Vec::new();
         for Finished { id, task, queued_in, outcome } in finished {
-            *self.folders.arriving.entry(queued_in).or_default() -= usize::from(task.adds_a_log());
+            *self.disk_tasks.arriving.entry(queued_in).or_default() -=
+                usize::from(task.adds_a_log());
             let Ok(log) = outcome.inspect_err(|error| self.record_failure(&id, error)) else {
-                self.folders.failed.push((id, task));
+                self.disk_tasks.failed.push((id, task));
                 continue;
             };
-            self.folders.end(&id);
-            self.folders.unlisted.remove(&id);
+            self.disk_tasks.end(&id);
+            self.disk_tasks.unlisted.remove(&id);
             let (topic_id, restored) = match task {
                 DiskTask::Create(topic_id, _) => (topic_id, None),
                 DiskTask::Restore(copy, _) => (copy.log.topic_id, Some(copy.log)),
                 DiskTask::Trash(trashing) => {
-                    self.restoration.trashing.remove(&(trashing.topic_id, id.partition));
+                    self.trash.trashing.remove(&(trashing.topic_id, id.partition));
                     continue;
                 }
                 DiskTask::List | DiskTask::Remove(..) => continue,
@@ -249,7 +250,7 @@ impl Reconciler {
     ) -> Arc<HostedPartition> {
         let id = partition.id().clone();
         let topic_id = partition.topic_id();
-        self.folders.unlisted.insert(id.clone());
+        self.disk_tasks.unlisted.insert(id.clone());
         let topic = self.local_topic(image, &id.topic);
         let role = Role::Idle { epoch: LeaderEpoch::NONE };
         let origin = Origin::Assigned;

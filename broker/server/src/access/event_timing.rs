@@ -11,7 +11,7 @@ pub(super) const PERIOD: Duration = Duration::from_secs(2 * 3_600);
 
 /// Measures one series of events.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct RhythmMeter {
+pub(super) struct TimingMeter {
     first: Instant,
     last: Instant,
     active_seconds: i64,
@@ -19,7 +19,7 @@ pub(super) struct RhythmMeter {
     pauses: [Duration; 2],
 }
 
-impl RhythmMeter {
+impl TimingMeter {
     /// Begins a series with its first event.
     pub(super) fn new(now: Instant) -> Self {
         Self { first: now, last: now, active_seconds: 1, pauses: [Duration::ZERO; 2] }
