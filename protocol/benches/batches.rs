@@ -84,7 +84,7 @@ fn read(criterion: &mut Criterion) {
     for codec in [Compression::None, Compression::Lz4] {
         let batch = batch(100, codec);
         group.bench_function(format!("100 B records, {}", codec.name()), |bench| {
-            bench.iter(|| batch.records().expect("unpacks").filter(Result::is_ok).count());
+            bench.iter(|| batch.records().expect("decompresses").filter(Result::is_ok).count());
         });
     }
 }

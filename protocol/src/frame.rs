@@ -201,17 +201,17 @@ mod tests {
         #[test]
         fn frames_are_reassembled_from_any_chunks(
             frames in proptest::collection::vec(proptest::collection::vec(any::<u8>(), 0..300), 1..8),
-            cuts in proptest::collection::vec(1usize..64, 1..200),
+            chunk_lens in proptest::collection::vec(1usize..64, 1..200),
         ) {
             let stream = framed(&frames);
             let mut decoder = FrameDecoder::new(FrameLimits::default());
             let mut taken = Vec::new();
             let mut rest = stream.as_slice();
-            for cut in cuts.iter().cycle() {
+            for chunk_len in chunk_lens.iter().cycle() {
                 if rest.is_empty() {
                     break;
                 }
-                let (now, later) = rest.split_at((*cut).min(rest.len()));
+                let (now, later) = rest.split_at((*chunk_len).min(rest.len()));
                 decoder.space().extend_from_slice(now);
                 rest = later;
                 while let Some(frame) = decoder.take().expect("the lengths are small") {

@@ -203,8 +203,8 @@ mod tests {
         assert_eq!(bytes.len(), 5);
         let mut endless: &[u8] = &[0x80; 11];
         assert_eq!(read_u64(&mut endless), Err(VarintError::TooLong));
-        let mut cut: &[u8] = &[0x80, 0x80];
-        assert_eq!(read_u32(&mut cut), Err(VarintError::Truncated));
+        let mut truncated: &[u8] = &[0x80, 0x80];
+        assert_eq!(read_u32(&mut truncated), Err(VarintError::Truncated));
         assert_eq!(read_u32(&mut &[][..]), Err(VarintError::Truncated));
     }
 

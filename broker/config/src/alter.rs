@@ -33,8 +33,8 @@ use super::value::{CompressionType, Kind, members};
 #[expect(missing_docs, reason = "the text of each variant says what its parts are")]
 pub enum AlterError {
     /// The key does not exist.
-    #[error("Unknown configuration key {key}. {offer}")]
-    Unknown { key: String, offer: String },
+    #[error("Unknown configuration key {key}. {suggestion}")]
+    Unknown { key: String, suggestion: String },
     /// The value is not valid for this key.
     #[error("Invalid value {value:?} for configuration {key}: {why}")]
     Invalid { key: String, value: String, why: String },
@@ -74,15 +74,17 @@ pub fn row(target: Target, key: &str) -> Result<&'static Row, AlterError> {
         Target::Group => GROUP_ROWS.iter().map(|group| &group.row).find(|row| row.key == key),
         Target::ClientMetrics => CLIENT_METRICS_ROWS.iter().find(|row| row.key == key),
     };
-    row.ok_or_else(|| AlterError::Unknown { key: key.into(), offer: offer(target, key) })
+    row.ok_or_else(|| AlterError::Unknown { key: key.into(), suggestion: suggestion(target, key) })
 }
 
-fn offer(target: Target, key: &str) -> String {
+fn suggestion(target: Target, key: &str) -> String {
     match target {
-        Target::Topic => suggest::offer(key, topic_keys()),
-        Target::Broker | Target::EveryBroker => suggest::offer(key, broker_keys()),
-        Target::Group => suggest::offer(key, GROUP_ROWS.iter().map(|group| group.row.key)),
-        Target::ClientMetrics => suggest::offer(key, CLIENT_METRICS_ROWS.iter().map(|row| row.key)),
+        Target::Topic => suggest::suggestion(key, topic_keys()),
+        Target::Broker | Target::EveryBroker => suggest::suggestion(key, broker_keys()),
+        Target::Group => suggest::suggestion(key, GROUP_ROWS.iter().map(|group| group.row.key)),
+        Target::ClientMetrics => {
+            suggest::suggestion(key, CLIENT_METRICS_ROWS.iter().map(|row| row.key))
+        }
     }
 }
 

@@ -93,9 +93,9 @@ pub fn find(key: &str) -> Vec<Page> {
 }
 
 /// Returns a sentence that suggests known keys similar to an unknown one.
-pub fn offer(key: &str) -> String {
+pub fn suggestion(key: &str) -> String {
     let others = pages().filter(|page| page.owner != Owner::Broker).map(|page| page.row.key);
-    suggest::offer(key, broker_keys().chain(others))
+    suggest::suggestion(key, broker_keys().chain(others))
 }
 
 impl Page {

@@ -98,9 +98,12 @@ pub fn document() -> String {
     }
     text.push_str(REMOVED_KEYS);
     for removed in REMOVED {
-        let fate = if removed.severity == Severity::Error { "refused" } else { "warning" };
-        let _ =
-            writeln!(text, "| `{}` | {fate} | {} | {} |", removed.key, removed.why, removed.remedy);
+        let treatment = if removed.severity == Severity::Error { "refused" } else { "warning" };
+        let _ = writeln!(
+            text,
+            "| `{}` | {treatment} | {} | {} |",
+            removed.key, removed.why, removed.remedy
+        );
     }
     text
 }

@@ -343,7 +343,7 @@ fn topic_key_problem(broker_key: Option<&str>, place: String) -> Problem {
 fn unknown(key: &str, setting: &StaticValue, place: String, lenient: bool) -> Problem {
     let severity =
         if lenient || is_kafka_variable(setting) { Severity::Warning } else { Severity::Error };
-    let remedy = suggest::offer(key, broker_keys());
+    let remedy = suggest::suggestion(key, broker_keys());
     Problem::error(place, "unknown key", remedy).with_severity(severity)
 }
 

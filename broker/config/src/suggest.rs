@@ -5,7 +5,7 @@
 const SIMILARITY_MIN: f64 = 0.72;
 
 /// Returns a sentence that suggests the most similar names, or says that there are none.
-pub(crate) fn offer<'a>(name: &str, known: impl Iterator<Item = &'a str>) -> String {
+pub(crate) fn suggestion<'a>(name: &str, known: impl Iterator<Item = &'a str>) -> String {
     let nearest = client::nearest::nearest_with(SIMILARITY_MIN, name, known);
     if nearest.is_empty() {
         "There is no key with a similar name".into()
@@ -21,10 +21,10 @@ mod tests {
     #[test]
     fn a_typo_finds_the_key() {
         let known = ["log.dirs", "log.dir", "num.partitions", "retention.ms"];
-        let offer = |name| offer(name, known.into_iter());
-        assert_eq!(offer("num.partition"), "Did you mean num.partitions?");
-        assert_eq!(offer("retnetion.ms"), "Did you mean retention.ms?");
-        assert_eq!(offer("Log.Dirs"), "Did you mean log.dirs or log.dir?");
-        assert_eq!(offer("quite.another.thing"), "There is no key with a similar name");
+        let suggestion = |name| suggestion(name, known.into_iter());
+        assert_eq!(suggestion("num.partition"), "Did you mean num.partitions?");
+        assert_eq!(suggestion("retnetion.ms"), "Did you mean retention.ms?");
+        assert_eq!(suggestion("Log.Dirs"), "Did you mean log.dirs or log.dir?");
+        assert_eq!(suggestion("quite.another.thing"), "There is no key with a similar name");
     }
 }

@@ -57,12 +57,12 @@ impl CheckConfig {
 
     fn print(&self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
         let report = self.report();
-        let verdict = ConfigCheck::of(&report, self.strict);
+        let check = ConfigCheck::of(&report, self.strict);
         let keys = self.keys(&report);
         match self.output.format {
             OutputFormat::Json | OutputFormat::Yaml => {
                 let page = Page::new("configuration", self.name())
-                    .fact("ok", Cell::from(serde_json::Value::Bool(verdict.is_valid())))
+                    .fact("ok", Cell::from(serde_json::Value::Bool(check.is_valid())))
                     .part("problems", problems(&report))
                     .part("keys", keys);
                 self.output.print_page(out, &page)?;
@@ -77,7 +77,7 @@ impl CheckConfig {
                 }
             }
         }
-        verdict.into_result(&self.name())
+        check.into_result(&self.name())
     }
 
     /// Returns the name of the configuration for messages.

@@ -3,11 +3,11 @@
 
 mod adopt;
 mod groups;
-mod history;
 pub mod kraft;
 mod migrate;
 mod queues;
 mod release;
+mod remote_records;
 mod restore;
 mod segment;
 

@@ -73,9 +73,10 @@ impl Release {
             ))
         })?;
         let node = StoppedNode::open(config)?;
+        // An interrupted release is completed with the snapshot that it has already written.
         if let Some(name) = dir::pending_release(&AnyDisk::OS, node.home()).map_err(unreadable)? {
             writeln!(out, "An earlier release was interrupted after it had written {name}.")?;
-            return self.conclude(&node, true, out, || node.finish(&name));
+            return self.execute(&node, true, out, || node.finish(&name));
         }
         match node.log()? {
             Some(log) => self.convert(config, &node, &log, target, out),
@@ -85,11 +86,13 @@ impl Release {
                     "Sapwood has not run on this node, so Kafka's own metadata log applies."
                 )?;
                 let undo = || dir::undo_adoption(&AnyDisk::OS, node.home(), &node.paths);
-                self.conclude(&node, true, out, undo)
+                self.execute(&node, true, out, undo)
             }
         }
     }
 
+    /// Checks that Kafka can run on the data, and replaces Sapwood's metadata log with a snapshot
+    /// in Kafka's format.
     fn convert(
         &self,
         config: &BrokerConfig,
@@ -98,12 +101,15 @@ impl Release {
         target: releases::Release,
         out: &mut dyn Write,
     ) -> Result<(), Failure> {
-        node.paths.iter().try_for_each(|path| check_folders(path))?;
+        // Every check precedes the first change, so a refusal leaves the node as it was.
+        for path in &node.paths {
+            check_folders(path)?;
+        }
         let image = log.replay().map_err(unreadable)?;
         let export = Export::new(&image, voters(config, log)?, target)
             .map_err(|error| Failure::other("convert the metadata", &error))?;
         super::queues::check(&node.paths, &image, target)?;
-        super::history::check_release(&node.paths, &image, &self.local_only)?;
+        super::remote_records::check_release(&node.paths, &image, &self.local_only)?;
         let position = position(node.home.identity.node_id, log)?;
         let name = position.snapshot_name();
         writeln!(out, "metadata.version  {}", target.0)?;
@@ -126,9 +132,10 @@ impl Release {
             )?;
         }
         if !self.dry_run {
-            node.check_indexes(out)?;
+            node.prune_indexes(out)?;
         }
-        self.conclude(node, log.members().count() > 1, out, || {
+        let has_peers = log.members().count() > 1;
+        self.execute(node, has_peers, out, || {
             let snapshot = kraft::write_snapshot(&export, position.epoch);
             dir::begin_release(&AnyDisk::OS, node.home(), &name, position.offset, &snapshot)?;
             node.finish(&name)
@@ -136,7 +143,7 @@ impl Release {
     }
 
     /// Makes the change unless this is a dry run, and says what to do next.
-    fn conclude(
+    fn execute(
         &self,
         node: &StoppedNode,
         may_have_peers: bool,
@@ -146,6 +153,7 @@ impl Release {
         if self.dry_run {
             return Ok(writeln!(out, "This was a dry run: nothing was released.")?);
         }
+        node.assert_releasable();
         change().map_err(|error| {
             Failure::other("release the data", &error)
                 .advise("remove the cause, and run the command again")
@@ -169,11 +177,12 @@ struct StoppedNode {
     log_dirs: Vec<KafkaDir>,
     /// The paths of all dirs, each once.
     paths: Vec<PathBuf>,
-    /// Never read: the locks are held while the files are open.
-    _locks: Vec<AnyFile>,
+    /// The lock of each of `paths`. It is held while its file is open.
+    locks: Vec<AnyFile>,
 }
 
 impl StoppedNode {
+    /// Locks all dirs of the node. Fails if Kafka would miss any of their records.
     fn open(config: &BrokerConfig) -> Result<Self, Failure> {
         let home = &config.cluster.metadata_log_dir;
         let found = metadata_dir::path(&AnyDisk::OS, config);
@@ -185,16 +194,26 @@ impl StoppedNode {
             ))
             .advise(format!("set metadata.log.dir={found}")));
         }
-        let read = |path: &PathBuf| read_dir(path, config);
-        let log_dirs = config.cluster.log_dirs.iter().map(read).collect::<Result<Vec<_>, _>>()?;
-        let home = read(home)?;
-        let real = log_dirs.iter().chain([&home]).map(|one| one.path.canonicalize());
-        let paths = real.collect::<io::Result<BTreeSet<PathBuf>>>().map_err(unreadable)?;
-        let locks =
-            paths.iter().map(|path| dir::lock(&AnyDisk::OS, path)).collect::<Result<Vec<_>, _>>();
-        let locks = locks.map_err(|error| {
-            Failure::other("lock the data", &error).advise("stop all nodes first")
-        })?;
+        let mut log_dirs = Vec::new();
+        for path in &config.cluster.log_dirs {
+            log_dirs.push(read_dir(path, config)?);
+        }
+        let home = read_dir(home, config)?;
+
+        // The metadata dir may be a log dir under another name, and can be locked only once.
+        let mut paths = BTreeSet::new();
+        for dir in log_dirs.iter().chain([&home]) {
+            paths.insert(dir.path.canonicalize().map_err(unreadable)?);
+        }
+        let mut locks = Vec::new();
+        for path in &paths {
+            let lock = dir::lock(&AnyDisk::OS, path).map_err(|error| {
+                Failure::other("lock the data", &error).advise("stop all nodes first")
+            })?;
+            locks.push(lock);
+        }
+
+        // A dir keeps the salt of its journal until it is closed cleanly.
         if let Some(dir) = log_dirs.iter().find(|dir| dir.identity.journal_salt.is_some()) {
             return Err(Failure::failed(format!(
                 "{} was not closed cleanly, and Kafka cannot read the records in its journal",
@@ -209,7 +228,16 @@ impl StoppedNode {
             ))
             .advise("add it to log.dirs. If it is lost for good, start the node once with log.dirs.lost"));
         }
-        Ok(Self { home, log_dirs, paths: paths.into_iter().collect(), _locks: locks })
+        Ok(Self { home, log_dirs, paths: paths.into_iter().collect(), locks })
+    }
+
+    /// Asserts the conditions from [`Self::open`] that every change to the files relies on.
+    fn assert_releasable(&self) {
+        assert_eq!(self.locks.len(), self.paths.len(), "all dirs are locked during a release");
+        assert!(
+            self.log_dirs.iter().all(|dir| dir.identity.journal_salt.is_none()),
+            "no log dir has records that are only in its journal"
+        );
     }
 
     fn home(&self) -> &Path {
@@ -223,6 +251,7 @@ impl StoppedNode {
         if raft::has_log(&AnyDisk::OS, home) {
             return match StoppedLog::open(AnyDisk::OS, home) {
                 Ok(log) => Ok(Some(log)),
+                // The node has created its log, but still has the metadata of its adoption.
                 Err(_) if Adopted::read(&AnyDisk::OS, home).map_err(unreadable)?.is_some() => {
                     Ok(None)
                 }
@@ -242,8 +271,9 @@ impl StoppedNode {
         }
     }
 
-    /// Removes the indexes that would mislead Kafka.
-    fn check_indexes(&self, out: &mut dyn Write) -> Result<(), Failure> {
+    /// Removes the incomplete indexes, which Kafka would trust. It rebuilds missing ones.
+    fn prune_indexes(&self, out: &mut dyn Write) -> Result<(), Failure> {
+        self.assert_releasable();
         let mut removed = 0;
         for dir in &self.log_dirs {
             let is_partition =
@@ -321,12 +351,13 @@ fn voters(config: &BrokerConfig, log: &StoppedLog) -> Result<Vec<Voter>, Failure
     let actual = log.voters();
     if config.cluster.voters.is_empty() {
         // A standalone broker has no controller listener.
-        let members =
-            log.members().filter(|(id, it)| actual.contains_key(id) && !it.endpoints.is_empty());
-        let voters = members.map(|(id, it)| Voter {
-            id: it.node_id,
+        let members = log
+            .members()
+            .filter(|(id, member)| actual.contains_key(id) && !member.endpoints.is_empty());
+        let voters = members.map(|(id, member)| Voter {
+            id: member.node_id,
             directory: id.get(),
-            endpoints: it.endpoints.clone(),
+            endpoints: member.endpoints.clone(),
         });
         return Ok(voters.collect());
     }

@@ -1,8 +1,8 @@
 //! Returns freed memory to the system while memory is scarce.
 //!
 //! The allocator keeps freed memory for a second, because reusing it avoids page faults. Under a
-//! flood of large requests, that is more than the accounts hold, and a small container has no room
-//! for it (docs/decisions/memory-pools.md).
+//! flood of large requests, that is more than the memory pools hold, and exceeds the limit of a
+//! small container (docs/decisions/memory-pools.md).
 
 use std::ffi::c_int;
 use std::fs::File;
@@ -17,7 +17,7 @@ use mimalloc as _;
 const STATM: &str = "/proc/self/statm";
 
 /// The interval between two checks while memory is plentiful.
-const CALM_INTERVAL: Duration = Duration::from_millis(250);
+const NORMAL_INTERVAL: Duration = Duration::from_millis(250);
 
 /// The interval while it is scarce.
 const SCARCE_INTERVAL: Duration = Duration::from_millis(20);
@@ -44,7 +44,7 @@ pub(super) fn purge_when_scarce(memory_bytes: usize) {
             if is_scarce {
                 mi_collect(true);
             }
-            thread::sleep(if is_scarce { SCARCE_INTERVAL } else { CALM_INTERVAL });
+            thread::sleep(if is_scarce { SCARCE_INTERVAL } else { NORMAL_INTERVAL });
         }
     };
     if let Err(error) = thread::Builder::new().name("allocator".into()).spawn(purge) {

@@ -12,7 +12,7 @@ use cli::BrokerArgs;
 use super::demo::LOGS;
 use super::dev::DevOptions;
 
-/// The facts that the banner tells.
+/// The content of the banner.
 pub(super) struct Banner<'a> {
     pub(super) options: &'a DevOptions,
     /// The address of the first broker.

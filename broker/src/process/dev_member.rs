@@ -21,7 +21,7 @@ const HTTP_LISTENER: &str = "http.listener=";
 const TO_CONTROLLER_PORT: u16 = 1_000;
 
 /// The time for which a killed broker stays down, so that the user can watch the failover.
-const DEAD_FOR: Duration = Duration::from_secs(10);
+const RESTART_DELAY: Duration = Duration::from_secs(10);
 
 /// One of the brokers. It is killed if it still runs when this is dropped.
 pub(super) struct Member {
@@ -31,10 +31,10 @@ pub(super) struct Member {
     /// True if it has neither an HTTP port nor a log.
     is_hidden: bool,
     /// True if Ctrl-C must not reach it, because the demo needs it until the demo has stopped.
-    is_shielded: bool,
+    has_own_process_group: bool,
     process: Option<Child>,
     /// The time at which it is restarted.
-    dead_until: Option<Instant>,
+    restart_at: Option<Instant>,
 }
 
 impl Member {
@@ -49,9 +49,9 @@ impl Member {
             settings,
             port,
             is_hidden: false,
-            is_shielded: options.demo,
+            has_own_process_group: options.demo,
             process: None,
-            dead_until: None,
+            restart_at: None,
         }
     }
 
@@ -95,11 +95,11 @@ impl Member {
         if self.is_hidden {
             command.stderr(Stdio::null());
         }
-        if self.is_shielded {
+        if self.has_own_process_group {
             command.process_group(0);
         }
         self.process = Some(command.spawn()?);
-        self.dead_until = None;
+        self.restart_at = None;
         Ok(())
     }
 
@@ -115,10 +115,10 @@ impl Member {
         };
         if let Some(status) = ended {
             self.process = None;
-            self.dead_until = Some(Instant::now() + DEAD_FOR);
-            println!("broker {} has exited ({status}); it restarts in {DEAD_FOR:?}", self.id);
+            self.restart_at = Some(Instant::now() + RESTART_DELAY);
+            println!("broker {} has exited ({status}); it restarts in {RESTART_DELAY:?}", self.id);
         }
-        if self.dead_until.is_some_and(|until| until <= Instant::now()) {
+        if self.restart_at.is_some_and(|until| until <= Instant::now()) {
             self.start()?;
             println!("broker {} has restarted (process {})", self.id, self.pid());
         }

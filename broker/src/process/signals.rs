@@ -1,5 +1,5 @@
 //! The signals that a broker or a development cluster receives. By default, each of them would kill
-//! the process without a word.
+//! the process without a log message.
 
 use std::task::Poll;
 use std::{future, io};

@@ -35,10 +35,10 @@ pub(super) fn stopping(why: &str) {
 /// put even more load on that disk.
 pub(super) fn watchdog() -> Option<JoinHandle<()>> {
     let limit = sd_notify::watchdog_enabled()?;
-    Some(tokio::spawn(beat_every(limit / 3)))
+    Some(tokio::spawn(notify_every(limit / 3)))
 }
 
-async fn beat_every(pause: Duration) {
+async fn notify_every(pause: Duration) {
     let mut ticks = tokio::time::interval(pause.max(Duration::from_millis(1)));
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     loop {

@@ -24,9 +24,9 @@ const HANDSHAKE_TIME: Duration = Duration::from_secs(5);
 const HANDSHAKE_LIMITS: FrameLimits = FrameLimits { frame_len_max: 128 };
 /// The maximum size of a request.
 const REQUEST_LIMITS: FrameLimits = FrameLimits { frame_len_max: 512 << 10 };
-/// A connection that holds no more than this is served however short the budget is, so health
-/// checks always are.
-const ASSURED_BYTES: usize = 64 << 10;
+/// A connection that holds no more than this is served even if the memory budget is exhausted, so
+/// that health checks always succeed.
+const GUARANTEED_BYTES: usize = 64 << 10;
 
 /// The reason why a connection ends; `None` if it is not worth a log message.
 struct Closed(Option<String>);
@@ -47,12 +47,12 @@ pub(super) async fn serve(stream: TcpStream, service: Arc<Service>, peer: Arc<Pe
     let reservation = memory_pool.reserve(MemoryCategory::Sessions, 0);
     let mut socket =
         Socket { stream, frames: FrameDecoder::new(HANDSHAKE_LIMITS), watch_bytes: 0, reservation };
-    if let Err(Closed(Some(why))) = Box::pin(converse(&mut socket, &service, &peer)).await {
+    if let Err(Closed(Some(why))) = Box::pin(serve_frames(&mut socket, &service, &peer)).await {
         service.report(peer.address, &why);
     }
 }
 
-async fn converse(socket: &mut Socket, service: &Service, peer: &Peer) -> Result<(), Closed> {
+async fn serve_frames(socket: &mut Socket, service: &Service, peer: &Peer) -> Result<(), Closed> {
     let deadline = Instant::now() + HANDSHAKE_TIME;
     while socket.frames.buffered() < SIZE_LEN {
         socket.receive(deadline).await?;
@@ -93,7 +93,7 @@ async fn serve_session(
                 continue;
             }
         };
-        peer.reserve(frame.len());
+        peer.add_bytes(frame.len());
         peer.admit().await;
         let (xid, request) = Request::decode(&frame)?;
         let is_last = request == Request::Close;
@@ -118,24 +118,25 @@ impl Socket {
 
     /// Reads at least one byte.
     async fn receive(&mut self, deadline: Instant) -> Result<(), Closed> {
-        // This makes room for the read, which is charged first.
+        // This grows the buffer for the read, so the reservation is updated first.
         self.frames.space();
-        self.hold(0)?;
+        self.update_reservation(0)?;
         let read = timeout_at(deadline, self.stream.read_buf(self.frames.space())).await;
         if matches!(read, Ok(Ok(1..))) { Ok(()) } else { Err(Closed(None)) }
     }
 
     async fn write(&mut self, bytes: &[u8], limit: Duration) -> Result<(), Closed> {
-        self.hold(bytes.len())?;
+        self.update_reservation(bytes.len())?;
         let written = timeout(limit, self.stream.write_all(bytes)).await;
         if matches!(written, Ok(Ok(()))) { Ok(()) } else { Err(Closed(None)) }
     }
 
     /// Updates the reservation. A large connection ends if its address holds too much; its client
     /// then reconnects and resumes its session.
-    fn hold(&mut self, unsent_bytes: usize) -> Result<(), Closed> {
+    fn update_reservation(&mut self, unsent_bytes: usize) -> Result<(), Closed> {
         self.reservation.resize(self.frames.reserved() + self.watch_bytes + unsent_bytes);
-        if self.reservation.bytes() <= ASSURED_BYTES || self.reservation.memory_pool().can_retain(0)
+        if self.reservation.bytes() <= GUARANTEED_BYTES
+            || self.reservation.memory_pool().can_retain(0)
         {
             return Ok(());
         }

@@ -1,9 +1,9 @@
-//! The tasks that work on the log: they apply it, protect it, end silent sessions, and shorten it
-//! with snapshots.
+//! The tasks that work on the log: they apply it, protect it, end silent sessions, and truncate it
+//! after snapshots.
 //!
 //! A snapshot of the records before offset N is itself a record, somewhere after N. The log is only
-//! ever cut at the N of a committed snapshot. A broker that finds the log beginning at N therefore
-//! reads ahead to a snapshot, restores it, and continues from its N.
+//! ever truncated at the N of a committed snapshot. A broker that finds the log beginning at N
+//! therefore reads ahead to a snapshot, restores it, and continues from its N.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -161,7 +161,7 @@ pub(super) async fn expire_sessions(service: &Service) {
 
 /// Writes a snapshot whenever the log has outgrown the store, and deletes the records that it
 /// replaces.
-pub(super) async fn shorten(service: &Service) {
+pub(super) async fn truncate_log(service: &Service) {
     loop {
         sleep(TICK).await;
         let Some(store) = due_snapshot(service) else { continue };

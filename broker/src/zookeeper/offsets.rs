@@ -16,7 +16,7 @@ use super::service::{Service, all, failure};
 use crate::zookeeper::tree::catalog::number;
 use crate::zookeeper::tree::{Failure, View};
 
-/// The bytes that a peer is charged for each offset that is fetched for it.
+/// The bytes that count towards a peer's rate limit for each offset that is fetched for it.
 const OFFSET_BYTES: usize = 4;
 /// The time for which an offset is kept. Old consumers only commit an offset when it changes,
 /// because ZooKeeper kept it forever.
@@ -43,7 +43,7 @@ pub(super) async fn view(peer: &Peer, names: &[&str]) -> Result<Option<View>, Fa
         }
         fetched => fetched.map_err(failure)?,
     };
-    peer.reserve(OFFSET_BYTES * fetched.len());
+    peer.add_bytes(OFFSET_BYTES * fetched.len());
     let offsets: BTreeMap<TopicPartition, Offset> =
         fetched.into_iter().filter_map(|(of, committed)| Some((of, committed?.offset))).collect();
     let view = match *below {
@@ -94,8 +94,8 @@ pub(super) async fn commit(
     // A consumer still commits after its topic was deleted, and an error would make its next
     // rebalance fail.
     if service.broker.image().partition(&of.topic, of.partition).is_none() {
-        let rights = peer.rights(&service.broker);
-        rights
+        let permissions = peer.permissions(&service.broker);
+        permissions
             .require(Operation::Read, ResourceType::Topic, &of.topic)
             .map_err(|_| Code::NoAuth)?;
         service.report(peer.address, &format!("{of} does not exist, so its offset is discarded"));

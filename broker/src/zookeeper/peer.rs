@@ -17,11 +17,12 @@ use tokio::time::{Instant, sleep_until};
 
 use super::service::client_options;
 
-/// The time that each request is charged, which allows 5,000 requests a second.
+/// The cost of a request in the rate limiter (GCRA, a leaky bucket), which allows 5,000 requests a
+/// second.
 const REQUEST_COST: Duration = Duration::from_micros(200);
-/// The time that each byte is charged, which allows 5 MB a second.
+/// The cost of a byte, which allows 5 MB a second.
 const BYTE_COST: Duration = Duration::from_nanos(200);
-/// The reservations that a peer may run up before it has to wait.
+/// The cost that a peer may accumulate before it has to wait.
 const BURST: Duration = Duration::from_secs(1);
 
 /// The permissions and limits that the ZooKeeper clients at one address share.
@@ -33,8 +34,8 @@ pub(super) struct Peer {
     /// Like `admin`, for changes of the metadata. It only connects to this broker, which responds
     /// once it has applied a change, so that a client reads its own writes.
     pub(super) local_admin: Admin,
-    /// The time at which all reservations are paid.
-    paid_at: Mutex<Instant>,
+    /// The time at which the peer's bucket is empty again.
+    drained_at: Mutex<Instant>,
 }
 
 impl Peer {
@@ -43,32 +44,37 @@ impl Peer {
         options.connection.impersonation =
             broker.authorizer().map(|_| Impersonation { principal: ANONYMOUS.to_owned(), address });
         let admin = || Admin::new(Cluster::lazily(options.clone()));
-        Self { address, admin: admin(), local_admin: admin(), paid_at: Mutex::new(Instant::now()) }
+        Self {
+            address,
+            admin: admin(),
+            local_admin: admin(),
+            drained_at: Mutex::new(Instant::now()),
+        }
     }
 
     /// Returns the peer's current permissions.
-    pub(super) fn rights(&self, broker: &Broker) -> Permissions {
+    pub(super) fn permissions(&self, broker: &Broker) -> Permissions {
         Permissions::new(broker.access(), || {
             Client::new(ANONYMOUS.into(), self.address, "", Interface::ZooKeeper)
         })
     }
 
-    /// Charges the peer for reading or writing this many bytes.
-    pub(super) fn reserve(&self, bytes: usize) {
+    /// Adds the cost of reading or writing this many bytes.
+    pub(super) fn add_bytes(&self, bytes: usize) {
         self.add(BYTE_COST.saturating_mul(u32::try_from(bytes).unwrap_or(u32::MAX)));
     }
 
-    /// Charges the peer for a request, and waits until the request may be handled.
+    /// Adds the cost of a request, and waits until the request may be handled.
     pub(super) async fn admit(&self) {
-        let paid_at = self.add(REQUEST_COST);
-        if paid_at > Instant::now() + BURST {
-            sleep_until(paid_at - BURST).await;
+        let drained_at = self.add(REQUEST_COST);
+        if drained_at > Instant::now() + BURST {
+            sleep_until(drained_at - BURST).await;
         }
     }
 
     fn add(&self, cost: Duration) -> Instant {
-        let mut paid_at = self.paid_at.lock();
-        *paid_at = Instant::now().max(*paid_at) + cost;
-        *paid_at
+        let mut drained_at = self.drained_at.lock();
+        *drained_at = Instant::now().max(*drained_at) + cost;
+        *drained_at
     }
 }

@@ -41,7 +41,7 @@ impl Port {
                 () = Box::pin(log::follow(&service)) => {}
                 () = Box::pin(log::protect(&service)) => {}
                 () = Box::pin(log::expire_sessions(&service)) => {}
-                () = Box::pin(log::shorten(&service)) => {}
+                () = Box::pin(log::truncate_log(&service)) => {}
                 () = reservations::follow(&service) => {}
                 () = follow_metadata(&service) => {}
                 _ = stopping.changed() => {}

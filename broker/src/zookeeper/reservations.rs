@@ -1,7 +1,7 @@
 //! The reservations for the stored nodes and sessions of each address.
 //!
 //! All brokers must agree on the store, so its limits cannot depend on the budget of one. Each
-//! broker charges its copy afterwards.
+//! broker reserves the memory for its copy afterwards.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;

@@ -178,7 +178,7 @@ impl Service {
 }
 
 /// Returns the settings of the log's topic. They ensure that a snapshot fits into a record, and
-/// that only snapshots shorten the log.
+/// that only snapshots truncate the log.
 fn log_settings() -> Vec<(String, String)> {
     let record_bytes = RECORD_BYTES_MAX.to_string();
     let settings = [

@@ -65,9 +65,9 @@ pub struct Decoder {
     guesses: Arc<BTreeMap<SchemaId, String>>,
     /// The size of the texts in the cache.
     bytes: usize,
-    /// The time before which the registry is not asked, because it is absent or away.
+    /// The time before which the registry is not asked, because it is absent or unavailable.
     paused_until: Option<Instant>,
-    /// The error of the last request, if the registry was away.
+    /// The error of the last request, if the registry was unavailable.
     failure: Option<Arc<RegistryError>>,
 }
 
@@ -259,7 +259,7 @@ impl Decoder {
         // The subject may have a context before it.
         let is_own = version.subject.rsplit(':').next() == Some(subject);
         if let SchemaId::Number(number) = id
-            && self.has_rival(*number, subject, &version, &source).await?
+            && self.has_conflicting_schema(*number, subject, &version, &source).await?
         {
             Arc::make_mut(&mut self.guesses).insert(id.clone(), version.subject);
         }
@@ -290,7 +290,7 @@ impl Decoder {
     }
 
     /// Returns whether the subject has the id in another context too, with another schema.
-    async fn has_rival(
+    async fn has_conflicting_schema(
         &self,
         id: i32,
         subject: &str,
@@ -302,9 +302,9 @@ impl Decoder {
         let names: Vec<String> = self.registry.get(&target).await.or_else(empty_if_refused)?;
         let suffix = format!(":{subject}");
         for name in names.iter().filter(|name| name.ends_with(&suffix) && **name != used.subject) {
-            let rival = self.fetch_by_number(id, name).await.or_else(empty_if_refused)?;
-            if rival.subject == *name
-                && self.registry.source(&rival).await.or_else(empty_if_refused)? != *source
+            let other_schema = self.fetch_by_number(id, name).await.or_else(empty_if_refused)?;
+            if other_schema.subject == *name
+                && self.registry.source(&other_schema).await.or_else(empty_if_refused)? != *source
             {
                 return Ok(true);
             }

@@ -1,4 +1,4 @@
-//! The difference between two versions of a schema, for people.
+//! The difference between two versions of a schema, line by line.
 
 use std::time::Duration;
 
@@ -19,7 +19,7 @@ pub struct Line {
     pub text: String,
 }
 
-/// The fate of a line.
+/// The change to a line.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Change {
     /// Both versions have it.

@@ -196,9 +196,9 @@ fn an_invalid_record_is_rejected_with_every_codec() {
 fn damaged_compressed_data_with_a_valid_checksum_is_rejected() {
     for codec in &Compression::ALL[1..] {
         let bytes = batch_with(options(*codec), &[Some(&b"key"[..]); 50], &[NOW.0; 50]);
-        let cut = bytes.len() - 3;
-        let length = ((cut - 12) as i32).to_be_bytes();
-        let damaged = changed(&bytes.slice(..cut), &[(at::LENGTH, &length)]);
+        let truncated_len = bytes.len() - 3;
+        let length = ((truncated_len - 12) as i32).to_be_bytes();
+        let damaged = changed(&bytes.slice(..truncated_len), &[(at::LENGTH, &length)]);
         assert_eq!(code(damaged, &rules()), ErrorCode::InvalidRecord, "{codec:?}");
     }
 }
@@ -211,7 +211,7 @@ fn decompression_stops_at_the_limit() {
         let bytes = builder.build(Offset::ZERO).expect("shrinks").into_bytes();
         let bounded = Rules { decompressed_len_max: 1 << 20, ..rules() };
         let rejected =
-            produced(bytes.clone(), &bounded).expect_err("it unpacks to four times that");
+            produced(bytes.clone(), &bounded).expect_err("it decompresses to four times that");
         assert_eq!(rejected.code, ErrorCode::MessageTooLarge, "{codec:?}");
         assert!(rejected.exceeds_decompression_limit);
         assert!(produced(bytes, &rules()).is_ok());
@@ -257,7 +257,7 @@ fn wrong_offsets_within_a_batch_are_corrected() {
         let bytes = changed(&bytes, &[(at::LAST_OFFSET_DELTA, &[0, 0, 0, 1])]);
         let taken = produced(bytes, &rules()).expect("Kafka corrects it too");
         assert_eq!((taken.batch.verify_crc(), taken.batch.header().compression()), (Ok(()), codec));
-        let records = taken.batch.records().expect("unpacks");
+        let records = taken.batch.records().expect("decompresses");
         let offsets: Vec<_> = records.map(|record| record.expect("whole").offset.0).collect();
         assert_eq!(offsets, [0, 1]);
     }
@@ -271,7 +271,7 @@ fn a_topic_with_its_own_codec_recompresses_batches() {
     assert_eq!(taken.batch.header().compression(), Compression::Zstd);
     let before: Vec<_> =
         RecordBatch::parse(plain).and_then(|b| b.records()).expect("whole").collect();
-    let after: Vec<_> = taken.batch.records().expect("unpacks").collect();
+    let after: Vec<_> = taken.batch.records().expect("decompresses").collect();
     assert_eq!(before, after);
     assert_eq!(taken.batch.verify_crc(), Ok(()));
     assert_eq!(RecordBatch::parse(taken.batch.bytes().clone()), Ok(taken.batch));
@@ -285,7 +285,7 @@ fn a_batch_that_is_too_large_without_compression_is_rejected() {
     let plain = Rules { compression: Some((Compression::None, None)), ..rules() };
     assert_eq!(code(bytes.clone(), &plain), ErrorCode::MessageTooLarge);
     let wide = Rules { max_batch_size: 5 << 20, ..plain };
-    let taken = produced(bytes, &wide).expect("there is room for it");
+    let taken = produced(bytes, &wide).expect("it fits");
     assert!(taken.batch.size_in_bytes() > 4 << 20);
 }
 

@@ -113,7 +113,7 @@ fn batches_of_real_producers_are_accepted_in_every_codec() {
         let batch = &produced(records.clone(), &rules).expect("a client sent it").batch;
         assert_eq!(batch.bytes(), &records, "nothing had to be corrected");
         codecs.insert((golden.version, batch.header().compression().name()));
-        let record = batch.records().expect("unpacks").next().expect("at least one");
+        let record = batch.records().expect("decompresses").next().expect("at least one");
         let record = record.expect("whole");
         idempotent += usize::from(batch.header().has_producer_id());
         if golden.version == 7 && batch.header().has_producer_id() {
@@ -140,7 +140,7 @@ fn batches_of_a_real_broker_are_read() {
             for batch in batches(partition.records.clone().unwrap_or_default()) {
                 let batch = batch.expect("a broker sent it");
                 assert_eq!(batch.verify_crc(), Ok(()));
-                read += batch.records().expect("unpacks").filter(Result::is_ok).count();
+                read += batch.records().expect("decompresses").filter(Result::is_ok).count();
             }
         }
     }

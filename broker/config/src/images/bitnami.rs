@@ -47,7 +47,7 @@ const COMMANDS: [(&str, &str); 7] = [
     ("KAFKA_EXTRA_FLAGS", "a KAFKA_CFG_ variable for each key"),
 ];
 
-/// The variables that can change who gets in, and that only the image also reads from
+/// The variables that can affect access control, and that only the image also reads from
 /// `<variable>_FILE`.
 const NOT_FROM_FILES: [&str; 4] =
     ["JAVA_TOOL_OPTIONS", "KAFKA_HEAP_OPTS", "KAFKA_MOUNTED_CONF_DIR", "KAFKA_OPTS"];

@@ -1,4 +1,4 @@
-//! The options for the JVM, of which system properties (`-Dname=value`) can decide who gets in.
+//! The options for the JVM, of which system properties (`-Dname=value`) can affect access control.
 
 use super::Translation;
 

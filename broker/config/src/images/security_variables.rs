@@ -1,4 +1,4 @@
-//! The variables of the images that decide who gets in, other than those that are simply keys.
+//! The variables of the images that control access, other than those that are simply keys.
 //!
 //! A variable in this table takes effect wherever a listener could use it, or keeps the broker from
 //! starting.

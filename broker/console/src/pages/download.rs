@@ -40,7 +40,7 @@ const ATTEMPTS_MAX: usize = 15;
 
 /// The part of a page that has not been printed.
 struct Unprinted {
-    pieces: Box<dyn Iterator<Item = String> + Send>,
+    fragments: Box<dyn Iterator<Item = String> + Send>,
     /// Keeps the reservation for the records alive.
     _page: Found,
 }
@@ -114,16 +114,16 @@ impl Download {
                 let mut page = Box::pin(self.read_page(range)).await?;
                 self.ranges.append(&mut page.remaining);
                 let records = std::mem::take(&mut page.records);
-                let pieces = Box::new(records.into_iter().flat_map(client::record_json::chunks));
-                Unprinted { pieces, _page: page }
+                let fragments = Box::new(records.into_iter().flat_map(client::record_json::chunks));
+                Unprinted { fragments, _page: page }
             }
         };
         let print = move || {
             let mut chunk = Vec::new();
             while chunk.len() < CHUNK_BYTES
-                && let Some(piece) = unprinted.pieces.next()
+                && let Some(fragment) = unprinted.fragments.next()
             {
-                chunk.extend_from_slice(piece.as_bytes());
+                chunk.extend_from_slice(fragment.as_bytes());
             }
             chunk.shrink_to_fit();
             let has_more = chunk.len() >= CHUNK_BYTES;

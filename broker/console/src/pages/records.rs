@@ -37,7 +37,7 @@ struct Results<'a> {
     /// The number of rows.
     shown: usize,
     columns: Vec<String>,
-    /// The end offsets when the search began. Later records belong to the tail.
+    /// The end offsets when the search began. Later records belong to the live tail.
     ends: String,
     /// The number of offsets behind open transactions.
     held_back: i64,

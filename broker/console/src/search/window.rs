@@ -123,10 +123,10 @@ impl Reader {
             let has_more =
                 window.reached < next && next < window.offsets.end && window.cost() < bytes_max;
             let ahead = (has_more && bytes <= BATCH_BYTES).then(|| self.fetch(of, next));
-            let (sifted, ahead) =
+            let (matched, ahead) =
                 join(Box::pin(self.match_records(window, fetched)), OptionFuture::from(ahead))
                     .await;
-            window = sifted?;
+            window = matched?;
             if !has_more || window.reached != next || window.is_out_of_time() {
                 return Ok(Some(window));
             }

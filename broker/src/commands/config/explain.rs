@@ -26,7 +26,7 @@ impl Explain {
         self.output.print_pages(out, &found.concat())?;
         unknown.map_or(Ok(()), |(key, _)| {
             let missing = Failure::missing(format!("there is no configuration key {key:?}"));
-            Err(missing.advise(catalogue::offer(key)))
+            Err(missing.advise(catalogue::suggestion(key)))
         })
     }
 }

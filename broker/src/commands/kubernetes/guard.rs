@@ -73,7 +73,7 @@ impl Guard {
             return Err(unsafe_stop(id, "it would be removed while it has partitions")
                 .advise("set `replicas` with `helm upgrade`, which drains it"));
         }
-        // This pod serves nobody, and replacing it may be the only way to repair the cluster.
+        // This pod serves no clients, and replacing it may be the only way to repair the cluster.
         if !has_started(&pod) {
             return Ok(());
         }

@@ -75,15 +75,16 @@ pub(super) fn check(
 /// Returns the record that disables share groups, if the topic for their state exists with settings
 /// under which it would lose records.
 pub(super) fn disable_share_groups(image: &Image, problems: &mut Vec<Problem>) -> Option<Record> {
-    has_foreign_state_topic(image).then(|| {
-        let problem = Problem::error(
-            "topic __share_group_state lacks cleanup.policy=delete or unlimited retention",
-            "share groups stay disabled, because they would lose their state",
-            "Set these values if Kafka has share groups. Otherwise, delete the topic",
-        );
-        problems.push(problem.with_severity(Severity::Warning));
-        FeatureRecord { name: SHARE_VERSION.into(), level: 0 }.into()
-    })
+    if !has_foreign_state_topic(image) {
+        return None;
+    }
+    let problem = Problem::error(
+        "topic __share_group_state lacks cleanup.policy=delete or unlimited retention",
+        "share groups stay disabled, because they would lose their state",
+        "Set these values if Kafka has share groups. Otherwise, delete the topic",
+    );
+    problems.push(problem.with_severity(Severity::Warning));
+    Some(FeatureRecord { name: SHARE_VERSION.into(), level: 0 }.into())
 }
 
 /// Returns a problem for each log dir that the broker has registered, unless it is present or

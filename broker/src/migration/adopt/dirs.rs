@@ -54,7 +54,9 @@ impl Dirs {
             problems.extend(foreign);
             problems.extend(check_space(path, free_min));
             match lock(path, may_create) {
-                Ok(lock) => dirs.locks.extend(lock.filter(|_| !is_dry_run)),
+                Ok(Some(lock)) if !is_dry_run => dirs.locks.push(lock),
+                // A dry run only tests the lock, so that it never keeps Kafka from starting.
+                Ok(_) => {}
                 Err(OpenError::Locked { .. }) => {
                     dirs.is_in_use = true;
                     let holder = holders(&path.join(LOCK_FILE_NAME)).first().copied();
@@ -83,6 +85,7 @@ impl Dirs {
         Ok(dirs)
     }
 
+    /// Reads the identities of the dirs. All must belong to this node and to one cluster.
     fn read(config: &BrokerConfig) -> Result<Self, Problem> {
         let path = metadata_dir::path(&AnyDisk::OS, config);
         let configured = config.node.cluster_id.as_deref().and_then(ClusterId::new);
@@ -97,13 +100,20 @@ impl Dirs {
         };
         let mut logs = Vec::new();
         for path in &config.cluster.log_dirs {
-            logs.extend(read(path)?);
+            if let Some(dir) = read(path)? {
+                logs.push(dir);
+            }
         }
         let metadata = match logs.iter().find(|dir| is_same(&dir.path, &path)) {
             Some(dir) => dir.clone(),
             None => read(&path)?.ok_or_else(|| no_log(&path))?,
         };
         Ok(Self { logs, metadata, is_in_use: false, locks: Vec::new() })
+    }
+
+    /// Returns whether this process holds locks, and has found no other user of the dirs.
+    pub(super) fn are_locked(&self) -> bool {
+        !self.is_in_use && !self.locks.is_empty()
     }
 
     /// Returns the cluster that all dirs belong to.
@@ -117,6 +127,7 @@ impl Dirs {
         let stage = AdoptionStage::of(&AnyDisk::OS, &self.logs, &self.metadata);
         match stage.map_err(|error| unreadable(path, &error))? {
             AdoptionStage::NotBegun => Ok(path.join(METADATA_DIR)),
+            // An interrupted adoption has renamed the log already.
             AdoptionStage::Begun => Ok(path.join(KEPT_METADATA_DIR)),
             AdoptionStage::NoLog => Err(no_log(path)),
             AdoptionStage::Finished => Err(Problem::error(
@@ -181,13 +192,19 @@ fn holders(path: &Path) -> Vec<u32> {
     let (Ok(path), Ok(processes)) = (path.canonicalize(), fs::read_dir("/proc")) else {
         return Vec::new();
     };
-    let holder = |process: fs::DirEntry| -> Option<u32> {
-        let id = process.file_name().to_str()?.parse().ok()?;
-        let mut open = fs::read_dir(process.path().join("fd")).ok()?.flatten();
-        open.any(|fd| fs::read_link(fd.path()).is_ok_and(|file| file.starts_with(&path)))
-            .then_some(id)
-    };
-    processes.flatten().filter_map(holder).collect()
+    let mut process_ids = Vec::new();
+    for process in processes.flatten() {
+        let Ok(id) = process.file_name().to_string_lossy().parse::<u32>() else { continue };
+        // The process may have exited, or belong to another user.
+        let Ok(descriptors) = fs::read_dir(process.path().join("fd")) else { continue };
+        for descriptor in descriptors.flatten() {
+            if fs::read_link(descriptor.path()).is_ok_and(|file| file.starts_with(&path)) {
+                process_ids.push(id);
+                break;
+            }
+        }
+    }
+    process_ids
 }
 
 fn is_java(process: u32) -> bool {

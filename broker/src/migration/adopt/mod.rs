@@ -62,6 +62,21 @@ struct Plan {
     summary: Summary,
 }
 
+impl Plan {
+    /// Converts the dirs. This is the only step that changes Kafka's data.
+    fn execute(&self) -> Result<(), Failure> {
+        let Self { dirs, adopted, .. } = self;
+        // A dir that is in use or cannot be locked is an error, which refuses the adoption.
+        assert!(dirs.are_locked(), "the dirs are adopted only while Kafka is locked out");
+        let write_metadata = || adopted.write(&AnyDisk::OS, &dirs.metadata.path);
+        let result = storage::dir::adopt(&AnyDisk::OS, &dirs.logs, &dirs.metadata, write_metadata);
+        result.map_err(|error| {
+            Failure::other("adopt the directories", &error)
+                .advise("remove the cause, and run the command again")
+        })
+    }
+}
+
 impl Adopt {
     /// Runs `sapwood server adopt`.
     pub fn run(&self) -> ExitCode {
@@ -71,33 +86,40 @@ impl Adopt {
     fn adopt(&self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
         let loaded = load_checked(&self.node.sources()?);
         let mut problems = settings::check_static(&loaded.report);
-        let plan = self.plan(loaded.config(), &mut problems);
-        let plan = plan.map_err(|problem| problems.push(problem)).ok();
+        let plan = match self.plan(loaded.config(), &mut problems) {
+            Ok(plan) => Some(plan),
+            Err(problem) => {
+                problems.push(problem);
+                None
+            }
+        };
         problems.sort_by_key(|problem| problem.severity);
-        let verdict = self.judge(&problems);
-        let to_execute = plan.as_ref().filter(|_| verdict.is_ok() && !self.dry_run);
-        if let Some(Plan { dirs, adopted, .. }) = to_execute {
-            let write = || adopted.write(&AnyDisk::OS, &dirs.metadata.path);
-            storage::dir::adopt(&AnyDisk::OS, &dirs.logs, &dirs.metadata, write).map_err(
-                |error| {
-                    Failure::other("adopt the directories", &error)
-                        .advise("remove the cause, and run the command again")
-                },
-            )?;
+        let decision = self.decide(&problems);
+
+        let mut is_adopted = false;
+        if let Some(plan) = &plan
+            && decision.is_ok()
+            && !self.dry_run
+        {
+            plan.execute()?;
+            is_adopted = true;
         }
+
         let report = Report {
-            ok: verdict.is_ok(),
-            adopted: to_execute.is_some(),
+            ok: decision.is_ok(),
+            adopted: is_adopted,
             kafka: plan.as_ref().map(|plan| &plan.summary),
             problems: &problems,
         };
         let printed = report.print(self.output.format, out).and_then(|()| out.flush());
         // A closed pipe must not turn a refusal into a success.
-        verdict.and(printed.map_err(Failure::from))
+        decision.and(printed.map_err(Failure::from))
     }
 
     /// Runs the checks. The error is a problem that prevents the remaining checks.
     fn plan(&self, config: &BrokerConfig, problems: &mut Vec<Problem>) -> Result<Plan, Problem> {
+        // The locks come first, so that Kafka cannot change the files between the checks and the
+        // conversion.
         let dirs = Dirs::open(config, self.dry_run, problems)?;
         let log = dirs.metadata_log()?;
         let kafka = kraft::read_dir(&AnyDisk::OS, &log).map_err(|error| {
@@ -112,8 +134,10 @@ impl Adopt {
         let mut changes = settings::check_dynamic(&kafka.image, &self.local_only, problems);
         let replicas = Replicas::scan(&dirs, &kafka.image, config.cluster.node_id, problems)?;
         changes.extend(cluster::disable_share_groups(&kafka.image, problems));
+        // Kafka stores the cluster id only in `meta.properties`.
         let cluster_id = dirs.cluster_id().into();
         changes.push(Record::from(ClusterRecord { cluster_id }));
+        // The voters compare the ends of their logs when they form the cluster.
         let end = LogEnd { epoch: LeaderEpoch(kafka.end.epoch), offset: kafka.end.offset };
         let adopted = Adopted { end, voters, image: kafka.image.apply(&changes) };
         let summary = Summary::new(config, &kafka, &adopted, &dirs, &replicas);
@@ -121,19 +145,20 @@ impl Adopt {
     }
 
     /// Decides whether a real run may begin.
-    fn judge(&self, problems: &[Problem]) -> Result<(), Failure> {
-        let count = |severity| problems.iter().filter(|one| one.severity == severity).count();
-        match (count(Severity::Error), count(Severity::Warning)) {
-            (0, warnings) if warnings == 0 || self.yes => Ok(()),
-            (0, warnings) => {
-                let warnings = counted(warnings, "warning");
-                Err(Failure::failed(format!("this node needs confirmation: {warnings}"))
-                    .advise("--yes continues despite warnings"))
-            }
-            (errors, _) => {
-                let errors = counted(errors, "blocker");
-                Err(Failure::failed(format!("this node cannot be adopted: {errors}")))
-            }
+    fn decide(&self, problems: &[Problem]) -> Result<(), Failure> {
+        let count =
+            |severity| problems.iter().filter(|problem| problem.severity == severity).count();
+        let errors = count(Severity::Error);
+        if errors > 0 {
+            let errors = counted(errors, "blocker");
+            return Err(Failure::failed(format!("this node cannot be adopted: {errors}")));
         }
+        let warnings = count(Severity::Warning);
+        if warnings > 0 && !self.yes {
+            let warnings = counted(warnings, "warning");
+            return Err(Failure::failed(format!("this node needs confirmation: {warnings}"))
+                .advise("--yes continues despite warnings"));
+        }
+        Ok(())
     }
 }

@@ -77,12 +77,18 @@ impl Replicas {
         for entry in entries.into_iter().filter(|entry| entry.is_dir) {
             let path = dir.path.join(&entry.name);
             match Folder::parse(&entry.name) {
-                Some(Folder::Partition(id)) if !self.seen.insert(id.clone()) => {
-                    self.duplicates.push(id);
-                }
-                Some(Folder::Partition(id)) if is_assigned(image, me, &id, &path) => {
+                Some(Folder::Partition(id)) => {
+                    if !self.seen.insert(id.clone()) {
+                        self.duplicates.push(id);
+                        continue;
+                    }
+                    if !is_assigned(image, me, &id, &path) {
+                        self.leftovers.push(entry.name);
+                        continue;
+                    }
                     let point = points.get(&id).copied().unwrap_or(Offset::ZERO);
-                    match self.scan_log(id, &path, (!dir.is_clean).then_some(point)) {
+                    let recovery_point = if dir.is_clean { None } else { Some(point) };
+                    match self.scan_log(id, &path, recovery_point) {
                         // A running broker may delete a segment at any time.
                         Err(error) if error.kind() == io::ErrorKind::NotFound => {}
                         scanned => scanned.map_err(|error| unreadable(&path, &error))?,
@@ -169,7 +175,7 @@ impl Replicas {
                 "To be safe, start Kafka, wait until all replicas are in sync, and stop it cleanly",
             )
         });
-        unclean.into_iter().map(|one| one.with_severity(Severity::Warning))
+        unclean.into_iter().map(|problem| problem.with_severity(Severity::Warning))
     }
 
     /// Checks that each partition has a replica that may lead it. The other nodes check their own
@@ -181,15 +187,19 @@ impl Replicas {
         for topic in image.topics().iter() {
             for (partition, state) in topic.numbered() {
                 let id = TopicPartition { topic: topic.name.clone(), partition };
+                // In-sync and eligible replicas (KIP-966) have every committed record.
                 let complete = || state.isr.iter().chain(state.eligible.iter());
-                let has_other =
-                    complete().any(|id| *id != me && image.brokers().get(*id).is_some());
-                match (complete().any(|id| *id == me), has_other) {
-                    (true, _) if self.present.contains(&id) => {}
-                    (true, true) => missing.push(id),
-                    (true, false) => lost.push(id),
-                    (false, true) => {}
-                    (false, false) => offline.push(id),
+                let is_complete_here = complete().any(|node| *node == me);
+                let is_complete_elsewhere =
+                    complete().any(|node| *node != me && image.brokers().get(*node).is_some());
+                if is_complete_here && !self.present.contains(&id) {
+                    if is_complete_elsewhere {
+                        missing.push(id);
+                    } else {
+                        lost.push(id);
+                    }
+                } else if !is_complete_here && !is_complete_elsewhere {
+                    offline.push(id);
                 }
             }
         }
@@ -215,7 +225,7 @@ impl Replicas {
             )
         });
         let warnings = [missing, offline].into_iter().flatten();
-        lost.into_iter().chain(warnings.map(|one| one.with_severity(Severity::Warning)))
+        lost.into_iter().chain(warnings.map(|problem| problem.with_severity(Severity::Warning)))
     }
 }
 

@@ -8,7 +8,7 @@ use config::{Class, Problem, Report, Severity};
 use engine::metadata::{ConfigRecord, ConfigResource, Image, Record, ResourceKind};
 use server::lifecycle::config_rules::target;
 
-use crate::migration::history::{UNREADABLE, enables_tiering};
+use crate::migration::remote_records::{UNREADABLE, enables_tiering};
 
 /// The keys of Java plug-ins, each with its replacement.
 const PLUG_INS: [(&str, &str); 3] = [

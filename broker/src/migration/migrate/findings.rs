@@ -8,8 +8,8 @@ use config::{Class, Layers, Severity, Target, TopicConfig, alter, describe};
 
 use super::method::Method;
 use super::source::Source;
-use crate::migration::history::{UNREADABLE, enables_tiering};
 use crate::migration::kraft::releases;
+use crate::migration::remote_records::{UNREADABLE, enables_tiering};
 
 /// The consequence of a finding, most serious first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -68,7 +68,7 @@ impl Migrate {
         let source = Box::pin(Source::inspect(&Admin::new(cluster))).await?;
         let report = Report::new(&source, wanted, &endpoints);
         report.print(out, self.output)?;
-        report.verdict()
+        report.result()
     }
 
     /// Returns the method that the arguments ask for, if any.

@@ -43,7 +43,7 @@ impl<'a> Report<'a> {
     }
 
     /// Fails if the planned method has a blocker.
-    pub(super) fn verdict(&self) -> Result<(), Failure> {
+    pub(super) fn result(&self) -> Result<(), Failure> {
         let Some(Finding { subject, detail, advice, .. }) = blocker(self.source, self.method)
         else {
             return Ok(());

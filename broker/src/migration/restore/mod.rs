@@ -112,7 +112,7 @@ impl Restore {
         if is_superseded {
             return Err(not_restored(&RestoreError::Superseded(to.cluster_id)));
         }
-        let verdict = if self.accept_loss {
+        let completeness = if self.accept_loss {
             Ok(())
         } else {
             Box::pin(self.choice.require_complete(&node, &to, &choice)).await
@@ -123,10 +123,13 @@ impl Restore {
             accepts_loss: self.accept_loss,
             downloads: self.download,
         };
-        let outcome =
-            if verdict.is_ok() && !is_dry_run { Some(node.restore(&request).await?) } else { None };
+        let outcome = if completeness.is_ok() && !is_dry_run {
+            Some(node.restore(&request).await?)
+        } else {
+            None
+        };
         let report = Report {
-            ok: verdict.is_ok(),
+            ok: completeness.is_ok(),
             choice: &choice,
             request: &request,
             config: &node.config,
@@ -139,7 +142,7 @@ impl Restore {
         };
         let printed = report.print(self.output.format, out).and_then(|()| out.flush());
         // A closed pipe must not turn a refusal into a success.
-        verdict.and(printed.map_err(Failure::from))
+        completeness.and(printed.map_err(Failure::from))
     }
 
     /// Returns the backup of the *new* cluster for which the restore would be refused.

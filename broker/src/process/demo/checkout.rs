@@ -8,8 +8,8 @@ use jiff::Timestamp;
 use schemas::{Format, Registry, RegistryError, Schema, Source, frame};
 use serde_json::{Value, json};
 
+use super::context::{DemoContext, topic};
 use super::events::{CUSTOMERS, PRODUCTS, RandomGenerator};
-use super::stage::{Stage, topic};
 use super::{EMAILS, ORDERS, RETRY_AFTER};
 
 const CLIENT_ID: &str = "demo-checkout";
@@ -18,8 +18,8 @@ const CLIENT_ID: &str = "demo-checkout";
 const ORDER_INTERVAL: Duration = Duration::from_secs(2);
 
 /// Takes orders until the demo stops.
-pub(super) async fn run(stage: &Stage) -> Result<(), Error> {
-    let registry = Registry::of_cluster(stage.client(CLIENT_ID));
+pub(super) async fn run(context: &DemoContext) -> Result<(), Error> {
+    let registry = Registry::of_cluster(context.client(CLIENT_ID));
     let serializer = loop {
         match Serializer::register(&registry).await {
             Ok(serializer) => break Some(serializer),
@@ -29,11 +29,11 @@ pub(super) async fn run(stage: &Stage) -> Result<(), Error> {
             }
             Err(error) => tracing::warn!(%error, "the demo cannot register its schema yet"),
         }
-        if !stage.pause(RETRY_AFTER).await {
+        if !context.pause(RETRY_AFTER).await {
             return Ok(());
         }
     };
-    let producer = Producer::new(stage.client(CLIENT_ID), ProducerOptions::default())?;
+    let producer = Producer::new(context.client(CLIENT_ID), ProducerOptions::default())?;
     loop {
         let id = Timestamp::now().as_second();
         let mut random = RandomGenerator(id as u64);
@@ -56,7 +56,7 @@ pub(super) async fn run(stage: &Stage) -> Result<(), Error> {
             "subject": format!("Thank you for order {id}"),
         });
         producer.write(Record::new(topic(EMAILS), email.to_string()).key(customer)).await?;
-        if !stage.pause(ORDER_INTERVAL).await {
+        if !context.pause(ORDER_INTERVAL).await {
             return Ok(());
         }
     }

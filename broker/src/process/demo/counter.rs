@@ -11,7 +11,7 @@ use jiff::Timestamp;
 use serde_json::json;
 
 use super::COUNTS;
-use super::stage::{Stage, topic};
+use super::context::{DemoContext, topic};
 
 /// The id of the group, and the transactional id.
 pub(super) const GROUP: &str = "demo-counter";
@@ -20,12 +20,12 @@ pub(super) const GROUP: &str = "demo-counter";
 const TRANSACTION_TIME: Duration = Duration::from_secs(2);
 
 /// Counts the events until the demo stops.
-pub(super) async fn run(stage: &Stage) -> Result<(), Error> {
+pub(super) async fn run(context: &DemoContext) -> Result<(), Error> {
     let options = ProducerOptions { transactional_id: Some(GROUP.into()), ..Default::default() };
-    let producer = Producer::new(stage.client(GROUP), options)?;
+    let producer = Producer::new(context.client(GROUP), options)?;
     producer.init_transactions().await?;
-    let mut consumer = stage.reader(GROUP)?;
-    while stage.pause(Duration::ZERO).await {
+    let mut consumer = context.reader(GROUP)?;
+    while context.pause(Duration::ZERO).await {
         let events = consumer.poll(Duration::from_secs(1)).await?;
         if events.is_empty() {
             continue;
@@ -33,7 +33,7 @@ pub(super) async fn run(stage: &Stage) -> Result<(), Error> {
         producer.begin_transaction()?;
         producer.write(counts(&events)).await?;
         producer.send_offsets_to_transaction(&ends(&events), &consumer.group_metadata()?).await?;
-        stage.pause(TRANSACTION_TIME).await;
+        context.pause(TRANSACTION_TIME).await;
         producer.commit_transaction().await?;
     }
     consumer.close().await

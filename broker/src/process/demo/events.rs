@@ -43,7 +43,7 @@ impl Host {
         let seed = self
             .name
             .bytes()
-            .fold(second as u64, |seed, it| RandomGenerator(seed ^ u64::from(it)).roll());
+            .fold(second as u64, |seed, it| RandomGenerator(seed ^ u64::from(it)).next_u64());
         let mut random = RandomGenerator(seed);
         let has_incident = has_incident(second);
         let retries = if has_incident { 1.6 } else { 1.0 };
@@ -62,7 +62,7 @@ impl Host {
         let Self { name, service, event, .. } = self;
         let Event { message, fields } = event(level, random);
         let level = level.name();
-        let trace = format!("{:016x}{:016x}", random.roll(), random.roll());
+        let trace = format!("{:016x}{:016x}", random.next_u64(), random.next_u64());
         format!(
             r#"{{"@timestamp":"{time:.3}","log":{{"level":"{level}"}},"message":"{message}","host":{{"name":"{name}"}},"service":{{"name":"{service}"}},{fields},"trace":{{"id":"{trace}"}},"ecs":{{"version":"8.11.0"}}}}"#
         )
@@ -184,7 +184,7 @@ fn duration(millis: u64) -> String {
 pub(super) struct RandomGenerator(pub(super) u64);
 
 impl RandomGenerator {
-    fn roll(&mut self) -> u64 {
+    fn next_u64(&mut self) -> u64 {
         self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
         let mixed = (self.0 ^ (self.0 >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
         let mixed = (mixed ^ (mixed >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
@@ -192,7 +192,7 @@ impl RandomGenerator {
     }
 
     pub(super) fn below(&mut self, limit: u64) -> u64 {
-        self.roll() % limit
+        self.next_u64() % limit
     }
 
     pub(super) fn pick(&mut self, choices: &[&'static str]) -> &'static str {

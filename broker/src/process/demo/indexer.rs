@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use client::error::Error;
 
-use super::stage::Stage;
+use super::context::DemoContext;
 
 pub(super) const GROUP: &str = "demo-indexer";
 
@@ -12,12 +12,12 @@ pub(super) const GROUP: &str = "demo-indexer";
 const INDEXING_TIME: Duration = Duration::from_secs(4);
 
 /// Reads the logs until the demo stops.
-pub(super) async fn run(stage: &Stage) -> Result<(), Error> {
-    let mut consumer = stage.reader(GROUP)?;
+pub(super) async fn run(context: &DemoContext) -> Result<(), Error> {
+    let mut consumer = context.reader(GROUP)?;
     loop {
         let bulk = consumer.poll(Duration::from_secs(1)).await?;
         let indexing_time = if bulk.is_empty() { Duration::ZERO } else { INDEXING_TIME };
-        if !stage.pause(indexing_time).await {
+        if !context.pause(indexing_time).await {
             return consumer.close().await;
         }
         // A rebalance refuses the commit. The next one makes up for it.

@@ -6,7 +6,7 @@ use client::admin::{Admin, ConfigChange, Resource};
 use client::error::Error;
 use client::share::{AcknowledgeType, ShareConsumer, ShareOptions};
 
-use super::stage::{Stage, topic};
+use super::context::{DemoContext, topic};
 use super::{DEAD_LETTERS, EMAILS};
 
 pub(super) const GROUP: &str = "demo-mailer";
@@ -16,13 +16,13 @@ pub(super) const GROUP: &str = "demo-mailer";
 const REJECT_EVERY: u64 = 300;
 
 /// Works on the queue until the demo stops.
-pub(super) async fn run(stage: &Stage) -> Result<(), Error> {
-    let cluster = stage.client(GROUP);
+pub(super) async fn run(context: &DemoContext) -> Result<(), Error> {
+    let cluster = context.client(GROUP);
     configure_group(&Admin::new(cluster.clone())).await?;
     let options = ShareOptions::in_group(GROUP);
     let mut consumer = ShareConsumer::new(&cluster, options, vec![topic(EMAILS)]);
     let mut received: u64 = 0;
-    while stage.pause(Duration::ZERO).await {
+    while context.pause(Duration::ZERO).await {
         for email in consumer.poll(Duration::from_secs(1)).await? {
             if received.is_multiple_of(REJECT_EVERY) {
                 consumer.acknowledge(&email, AcknowledgeType::Reject);
@@ -37,8 +37,8 @@ pub(super) async fn run(stage: &Stage) -> Result<(), Error> {
 
 /// Deletes the groups in which a replay keeps its position. Retention deletes the dead letters
 /// after that position too, which a later `sapwood dev` would report as lost records.
-pub(super) async fn forget_replays(stage: &Stage) -> Result<(), Error> {
-    let admin = Admin::new(stage.client("demo"));
+pub(super) async fn forget_replays(context: &DemoContext) -> Result<(), Error> {
+    let admin = Admin::new(context.client("demo"));
     let position = format!("{GROUP}.replay");
     let copy = format!("{GROUP}.replay.kept");
     // The result for each group is ignored: they exist only if the user has replayed.

@@ -13,12 +13,12 @@
 //! lost records.
 
 mod checkout;
+mod context;
 mod counter;
 mod events;
 mod indexer;
 mod mailer;
 mod shipper;
-mod stage;
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -35,9 +35,9 @@ use protocol::ids::{Offset, TopicPartition};
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
 
+use self::context::{DemoContext, topic};
 use self::events::HOSTS;
 use self::shipper::Shipper;
-use self::stage::{Stage, topic};
 
 /// The topic of the log events. Each host has its own partition, in which the events are in the
 /// order of their times.
@@ -75,11 +75,11 @@ pub(super) struct Demo {
 impl Demo {
     /// Starts the demo on the cluster at these addresses.
     pub(super) fn begin(brokers: Vec<Address>) -> Self {
-        let (stage, running) = Stage::new(brokers);
+        let (context, running) = DemoContext::new(brokers);
         let task = tokio::spawn(async move {
-            while let Err(error) = run(&stage).await {
+            while let Err(error) = run(&context).await {
                 tracing::warn!(%error, "the demo has failed, and starts over");
-                if !stage.pause(RETRY_AFTER).await {
+                if !context.pause(RETRY_AFTER).await {
                     break;
                 }
             }
@@ -98,29 +98,29 @@ impl Demo {
 
 /// Writes the events of the last hour, as far as the topic lacks them, and marks them as read.
 pub(super) async fn write_history(brokers: Vec<Address>) -> Result<(), Error> {
-    let (stage, _running) = Stage::new(brokers);
-    create_topics(&stage).await?;
+    let (context, _running) = DemoContext::new(brokers);
+    create_topics(&context).await?;
     for index in 0..HOSTS.len() {
-        Shipper::resume(&stage, index).await?.catch_up().await?;
+        Shipper::resume(&context, index).await?.catch_up().await?;
     }
-    mark_as_read(&stage).await
+    mark_as_read(&context).await
 }
 
 /// Runs all clients until they are told to stop, or one of them fails.
-async fn run(stage: &Stage) -> Result<(), Error> {
-    create_topics(stage).await?;
-    let mut clients = Vec::from_iter((0..HOSTS.len()).map(|it| shipper::run(stage, it).boxed()));
-    clients.extend([indexer::run(stage).boxed(), counter::run(stage).boxed()]);
-    clients.extend([checkout::run(stage).boxed(), mailer::run(stage).boxed()]);
+async fn run(context: &DemoContext) -> Result<(), Error> {
+    create_topics(context).await?;
+    let mut clients = Vec::from_iter((0..HOSTS.len()).map(|it| shipper::run(context, it).boxed()));
+    clients.extend([indexer::run(context).boxed(), counter::run(context).boxed()]);
+    clients.extend([checkout::run(context).boxed(), mailer::run(context).boxed()]);
     try_join_all(clients).await?;
-    mailer::forget_replays(stage).await?;
-    mark_as_read(stage).await
+    mailer::forget_replays(context).await?;
+    mark_as_read(context).await
 }
 
 /// Creates the topics, unless they exist from an earlier run. Fails with [`Error::Invalid`] if one
 /// of them is the user's own.
-async fn create_topics(stage: &Stage) -> Result<(), Error> {
-    let cluster = stage.client("demo");
+async fn create_topics(context: &DemoContext) -> Result<(), Error> {
+    let cluster = context.client("demo");
     // The list of clients would show an error for creating a topic that exists, or for naming one
     // that does not.
     let view = cluster.retrying(|| cluster.refresh(TopicSelection::All)).await?;
@@ -170,8 +170,8 @@ async fn check_origin(admin: &Admin, name: &str) -> Result<(), Error> {
 }
 
 /// Moves all groups to the end of their topics.
-async fn mark_as_read(stage: &Stage) -> Result<(), Error> {
-    let admin = Admin::new(stage.client("demo"));
+async fn mark_as_read(context: &DemoContext) -> Result<(), Error> {
+    let admin = Admin::new(context.client("demo"));
     let log_ends = end_offsets(&admin, LOGS).await?;
     let commits = log_ends.into_iter().map(|(of, end)| (of, CommittedOffset::at(end))).collect();
     for group in [indexer::GROUP, counter::GROUP] {

@@ -12,16 +12,16 @@ use jiff::Timestamp;
 use protocol::ids::{PartitionIndex, TimestampMs, TopicPartition};
 
 use super::LOGS;
+use super::context::{DemoContext, topic};
 use super::events::{HOSTS, Host};
-use super::stage::{Stage, topic};
 
 /// The length of the history that a shipper writes at its start, or after a laptop has slept.
 const HISTORY_SECONDS: i64 = 3_600;
 
 /// Ships the events of the host with this index until the demo stops.
-pub(super) async fn run(stage: &Stage, index: usize) -> Result<(), Error> {
-    let mut shipper = Shipper::resume(stage, index).await?;
-    while stage.pause(Duration::from_secs(1)).await {
+pub(super) async fn run(context: &DemoContext, index: usize) -> Result<(), Error> {
+    let mut shipper = Shipper::resume(context, index).await?;
+    while context.pause(Duration::from_secs(1)).await {
         shipper.catch_up().await?;
     }
     Ok(())
@@ -39,9 +39,9 @@ pub(super) struct Shipper {
 impl Shipper {
     /// Creates the shipper of the host with this index. It continues after the newest event in the
     /// host's partition.
-    pub(super) async fn resume(stage: &Stage, index: usize) -> Result<Self, Error> {
+    pub(super) async fn resume(context: &DemoContext, index: usize) -> Result<Self, Error> {
         let host = &HOSTS[index];
-        let cluster = stage.client(&format!("demo-shipper-{}", host.name));
+        let cluster = context.client(&format!("demo-shipper-{}", host.name));
         let partition =
             TopicPartition { topic: topic(LOGS), partition: PartitionIndex(index as i32) };
         // The topic may be so new that a broker does not know it yet.

@@ -100,7 +100,7 @@ impl<'a> Handler<'a> {
     /// Appends the response to a request to the output. After an error, the connection must be
     /// closed.
     pub(super) async fn handle(&mut self, xid: i32, request: Request<'_>) -> Result<(), Failure> {
-        // Pings wait for renewals too, so a client notices that its broker is cut off before the
+        // Pings wait for renewals too, so a client notices that its broker is isolated before the
         // others end its session.
         if self.renewed.elapsed() >= Expiry::renewal_interval(self.timeout) {
             self.renewed = Instant::now();
@@ -209,12 +209,12 @@ impl<'a> Handler<'a> {
         let path = path::without_chroot(spelled, &self.chroot);
         let names = path::names(path);
         if let Some((operation, resource, name)) = path::permission(&names, is_change) {
-            let rights = self.peer.rights(&self.service.broker);
-            rights.require(operation, resource, &name).map_err(|_| Code::NoAuth)?;
+            let permissions = self.peer.permissions(&self.service.broker);
+            permissions.require(operation, resource, &name).map_err(|_| Code::NoAuth)?;
         }
         if matches!(*names, ["admin"] | ["admin", "reassign_partitions"]) {
             // The search for reassignments visits every partition, even if it finds none.
-            self.peer.reserve(self.service.broker.image().topics().partition_count());
+            self.peer.add_bytes(self.service.broker.image().topics().partition_count());
         }
         Ok(path)
     }

@@ -9,7 +9,8 @@ use crate::zookeeper::offsets;
 use crate::zookeeper::state::State;
 use crate::zookeeper::tree::{Area, Failure, View, Watch, WatchKind, path};
 
-/// The bytes that a peer is charged for each child of a node that it reads, besides the name.
+/// The bytes that count towards a peer's rate limit for each child of a node that it reads, besides
+/// the name.
 const CHILD_BYTES: usize = 16;
 
 impl Handler<'_> {
@@ -40,15 +41,15 @@ impl Handler<'_> {
             view.ok_or(Code::NoNode)?
         };
         let listed: usize = view.children.iter().map(|name| CHILD_BYTES + name.len()).sum();
-        self.peer.reserve(view.stat().data_length + listed);
+        self.peer.add_bytes(view.stat().data_length + listed);
         self.hide_children(&names, &mut view);
         Ok(view)
     }
 
     /// Removes the groups and topics that the client may not describe from a list of children.
     fn hide_children(&self, parent: &[&str], view: &mut View) {
-        let rights = self.peer.rights(&self.service.broker);
-        if rights.are_unchecked() || path::permission(parent, false).is_some() {
+        let permissions = self.peer.permissions(&self.service.broker);
+        if permissions.are_unchecked() || path::permission(parent, false).is_some() {
             return;
         }
         view.children.retain(|child| {
@@ -56,7 +57,7 @@ impl Handler<'_> {
             names.push(child.as_str());
             let needed = path::permission(&names, false);
             needed.is_none_or(|(operation, resource, name)| {
-                rights.may_see(operation, resource, &name)
+                permissions.may_see(operation, resource, &name)
             })
         });
     }

@@ -77,7 +77,7 @@ impl Handler<'_> {
             Area::Metadata => {
                 let current = self.service.state().catalog().view(&names).ok_or(Code::NoNode)?;
                 let current = current.data.unwrap_or_default();
-                self.peer.reserve(current.len());
+                self.peer.add_bytes(current.len());
                 Box::pin(admin::update(&self.peer.local_admin, &names, &current, bytes)).await?;
             }
         }

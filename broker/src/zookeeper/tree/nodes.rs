@@ -1,6 +1,6 @@
 //! The tree of stored nodes.
 //!
-//! Every node except the root is among the children of its parent. A node's size is charged to the
+//! Every node except the root is among the children of its parent. A node's size counts towards the
 //! address of the client that last wrote it, so that one client cannot fill the tree. A change that
 //! fails leaves the tree as it was.
 
@@ -17,14 +17,14 @@ use super::view::View;
 /// The maximum size of the tree, without the reserve. A snapshot is at most twice as large as the
 /// tree.
 const BYTES_MAX: usize = 8 << 20;
-/// The room beyond [`BYTES_MAX`] for addresses that store little, so that consumers can still
+/// The space beyond [`BYTES_MAX`] for addresses that store little, so that consumers can still
 /// register after others have filled the tree.
 const RESERVE_BYTES: usize = 2 << 20;
-/// The reservation up to which an address may use the reserve.
+/// The usage up to which an address may use the reserve.
 const ADDRESS_RESERVE_BYTES: usize = 64 << 10;
-/// The maximum size of the nodes that are charged to one address.
+/// The maximum size of the nodes that count towards one address.
 const ADDRESS_BYTES_MAX: usize = 2 << 20;
-/// The size that a node is charged besides its path and its data.
+/// The overhead of a node, besides its path and its data.
 const NODE_BYTES: usize = 256;
 /// The parent of the nodes of groups.
 const CONSUMERS: &str = "/consumers";
@@ -33,7 +33,7 @@ const CONSUMERS: &str = "/consumers";
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Tree {
     nodes: BTreeMap<String, Node>,
-    /// The bytes that are charged to each address. No entry is zero.
+    /// The bytes that count towards each address. No entry is zero.
     reservations: BTreeMap<String, usize>,
 }
 
@@ -43,7 +43,7 @@ struct Node {
     children: BTreeSet<String>,
     /// The session of an ephemeral node.
     owner: Option<SessionId>,
-    /// The address that the node is charged to.
+    /// The address that the node counts towards.
     address: String,
     created: Stamp,
     modified: Stamp,
@@ -137,10 +137,10 @@ impl Tree {
         let old = size(path, node.data.as_ref());
         let new = size(path, data.as_ref());
         let growth = new.saturating_sub(old);
-        let charged = node.address.clone();
-        let own_growth = if charged == transaction.address { growth } else { new };
+        let accounted = node.address.clone();
+        let own_growth = if accounted == transaction.address { growth } else { new };
         self.check_headroom(transaction.address, own_growth, growth)?;
-        self.refund(&charged, old);
+        self.release(&accounted, old);
         self.reserve(transaction.address, new);
         let node = self.nodes.get_mut(path).expect("the node was found above");
         node.data = data;
@@ -162,7 +162,7 @@ impl Tree {
             return Err(Code::NotEmpty.into());
         }
         let node = self.nodes.remove(path).expect("the node was found above");
-        self.refund(&node.address, size(path, node.data.as_ref()));
+        self.release(&node.address, size(path, node.data.as_ref()));
         transaction.notify(EventKind::Deleted, path);
         self.update_parent(transaction, path);
         Ok(node.owner)
@@ -214,12 +214,12 @@ impl Tree {
         transaction.notify(EventKind::ChildrenChanged, parent);
     }
 
-    /// Returns the bytes that are charged to each address.
+    /// Returns the bytes that count towards each address.
     pub(super) fn reservations(&self) -> &BTreeMap<String, usize> {
         &self.reservations
     }
 
-    /// Checks that an address may be charged `own_growth` more bytes, and that the tree may grow by
+    /// Checks that an address may use `own_growth` more bytes, and that the tree may grow by
     /// `growth`.
     fn check_headroom(
         &self,
@@ -227,11 +227,11 @@ impl Tree {
         own_growth: usize,
         growth: usize,
     ) -> Result<(), Failure> {
-        let charged =
+        let accounted =
             self.reservations.get(address).copied().unwrap_or(0).saturating_add(own_growth);
         let bytes_max =
-            BYTES_MAX + if charged <= ADDRESS_RESERVE_BYTES { RESERVE_BYTES } else { 0 };
-        let (nodes, limit) = if charged > ADDRESS_BYTES_MAX {
+            BYTES_MAX + if accounted <= ADDRESS_RESERVE_BYTES { RESERVE_BYTES } else { 0 };
+        let (nodes, limit) = if accounted > ADDRESS_BYTES_MAX {
             ("the nodes written from this address", ADDRESS_BYTES_MAX)
         } else if growth > 0 && self.bytes().saturating_add(growth) > bytes_max {
             ("all nodes together", bytes_max)
@@ -242,11 +242,11 @@ impl Tree {
     }
 
     fn reserve(&mut self, address: &str, bytes: usize) {
-        let charged = self.reservations.entry(address.to_owned()).or_default();
-        *charged = charged.saturating_add(bytes);
+        let accounted = self.reservations.entry(address.to_owned()).or_default();
+        *accounted = accounted.saturating_add(bytes);
     }
 
-    fn refund(&mut self, address: &str, bytes: usize) {
+    fn release(&mut self, address: &str, bytes: usize) {
         let left = self.reservations.remove(address).unwrap_or(0).saturating_sub(bytes);
         if left > 0 {
             self.reserve(address, left);
@@ -277,8 +277,8 @@ impl Transaction<'_> {
     }
 }
 
-/// Returns the size that a node is charged. The tree, the parent and the session each keep a copy
-/// of the path.
+/// Returns the accounted size of a node. The tree, the parent and the session each keep a copy of
+/// the path.
 fn size(path: &str, data: Option<&Data>) -> usize {
     NODE_BYTES + 3 * path.len() + data.map_or(0, |data| data.0.len())
 }

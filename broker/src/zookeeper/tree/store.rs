@@ -20,7 +20,7 @@ use super::view::View;
 const SESSIONS_MAX: usize = 8192;
 /// The maximum number of sessions that were opened from one address.
 const ADDRESS_SESSIONS_MAX: usize = 512;
-/// The size that a session is charged besides its nodes.
+/// The overhead of a session, besides its nodes.
 const SESSION_BYTES: usize = 256;
 
 /// The value of a record in the log.

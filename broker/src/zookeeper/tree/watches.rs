@@ -11,7 +11,7 @@ use super::failure::Failure;
 /// The maximum size of the watches of one connection. It bounds the work of comparing all watches
 /// with new metadata.
 const CONNECTION_BYTES_MAX: usize = 512 << 10;
-/// The size that a watch is charged besides its paths.
+/// The overhead of a watch, besides its paths.
 const WATCH_BYTES: usize = 128;
 
 /// The part of a node that is watched.
@@ -122,7 +122,7 @@ impl Watches {
     }
 }
 
-/// Returns the size that a watch is charged. Its path is kept three times.
+/// Returns the accounted size of a watch. Its path is kept three times.
 fn size(path: &str) -> usize {
     WATCH_BYTES + 3 * path.len()
 }

@@ -1,4 +1,4 @@
-//! Decides whether a reader's schema resolves a writer's, with the verdicts, kinds and paths of
+//! Decides whether a reader's schema resolves a writer's, with the results, kinds and paths of
 //! Java's `SchemaCompatibility`.
 //!
 //! Logical types do not count, and names are compared without their namespaces.
@@ -27,7 +27,7 @@ pub(super) fn reasons(
         reader,
         writer,
         steps,
-        verdicts: BTreeMap::new(),
+        results: BTreeMap::new(),
         readable: Vec::new(),
         path: Vec::new(),
         place: Place::Top,
@@ -44,7 +44,7 @@ struct Comparison<'a> {
     reader: &'a Types,
     writer: &'a Types,
     steps: &'a mut Steps,
-    verdicts: BTreeMap<(Id, Id), Compatibility>,
+    results: BTreeMap<(Id, Id), Compatibility>,
     /// The pairs that were found readable, in order. Each may assume the pairs around it.
     readable: Vec<(Id, Id)>,
     path: Vec<Segment>,
@@ -55,7 +55,7 @@ struct Comparison<'a> {
     reasons: Vec<Incompatibility>,
 }
 
-/// The verdict on a pair of named types.
+/// The result for a pair of named types.
 #[derive(Clone, Copy)]
 enum Compatibility {
     /// It also stands for a pair that is being compared, which ends the recursion.
@@ -109,8 +109,8 @@ impl<'a> Comparison<'a> {
 
     fn probe(&mut self, branches: &[Type], writer: &Type) -> Result<bool, Invalid> {
         let was_probing = mem::replace(&mut self.is_probing, true);
-        let mut verdicts = branches.iter().map(|branch| self.types(branch, writer));
-        let found = verdicts.find(|verdict| *verdict != Ok(false));
+        let mut results = branches.iter().map(|branch| self.types(branch, writer));
+        let found = results.find(|compatibility| *compatibility != Ok(false));
         self.is_probing = was_probing;
         found.unwrap_or(Ok(false))
     }
@@ -120,14 +120,14 @@ impl<'a> Comparison<'a> {
         let old = &self.writer[writer];
         self.steps.take(new.aliases.len())?;
         let has_name = new.name.short() == old.name.short() || new.aliases.contains(&old.name);
-        match self.verdicts.get(&(reader, writer)) {
+        match self.results.get(&(reader, writer)) {
             _ if self.is_probing && !has_name => return Ok(false),
             Some(Compatibility::Readable) => return Ok(true),
             Some(Compatibility::Reported) => return Ok(false),
             Some(Compatibility::Unreadable) if self.is_probing => return Ok(false),
             Some(Compatibility::Unreadable) | None => {}
         }
-        self.verdicts.insert((reader, writer), Compatibility::Readable);
+        self.results.insert((reader, writer), Compatibility::Readable);
         let earlier = self.readable.len();
         let mut is_readable = has_name || self.refuse(&Fault::Name(&new.name, &old.name));
         is_readable &= self.bodies(new, old)?;
@@ -135,11 +135,11 @@ impl<'a> Comparison<'a> {
             self.readable.push((reader, writer));
         } else {
             for pair in self.readable.drain(earlier..) {
-                self.verdicts.remove(&pair);
+                self.results.remove(&pair);
             }
-            let verdict =
+            let compatibility =
                 if self.is_probing { Compatibility::Unreadable } else { Compatibility::Reported };
-            self.verdicts.insert((reader, writer), verdict);
+            self.results.insert((reader, writer), compatibility);
         }
         Ok(is_readable)
     }

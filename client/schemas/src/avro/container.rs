@@ -19,7 +19,7 @@ const SYNC_BYTES: usize = 16;
 /// The maximum size of the schema's text.
 const SCHEMA_BYTES_MAX: usize = 256 << 10;
 /// The maximum total size of the blocks after decompression.
-const UNPACKED_BYTES_MAX: usize = 1 << 20;
+const DECOMPRESSED_BYTES_MAX: usize = 1 << 20;
 /// The maximum number of blocks. Each one needs a new decompressor.
 const BLOCKS_MAX: usize = 1000;
 
@@ -33,8 +33,8 @@ pub fn decode_container(data: &[u8]) -> Result<Value, String> {
     let mut file = File(data.strip_prefix(MAGIC).ok_or("the value is not a container file")?);
     let Header { schema, codec } = file.header()?;
     let schema = parse(schema)?;
-    let (count, unpacked) = file.blocks(codec)?;
-    let mut objects = &unpacked[..];
+    let (count, decompressed) = file.blocks(codec)?;
+    let mut objects = &decompressed[..];
     decoding::run(&schema.types, schema.layout()?, |mut decoding| match count {
         1 => decoding.read(&mut objects),
         _ => (0..count).map(|_| decoding.read(&mut objects)).collect(),
@@ -74,13 +74,17 @@ impl<'a> File<'a> {
     /// Returns the number of objects in all blocks, and their bytes.
     fn blocks(&mut self, codec: &[u8]) -> Result<(u64, Vec<u8>), String> {
         let mut count = 0_u64;
-        let mut unpacked = Vec::new();
+        let mut decompressed = Vec::new();
         for _ in 0..=BLOCKS_MAX {
             if self.0.is_empty() {
-                return Ok((count, unpacked));
+                return Ok((count, decompressed));
             }
             count = count.saturating_add(self.long()?.unsigned_abs());
-            unpacked.extend(unpack(codec, self.bytes()?, UNPACKED_BYTES_MAX - unpacked.len())?);
+            decompressed.extend(decompress(
+                codec,
+                self.bytes()?,
+                DECOMPRESSED_BYTES_MAX - decompressed.len(),
+            )?);
             self.take(SYNC_BYTES)?;
         }
         Err(format!("the container file has more than {BLOCKS_MAX} blocks"))
@@ -109,7 +113,7 @@ fn parse(text: &[u8]) -> Result<Schema, String> {
     Schema::parse(&source).map_err(|why| why.to_string())
 }
 
-fn unpack(codec: &[u8], block: &[u8], limit: usize) -> Result<Vec<u8>, String> {
+fn decompress(codec: &[u8], block: &[u8], limit: usize) -> Result<Vec<u8>, String> {
     let (codec, block) = match codec {
         b"null" => (Compression::None, block),
         b"deflate" => return inflate(block, limit),
@@ -118,21 +122,21 @@ fn unpack(codec: &[u8], block: &[u8], limit: usize) -> Result<Vec<u8>, String> {
         b"zstandard" => (Compression::Zstd, block),
         other => return Err(format!("the codec {} is not supported", other.escape_ascii())),
     };
-    let unpacked = compression::decompress(codec, &Bytes::copy_from_slice(block), limit);
-    unpacked.map(Vec::from).map_err(|error| error.to_string())
+    let decompressed = compression::decompress(codec, &Bytes::copy_from_slice(block), limit);
+    decompressed.map(Vec::from).map_err(|error| error.to_string())
 }
 
 /// Decompresses raw deflate data with the decoder for gzip, which is the same format between a
 /// header and a trailer (RFC 1952).
 fn inflate(block: &[u8], limit: usize) -> Result<Vec<u8>, String> {
     let gzip = [&[0x1f, 0x8b, 8, 0, 0, 0, 0, 0, 0, 0xff], block].concat();
-    let mut unpacked = Vec::new();
+    let mut decompressed = Vec::new();
     let read = compression::reader(Compression::Gzip, &gzip)
-        .and_then(|reader| reader.take(limit as u64 + 1).read_to_end(&mut unpacked));
+        .and_then(|reader| reader.take(limit as u64 + 1).read_to_end(&mut decompressed));
     match read {
-        _ if unpacked.len() > limit => Err(format!("a block is larger than {limit} bytes")),
+        _ if decompressed.len() > limit => Err(format!("a block is larger than {limit} bytes")),
         // The decoder misses the trailer after it has returned all data.
         Err(error) if error.kind() != ErrorKind::UnexpectedEof => Err(error.to_string()),
-        _ => Ok(unpacked),
+        _ => Ok(decompressed),
     }
 }

@@ -12,7 +12,7 @@ use apache_avro::util::{max_allocation_bytes, max_decode_recursion_depth};
 use serde_json::{Number, Value};
 
 use super::DEPTH_MAX;
-use super::encoding::Rehearsal;
+use super::encoding::BranchProbe;
 use super::layout::Layout;
 use super::logical::Logical;
 use super::types::{Body, Definition, Kind, Type, Types};
@@ -61,20 +61,20 @@ pub(super) fn run(
 pub(super) struct Decoding<'a> {
     types: &'a Types,
     reader: GenericDatumReader<'a>,
-    rehearsal: Rehearsal<'a>,
+    branch_probe: BranchProbe<'a>,
     /// The number of bytes that may still be output.
-    room: usize,
+    bytes_left: usize,
 }
 
 impl<'a> Decoding<'a> {
     fn new(types: &'a Types, layout: &'a apache_avro::Schema) -> Result<Self, String> {
         // These limits hold for the whole process. The library counts more bytes for a field than
         // we do, and a level for each use of a name.
-        let room = OUTPUT_BYTES_MAX.load(Ordering::Relaxed);
-        max_allocation_bytes(2 * room);
+        let bytes_left = OUTPUT_BYTES_MAX.load(Ordering::Relaxed);
+        max_allocation_bytes(2 * bytes_left);
         max_decode_recursion_depth(2 * DEPTH_MAX);
         let reader = GenericDatumReader::builder(layout).build().map_err(explain)?;
-        Ok(Self { types, reader, rehearsal: Rehearsal::new(types), room })
+        Ok(Self { types, reader, branch_probe: BranchProbe::new(types), bytes_left })
     }
 
     /// Reads a value from the front of `data`.
@@ -87,7 +87,7 @@ impl<'a> Decoding<'a> {
         if depth > DEPTH_MAX {
             return Err(too_deep());
         }
-        self.charge(VALUE_BYTES)?;
+        self.count_bytes(VALUE_BYTES)?;
         match (&of.kind, datum) {
             (Kind::Union(branches), Datum::Union(index, datum)) => {
                 self.union(branches, index as usize, *datum, depth)
@@ -111,11 +111,11 @@ impl<'a> Decoding<'a> {
     ) -> Result<Value, String> {
         let branch = branches.get(index).ok_or(MISMATCH)?;
         let value = self.value(branch, datum, depth + 1)?;
-        if !self.rehearsal.needs_name(branches, index, &value, depth) {
+        if !self.branch_probe.needs_name(branches, index, &value, depth) {
             return Ok(value);
         }
         let label = self.types.label(branch);
-        self.charge(label.len()).map(|()| Value::from_iter([(label, value)]))
+        self.count_bytes(label.len()).map(|()| Value::from_iter([(label, value)]))
     }
 
     fn map(
@@ -139,7 +139,7 @@ impl<'a> Decoding<'a> {
             }
             (Body::Enum(choices), Datum::Enum(index, _)) => {
                 let symbol = choices.symbols.get(index as usize).ok_or(MISMATCH)?;
-                self.charge(symbol.len()).map(|()| symbol.as_str().into())
+                self.count_bytes(symbol.len()).map(|()| symbol.as_str().into())
             }
             (_, datum) => self.scalar(of.logical, datum),
         }
@@ -152,7 +152,7 @@ impl<'a> Decoding<'a> {
         datum: Datum,
         depth: usize,
     ) -> Result<(String, Value), String> {
-        self.charge(key.len())?;
+        self.count_bytes(key.len())?;
         Ok((key, self.value(of, datum, depth + 1)?))
     }
 
@@ -175,11 +175,11 @@ impl<'a> Decoding<'a> {
             }
             _ => return Err(MISMATCH.into()),
         };
-        self.charge(value.as_str().map_or(0, str::len)).map(|()| value)
+        self.count_bytes(value.as_str().map_or(0, str::len)).map(|()| value)
     }
 
-    fn charge(&mut self, bytes: usize) -> Result<(), String> {
-        self.room = self.room.checked_sub(bytes).ok_or(TOO_LARGE)?;
+    fn count_bytes(&mut self, bytes: usize) -> Result<(), String> {
+        self.bytes_left = self.bytes_left.checked_sub(bytes).ok_or(TOO_LARGE)?;
         Ok(())
     }
 }

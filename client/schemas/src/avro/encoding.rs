@@ -20,17 +20,18 @@ const WORK_BYTES_MAX: usize = 64 << 20;
 const VALUE_BYTES: usize = 16;
 
 pub(super) fn encode(types: &Types, value: &Value) -> Result<Vec<u8>, String> {
-    let mut encoding = Encoding { types, out: Vec::new(), room: WORK_BYTES_MAX, is_default: false };
+    let mut encoding =
+        Encoding { types, out: Vec::new(), bytes_left: WORK_BYTES_MAX, is_default: false };
     encoding.value(&types.root, value, 0).map_err(|failure| failure.to_string())?;
     Ok(encoding.out)
 }
 
-/// Finds the values that need the name of their union's branch. All its answers share one limit.
-pub(super) struct Rehearsal<'a>(Encoding<'a>);
+/// Finds the values that need the name of their union's branch. All its calls share one limit.
+pub(super) struct BranchProbe<'a>(Encoding<'a>);
 
-impl<'a> Rehearsal<'a> {
+impl<'a> BranchProbe<'a> {
     pub(super) fn new(types: &'a Types) -> Self {
-        Self(Encoding { types, out: Vec::new(), room: WORK_BYTES_MAX / 4, is_default: false })
+        Self(Encoding { types, out: Vec::new(), bytes_left: WORK_BYTES_MAX / 4, is_default: false })
     }
 
     /// Returns whether another branch than `own` would take a plain value, or the limit is reached.
@@ -46,11 +47,11 @@ impl<'a> Rehearsal<'a> {
         }
         let Self(encoding) = self;
         let types = encoding.types;
-        let rank = |index: usize| (reluctance(types, &branches[index]), index);
+        let rank = |index: usize| (branch_rank(types, &branches[index]), index);
         let mut earlier = (0..branches.len())
             .filter(|&index| branches[index].kind != Kind::Null && rank(index) < rank(own));
         encoding.out.clear();
-        encoding.charge(branches.len()).is_err()
+        encoding.count_bytes(branches.len()).is_err()
             || earlier.any(|index| {
                 let written = encoding.value(&branches[index], value, depth + 1);
                 !matches!(written, Err(Failure::Mismatch { .. }))
@@ -62,7 +63,7 @@ struct Encoding<'a> {
     types: &'a Types,
     out: Vec<u8>,
     /// The work that is left, in bytes.
-    room: usize,
+    bytes_left: usize,
     /// True within a field's default, which has Avro's own notation.
     is_default: bool,
 }
@@ -82,7 +83,7 @@ impl Encoding<'_> {
         if depth > DEPTH_MAX {
             return Err(Failure::TooDeep);
         }
-        self.charge(VALUE_BYTES + value.as_str().map_or(0, str::len))?;
+        self.count_bytes(VALUE_BYTES + value.as_str().map_or(0, str::len))?;
         match (&of.kind, value) {
             (Kind::Union(branches), _) => self.union(of, branches, value, depth),
             (Kind::Array(of), Value::Array(items)) => self.array(of, items, depth),
@@ -125,7 +126,7 @@ impl Encoding<'_> {
                 self.write_count(choices.positions[symbol]);
             }
             (Body::Fixed(size), _) => {
-                self.charge(*size)?;
+                self.count_bytes(*size)?;
                 let bytes = self.bytes(value, definition.logical, Some(*size));
                 let bytes =
                     bytes.filter(|it| it.len() == *size).ok_or_else(|| self.mismatch(of, value))?;
@@ -143,7 +144,7 @@ impl Encoding<'_> {
         depth: usize,
     ) -> Result<(), Failure> {
         for key in entries.keys() {
-            self.charge(VALUE_BYTES + key.len())?;
+            self.count_bytes(VALUE_BYTES + key.len())?;
             if !self.is_default && !record.positions.contains_key(key) {
                 let known = list(record.fields.iter().map(|field| field.name.as_str()));
                 return Err(self
@@ -152,7 +153,7 @@ impl Encoding<'_> {
             }
         }
         for field in &record.fields {
-            self.charge(field.name.len())?;
+            self.count_bytes(field.name.len())?;
             let written = match (entries.get(&field.name), &field.default) {
                 (Some(value), _) => self.value(&field.of, value, depth + 1),
                 (None, Some(default)) => self.default(&field.of, default, depth + 1),
@@ -187,7 +188,7 @@ impl Encoding<'_> {
     ) -> Result<(), Failure> {
         self.begin_block(entries.len());
         for (key, value) in entries {
-            self.charge(key.len())?;
+            self.count_bytes(key.len())?;
             self.write_bytes(key.as_bytes());
             self.value(of, value, depth + 1).map_err(|failure| failure.under(key))?;
         }
@@ -204,11 +205,11 @@ impl Encoding<'_> {
         value: &Value,
         depth: usize,
     ) -> Result<(), Failure> {
-        self.charge(branches.len() * VALUE_BYTES)?;
+        self.count_bytes(branches.len() * VALUE_BYTES)?;
         let mut attempts: Vec<_> = (0..branches.len()).map(|index| (index, value)).collect();
         attempts.retain(|(index, _)| value.is_null() == (branches[*index].kind == Kind::Null));
         if !self.is_default {
-            attempts.sort_by_key(|(index, _)| reluctance(self.types, &branches[*index]));
+            attempts.sort_by_key(|(index, _)| branch_rank(self.types, &branches[*index]));
         }
         let wrapped = self.unwrap_branch(branches, value);
         let is_branch_clear = wrapped.is_some() || attempts.len() == 1;
@@ -275,18 +276,18 @@ impl Encoding<'_> {
 
     /// Counts a message as work, because a union may discard many.
     fn fail(&mut self, why: String) -> Failure {
-        self.charge(why.len()).err().unwrap_or(Failure::Mismatch { path: Vec::new(), why })
+        self.count_bytes(why.len()).err().unwrap_or(Failure::Mismatch { path: Vec::new(), why })
     }
 
-    fn charge(&mut self, bytes: usize) -> Result<(), Failure> {
-        self.room = self.room.checked_sub(bytes).ok_or(Failure::TooLarge)?;
+    fn count_bytes(&mut self, bytes: usize) -> Result<(), Failure> {
+        self.bytes_left = self.bytes_left.checked_sub(bytes).ok_or(Failure::TooLarge)?;
         Ok(())
     }
 }
 
 /// Ranks the branches of a union. Types that would round a number, or take a string as bytes, come
 /// last.
-fn reluctance(types: &Types, branch: &Type) -> u8 {
+fn branch_rank(types: &Types, branch: &Type) -> u8 {
     match branch.kind {
         Kind::Double => 1,
         Kind::Float => 2,

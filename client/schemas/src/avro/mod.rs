@@ -1,4 +1,5 @@
-//! Avro, with the stored texts and the verdicts of Java's library, which Confluent's registry uses.
+//! Avro, with the stored texts and the compatibility rules of Java's library, which Confluent's
+//! registry uses.
 //!
 //! `apache-avro` decodes the values. Its parser is not used: it drops properties that the stored
 //! text must keep, refuses schemas that Java accepts, and copies a record for each alias and each

@@ -1,5 +1,5 @@
-//! Tests of Avro. Java's Avro 1.12.1 gives the same stored texts and verdicts. The container files
-//! were written by fastavro.
+//! Tests of Avro. Java's Avro 1.12.1 gives the same stored texts and compatibility results. The
+//! container files were written by fastavro.
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
@@ -181,7 +181,7 @@ fn a_comparison_gives_javas_kinds_and_paths() {
         (ORDER, ORDER, ""),
     ];
     for (reader, writer, expected) in pairs {
-        let reasons = compare(reader, writer).expect("a verdict");
+        let reasons = compare(reader, writer).expect("a result");
         let found: Vec<_> =
             reasons.iter().map(|reason| format!("{} {}", reason.kind, reason.path)).collect();
         assert_eq!(found.join(", "), *expected, "{reader} reads {writer}");
@@ -190,7 +190,7 @@ fn a_comparison_gives_javas_kinds_and_paths() {
 
 #[test]
 fn a_reason_names_the_field() {
-    let reasons = compare(&ORDER.replace("long", "int"), ORDER).expect("a verdict");
+    let reasons = compare(&ORDER.replace("long", "int"), ORDER).expect("a result");
     let expected = "The type in the field 'id' of 'shop.Order' is int in the {reader} schema, which \
                     cannot read long in the {writer} one. Keep the type, or use a union of both";
     assert_eq!(Vec::from_iter(reasons.iter().map(|reason| &reason.description)), [expected]);
@@ -214,7 +214,7 @@ fn values_have_the_specified_bytes_and_are_decoded_again() {
     let decimal = r#"{"type":"bytes","logicalType":"decimal","precision":4,"scale":2}"#;
     let wide = r#"{"type":"fixed","name":"D","size":3,"logicalType":"decimal","precision":4}"#;
     let uuid = r#"{"type":"fixed","name":"U","size":16,"logicalType":"uuid"}"#;
-    let twins = format!("[{}]", ["A", "B"].map(|it| record(it, &[r#"a: "int""#])).join(","));
+    let identical = format!("[{}]", ["A", "B"].map(|it| record(it, &[r#"a: "int""#])).join(","));
     let text_or_time = format!(r#"["string",{}]"#, logical("long", "timestamp-millis"));
     let cases: &[(&str, Value, &[u8])] = &[
         (r#"["float","long"]"#, json!(1), b"\x02\x02"),
@@ -223,8 +223,8 @@ fn values_have_the_specified_bytes_and_are_decoded_again() {
         (r#"["int","long"]"#, json!({"long": 1}), b"\x02\x02"),
         (r#"["int","long"]"#, json!(1_i64 << 31), b"\x02\x80\x80\x80\x80\x10"),
         (r#"["string","double"]"#, json!({"double": "NaN"}), b"\x02\0\0\0\0\0\0\xf8\x7f"),
-        (&twins, json!({"a": 1}), b"\0\x02"),
-        (&twins, json!({"B": {"a": 1}}), b"\x02\x02"),
+        (&identical, json!({"a": 1}), b"\0\x02"),
+        (&identical, json!({"B": {"a": 1}}), b"\x02\x02"),
         (&text_or_time, json!({"long": "1970-01-01T00:00:00Z"}), b"\x02\0"),
         (r#""float""#, json!("-inf"), b"\0\0\x80\xff"),
         (r#"{"type":"map","values":"int"}"#, json!({"a": 1, "b": 2}), b"\x04\x02a\x02\x02b\x04\0"),

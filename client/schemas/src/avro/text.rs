@@ -24,8 +24,11 @@ pub(super) fn json(types: &Types, form: Form) -> Result<Value, Invalid> {
 /// Fails if the stored text would mention a type without a namespace inside a namespace that has a
 /// type of the same name. The mention would then mean the other type.
 pub(super) fn check_mentions(types: &Types) -> Result<(), Invalid> {
-    let rivals = types.definitions.iter().map(|definition| definition.name.full()).collect();
-    Writer { rivals, ..Writer::new(types, Form::Stored) }.any(&types.root, "", 0).map(drop)
+    let conflicting_names =
+        types.definitions.iter().map(|definition| definition.name.full()).collect();
+    Writer { conflicting_names, ..Writer::new(types, Form::Stored) }
+        .any(&types.root, "", 0)
+        .map(drop)
 }
 
 /// Fails unless every form can be written and read again. A chain of names can nest more deeply
@@ -60,13 +63,18 @@ struct Writer<'a> {
     known: BTreeSet<Id>,
     is_normalized: bool,
     /// The full names that a mention of another type must not stand for.
-    rivals: BTreeSet<&'a str>,
+    conflicting_names: BTreeSet<&'a str>,
 }
 
 impl<'a> Writer<'a> {
     fn new(types: &'a Types, form: Form) -> Self {
         let known = if form == Form::Resolved { BTreeSet::new() } else { types.imported.clone() };
-        Self { types, known, is_normalized: form == Form::Normalized, rivals: BTreeSet::new() }
+        Self {
+            types,
+            known,
+            is_normalized: form == Form::Normalized,
+            conflicting_names: BTreeSet::new(),
+        }
     }
 
     fn any(&mut self, of: &Type, namespace: &str, depth: usize) -> Result<Value, Invalid> {
@@ -115,7 +123,9 @@ impl<'a> Writer<'a> {
     }
 
     fn mention(&self, name: &Name, namespace: &str) -> Result<Value, Invalid> {
-        if name.namespace().is_empty() && self.rivals.contains(&*format!("{namespace}.{name}")) {
+        if name.namespace().is_empty()
+            && self.conflicting_names.contains(&*format!("{namespace}.{name}"))
+        {
             return Err(Invalid::Malformed(format!(
                 "the type \"{name}\" has no namespace, so its name would mean \
                  \"{namespace}.{name}\" in the stored schema. Give it a namespace, or rename it"

@@ -7,7 +7,7 @@ use super::node::strings;
 
 /// A group of keywords that the comparison treats as a schema of its own.
 ///
-/// Confluent's verdicts depend on this division: `{"type": "string", "enum": ["a"]}` counts as an
+/// Confluent's results depend on this division: `{"type": "string", "enum": ["a"]}` counts as an
 /// `allOf` with two branches, and a list of types as an `anyOf`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(super) enum Facet {

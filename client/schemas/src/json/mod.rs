@@ -7,7 +7,6 @@ mod comparison;
 mod cycle;
 mod digest;
 mod draft;
-mod effort;
 mod facet;
 mod graph;
 mod node;
@@ -18,6 +17,7 @@ mod tests;
 mod text;
 mod validator;
 mod violation;
+mod work_limit;
 
 use std::sync::OnceLock;
 

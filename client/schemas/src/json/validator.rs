@@ -1,7 +1,7 @@
 //! The validation of values, with boon.
 //!
 //! boon never sees a user's text. It gets the graph as one document of draft 2020-12, so it has no
-//! reason to load anything, and it follows exactly the references that [`Effort`] has counted.
+//! reason to load anything, and it follows exactly the references that [`WorkLimit`] has counted.
 
 use std::collections::{BTreeSet, HashMap, HashSet};
 use std::fmt;
@@ -10,11 +10,11 @@ use boon::{Compiler, SchemaIndex, Schemas, SchemeUrlLoader};
 use serde_json::{Map, Value, json};
 
 use super::draft::Layout;
-use super::effort::Effort;
 use super::graph::Graph;
 use super::node::{Child, Node, NodeId, strings};
 use super::pattern::Pattern;
 use super::violation;
+use super::work_limit::WorkLimit;
 use crate::model::Steps;
 
 const URL: &str = "schema://registry/values";
@@ -58,7 +58,7 @@ impl Validator {
 
     /// Validates a value against the graph from which it was compiled.
     pub(super) fn validate(&self, graph: &Graph, value: &Value) -> Result<(), String> {
-        Effort::check(graph, &self.patterns, value)?;
+        WorkLimit::check(graph, &self.patterns, value)?;
         let result = self.schemas.validate(value, self.root);
         result.map_err(|error| {
             format!("the value does not match the schema {}", violation::describe(&error))
@@ -185,7 +185,8 @@ impl<'a> Document<'a> {
             "exclusiveMinimum" | "exclusiveMaximum" if value.is_boolean() => return None,
             // boon divides floats, and finds that 19.99 is not a multiple of 0.01.
             "multipleOf" if value.as_f64()?.fract() != 0.0 => return None,
-            // A format is only a note in the modern drafts. boon's check of a `regex` is quadratic.
+            // A format is only an annotation in the modern drafts. boon's check of a `regex` is
+            // quadratic.
             "format" if node.draft.is_modern() || value == "regex" => return None,
             "pattern" => (keyword, self.patterns.get(value.as_str()?)?.regex.as_str().into()),
             "required" => (keyword, strings(value).collect::<BTreeSet<_>>().into_iter().collect()),

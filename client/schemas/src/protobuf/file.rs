@@ -10,7 +10,7 @@ use prost_reflect::{DynamicMessage, ReflectMessage, Value};
 
 use super::size::Size;
 use super::wire::Budget;
-use super::{builtin, malformed, options, outline};
+use super::{builtin, definition_checks, malformed, options};
 use crate::model::Invalid;
 
 /// The name of the schema itself, as in the descriptors that Confluent returns.
@@ -55,7 +55,7 @@ impl File {
             Some(bytes) => decode(bytes, size)?,
             None => parse_text(name, text, size)?,
         };
-        outline::check(&proto, size)?;
+        definition_checks::check(&proto, size)?;
         if sent.is_none() {
             move_map_entries_last(&mut proto.message_type);
         }

@@ -10,8 +10,8 @@ use prost::Message;
 use prost_reflect::prost_types::FileDescriptorProto;
 use prost_reflect::{DescriptorPool, FileDescriptor};
 
+use super::definition_checks::NAME_BYTES_MAX;
 use super::file::{Dependency, File, Modifier, ROOT, with_header};
-use super::outline::NAME_BYTES_MAX;
 use super::size::{Size, limit};
 use super::{builtin, malformed, options};
 use crate::model::{Invalid, Source};

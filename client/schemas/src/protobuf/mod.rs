@@ -3,12 +3,12 @@
 mod builtin;
 mod change;
 mod comparison;
+mod definition_checks;
 mod field;
 mod file;
 mod json;
 mod linker;
 mod options;
-mod outline;
 mod printer;
 mod size;
 #[cfg(test)]

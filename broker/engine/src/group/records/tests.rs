@@ -165,19 +165,19 @@ fn a_truncated_or_corrupt_record_never_causes_a_panic() {
     for (name, bytes) in golden(LAYOUTS).chain(golden(BROKER)) {
         let Some(value) = bytes.value else { continue };
         let foreign = name.starts_with("consumer");
-        for cut in 0..value.len() {
-            let result = Record::decode(bytes.key.clone(), Some(value.slice(..cut)));
-            assert!(foreign || result.is_err(), "{name} cut to {cut}");
+        for length in 0..value.len() {
+            let result = Record::decode(bytes.key.clone(), Some(value.slice(..length)));
+            assert!(foreign || result.is_err(), "{name} truncated to {length}");
         }
         for at in 0..value.len() {
             let mut corrupt = value.to_vec();
             corrupt[at] ^= 0x7f;
             let _ = Record::decode(bytes.key.clone(), Some(corrupt.into()));
         }
-        for cut in 0..bytes.key.len() {
+        for length in 0..bytes.key.len() {
             assert!(
-                Record::decode(bytes.key.slice(..cut), None).is_err() || foreign,
-                "{name}'s key cut to {cut}"
+                Record::decode(bytes.key.slice(..length), None).is_err() || foreign,
+                "{name}'s key truncated to {length}"
             );
         }
     }

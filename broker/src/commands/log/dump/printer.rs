@@ -21,7 +21,7 @@ pub(super) enum Style {
     Yaml,
 }
 
-/// Prints the items of each file in turn.
+/// Prints the items of one file after another.
 pub(super) struct Printer<'a> {
     out: &'a mut (dyn Write + Send),
     style: Style,
@@ -73,7 +73,7 @@ impl<'a> Printer<'a> {
         writeln!(self.out)
     }
 
-    /// Prints what is wrong with the file, and where.
+    /// Prints a problem in the file, with its position.
     pub(super) fn damage(&mut self, position: Option<u64>, what: &str) -> io::Result<()> {
         if !self.damaged_here {
             self.damaged_here = true;

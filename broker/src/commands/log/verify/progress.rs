@@ -48,7 +48,7 @@ impl Drop for Progress {
     }
 }
 
-#[expect(clippy::disallowed_methods, reason = "paces the progress line")]
+#[expect(clippy::disallowed_methods, reason = "limits the updates of the progress line")]
 fn now() -> Instant {
     Instant::now()
 }

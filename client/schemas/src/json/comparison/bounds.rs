@@ -77,7 +77,7 @@ impl Check<'_, '_> {
         }
     }
 
-    /// Notes a constraint that only the reader has.
+    /// Reports a constraint that only the reader has.
     pub(super) fn keyword_added(&mut self, keyword: &str, kind: &'static str) {
         let description = format!(
             "only the {{reader}} schema has '{keyword}', so it may refuse the {{writer}} \

@@ -1,4 +1,4 @@
-//! The check of one pair, which takes the verdicts on the pairs inside it as they stand.
+//! The check of one pair, which uses the current results for the pairs inside it.
 
 use super::Comparison;
 use super::part::{Pair, Part};
@@ -18,7 +18,7 @@ pub(super) struct Check<'c, 'a> {
 pub(super) struct Outcome<'a> {
     /// Each has its path from the pair.
     pub(super) findings: Vec<(String, Finding<'a>)>,
-    /// The pairs that it took to be compatible.
+    /// The pairs that it assumed to be compatible.
     pub(super) assumptions: Vec<Pair<'a>>,
 }
 
@@ -67,14 +67,14 @@ impl<'c, 'a> Check<'c, 'a> {
         is_compatible
     }
 
-    /// Notes a fault.
+    /// Reports an incompatibility.
     pub(super) fn fault(&mut self, path: &str, kind: &'static str, description: impl Into<String>) {
         self.outcome
             .findings
             .push((path.into(), Finding::Fault { kind, description: description.into() }));
     }
 
-    /// Notes a fault that the lenient policy allows.
+    /// Reports an incompatibility that the lenient policy allows.
     pub(super) fn strict_fault(&mut self, path: &str, kind: &'static str, description: &str) {
         if self.comparison.policy == Policy::Strict {
             self.fault(path, kind, description);

@@ -1,4 +1,4 @@
-//! Finds the reasons why one schema cannot read the data of another, with Confluent's verdicts.
+//! Finds the reasons why one schema cannot read the data of another, by Confluent's rules.
 //!
 //! Schemas are recursive, so a pair of subschemas counts as compatible until a [`Check`] finds a
 //! fault in it. The pairs that relied on it are then checked again. This needs no recursion, and it
@@ -37,7 +37,7 @@ pub(super) struct Comparison<'a> {
     failed: HashSet<Pair<'a>>,
     /// The pairs that count as compatible, each with those that rely on it.
     assumed: HashMap<Pair<'a>, Vec<Pair<'a>>>,
-    /// New pairs join at the front, so that a repeated check sees many verdicts at once.
+    /// New pairs join at the front, so that a repeated check sees many results at once.
     queue: VecDeque<Pair<'a>>,
     queued: HashSet<Pair<'a>>,
     patterns: HashMap<&'a str, Option<Pattern>>,

@@ -28,7 +28,7 @@ pub(super) struct Pair<'a> {
 pub(super) struct Branch<'a> {
     pub(super) part: Part<'a>,
     /// Equal for branches with the same text, and for the same facet of two nodes.
-    pub(super) likeness: (u64, Facet),
+    pub(super) fingerprint: (u64, Facet),
 }
 
 impl<'a> Part<'a> {
@@ -75,7 +75,7 @@ impl<'a> Part<'a> {
 
     /// Returns its distinct branches.
     pub(super) fn branches(self) -> Vec<Branch<'a>> {
-        let of_facet = |facet| Branch { part: Self { facet, ..self }, likeness: (0, facet) };
+        let of_facet = |facet| Branch { part: Self { facet, ..self }, fingerprint: (0, facet) };
         let mut branches: Vec<_> = match self.facet {
             Facet::Whole => self.node.facets.iter().copied().map(of_facet).collect(),
             Facet::Types => strings(self.node.get("type"))
@@ -88,14 +88,14 @@ impl<'a> Part<'a> {
                 children
                     .map(|child| Branch {
                         part: self.at(child.node),
-                        likeness: (child.digest, Facet::Whole),
+                        fingerprint: (child.digest, Facet::Whole),
                     })
                     .collect()
             }
             _ => Vec::new(),
         };
         let mut seen = HashSet::new();
-        branches.retain(|branch| seen.insert(branch.likeness));
+        branches.retain(|branch| seen.insert(branch.fingerprint));
         branches
     }
 

@@ -14,7 +14,7 @@ impl<'a> Check<'_, 'a> {
         let writer = self.writer;
         let readers = reader.branches();
         let writers = writer.branches();
-        // It asks for all verdicts at once. Otherwise, each failure would repeat this check.
+        // All branches are queued at once. Otherwise, each failure would repeat this check.
         let mut is_found = false;
         if readers.len() == 1 || reader.combinator() != Some(Combinator::All) {
             for branch in readers.iter() {
@@ -85,20 +85,22 @@ impl<'a> Check<'_, 'a> {
         let mut matching =
             Matching { partners: vec![None; few.len()], owners: vec![None; many.len()] };
         // Most branches do not change. Pairing those first keeps a large union linear.
-        let twins: HashMap<_, _> =
-            many.iter().enumerate().map(|(index, branch)| (branch.likeness, index)).collect();
+        let identical: HashMap<_, _> =
+            many.iter().enumerate().map(|(index, branch)| (branch.fingerprint, index)).collect();
         for (index, &branch) in few.iter().enumerate() {
-            if let Some(&twin) = twins.get(&branch.likeness)
+            if let Some(&twin) = identical.get(&branch.fingerprint)
                 && fits(self, branch, many[twin])
             {
                 matching.join(index, twin);
             }
         }
         for index in 0..few.len() {
-            let candidates = |seeker: usize| {
+            let candidates = |left_vertex: usize| {
                 self.comparison.steps.take(many.len())?;
                 self.comparison.bytes_left.take(many.len() * size_of::<Pair<'_>>())?;
-                Ok((0..many.len()).filter(|&other| fits(self, few[seeker], many[other])).collect())
+                Ok((0..many.len())
+                    .filter(|&other| fits(self, few[left_vertex], many[other]))
+                    .collect())
             };
             if matching.partners[index].is_none() && !matching.extend(index, candidates)? {
                 return Ok(false);
@@ -111,36 +113,38 @@ impl<'a> Check<'_, 'a> {
 /// Tells whether two branches can be partners.
 type Fits<C, B> = fn(&mut C, B, B) -> bool;
 
-/// A matching in a bipartite graph, between seekers and candidates.
+/// A maximum matching in a bipartite graph (Kuhn's algorithm). The right vertices are the
+/// candidates.
 struct Matching {
-    /// The candidate of each seeker.
+    /// The candidate of each left vertex.
     partners: Vec<Option<usize>>,
-    /// The seeker of each candidate.
+    /// The left vertex of each candidate.
     owners: Vec<Option<usize>>,
 }
 
 impl Matching {
-    /// Joins two, and returns the seeker's former partner.
-    fn join(&mut self, seeker: usize, candidate: usize) -> Option<usize> {
-        self.owners[candidate] = Some(seeker);
-        self.partners[seeker].replace(candidate)
+    /// Matches two vertices, and returns the left one's former partner.
+    fn join(&mut self, left_vertex: usize, candidate: usize) -> Option<usize> {
+        self.owners[candidate] = Some(left_vertex);
+        self.partners[left_vertex].replace(candidate)
     }
 
-    /// Finds a partner for one more seeker, and moves others along an augmenting path if it must.
+    /// Finds a partner for one more left vertex, and moves others along an augmenting path if it
+    /// must.
     fn extend(
         &mut self,
         start: usize,
         mut candidates: impl FnMut(usize) -> Result<Vec<usize>, Invalid>,
     ) -> Result<bool, Invalid> {
         let mut wanted_by = HashMap::new();
-        let mut seekers = VecDeque::from([start]);
-        while let Some(seeker) = seekers.pop_front() {
-            for candidate in candidates(seeker)? {
-                if *wanted_by.entry(candidate).or_insert(seeker) != seeker {
+        let mut left_vertices = VecDeque::from([start]);
+        while let Some(left_vertex) = left_vertices.pop_front() {
+            for candidate in candidates(left_vertex)? {
+                if *wanted_by.entry(candidate).or_insert(left_vertex) != left_vertex {
                     continue;
                 }
                 if let Some(owner) = self.owners[candidate] {
-                    seekers.push_back(owner);
+                    left_vertices.push_back(owner);
                     continue;
                 }
                 let mut freed = Some(candidate);

@@ -83,7 +83,7 @@ impl Printer<'_> {
             self.ordered(declared.filter(|field| declared_oneof(field).is_none()).map(Into::into));
         self.text.section(fields.len());
         for field in fields.chunks(1) {
-            self.make_room(field, nested);
+            self.preceding_messages(field, nested);
             self.fields(message.full_name(), field);
         }
     }
@@ -101,7 +101,7 @@ impl Printer<'_> {
         }
         self.text.section(oneofs.len());
         for (fields, oneof) in oneofs {
-            self.make_room(&fields, nested);
+            self.preceding_messages(&fields, nested);
             self.text.open(&format!("oneof {} {{", oneof.name()));
             self.option_section(message.full_name(), &oneof.options());
             self.text.section(fields.len());
@@ -121,7 +121,7 @@ impl Printer<'_> {
         while let Some(extendee) = extensions.first().map(|first| first.extendee().to_owned()) {
             let fields =
                 self.ordered(extensions.extract_if(.., |field| field.extendee() == extendee));
-            self.make_room(&fields, nested);
+            self.preceding_messages(&fields, nested);
             self.text.open(&format!("extend {} {{", self.type_name(scope, &extendee)));
             self.fields(scope, &fields);
             self.text.end_definition();
@@ -137,16 +137,16 @@ impl Printer<'_> {
     }
 
     /// Prints the messages that must precede those which these fields define.
-    fn make_room(&mut self, fields: &[Field], nested: &mut Nested) {
+    fn preceding_messages(&mut self, fields: &[Field], nested: &mut Nested) {
         let defined = fields.iter().filter(|field| field.is_group()).count();
         if defined > 0 {
-            self.messages_in_turn(nested);
+            self.messages_before_next_group(nested);
             nested.next += defined;
         }
     }
 
     /// Prints the messages up to the next index that belongs to a group.
-    pub(super) fn messages_in_turn(&mut self, nested: &mut Nested) {
+    pub(super) fn messages_before_next_group(&mut self, nested: &mut Nested) {
         while let Some((_, message)) =
             nested.declared.pop_front_if(|(index, _)| *index <= nested.next)
         {

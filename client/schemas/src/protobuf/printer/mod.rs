@@ -82,7 +82,7 @@ impl Printer<'_> {
         let extensions: Vec<_> = file.extensions().map(Into::into).collect();
         let mut nested = Nested::new(file.messages(), &extensions);
         self.text.section(nested.remaining() + file.enums().len());
-        self.messages_in_turn(&mut nested);
+        self.messages_before_next_group(&mut nested);
         for enumeration in file.enums() {
             self.enumeration(&enumeration);
         }

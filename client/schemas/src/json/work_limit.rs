@@ -15,13 +15,13 @@ const DEPTH_MAX: usize = 100;
 /// Visits every subschema that boon may apply to a value, before boon does.
 ///
 /// boon has no limits, and unions with references can make its work exponential.
-pub(super) struct Effort<'a> {
+pub(super) struct WorkLimit<'a> {
     graph: &'a Graph,
     patterns: &'a Patterns,
     steps_left: usize,
 }
 
-impl<'a> Effort<'a> {
+impl<'a> WorkLimit<'a> {
     /// Fails if the validation of a value could be too deep or too slow.
     pub(super) fn check(
         graph: &'a Graph,

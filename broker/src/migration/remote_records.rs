@@ -1,5 +1,5 @@
-//! Histories: the records that only an object store has. Kafka and Sapwood cannot read each other's
-//! objects.
+//! Remote-only records: those that only an object store has. Kafka and Sapwood cannot read each
+//! other's objects.
 
 use std::collections::BTreeSet;
 use std::io;
@@ -25,7 +25,7 @@ pub(super) fn enables_tiering(key: &str, value: &str) -> bool {
     key == "remote.storage.enable" && bool::parse(value) == Ok(true)
 }
 
-/// Refuses a release that would lose a history, unless its topic is in `local_only`.
+/// Refuses a release that would lose remote-only records, unless their topic is in `local_only`.
 pub(super) fn check_release(
     dirs: &[PathBuf],
     image: &Image,
@@ -33,7 +33,7 @@ pub(super) fn check_release(
 ) -> Result<(), Failure> {
     let mut topics = BTreeSet::new();
     for dir in dirs {
-        let found = topics_with_history(dir, image);
+        let found = topics_with_remote_only_records(dir, image);
         topics.append(&mut found.map_err(|error| Failure::other("read the log starts", &error))?);
     }
     let lost = topics.iter().map(ToString::to_string).filter(|name| !local_only.contains(name));
@@ -46,7 +46,7 @@ pub(super) fn check_release(
 }
 
 /// Returns the topics with a replica in this log dir that begins after the start of its log.
-fn topics_with_history(dir: &Path, image: &Image) -> io::Result<BTreeSet<TopicName>> {
+fn topics_with_remote_only_records(dir: &Path, image: &Image) -> io::Result<BTreeSet<TopicName>> {
     let mut topics = BTreeSet::new();
     if image.remote().is_empty() {
         return Ok(topics);

@@ -1,4 +1,4 @@
-//! The stage on which the demo's clients run: their cluster, and the signal to stop.
+//! The context that the demo's clients share: their cluster, and the signal to stop.
 
 use std::time::Duration;
 
@@ -17,13 +17,13 @@ use super::LOGS;
 const SESSION_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The cluster, and the signal to stop.
-pub(super) struct Stage {
+pub(super) struct DemoContext {
     brokers: Vec<Address>,
     running: watch::Receiver<()>,
 }
 
-impl Stage {
-    /// Returns the stage, and a value that keeps its clients running until it is dropped.
+impl DemoContext {
+    /// Returns the context, and a value that keeps its clients running until it is dropped.
     pub(super) fn new(brokers: Vec<Address>) -> (Self, watch::Sender<()>) {
         let (sender, running) = watch::channel(());
         (Self { brokers, running }, sender)
