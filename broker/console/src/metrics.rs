@@ -82,7 +82,7 @@ pub(crate) async fn text(console: &Console, compat: &[Compat]) -> Result<String,
             observe::process(&console, page);
             observe::broker(&broker, &image, page);
             partitions.write(page);
-            link::metrics::observe(&broker, page);
+            link::metrics::observe(broker.links(), page);
             group_metrics::write(&groups, offsets_max, page);
             quotas(&broker, page);
             if let Some(facts) = &facts {

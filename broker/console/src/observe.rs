@@ -35,7 +35,7 @@ pub(crate) fn broker(broker: &Broker, image: &Image, page: &mut Page) {
     queues(broker, page);
     cluster(broker, image, page);
     quorum(broker, page);
-    broker.observe_backups(page);
+    broker.backups().observe(page);
     // There is no request queue: the thread that reads a request also handles it.
     page.sample(&REQUEST_QUEUE, &[], 0.0);
 }

@@ -226,7 +226,7 @@ impl Usage {
             disks: paths.zip(disks).collect(),
             topics,
             hanging: hanging.take(HANGING_MAX).collect(),
-            store: broker.describe_store().map(Store),
+            store: broker.backups().describe_store().map(Store),
         }
     }
 

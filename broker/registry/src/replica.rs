@@ -121,7 +121,7 @@ async fn catch_up(broker: &Arc<Broker>, old: Option<Snapshot>) -> Result<Snapsho
 }
 
 async fn read(broker: &Arc<Broker>, after: SchemaCursor) -> Result<Part, SchemaLogError> {
-    let part = broker.read_schema_log(after).await?;
+    let part = broker.schema_log().read(after).await?;
     run(broker, !part.batches.is_empty(), move || Part::decode(after, &part)).await
 }
 

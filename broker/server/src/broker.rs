@@ -20,7 +20,7 @@ use crate::context::NodeContext;
 use crate::coordinators::Coordinators;
 use crate::coordinators::groups::Groups;
 use crate::coordinators::transactions::Transactions;
-use crate::link::sources::LinkSources;
+use crate::link::LinkManager;
 use crate::logs::Partitions;
 use crate::logs::hosted::Registry;
 use crate::logs::notices::Notices;
@@ -30,6 +30,7 @@ use crate::peers::clock_check::ClockCheck;
 use crate::queues::Queues;
 use crate::replication::Replication;
 use crate::scheduling::{FairScheduler, MemoryPools};
+use crate::schemas::SchemaLog;
 use crate::telemetry::Metrics;
 
 /// The least memory for other nodes, in bytes. They get half as much as the clients otherwise.
@@ -48,10 +49,11 @@ pub struct Broker {
     pub(crate) partitions: Arc<Partitions>,
     pub(crate) access: Arc<Access>,
     pub(crate) coordinators: Arc<Coordinators>,
-    pub(crate) backups: Backups,
+    pub(crate) backups: Arc<Backups>,
     pub(crate) replication: Arc<Replication>,
     pub(crate) queues: Arc<Queues>,
-    pub(crate) links: LinkSources,
+    pub(crate) links: Arc<LinkManager>,
+    pub(crate) schema_log: SchemaLog,
     pub(crate) records: RecordResources,
 }
 
@@ -238,6 +240,21 @@ impl Broker {
     /// Returns the transaction coordinators.
     pub fn transactions(&self) -> &Arc<Transactions> {
         &self.coordinators.transactions
+    }
+
+    /// Returns the state of the backups and of the object store.
+    pub fn backups(&self) -> &Backups {
+        &self.backups
+    }
+
+    /// Returns the links to other clusters.
+    pub fn links(&self) -> &LinkManager {
+        &self.links
+    }
+
+    /// Returns the log of the schema registry.
+    pub fn schema_log(&self) -> &SchemaLog {
+        &self.schema_log
     }
 
     /// Returns the state of replication.

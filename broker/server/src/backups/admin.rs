@@ -14,28 +14,28 @@ use protocol::extension::{ForeignRecords, ListedBackup};
 use storage::remote::{REMOTE_SEGMENTS_PREFIX, RemoteSegmentName};
 use tokio::time::timeout;
 
+use super::Backups;
 use super::backup_generation::{BackupGeneration, enable_feature};
 use super::listing::{Listing, Read};
 use super::{REQUESTS_MAX, compute, require_bucket, store_failed};
-use crate::Broker;
 use crate::logs::remote::bucket::Bucket;
 
 /// The time for which the remote segments of foreign backups are counted. A client waits for it.
 const COUNT_LIMIT: Duration = Duration::from_secs(10);
 
 /// Describes the backups in this broker's store, oldest first.
-pub(crate) async fn list(broker: &Broker) -> Result<Vec<ListedBackup>, ApiError> {
-    let bucket = require_bucket(broker)?;
-    let _turn = broker.backups.turn.lock().await;
+pub(crate) async fn list(backups: &Backups) -> Result<Vec<ListedBackup>, ApiError> {
+    let bucket = require_bucket(backups)?;
+    let _turn = backups.turn.lock().await;
     let listing = Listing::fetch(bucket).await?;
-    let image = broker.image();
-    let date = broker.date();
+    let image = backups.node.image();
+    let date = backups.node.date();
     let unrelated = BTreeSet::from_iter(listing.unrelated(image.remote()));
     let mut described = Vec::new();
     for group in Vec::from_iter(listing.backups()).chunks(REQUESTS_MAX) {
         let mut checks = Vec::new();
         for (name, _) in group {
-            checks.push(is_damaged(broker, bucket, &listing, name, &image));
+            checks.push(is_damaged(backups, bucket, &listing, name, &image));
         }
         for (&(name, bytes), is_damaged) in group.iter().zip(try_join_all(checks).await?) {
             described.push(ListedBackup {
@@ -56,7 +56,7 @@ pub(crate) async fn list(broker: &Broker) -> Result<Vec<ListedBackup>, ApiError>
 
 /// Returns whether known damage affects a backup. Only then does this cost a request.
 async fn is_damaged(
-    broker: &Broker,
+    backups: &Backups,
     bucket: &Bucket,
     listing: &Listing,
     name: &BackupName,
@@ -66,7 +66,7 @@ async fn is_damaged(
     if damage.is_empty() || name.kind == BackupKind::Empty {
         return Ok(false);
     }
-    match listing.read(broker, bucket, name, Retries::FEW).await? {
+    match listing.read(backups, bucket, name, Retries::FEW).await? {
         Read::Intact(backup) => Ok(damage.affects(name, &backup)),
         Read::Damaged | Read::Expired => Ok(true),
     }
@@ -75,14 +75,14 @@ async fn is_damaged(
 /// Makes the foreign backups with these keys this cluster's, so that they expire. Without
 /// `accepts_loss`, it must have been restored from them.
 pub(crate) async fn claim(
-    broker: &Broker,
+    backups: &Backups,
     keys: Vec<String>,
     accepts_loss: bool,
 ) -> Result<(), ApiError> {
-    let bucket = require_writable(broker)?;
-    let _turn = broker.backups.turn.lock().await;
+    let bucket = require_writable(backups)?;
+    let _turn = backups.turn.lock().await;
     let listing = Listing::fetch(bucket).await?;
-    let image = broker.image();
+    let image = backups.node.image();
     let keys = BTreeSet::from_iter(keys);
     let foreign = listing.foreign(image.remote());
     if let Some(new) = foreign.iter().find(|name| !keys.contains(&name.key())) {
@@ -101,50 +101,55 @@ pub(crate) async fn claim(
     if foreign.is_empty() {
         return Ok(());
     }
-    enable_feature(broker).await?;
+    enable_feature(backups).await?;
     if !listing.has_own(image.remote())
         && !foreign.iter().any(|name| is_ancestor(name, image.remote()))
     {
-        suspect_all_remote_segments(broker).await?;
+        suspect_all_remote_segments(backups).await?;
     }
-    let backups = foreign.iter().map(|name| (name.series, name.backup_generation)).collect();
-    broker.node.controller.submit(ClaimBackups { backups, time: broker.date() }).await?
+    let generations = foreign.iter().map(|name| (name.series, name.backup_generation)).collect();
+    backups
+        .node
+        .controller
+        .submit(ClaimBackups { backups: generations, time: backups.node.date() })
+        .await?
 }
 
 /// Writes the first backup into a store that has none, although the cluster has uploaded records
 /// elsewhere.
-pub(crate) async fn initialize(broker: &Broker) -> Result<(), ApiError> {
-    let bucket = require_writable(broker)?;
-    let _turn = broker.backups.turn.lock().await;
+pub(crate) async fn initialize(backups: &Backups) -> Result<(), ApiError> {
+    let bucket = require_writable(backups)?;
+    let _turn = backups.turn.lock().await;
     if !Listing::fetch(bucket).await?.backups().is_empty() {
         return refuse("the store already has backups; see `sapwood cluster backups`".to_owned());
     }
     let backup_generation =
-        BackupGeneration::begin(broker, broker.node.platform.random.uuid()).await?;
-    suspect_all_remote_segments(broker).await?;
-    backup_generation.announce(broker, bucket).await
+        BackupGeneration::begin(backups, backups.node.platform.random.uuid()).await?;
+    suspect_all_remote_segments(backups).await?;
+    backup_generation.announce(backups, bucket).await
 }
 
 /// Reports all remote segments as missing, before a store without this cluster's backups becomes
 /// its own. Leaders then upload what they still have, and no backup counts as good without the
 /// rest.
-async fn suspect_all_remote_segments(broker: &Broker) -> Result<(), ApiError> {
-    let found = broker.image().remote().offset_ranges().map(DamagedItem::RemoteSegments).collect();
-    broker.partitions.report_damage(ReportDamage { found, cleared: Vec::new() }).await
+async fn suspect_all_remote_segments(backups: &Backups) -> Result<(), ApiError> {
+    let found =
+        backups.node.image().remote().offset_ranges().map(DamagedItem::RemoteSegments).collect();
+    backups.partitions.report_damage(ReportDamage { found, cleared: Vec::new() }).await
 }
 
 /// Returns the records that only the foreign backups keep in the store.
-pub(crate) async fn describe_foreign(broker: &Broker) -> Result<ForeignRecords, ApiError> {
-    let bucket = require_bucket(broker)?;
-    let _turn = broker.backups.turn.lock().await;
+pub(crate) async fn describe_foreign(backups: &Backups) -> Result<ForeignRecords, ApiError> {
+    let bucket = require_bucket(backups)?;
+    let _turn = backups.turn.lock().await;
     let listing = Listing::fetch(bucket).await?;
-    let image = broker.image();
+    let image = backups.node.image();
     let own = RemoteOffsetRanges::from_iter(image.remote().offset_ranges());
     let mut remote_segments = RemoteOffsetRanges::default();
     let mut incremental_segments = BTreeSet::new();
     let mut topics = BTreeSet::new();
     for name in listing.foreign(image.remote()) {
-        let Read::Intact(backup) = listing.read(broker, bucket, name, Retries::FEW).await? else {
+        let Read::Intact(backup) = listing.read(backups, bucket, name, Retries::FEW).await? else {
             continue;
         };
         // A restore has downloaded the incremental segments.
@@ -153,7 +158,7 @@ pub(crate) async fn describe_foreign(broker: &Broker) -> Result<ForeignRecords, 
             backup.incremental_segments.iter().copied().filter(|_| has_other_incremental_segments),
         );
         let records = backup.records;
-        let old = compute(broker, move || Image::default().apply(&records)).await?;
+        let old = compute(backups, move || Image::default().apply(&records)).await?;
         for log in &backup.logs {
             let mut is_affected = has_other_incremental_segments && log.slice_sequence.is_some();
             for range in RemoteOffsetRange::of_log(log.partition, &log.remote)
@@ -201,8 +206,8 @@ async fn count_bytes(
     Ok(())
 }
 
-fn require_writable(broker: &Broker) -> Result<&Bucket, ApiError> {
-    let bucket = require_bucket(broker)?;
+fn require_writable(backups: &Backups) -> Result<&Bucket, ApiError> {
+    let bucket = require_bucket(backups)?;
     bucket.check_writable().or_else(|error| refuse(error.message))?;
     Ok(bucket)
 }

@@ -13,10 +13,10 @@ use tokio::time::timeout;
 use tracing::debug;
 use uuid::Uuid;
 
+use super::Backups;
 use super::backup_generation::BackupGeneration;
 use super::compute;
 use super::snapshot::{self, Step};
-use crate::Broker;
 use crate::logs::remote::upload::is_uploaded;
 use crate::peers::Lane;
 
@@ -25,16 +25,16 @@ pub(super) type Responses = Vec<(NodeId, Bytes)>;
 
 /// An attempt.
 pub(super) struct Attempt<'a> {
-    broker: &'a Arc<Broker>,
+    backups: &'a Arc<Backups>,
     number: i64,
     /// The brokers that have ended each step so far.
     brokers: Vec<NodeId>,
 }
 
 impl<'a> Attempt<'a> {
-    pub(super) fn new(broker: &'a Arc<Broker>) -> Self {
-        let brokers = broker.image().brokers().active().map(|it| it.id).collect();
-        Self { broker, number: broker.node.platform.random.seed().cast_signed(), brokers }
+    pub(super) fn new(backups: &'a Arc<Backups>) -> Self {
+        let brokers = backups.node.image().brokers().active().map(|it| it.id).collect();
+        Self { backups, number: backups.node.platform.random.seed().cast_signed(), brokers }
     }
 
     /// Returns a value that stays the same while no log changes, or `None` unless all brokers have
@@ -58,45 +58,45 @@ impl<'a> Attempt<'a> {
         backup_generation: &BackupGeneration,
     ) -> Result<Assembly, ApiError> {
         let responses = self.run(Step::Report, backup_generation.series).await;
-        let broker = Arc::clone(self.broker);
+        let backups = Arc::clone(self.backups);
         let image = Arc::clone(&backup_generation.image);
         let assemble = move || {
             let decode = |(_, bytes): &(_, Bytes)| BrokerReport::take(&mut Reader::new(bytes)).ok();
             let is_backed_up = |name: &TopicName| {
-                is_uploaded(name, &broker.partitions.resolve_topic(&image, name))
+                is_uploaded(name, &backups.partitions.resolve_topic(&image, name))
             };
             Assembly::new(&image, responses.iter().filter_map(decode).collect(), is_backed_up)
         };
-        compute(self.broker, assemble).await
+        compute(self.backups, assemble).await
     }
 
     /// Runs a step on all brokers. One that fails takes no further part.
     async fn run(&mut self, step: Step, series: Uuid) -> Responses {
-        let backup_generation = self.broker.image().remote().last_number().cast_signed();
+        let backup_generation = self.backups.node.image().remote().last_number().cast_signed();
         let request =
             TakeBackup { step: step as i8, attempt: self.number, series, backup_generation };
         let results = join_all(self.brokers.iter().map(|to| self.call(*to, step, &request))).await;
         let mut responses = Vec::new();
-        for (broker, result) in self.brokers.drain(..).zip(results) {
+        for (id, result) in self.brokers.drain(..).zip(results) {
             match result {
-                Ok(response) => responses.push((broker, response)),
+                Ok(response) => responses.push((id, response)),
                 Err(error) => {
-                    debug!(%broker, ?step, %error, "a broker has failed a step of a backup")
+                    debug!(broker = %id, ?step, %error, "a broker has failed a step of a backup")
                 }
             }
         }
-        self.brokers.extend(responses.iter().map(|(broker, _)| *broker));
+        self.brokers.extend(responses.iter().map(|(id, _)| *id));
         responses
     }
 
     async fn call(&self, to: NodeId, step: Step, request: &TakeBackup) -> Result<Bytes, String> {
         // This broker may be unable to reach its own advertised address.
-        if to == self.broker.node.id {
-            return snapshot::serve(self.broker, request.clone())
+        if to == self.backups.node.id {
+            return snapshot::serve(self.backups, request.clone())
                 .await
                 .map_err(|it| it.to_string());
         }
-        let peers = &self.broker.node.peers;
+        let peers = &self.backups.node.peers;
         let task = ("backups", Lane::Shared);
         let call = Box::pin(peers.call_with_extra_timeout(task, to, (request, 0), step.limit()));
         let reply = timeout(step.limit(), call).await.map_err(|late| late.to_string())?;

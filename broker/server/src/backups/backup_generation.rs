@@ -12,8 +12,8 @@ use protocol::ids::TimestampMs;
 use tokio::time::Instant;
 use uuid::Uuid;
 
+use super::Backups;
 use super::{compute, store_failed};
-use crate::Broker;
 use crate::logs::remote::bucket::Bucket;
 
 /// The change of the wall clock that counts as a jump.
@@ -42,11 +42,11 @@ pub(super) struct IncrementalSeries {
 }
 
 impl IncrementalSeries {
-    pub(super) fn new(broker: &Broker) -> Self {
+    pub(super) fn new(backups: &Backups) -> Self {
         Self {
-            id: broker.node.platform.random.uuid(),
+            id: backups.node.platform.random.uuid(),
             began: Instant::now(),
-            date: broker.date(),
+            date: backups.node.date(),
             last: None,
         }
     }
@@ -66,12 +66,12 @@ impl IncrementalSeries {
     /// segments.
     pub(super) async fn next_generation(
         &mut self,
-        broker: &Broker,
+        backups: &Backups,
     ) -> Result<BackupGeneration, ApiError> {
-        let mut backup_generation = BackupGeneration::begin(broker, self.id).await?;
+        let mut backup_generation = BackupGeneration::begin(backups, self.id).await?;
         if self.last.is_some_and(|last| backup_generation.number != last.saturating_add(1)) {
-            *self = Self::new(broker);
-            backup_generation = BackupGeneration::begin(broker, self.id).await?;
+            *self = Self::new(backups);
+            backup_generation = BackupGeneration::begin(backups, self.id).await?;
         }
         self.last = Some(backup_generation.number);
         Ok(backup_generation)
@@ -80,11 +80,11 @@ impl IncrementalSeries {
 
 impl BackupGeneration {
     /// Commits the next backup generation of an incremental series.
-    pub(super) async fn begin(broker: &Broker, series: Uuid) -> Result<Self, ApiError> {
-        enable_feature(broker).await?;
-        let time = broker.date();
-        let number = broker.node.controller.submit(BeginBackup { series, time }).await??;
-        let image = broker.image();
+    pub(super) async fn begin(backups: &Backups, series: Uuid) -> Result<Self, ApiError> {
+        enable_feature(backups).await?;
+        let time = backups.node.date();
+        let number = backups.node.controller.submit(BeginBackup { series, time }).await??;
+        let image = backups.node.image();
         // The garbage collection would delete remote segments that an older image lacks.
         if !image.remote().has_begun(series, number) {
             let message = "the metadata of this broker is outdated; try again";
@@ -94,14 +94,18 @@ impl BackupGeneration {
     }
 
     /// Writes an empty backup, which declares the bucket to be this cluster's.
-    pub(super) async fn announce(&self, broker: &Broker, bucket: &Bucket) -> Result<(), ApiError> {
-        self.write(broker, bucket, BackupKind::Empty, Backup::default()).await.map(drop)
+    pub(super) async fn announce(
+        &self,
+        backups: &Backups,
+        bucket: &Bucket,
+    ) -> Result<(), ApiError> {
+        self.write(backups, bucket, BackupKind::Empty, Backup::default()).await.map(drop)
     }
 
     /// Writes its backup.
     pub(super) async fn write(
         &self,
-        broker: &Broker,
+        backups: &Backups,
         bucket: &Bucket,
         kind: BackupKind,
         backup: Backup,
@@ -112,22 +116,22 @@ impl BackupGeneration {
             series,
             time,
             kind,
-            cluster_id: broker.node.cluster_id.to_string(),
+            cluster_id: backups.node.cluster_id.to_string(),
         };
-        let bytes = compute(broker, move || backup.encode()).await?;
+        let bytes = compute(backups, move || backup.encode()).await?;
         bucket.put(&name.key(), vec![bytes]).await.map_err(store_failed)?;
         Ok(name)
     }
 }
 
 /// Allows the records of backups and remote logs.
-pub(super) async fn enable_feature(broker: &Broker) -> Result<(), ApiError> {
-    if broker.image().features().level(REMOTE_VERSION) > 0 {
+pub(super) async fn enable_feature(backups: &Backups) -> Result<(), ApiError> {
+    if backups.node.image().features().level(REMOTE_VERSION) > 0 {
         return Ok(());
     }
     let update = FeatureUpdate { name: REMOTE_VERSION.into(), level: 1, allow_downgrade: false };
     let enable = UpdateFeatures { updates: vec![update], validate_only: false, known: Vec::new() };
-    broker.node.controller.submit(enable).await?.map_err(|refusal| {
+    backups.node.controller.submit(enable).await?.map_err(|refusal| {
         let message = format!("backups begin once all nodes are upgraded: {}", refusal.message);
         ApiError::new(refusal.code, message)
     })

@@ -11,8 +11,8 @@ use platform::{Store, StoreErrorKind};
 use tokio::time::Instant;
 use tracing::{info, warn};
 
+use super::Backups;
 use super::listing::Listing;
-use crate::Broker;
 use crate::logs::remote::bucket::Bucket;
 
 /// The time after a successful read in which no other one follows.
@@ -50,11 +50,11 @@ impl ReadAccess {
 }
 
 /// Lists the backups, and notes whether the bucket is [confirmed](Bucket::is_confirmed).
-pub(super) async fn check(broker: &Broker, bucket: &Bucket) -> Result<Listing, ApiError> {
+pub(super) async fn check(backups: &Backups, bucket: &Bucket) -> Result<Listing, ApiError> {
     // Checks take turns, so that an older listing never overrules a newer one.
-    let mut access = broker.backups.read_access.lock().await;
+    let mut access = backups.read_access.lock().await;
     let listing = Listing::fetch(bucket).await?;
-    let backup = evidence(broker, bucket, &listing);
+    let backup = evidence(backups, bucket, &listing);
     if let Some(backup) = backup {
         access.refresh(bucket, backup).await;
     }
@@ -69,12 +69,12 @@ pub(super) async fn check(broker: &Broker, bucket: &Bucket) -> Result<Listing, A
 
 /// Returns the newest backup that shows the bucket to be this cluster's.
 pub(super) fn evidence<'a>(
-    broker: &Broker,
+    backups: &Backups,
     bucket: &Bucket,
     listing: &'a Listing,
 ) -> Option<&'a BackupName> {
     // A rehearsal writes no backup, and the original lets those that it knows expire.
-    let image = broker.image();
+    let image = backups.node.image();
     let is_rehearsal = bucket.is_read_only();
     listing.backups().keys().rfind(|name| is_rehearsal || name.is_own(image.remote()))
 }

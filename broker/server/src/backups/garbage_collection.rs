@@ -39,11 +39,11 @@ use tokio::sync::{Mutex, mpsc, oneshot};
 use tokio::time::sleep;
 use tracing::{info, warn};
 
+use super::Backups;
 use super::backup_generation::{BackupGeneration, IncrementalSeries};
 use super::listing::Listing;
 use super::needs::LiveSet;
 use super::{REQUESTS_MAX, compute, store_failed};
-use crate::Broker;
 use crate::logs::remote::Remote;
 use crate::logs::remote::damage::{Integrity, ObjectName};
 
@@ -91,7 +91,7 @@ pub(super) fn interval_number(date: TimestampMs, interval: Duration) -> u64 {
 
 /// Carries out one garbage collection after the other.
 pub(super) async fn serve(
-    broker: &Broker,
+    backups: &Backups,
     remote: &Remote,
     mut requests: mpsc::UnboundedReceiver<CollectionRequest>,
 ) {
@@ -99,9 +99,9 @@ pub(super) async fn serve(
         let collected = tokio::select! {
             biased;
             _ = &mut cancelled => continue,
-            collected = Box::pin(garbage_collection.run(broker, remote)) => collected,
+            collected = Box::pin(garbage_collection.run(backups, remote)) => collected,
         };
-        let failed_collections = &broker.backups.failed_collections;
+        let failed_collections = &backups.failed_collections;
         if let Err(error) = collected {
             warn!(error = %error.message, "the garbage collection has stopped");
             failed_collections.fetch_add(1, Ordering::Relaxed);
@@ -112,17 +112,17 @@ pub(super) async fn serve(
 }
 
 impl GarbageCollection {
-    async fn run(&self, broker: &Broker, remote: &Remote) -> Result<(), ApiError> {
-        let mut marked = self.mark(broker, remote).await?;
+    async fn run(&self, backups: &Backups, remote: &Remote) -> Result<(), ApiError> {
+        let mut marked = self.mark(backups, remote).await?;
         let report = marked.findings(self.image.remote().damage());
-        broker.partitions.report_damage(report).await?;
+        backups.partitions.report_damage(report).await?;
         // This only saves work. The check that protects other clusters is in step 5.
         if marked.candidates.is_empty() || !self.listing.allows_gc(self.image.remote()) {
             return Ok(());
         }
         let mut attempts = 1;
         let backup_generation = loop {
-            match self.fence_other_writers(broker, remote, &mut marked.live_set).await {
+            match self.fence_other_writers(backups, remote, &mut marked.live_set).await {
                 Ok(backup_generation) => break backup_generation,
                 // Only a failure of the store may pass by itself. The lock is free meanwhile.
                 Err(error) if error.code == ErrorCode::KafkaStorageError && attempts < ATTEMPTS => {
@@ -132,18 +132,18 @@ impl GarbageCollection {
             }
             sleep(ATTEMPT_PAUSE).await;
         };
-        let garbage = compute(broker, move || marked.garbage(&backup_generation)).await?;
+        let garbage = compute(backups, move || marked.garbage(&backup_generation)).await?;
         delete(&*remote.bucket, &garbage).await
     }
 
     /// Steps 1 and 2.
-    async fn mark(&self, broker: &Broker, remote: &Remote) -> Result<MarkResult, ApiError> {
+    async fn mark(&self, backups: &Backups, remote: &Remote) -> Result<MarkResult, ApiError> {
         let image = Arc::clone(&self.image);
         let mut live_set = LiveSet::default();
         live_set.remote_segments =
-            compute(broker, move || image.remote().offset_ranges().collect()).await?;
+            compute(backups, move || image.remote().offset_ranges().collect()).await?;
         for name in self.listing.backups().keys().filter(|name| name.is_own(self.image.remote())) {
-            live_set.add(broker, &remote.bucket, &self.listing, name, Retries::MANY).await?;
+            live_set.add(backups, &remote.bucket, &self.listing, name, Retries::MANY).await?;
         }
         let mut marked = MarkResult {
             missing_remote_segments: live_set.remote_segments.clone(),
@@ -154,11 +154,11 @@ impl GarbageCollection {
         for prefix in [REMOTE_SEGMENTS_PREFIX, INCREMENTAL_SEGMENTS_PREFIX] {
             let mut pages = Pages::new(&*remote.bucket, prefix, Retries::MANY);
             while let Some(page) = pages.next_page().await.map_err(store_failed)? {
-                for (name, length) in compute(broker, move || parse(&page)).await? {
+                for (name, length) in compute(backups, move || parse(&page)).await? {
                     if !marked.live_set.has(&name) {
                         marked.add_candidate(name, &self.image);
                     } else if name.allows_length(length)
-                        && self.passes_scrub(broker, remote, name).await?
+                        && self.passes_scrub(backups, remote, name).await?
                     {
                         marked.record_intact(&name);
                     }
@@ -172,7 +172,7 @@ impl GarbageCollection {
     /// was damaged: an operator may have put it back.
     async fn passes_scrub(
         &self,
-        broker: &Broker,
+        backups: &Backups,
         remote: &Remote,
         name: ObjectName,
     ) -> Result<bool, ApiError> {
@@ -193,7 +193,7 @@ impl GarbageCollection {
         }
         // The objects are hashed into one bucket for each collection of a scrub interval. So each
         // is read once in that interval, without a record of when it was read last.
-        let config = broker.config();
+        let config = backups.node.config();
         let collections =
             config.remote.scrub_interval.as_millis() / config.remote.gc_interval.as_millis();
         let buckets = collections.max(1) as u64;
@@ -202,7 +202,7 @@ impl GarbageCollection {
         if !was_damaged && !is_due {
             return Ok(true);
         }
-        let verified = Retries::MANY.run(|| remote.verify(&broker.partitions, name).boxed()).await;
+        let verified = Retries::MANY.run(|| remote.verify(&backups.partitions, name).boxed()).await;
         let Integrity::Damaged(problem) = verified.map_err(store_failed)? else { return Ok(true) };
         if !was_damaged {
             warn!(object = %name.key(), %problem, "the scrub has found a damaged object");
@@ -213,7 +213,7 @@ impl GarbageCollection {
     /// Steps 4 and 5.
     async fn fence_other_writers(
         &self,
-        broker: &Broker,
+        backups: &Backups,
         remote: &Remote,
         live_set: &mut LiveSet,
     ) -> Result<BackupGeneration, ApiError> {
@@ -221,14 +221,14 @@ impl GarbageCollection {
         if !series.has_generations() {
             // Only a gap between two backup generations of this incremental series shows that
             // another one has had a backup generation.
-            series.next_generation(broker).await?;
+            series.next_generation(backups).await?;
         }
         let listing = Listing::fetch(&*remote.bucket).await?;
         for name in listing.backups().keys() {
-            live_set.add(broker, &remote.bucket, &listing, name, Retries::NONE).await?;
+            live_set.add(backups, &remote.bucket, &listing, name, Retries::NONE).await?;
         }
         let own_series = series.id;
-        let backup_generation = series.next_generation(broker).await?;
+        let backup_generation = series.next_generation(backups).await?;
         // The series changes if another backup coordinator has committed a generation. It may have
         // written backups since the listing.
         if backup_generation.series != own_series {

@@ -11,8 +11,8 @@ use platform::{Object, Pages, Retries, Store, StoreErrorKind};
 use protocol::ErrorCode;
 use protocol::ids::TimestampMs;
 
+use super::Backups;
 use super::{compute, store_failed};
-use crate::Broker;
 use crate::logs::remote::bucket::Bucket;
 
 /// The number of recent backups that are kept, so that an operator has the time to restore one on
@@ -60,7 +60,7 @@ impl Listing {
     /// Reads a listed backup.
     pub(super) async fn read(
         &self,
-        broker: &Broker,
+        backups: &Backups,
         bucket: &Bucket,
         name: &BackupName,
         retries: Retries,
@@ -76,7 +76,7 @@ impl Listing {
             return Ok(Read::Damaged);
         }
         // An intact backup that cannot be decoded comes from a later release.
-        match compute(broker, move || Backup::decode(&bytes)).await? {
+        match compute(backups, move || Backup::decode(&bytes)).await? {
             Ok(backup) => Ok(Read::Intact(backup)),
             Err(error) => Err(ApiError::new(
                 ErrorCode::UnsupportedVersion,

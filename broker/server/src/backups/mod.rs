@@ -47,7 +47,9 @@ use tokio::task::JoinError;
 
 use self::confirmation::ReadAccess;
 use self::snapshot::Snapshots;
-use crate::Broker;
+use crate::context::NodeContext;
+use crate::coordinators::Coordinators;
+use crate::logs::Partitions;
 use crate::logs::remote::bucket::Bucket;
 use crate::telemetry::Page;
 use crate::telemetry::rows::{
@@ -57,9 +59,12 @@ use crate::telemetry::rows::{
 /// The number of small requests that one task sends to the store at once.
 const REQUESTS_MAX: usize = 16;
 
-/// A broker's knowledge of the backups.
-#[derive(Debug, Default)]
-pub(crate) struct Backups {
+/// A broker's state for backups, and the parts of the broker that a backup reads.
+#[derive(Debug)]
+pub struct Backups {
+    node: Arc<NodeContext>,
+    partitions: Arc<Partitions>,
+    coordinators: Arc<Coordinators>,
     /// The last time at which the newest consistent backup was up to date. Only the backup
     /// coordinator knows it.
     current_at: Mutex<Option<TimestampMs>>,
@@ -75,21 +80,40 @@ pub(crate) struct Backups {
     snapshots: Snapshots,
 }
 
-impl Broker {
+impl Backups {
+    pub(crate) fn new(
+        node: Arc<NodeContext>,
+        partitions: Arc<Partitions>,
+        coordinators: Arc<Coordinators>,
+    ) -> Self {
+        Self {
+            node,
+            partitions,
+            coordinators,
+            current_at: Mutex::default(),
+            foreign: AtomicUsize::new(0),
+            unrelated: AtomicUsize::new(0),
+            failed_collections: AtomicUsize::new(0),
+            turn: tokio::sync::Mutex::default(),
+            read_access: tokio::sync::Mutex::default(),
+            snapshots: Snapshots::default(),
+        }
+    }
+
     /// Adds the metrics of backups to a page.
-    pub fn observe_backups(&self, page: &mut Page) {
+    pub fn observe(&self, page: &mut Page) {
         let age_ms = self.backup_age_ms().unwrap_or(0);
         page.sample(&BACKUP_AGE, &[], age_ms as f64 / 1000.0);
-        page.sample(&FOREIGN_BACKUPS, &[], self.backups.foreign.load(Ordering::Relaxed) as f64);
+        page.sample(&FOREIGN_BACKUPS, &[], self.foreign.load(Ordering::Relaxed) as f64);
         page.sample(
             &FAILED_COLLECTIONS,
             &[],
-            self.backups.failed_collections.load(Ordering::Relaxed) as f64,
+            self.failed_collections.load(Ordering::Relaxed) as f64,
         );
         page.sample(
             &DAMAGED_IN_STORE,
             &[],
-            self.image().remote().damaged_partitions().len() as f64,
+            self.node.image().remote().damaged_partitions().len() as f64,
         );
         let is_unconfirmed = bucket_of(self).is_some_and(|bucket| !bucket.is_confirmed());
         page.sample(&STORE_UNCONFIRMED, &[], f64::from(is_unconfirmed));
@@ -97,24 +121,25 @@ impl Broker {
 }
 
 /// Starts the task, if the broker has a store.
-pub(crate) fn start(broker: &Arc<Broker>, tasks: &Tasks) {
-    if let Some(remote) = broker.partitions.remote.clone().filter(|_| bucket_of(broker).is_some()) {
-        tasks.spawn_restartable("the backups", broker, move |it| {
+pub(crate) fn start(backups: &Arc<Backups>, tasks: &Tasks) {
+    if let Some(remote) = backups.partitions.remote.clone().filter(|_| bucket_of(backups).is_some())
+    {
+        tasks.spawn_restartable("the backups", backups, move |it| {
             watch::run(it, Arc::clone(&remote))
         });
     }
 }
 
 /// Returns `None` without a store, and on a node that is only a controller.
-fn bucket_of(broker: &Broker) -> Option<&Arc<Bucket>> {
-    let remote = broker.partitions.remote.as_ref()?;
-    broker.config().node.process_roles.broker.then_some(&remote.bucket)
+fn bucket_of(backups: &Backups) -> Option<&Arc<Bucket>> {
+    let remote = backups.partitions.remote.as_ref()?;
+    backups.node.config().node.process_roles.broker.then_some(&remote.bucket)
 }
 
-fn require_bucket(broker: &Broker) -> Result<&Bucket, ApiError> {
-    bucket_of(broker).map(|bucket| &**bucket).ok_or_else(|| {
+fn require_bucket(backups: &Backups) -> Result<&Bucket, ApiError> {
+    bucket_of(backups).map(|bucket| &**bucket).ok_or_else(|| {
         let message =
-            format!("broker {} has no object store; set remote.store.url", broker.node.id);
+            format!("broker {} has no object store; set remote.store.url", backups.node.id);
         ApiError::new(ErrorCode::InvalidConfig, message)
     })
 }
@@ -136,10 +161,10 @@ fn store_failed(error: StoreError) -> ApiError {
 
 /// Runs work that grows with the metadata or the bucket, on a thread where it delays nothing else.
 async fn compute<T: Send + 'static>(
-    broker: &Broker,
+    backups: &Backups,
     work: impl FnOnce() -> T + Send + 'static,
 ) -> Result<T, ApiError> {
-    broker.node.platform.workers.run(work).await.map_err(|error| panicked(&error))
+    backups.node.platform.workers.run(work).await.map_err(|error| panicked(&error))
 }
 
 fn panicked(error: &JoinError) -> ApiError {

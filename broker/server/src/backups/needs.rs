@@ -9,9 +9,9 @@ use engine::metadata::{RemoteOffsetRange, RemoteOffsetRanges};
 use platform::Retries;
 use storage::remote::IncrementalSegmentName;
 
+use super::Backups;
 use super::compute;
 use super::listing::{Listing, Read};
-use crate::Broker;
 use crate::logs::remote::bucket::Bucket;
 use crate::logs::remote::damage::ObjectName;
 
@@ -29,7 +29,7 @@ impl LiveSet {
     /// Adds a listed backup, unless it was added before.
     pub(super) async fn add(
         &mut self,
-        broker: &Broker,
+        backups: &Backups,
         bucket: &Bucket,
         listing: &Listing,
         name: &BackupName,
@@ -38,7 +38,7 @@ impl LiveSet {
         if self.read.contains(name) {
             return Ok(());
         }
-        match listing.read(broker, bucket, name, retries).await? {
+        match listing.read(backups, bucket, name, retries).await? {
             Read::Intact(backup) => {
                 self.incremental_segments.extend(&backup.incremental_segments);
                 let mut remote_segments = self.remote_segments.clone();
@@ -46,7 +46,7 @@ impl LiveSet {
                     remote_segments.extend(backup.offset_ranges());
                     remote_segments
                 };
-                self.remote_segments = compute(broker, merge).await?;
+                self.remote_segments = compute(backups, merge).await?;
             }
             Read::Damaged => self.damaged.push(name.clone()),
             Read::Expired => {}

@@ -6,8 +6,8 @@ use bytes::Bytes;
 use platform::{Pages, Retries, Store, StoreError};
 use tokio::time::timeout;
 
+use super::Backups;
 use super::bucket_of;
-use crate::Broker;
 use crate::logs::remote::bucket::Bucket;
 
 const PREFIX: &str = "probes/";
@@ -18,11 +18,12 @@ const CONTENT: &[u8] = b"sapwood doctor wrote this object. You may delete it.\n"
 const LIMIT: Duration = Duration::from_secs(10);
 
 /// Returns a message for each step that has failed.
-pub(crate) async fn run(broker: &Broker) -> Vec<String> {
-    let Some(bucket) = bucket_of(broker) else {
+pub(crate) async fn run(backups: &Backups) -> Vec<String> {
+    let Some(bucket) = bucket_of(backups) else {
         return vec!["this broker has no object store; set remote.store.url".to_owned()];
     };
-    let key = format!("{PREFIX}{}-{}", broker.node.id, broker.node.platform.random.uuid().simple());
+    let key =
+        format!("{PREFIX}{}-{}", backups.node.id, backups.node.platform.random.uuid().simple());
     let mut failures = Vec::new();
     let has_ended = timeout(LIMIT, try_each_request(bucket, &key, &mut failures)).await.is_ok();
     if !has_ended {

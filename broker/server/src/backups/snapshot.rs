@@ -20,9 +20,9 @@ use protocol::extension::TakeBackup;
 use protocol::ids::{LeaderEpoch, Offset, TopicName};
 use tokio::time::{Instant, timeout};
 
+use super::Backups;
 use super::incremental_segments::IncrementalSegments;
-use super::{compute, confirmation, panicked, require_bucket};
-use crate::Broker;
+use super::{compute, confirmation, require_bucket};
 use crate::coordinators::commit_hold::CommitHold;
 use crate::logs::hosted::Topics;
 use crate::logs::remote::bucket::Bucket;
@@ -106,44 +106,44 @@ impl Snapshots {
 }
 
 /// Runs one step.
-pub(crate) async fn serve(broker: &Arc<Broker>, request: TakeBackup) -> Result<Bytes, ApiError> {
-    let bucket = require_bucket(broker)?;
+pub(crate) async fn serve(backups: &Arc<Backups>, request: TakeBackup) -> Result<Bytes, ApiError> {
+    let bucket = require_bucket(backups)?;
     let step = Step::ALL.into_iter().find(|step| *step as i8 == request.step);
     let step = step.ok_or_else(|| ApiError::new(ErrorCode::InvalidRequest, "unknown step"))?;
     let work = async {
         match step {
-            Step::Probe => probe(broker).await,
+            Step::Probe => probe(backups).await,
             Step::Report => {
-                let snapshot = broker.backups.snapshots.take(request.attempt, step)?;
-                report(broker, bucket, &request, snapshot).await
+                let snapshot = backups.snapshots.take(request.attempt, step)?;
+                report(backups, bucket, &request, snapshot).await
             }
-            _ => advance(broker, &request, step).await.map(|()| Bytes::new()),
+            _ => advance(backups, &request, step).await.map(|()| Bytes::new()),
         }
     };
     let late = |_| ApiError::new(ErrorCode::RequestTimedOut, "the step has taken too long");
     timeout(step.limit(), Box::pin(work)).await.map_err(late)?
 }
 
-async fn probe(broker: &Arc<Broker>) -> Result<Bytes, ApiError> {
-    let count = |broker: &Arc<Broker>| {
-        let changes = &broker.backups.snapshots.changes;
-        let is_new = broker.partitions.take_changes();
+async fn probe(backups: &Arc<Backups>) -> Result<Bytes, ApiError> {
+    let shared = Arc::clone(backups);
+    let count = move || {
+        let backups = &*shared;
+        let changes = &backups.snapshots.changes;
+        let is_new = backups.partitions.take_changes();
         changes.fetch_add(is_new.into(), Ordering::SeqCst) + u64::from(is_new)
     };
-    let changes = broker.blocking(count).await.map_err(|error| panicked(&error))?;
+    let changes = compute(backups, count).await?;
     Ok(Bytes::copy_from_slice(&changes.to_be_bytes()))
 }
 
-async fn advance(broker: &Arc<Broker>, request: &TakeBackup, step: Step) -> Result<(), ApiError> {
-    let snapshots = &broker.backups.snapshots;
+async fn advance(backups: &Arc<Backups>, request: &TakeBackup, step: Step) -> Result<(), ApiError> {
+    let snapshots = &backups.snapshots;
     let snapshot = if step == Step::Hold {
-        begin(broker, request).await
+        begin(backups, request).await
     } else {
         let snapshot = snapshots.take(request.attempt, step)?;
-        broker
-            .blocking(move |it| note(it, snapshot, step))
-            .await
-            .map_err(|error| panicked(&error))?
+        let shared = Arc::clone(backups);
+        compute(backups, move || note(&shared, snapshot, step)).await?
     };
     let replaced = snapshots.current.lock().replace(snapshot);
     drop(replaced);
@@ -151,23 +151,23 @@ async fn advance(broker: &Arc<Broker>, request: &TakeBackup, step: Step) -> Resu
 }
 
 /// Returns an image that has the backup coordinator's last backup generation.
-async fn fresh_image(broker: &Broker, request: &TakeBackup) -> Arc<Image> {
-    let mut images = broker.node.controller.subscribe();
+async fn fresh_image(backups: &Backups, request: &TakeBackup) -> Arc<Image> {
+    let mut images = backups.node.controller.subscribe();
     let backup_generation = request.backup_generation.cast_unsigned();
     let is_fresh = images.wait_for(|image| image.remote().last_number() >= backup_generation);
     drop(is_fresh.await);
-    broker.image()
+    backups.node.image()
 }
 
-async fn begin(broker: &Arc<Broker>, request: &TakeBackup) -> ConsistentSnapshot {
+async fn begin(backups: &Arc<Backups>, request: &TakeBackup) -> ConsistentSnapshot {
     // An older image may name remote segments that the last garbage collection has deleted.
-    let image = fresh_image(broker, request).await;
-    let earlier = broker.backups.snapshots.image.lock().replace(image);
+    let image = fresh_image(backups, request).await;
+    let earlier = backups.snapshots.image.lock().replace(image);
     ConsistentSnapshot {
         attempt: request.attempt,
         began: Instant::now(),
         step: Step::Hold,
-        hold: Some(broker.coordinators.hold_commits().await),
+        hold: Some(backups.coordinators.hold_commits().await),
         earlier,
         hosted: Topics::default(),
         logs: Vec::new(),
@@ -176,43 +176,43 @@ async fn begin(broker: &Arc<Broker>, request: &TakeBackup) -> ConsistentSnapshot
 }
 
 /// Blocks.
-fn note(broker: &Broker, mut snapshot: ConsistentSnapshot, step: Step) -> ConsistentSnapshot {
+fn note(backups: &Backups, mut snapshot: ConsistentSnapshot, step: Step) -> ConsistentSnapshot {
     // The topic of a schema registry is noted last, so that a backup has the schema of each record.
     let is_schemas = |topic: &TopicName| topic.as_str() == TopicName::SCHEMAS;
     if step == Step::Ends {
-        snapshot.hosted = Topics::clone(&broker.partitions.registry.topics());
+        snapshot.hosted = Topics::clone(&backups.partitions.registry.topics());
     }
     match step {
-        Step::Offsets => snapshot.report.coordinators = broker.coordinators.back_up_coordinators(),
-        Step::Ends => snapshot.logs = broker.partitions.snapshot_logs(|topic| !is_schemas(topic)),
+        Step::Offsets => snapshot.report.coordinators = backups.coordinators.back_up_coordinators(),
+        Step::Ends => snapshot.logs = backups.partitions.snapshot_logs(|topic| !is_schemas(topic)),
         _ => {
             snapshot.report.idle_txn_coordinators =
                 snapshot.hold.take().map(CommitHold::release).unwrap_or_default();
-            snapshot.logs.extend(broker.partitions.snapshot_logs(is_schemas));
+            snapshot.logs.extend(backups.partitions.snapshot_logs(is_schemas));
         }
     }
     ConsistentSnapshot { step, ..snapshot }
 }
 
 async fn report(
-    broker: &Arc<Broker>,
+    backups: &Arc<Backups>,
     bucket: &Bucket,
     request: &TakeBackup,
     ConsistentSnapshot { earlier, hosted, logs, mut report, .. }: ConsistentSnapshot,
 ) -> Result<Bytes, ApiError> {
     // The first backup of the cluster may have arrived since the last listing.
     if !bucket.is_confirmed() {
-        confirmation::check(broker, bucket).await?;
+        confirmation::check(backups, bucket).await?;
     }
     // An older image only lacks some new partitions.
-    let image = timeout(Step::Hold.limit(), fresh_image(broker, request))
+    let image = timeout(Step::Hold.limit(), fresh_image(backups, request))
         .await
-        .unwrap_or_else(|_| broker.image());
+        .unwrap_or_else(|_| backups.node.image());
     report.awaiting_markers = logs.iter().flat_map(LogSnapshot::held).collect();
-    let mut incremental_segments = broker.backups.snapshots.incremental_segments.lock().await;
+    let mut incremental_segments = backups.snapshots.incremental_segments.lock().await;
     (report.logs, report.incremental_segments) =
-        incremental_segments.write(&broker.partitions, request.series, logs).await;
-    let this = Arc::clone(broker);
+        incremental_segments.write(&backups.partitions, request.series, logs).await;
+    let this = Arc::clone(backups);
     let encode = move || {
         if let Some(earlier) = earlier {
             report.logs.extend(unopened(&this, &earlier, &image, &hosted));
@@ -221,13 +221,13 @@ async fn report(
         report.put(&mut out);
         out.into()
     };
-    compute(broker, encode).await
+    compute(backups, encode).await
 }
 
 /// Returns the new partitions whose first leader is this broker, and which it had not opened at the
 /// snapshot. They were empty then. Without them, a client that keeps creating topics would make
 /// every backup inconsistent.
-fn unopened(broker: &Broker, earlier: &Image, image: &Image, hosted: &Topics) -> Vec<LogBackup> {
+fn unopened(backups: &Backups, earlier: &Image, image: &Image, hosted: &Topics) -> Vec<LogBackup> {
     let mut logs = Vec::new();
     for topic in image.topics().iter().filter(|topic| topic.name.as_str() != TopicName::SCHEMAS) {
         let known = earlier.topics().by_id(topic.id);
@@ -235,9 +235,9 @@ fn unopened(broker: &Broker, earlier: &Image, image: &Image, hosted: &Topics) ->
         for (index, partition) in topic.numbered() {
             if known.is_none_or(|it| it.partition(index).is_none())
                 && open.is_none_or(|it| it.partition(index).is_none())
-                && partition.leader == Some(broker.node.id)
+                && partition.leader == Some(backups.node.id)
                 && partition.leader_epoch == LeaderEpoch(0)
-                && is_uploaded(&topic.name, &broker.partitions.resolve_topic(image, &topic.name))
+                && is_uploaded(&topic.name, &backups.partitions.resolve_topic(image, &topic.name))
             {
                 let place = ((topic.id, index), partition.leader_epoch);
                 logs.push(LogBackup::of_remote_segments(

@@ -5,13 +5,13 @@ use std::sync::atomic::Ordering;
 
 use protocol::extension::StoreState;
 
+use super::Backups;
 use super::bucket_of;
-use crate::Broker;
 
 /// The number of full remote segments that may wait in a partition whose uploads keep up.
 const WAITING_REMOTE_SEGMENTS_MAX: i64 = 2;
 
-impl Broker {
+impl Backups {
     /// Describes this broker's store, if it has one or needs one. Blocks, but sends no request to
     /// the store.
     pub fn describe_store(&self) -> Option<StoreState> {
@@ -21,16 +21,16 @@ impl Broker {
                 .leads_offloaded_log()
                 .then(|| StoreState { is_absent: true, ..StoreState::default() });
         };
-        let config = self.config();
+        let config = self.node.config();
         let led = self.partitions.describe_uploads(&BTreeSet::new(), |_| true);
         let lag_max = WAITING_REMOTE_SEGMENTS_MAX * config.remote.object_bytes as i64;
         Some(StoreState {
             is_absent: false,
             is_read_only: bucket.is_read_only(),
             is_confirmed: bucket.is_confirmed(),
-            foreign_backups: self.backups.foreign.load(Ordering::Relaxed) as i64,
-            unrelated_backups: self.backups.unrelated.load(Ordering::Relaxed) as i64,
-            damaged_partitions: self.image().remote().damaged_partitions().len() as i64,
+            foreign_backups: self.foreign.load(Ordering::Relaxed) as i64,
+            unrelated_backups: self.unrelated.load(Ordering::Relaxed) as i64,
+            damaged_partitions: self.node.image().remote().damaged_partitions().len() as i64,
             backup_age_ms: self.backup_age_ms().filter(|_| bucket.is_confirmed()),
             backup_interval_ms: config.remote.backup_interval.as_millis() as i64,
             local_bytes: led.iter().map(|it| it.local_bytes).sum(),
@@ -42,7 +42,7 @@ impl Broker {
 
     /// Returns the age of the newest consistent backup, if this broker is the backup coordinator.
     pub(super) fn backup_age_ms(&self) -> Option<i64> {
-        let current_at = *self.backups.current_at.lock();
-        current_at.map(|at| self.date().get().saturating_sub(at.get()).max(0))
+        let current_at = *self.current_at.lock();
+        current_at.map(|at| self.node.date().get().saturating_sub(at.get()).max(0))
     }
 }

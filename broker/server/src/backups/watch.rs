@@ -12,11 +12,11 @@ use tokio::sync::mpsc;
 use tokio::time::timeout;
 use tracing::{debug, warn};
 
+use super::Backups;
 use super::backup_coordinator::BackupCoordinator;
 use super::confirmation;
 use super::garbage_collection::{self, CollectionRequest};
 use super::listing::Listing;
-use crate::Broker;
 use crate::logs::remote::Remote;
 use crate::logs::remote::bucket::Bucket;
 
@@ -29,7 +29,7 @@ const RETRY_MIN: Duration = Duration::from_millis(100);
 const RETRY_MAX: Duration = Duration::from_secs(10);
 
 struct BucketMonitor {
-    broker: Arc<Broker>,
+    backups: Arc<Backups>,
     bucket: Arc<Bucket>,
     backup_coordinator: Option<BackupCoordinator>,
     retry: Duration,
@@ -40,21 +40,21 @@ struct BucketMonitor {
 }
 
 /// Runs until it is aborted, or the controller stops.
-pub(super) async fn run(broker: Arc<Broker>, remote: Arc<Remote>) {
+pub(super) async fn run(backups: Arc<Backups>, remote: Arc<Remote>) {
     let (collections, orders) = mpsc::unbounded_channel();
-    let watching = watch(Arc::clone(&broker), Arc::clone(&remote.bucket), collections);
-    join(watching, garbage_collection::serve(&broker, &remote, orders)).await;
+    let watching = watch(Arc::clone(&backups), Arc::clone(&remote.bucket), collections);
+    join(watching, garbage_collection::serve(&backups, &remote, orders)).await;
 }
 
 async fn watch(
-    broker: Arc<Broker>,
+    backups: Arc<Backups>,
     bucket: Arc<Bucket>,
     collections: mpsc::UnboundedSender<CollectionRequest>,
 ) {
-    let mut images = broker.node.controller.subscribe();
-    let me = broker.node.id;
+    let mut images = backups.node.controller.subscribe();
+    let me = backups.node.id;
     let mut watch = BucketMonitor {
-        broker,
+        backups,
         bucket,
         backup_coordinator: None,
         retry: RETRY_MIN,
@@ -62,12 +62,12 @@ async fn watch(
         shared_listings: 0,
     };
     loop {
-        let is_lowest_live_broker = watch.broker.image().brokers().is_lowest_live_broker(me);
+        let is_lowest_live_broker = watch.backups.node.image().brokers().is_lowest_live_broker(me);
         if !is_lowest_live_broker || watch.bucket.is_read_only() {
             watch.backup_coordinator = None;
         } else if watch.backup_coordinator.is_none() {
             watch.backup_coordinator =
-                Some(BackupCoordinator::new(&watch.broker, &watch.bucket, collections.clone()));
+                Some(BackupCoordinator::new(&watch.backups, &watch.bucket, collections.clone()));
         }
         let pause = Box::pin(watch.step()).await;
         let new_role = images
@@ -81,7 +81,7 @@ async fn watch(
 impl BucketMonitor {
     /// Lists the backups, and acts on them. Returns the time until the next step.
     async fn step(&mut self) -> Duration {
-        self.broker.backups.snapshots.drop_abandoned();
+        self.backups.snapshots.drop_abandoned();
         let worked = self.work().await;
         if let Err(error) = &worked {
             debug!(error = %error.message, "the work on backups will be retried");
@@ -99,7 +99,7 @@ impl BucketMonitor {
 
     async fn work(&mut self) -> Result<(), ApiError> {
         let was_own = self.bucket.is_confirmed();
-        let listing = confirmation::check(&self.broker, &self.bucket).await?;
+        let listing = confirmation::check(&self.backups, &self.bucket).await?;
         self.record_own(&listing, was_own);
         self.record_foreign(&listing);
         match &mut self.backup_coordinator {
@@ -109,11 +109,11 @@ impl BucketMonitor {
     }
 
     fn record_own(&mut self, listing: &Listing, was_own: bool) {
-        if confirmation::evidence(&self.broker, &self.bucket, listing).is_some() {
+        if confirmation::evidence(&self.backups, &self.bucket, listing).is_some() {
             self.has_warned = false;
             return;
         }
-        let image = self.broker.image();
+        let image = self.backups.node.image();
         // The first backup takes a moment, and waits for a rolling upgrade.
         let is_overdue = self.retry == RETRY_MAX && !image.remote().is_empty();
         if !self.has_warned && (was_own || is_overdue || !listing.allows_backup(&image)) {
@@ -130,10 +130,10 @@ impl BucketMonitor {
     }
 
     fn record_foreign(&mut self, listing: &Listing) {
-        let foreign = listing.foreign(self.broker.image().remote());
-        self.broker.backups.foreign.store(foreign.len(), Ordering::Relaxed);
-        let unrelated = listing.unrelated(self.broker.image().remote()).len();
-        self.broker.backups.unrelated.store(unrelated, Ordering::Relaxed);
+        let foreign = listing.foreign(self.backups.node.image().remote());
+        self.backups.foreign.store(foreign.len(), Ordering::Relaxed);
+        let unrelated = listing.unrelated(self.backups.node.image().remote()).len();
+        self.backups.unrelated.store(unrelated, Ordering::Relaxed);
         self.shared_listings = if foreign.is_empty() { 0 } else { self.shared_listings + 1 };
         // A new backup looks foreign until this broker's metadata has its backup generation.
         if let Some(newest) =

@@ -29,7 +29,6 @@ use super::registration::{register, registration};
 use crate::Broker;
 use crate::access::{self, audit_writer};
 use crate::api::{BrokerHandle, RecordResources};
-use crate::link::sources::LinkSources;
 use crate::logs::dirs::probe;
 use crate::logs::dirs::{LogDirs, LogsError};
 use crate::logs::sync::flushers;
@@ -147,7 +146,7 @@ impl OpenedNode {
         let wakes = logs.ids().map(|_| wake_queue(&platform, &tasks));
         let wakes = wakes.collect::<std::io::Result<Vec<_>>>()?;
         let cluster_id = cluster_id.into();
-        let sources = LinkSources::new(Arc::clone(&platform.connector));
+        let link_connector = Arc::clone(&platform.connector);
         let connector = connector("other brokers", config.cluster.to_brokers(), &platform)?;
         let platform = Platform { connector, ..platform };
         let parts = Parts {
@@ -159,7 +158,7 @@ impl OpenedNode {
             metrics,
             epoch,
             wakes,
-            sources,
+            link_connector,
         };
         let broker = Arc::new(parts.into_broker(&config));
         broker_handle.set(&broker);
@@ -206,9 +205,9 @@ impl Node {
         tasks.spawn_critical("the metadata reconciler", reconciler.run());
         replication::start(&broker.replication, &tasks);
         coordinators::start(&broker.coordinators, &tasks);
-        backups::start(broker, &tasks);
+        backups::start(&broker.backups, &tasks);
         queues::start(&broker.queues, &tasks);
-        link::start(broker, &tasks);
+        link::start(&broker.links, &tasks);
         broker.partitions.start(&tasks, &broker.access.quotas.stored);
         broker.node.peers.start(&tasks);
         access::start(&broker.access, &broker.partitions, &tasks);

@@ -3,6 +3,7 @@
 use std::sync::{Arc, OnceLock};
 
 use arc_swap::ArcSwap;
+use client::platform::Connector;
 use config::{BrokerConfig, Settings};
 use platform::Platform;
 use raft::RaftHost;
@@ -13,7 +14,7 @@ use crate::api::RecordResources;
 use crate::backups::Backups;
 use crate::context::NodeContext;
 use crate::coordinators::Coordinators;
-use crate::link::sources::LinkSources;
+use crate::link::LinkManager;
 use crate::logs::Partitions;
 use crate::logs::dirs::LogDirs;
 use crate::logs::sync::wake_queue::WakeQueue;
@@ -21,6 +22,7 @@ use crate::peers::Peers;
 use crate::queues::Queues;
 use crate::replication::Replication;
 use crate::scheduling::{DecompressionLimits, FairScheduler, MemoryPools, StoredState};
+use crate::schemas::SchemaLog;
 use crate::telemetry::Metrics;
 
 pub(super) struct Parts {
@@ -34,7 +36,8 @@ pub(super) struct Parts {
     pub(super) epoch: i64,
     /// One for each log dir.
     pub(super) wakes: Vec<Arc<WakeQueue>>,
-    pub(super) sources: LinkSources,
+    /// The platform's own connector, without the TLS of the inter-broker listener.
+    pub(super) link_connector: Arc<dyn Connector>,
 }
 
 impl Parts {
@@ -49,7 +52,7 @@ impl Parts {
             metrics,
             epoch,
             wakes,
-            sources,
+            link_connector,
         } = self;
         let node_id = config.cluster.node_id;
         let peers = Arc::new(Peers::new(&platform, &settings, &controller, epoch));
@@ -84,6 +87,25 @@ impl Parts {
             Arc::clone(&partitions),
             Arc::clone(&queues),
         ));
+        let backups = Arc::new(Backups::new(
+            Arc::clone(&node),
+            Arc::clone(&partitions),
+            Arc::clone(&coordinators),
+        ));
+        let links = Arc::new(LinkManager::new(
+            Arc::clone(&node),
+            Arc::clone(&partitions),
+            Arc::clone(&access),
+            Arc::clone(&coordinators.groups),
+            Arc::clone(&memory_pools),
+            link_connector,
+        ));
+        let schema_log = SchemaLog::new(
+            Arc::clone(&node),
+            Arc::clone(&partitions),
+            Arc::clone(&coordinators.groups),
+            Arc::clone(&links),
+        );
         let broker = Broker {
             node,
             memory_pools,
@@ -93,10 +115,11 @@ impl Parts {
             partitions,
             access,
             coordinators,
-            backups: Backups::default(),
+            backups,
             replication,
             queues,
-            links: sources,
+            links,
+            schema_log,
             records,
         };
         broker.set_budgets(budget);

@@ -13,8 +13,8 @@ use protocol::ErrorCode;
 use protocol::acl::{ANY, Operation, PatternType, Permission, ResourceType};
 use protocol::link::LinkState;
 
+use super::LinkManager;
 use super::sources::Selection;
-use crate::Broker;
 
 /// The authorization of a source.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -99,29 +99,29 @@ pub(super) fn grants_access<'a>(
 /// Rejects a new ACL entry that grants access to the resources of a link whose source decides on
 /// that.
 pub(crate) fn check_new_acl(
-    broker: &Broker,
+    manager: &LinkManager,
     acl: &(ResourcePattern, AclEntry),
 ) -> Result<(), ApiError> {
-    let image = broker.image();
+    let image = manager.node.image();
     let (pattern, entry) = acl;
     if image.acls().of(pattern).is_some_and(|held| held.contains(entry)) {
         return Ok(());
     }
-    check_grant(broker, acl, None)
+    check_grant(manager, acl, None)
 }
 
 /// Rejects an entry that grants access to the resources of a link whose source decides on that,
 /// unless that link is `except`.
 pub(super) fn check_grant(
-    broker: &Broker,
+    manager: &LinkManager,
     (pattern, entry): &(ResourcePattern, AclEntry),
     except: Option<&str>,
 ) -> Result<(), ApiError> {
     if entry.permission == Permission::Deny {
         return Ok(());
     }
-    let image = broker.image();
-    for link in governed_links(broker, &image).filter(|link| Some(*link) != except) {
+    let image = manager.node.image();
+    for link in governed_links(manager, &image).filter(|link| Some(*link) != except) {
         let topics = linked_topics(link, &image).map(|(topic, _)| topic.name.as_str());
         if grants_access((pattern, entry), topics) {
             return Err(refusal(link));
@@ -131,9 +131,12 @@ pub(super) fn check_grant(
 }
 
 /// Rejects a filter that would delete a denial that a link has copied.
-pub(crate) fn check_deleted_acls(broker: &Broker, filter: &AclFilter) -> Result<(), ApiError> {
-    let image = broker.image();
-    for link in governed_links(broker, &image) {
+pub(crate) fn check_deleted_acls(
+    manager: &LinkManager,
+    filter: &AclFilter,
+) -> Result<(), ApiError> {
+    let image = manager.node.image();
+    for link in governed_links(manager, &image) {
         let mut denials = image.acls().matching(filter);
         denials.retain(|(_, entry)| entry.permission == Permission::Deny);
         if denials.into_iter().any(|acl| image.links().owner(&LinkedItem::Acl(acl)) == Some(link)) {
@@ -144,9 +147,9 @@ pub(crate) fn check_deleted_acls(broker: &Broker, filter: &AclFilter) -> Result<
 }
 
 /// Returns the links whose source decides who has access.
-fn governed_links<'a>(broker: &Broker, image: &'a Image) -> impl Iterator<Item = &'a str> {
+fn governed_links<'a>(manager: &LinkManager, image: &'a Image) -> impl Iterator<Item = &'a str> {
     let links = image.links();
-    let is_checked = !broker.config().links.link_allow_wider_access;
+    let is_checked = !manager.node.config().links.link_allow_wider_access;
     links.iter().map(|link| link.spec.name.as_str()).filter(move |link| {
         is_checked && links.has_acls(link) && links.state(link) != LinkState::Switched
     })

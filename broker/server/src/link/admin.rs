@@ -9,10 +9,10 @@ use protocol::sasl::scram::{Keys, ScramHash};
 use protocol::{ApiKey, ErrorCode};
 use tracing::info;
 
+use super::LinkManager;
 use super::client_settings;
 use super::sources::LinkSource;
 use super::survey::SourceMetadata;
-use crate::Broker;
 
 /// The first version of Fetch that carries the leader epoch (KIP-320). Kafka 2.1 introduced it.
 const FETCH_VERSION_MIN: i16 = 9;
@@ -21,20 +21,24 @@ const FETCH_VERSION_MIN: i16 = 9;
 const FETCH_BYTES_LIMIT: i64 = 55 << 20;
 
 /// Stores the definition of a link, once this broker has reached the source with it.
-pub(crate) async fn put(broker: &Broker, mut spec: LinkSpec, is_new: bool) -> Result<(), ApiError> {
+pub(crate) async fn put(
+    manager: &LinkManager,
+    mut spec: LinkSpec,
+    is_new: bool,
+) -> Result<(), ApiError> {
     let invalid = |message: String| ApiError::new(ErrorCode::InvalidConfig, message);
     check_limits(&spec).map_err(invalid)?;
-    let config = broker.config();
-    let platform = &broker.node.platform;
+    let config = manager.node.config();
+    let platform = &manager.node.platform;
     spec.settings =
         client_settings::seal(&spec.settings, &config, &platform.random).map_err(invalid)?;
-    let source = broker.links.prepare(spec, &config, platform)?;
-    let cluster_id = probe(broker, &source).await.map_err(|why| {
-        invalid(format!("broker {} cannot use the source: {why}", broker.node.id))
+    let source = manager.sources.prepare(spec, &config, platform)?;
+    let cluster_id = probe(manager, &source).await.map_err(|why| {
+        invalid(format!("broker {} cannot use the source: {why}", manager.node.id))
     })?;
-    let survey = Box::pin(SourceMetadata::take(broker, &source)).await.map_err(invalid)?;
-    let state = broker.image().links().state(&source.spec.name);
-    let mut failed_preconditions = survey.failed_preconditions(broker, &source);
+    let survey = Box::pin(SourceMetadata::take(manager, &source)).await.map_err(invalid)?;
+    let state = manager.node.image().links().state(&source.spec.name);
+    let mut failed_preconditions = survey.failed_preconditions(manager, &source);
     // After the switch, this cluster decides who has access.
     failed_preconditions.retain(|precondition| {
         Command::Define.needs(precondition.check)
@@ -46,7 +50,7 @@ pub(crate) async fn put(broker: &Broker, mut spec: LinkSpec, is_new: bool) -> Re
     let link = source.spec.name.as_str();
     let spec = source.spec.clone().into();
     let put = PutLink { spec, source_cluster_id: cluster_id.as_str().into(), is_new };
-    broker.node.controller.submit(put).await??;
+    manager.node.controller.submit(put).await??;
     info!(link, source = cluster_id.as_str(), is_new, "stored the definition of a link");
     Ok(())
 }
@@ -74,7 +78,7 @@ fn check_limits(spec: &LinkSpec) -> Result<(), String> {
 
 /// Checks that the source is reachable, recent enough, and not this cluster. Returns its cluster
 /// id.
-async fn probe(broker: &Broker, source: &LinkSource) -> Result<String, String> {
+async fn probe(manager: &LinkManager, source: &LinkSource) -> Result<String, String> {
     let connection = source.cluster.any().await.map_err(|error| {
         format!("{error}; check the link's address, security.protocol, trust store and credentials")
     })?;
@@ -83,7 +87,7 @@ async fn probe(broker: &Broker, source: &LinkSource) -> Result<String, String> {
         return Err("a link requires brokers of Apache Kafka 2.1 or later".into());
     }
     let id = source.cluster_id().await.map_err(|error| error.to_string())?;
-    if id == *broker.node.cluster_id {
+    if id == *manager.node.cluster_id {
         return Err(format!(
             "it has this cluster's own id {id}; give the address of the other cluster"
         ));
@@ -92,9 +96,12 @@ async fn probe(broker: &Broker, source: &LinkSource) -> Result<String, String> {
 }
 
 /// Stores the credentials of users, and replaces existing ones.
-pub(crate) async fn import_users(broker: &Broker, users: &[LinkUser]) -> Result<(), ApiError> {
+pub(crate) async fn import_users(
+    manager: &LinkManager,
+    users: &[LinkUser],
+) -> Result<(), ApiError> {
     let users = users.iter().map(user_change).collect::<Result<_, _>>()?;
-    broker.node.controller.submit(AlterCredentials { users }).await?.into_iter().collect()
+    manager.node.controller.submit(AlterCredentials { users }).await?.into_iter().collect()
 }
 
 fn user_change(user: &LinkUser) -> Result<UserChange, ApiError> {

@@ -13,27 +13,30 @@ use protocol::link::{
     DescribeLinks, LinkDescription, LinkedPartitionDescription, LinkedTopicDescription,
 };
 
+use super::LinkManager;
 use super::sources::LinkSource;
-use crate::Broker;
 use crate::logs::hosted::HostedPartition;
 
 /// Describes one link, or all of them, as this broker sees them.
-pub(crate) fn here(broker: &Broker, name: Option<&str>) -> Result<Vec<LinkDescription>, ApiError> {
-    let image = broker.image();
+pub(crate) fn here(
+    manager: &LinkManager,
+    name: Option<&str>,
+) -> Result<Vec<LinkDescription>, ApiError> {
+    let image = manager.node.image();
     match name {
-        Some(name) => Ok(vec![link(broker, find_link(name, &image)?, &image)]),
-        None => Ok(image.links().iter().map(|one| link(broker, one, &image)).collect()),
+        Some(name) => Ok(vec![link(manager, find_link(name, &image)?, &image)]),
+        None => Ok(image.links().iter().map(|one| link(manager, one, &image)).collect()),
     }
 }
 
 /// Returns the high watermarks of a link's partitions in this cluster. A partition is missing if
 /// its leader does not respond.
 pub(super) async fn high_watermarks(
-    broker: &Broker,
+    manager: &LinkManager,
     name: &str,
 ) -> BTreeMap<TopicPartition, Offset> {
-    let brokers: Vec<NodeId> = broker.image().brokers().active().map(|one| one.id).collect();
-    let calls: Vec<_> = brokers.into_iter().map(|id| on_broker(broker, id, name)).collect();
+    let brokers: Vec<NodeId> = manager.node.image().brokers().active().map(|one| one.id).collect();
+    let calls: Vec<_> = brokers.into_iter().map(|id| on_broker(manager, id, name)).collect();
     let mut ends = BTreeMap::new();
     for topic in join_all(calls).await.into_iter().flatten().flat_map(|link| link.topics) {
         let Ok(name) = TopicName::new(&topic.name) else { continue };
@@ -47,28 +50,28 @@ pub(super) async fn high_watermarks(
 }
 
 /// Returns one broker's description of a link.
-async fn on_broker(broker: &Broker, id: NodeId, name: &str) -> Option<LinkDescription> {
-    if id == broker.node.id {
-        return here(broker, Some(name)).ok()?.pop();
+async fn on_broker(manager: &LinkManager, id: NodeId, name: &str) -> Option<LinkDescription> {
+    if id == manager.node.id {
+        return here(manager, Some(name)).ok()?.pop();
     }
     let request = DescribeLinks { name: Some(name.to_owned()) };
-    broker.node.peers.call_for_task("link", id, &request, 0).await.ok()?.content?.pop()
+    manager.node.peers.call_for_task("link", id, &request, 0).await.ok()?.content?.pop()
 }
 
-fn link(broker: &Broker, link: &Link, image: &Image) -> LinkDescription {
+fn link(manager: &LinkManager, link: &Link, image: &Image) -> LinkDescription {
     let mut spec = link.spec.clone();
     for setting in spec.settings.iter_mut().filter(|setting| Settings::is_secret(&setting.key)) {
         setting.value = "[hidden]".into();
     }
-    let source = broker.link_source(&spec.name);
+    let source = manager.source(&spec.name);
     let (problems, events) = match &source {
         Ok(source) => (source.problems(), source.events()),
         Err(refusal) => {
-            (vec![format!("broker {}: {}", broker.node.id, refusal.message)], Vec::new())
+            (vec![format!("broker {}: {}", manager.node.id, refusal.message)], Vec::new())
         }
     };
     let topics = image.links().topics_of(&link.spec.name).filter_map(|(id, linked)| {
-        Some(topic(broker, source.as_deref().ok(), image.topics().by_id(id)?, linked))
+        Some(topic(manager, source.as_deref().ok(), image.topics().by_id(id)?, linked))
     });
     let mut topics: Vec<_> = topics.collect();
     topics.sort_by(|one, other| one.name.cmp(&other.name));
@@ -79,16 +82,16 @@ fn link(broker: &Broker, link: &Link, image: &Image) -> LinkDescription {
 }
 
 fn topic(
-    broker: &Broker,
+    manager: &LinkManager,
     source: Option<&LinkSource>,
     topic: &Topic,
     linked: &LinkedTopic,
 ) -> LinkedTopicDescription {
-    let registry = broker.partitions.registry.topics();
+    let registry = manager.partitions.registry.topics();
     let hosted =
         registry.by_id(topic.id).into_iter().flat_map(|topic| topic.partitions.iter().flatten());
     let partitions =
-        hosted.filter_map(|hosted| partition(broker, source, hosted, linked)).collect();
+        hosted.filter_map(|hosted| partition(manager, source, hosted, linked)).collect();
     LinkedTopicDescription {
         name: topic.name.to_string(),
         state: linked.state,
@@ -101,12 +104,12 @@ fn topic(
 
 /// Describes a partition, if this broker leads it.
 fn partition(
-    broker: &Broker,
+    manager: &LinkManager,
     source: Option<&LinkSource>,
     hosted: &Arc<HostedPartition>,
     linked: &LinkedTopic,
 ) -> Option<LinkedPartitionDescription> {
-    let led = broker.partitions.observe(hosted).filter(|partition| partition.leader().is_ok());
+    let led = manager.partitions.observe(hosted).filter(|partition| partition.leader().is_ok());
     let high_watermark = led?.offsets().high_watermark.get();
     let progress = source.and_then(|source| source.progress.lock().get(&hosted.key()).cloned());
     let progress = progress.unwrap_or_default();

@@ -5,19 +5,19 @@ use std::collections::BTreeMap;
 
 use protocol::link::{LinkDescription, LinkState};
 
+use super::LinkManager;
 use super::describe;
-use crate::Broker;
 use crate::telemetry::rows::{LINK_LAG, LINK_PROBLEMS, LINK_STOPPED_TOPICS, LINK_TOPICS};
 use crate::telemetry::{OTHERS, Page};
 
 /// Adds the metrics of all links.
-pub fn observe(broker: &Broker, page: &mut Page) {
-    for link in describe::here(broker, None).unwrap_or_default() {
-        if let Ok(source) = broker.link_source(&link.spec.name) {
+pub fn observe(manager: &LinkManager, page: &mut Page) {
+    for link in describe::here(manager, None).unwrap_or_default() {
+        if let Ok(source) = manager.source(&link.spec.name) {
             source.metrics.report(&link.spec.name, page);
         }
         states(&link, page);
-        lags(&link, broker.config().telemetry.metrics_partitions_max, page);
+        lags(&link, manager.node.config().telemetry.metrics_partitions_max, page);
     }
 }
 

@@ -16,10 +16,11 @@ use protocol::ErrorCode;
 use protocol::ids::{Offset, TopicName, TopicPartition};
 use tokio::time::sleep;
 
+use super::LinkManager;
 use super::change::groups::link_groups;
 use super::describe;
 use super::sources::{CopiedOffsets, LinkSource};
-use crate::Broker;
+use crate::auto_creation::TopicCreator;
 use crate::coordinators::groups::await_sequentially;
 
 /// The pause between two rounds.
@@ -42,10 +43,10 @@ type Ends = BTreeMap<TopicPartition, Offset>;
 type Due = Vec<(TopicPartition, CommittedOffset)>;
 
 /// Runs until it is aborted.
-pub(super) async fn run(broker: Arc<Broker>, source: Arc<LinkSource>) {
+pub(super) async fn run(manager: Arc<LinkManager>, source: Arc<LinkSource>) {
     for count in 0_u64.. {
         let outcome =
-            Box::pin(round(&broker, &source, count.is_multiple_of(ROUNDS_PER_REFRESH))).await;
+            Box::pin(round(&manager, &source, count.is_multiple_of(ROUNDS_PER_REFRESH))).await;
         source.set_problems("offsets", outcome.unwrap_or_else(|problem| vec![problem]));
         sleep(INTERVAL).await;
     }
@@ -54,7 +55,7 @@ pub(super) async fn run(broker: Arc<Broker>, source: Arc<LinkSource>) {
 /// Copies the offsets once, and returns the problems. With `is_refresh`, it also commits those that
 /// have not changed.
 async fn round(
-    broker: &Broker,
+    manager: &LinkManager,
     source: &LinkSource,
     is_refresh: bool,
 ) -> Result<Vec<String>, String> {
@@ -63,7 +64,7 @@ async fn round(
     let mut state = source.offsets.lock().await;
     let admin = Admin::new(source.cluster.clone());
     let mut problems = Vec::new();
-    let groups = Box::pin(coordinated_groups(broker, source, &admin)).await?;
+    let groups = Box::pin(coordinated_groups(manager, source, &admin)).await?;
     state.retain(|group, _| groups.binary_search(group).is_ok());
     if is_refresh {
         for group in state.values_mut() {
@@ -73,12 +74,12 @@ async fn round(
     if groups.is_empty() {
         return Ok(problems);
     }
-    let ends = describe::high_watermarks(broker, &source.spec.name).await;
+    let ends = describe::high_watermarks(manager, &source.spec.name).await;
     for groups in groups.chunks(GROUPS_IN_FLIGHT) {
         let fetches: Vec<_> = groups.iter().map(|group| admin.committed_offsets(group)).collect();
         let fetched = join_all(fetches).await;
         // A topic may have been switched in the meantime, so the image is read after the wait.
-        let image = broker.image();
+        let image = manager.node.image();
         let mut commits = Vec::new();
         let mut replies = Vec::new();
         for (group, fetched) in groups.iter().zip(fetched) {
@@ -89,7 +90,7 @@ async fn round(
             offsets.retain(|partition, _| copy_of(&source.spec.name, partition, &image).is_some());
             let known = state.entry(group.clone()).or_default();
             for due in plan(known, offsets, &ends).chunks(OFFSETS_PER_COMMIT) {
-                replies.push(broker.coordinators.groups.call(commit(group, due, &image)));
+                replies.push(manager.groups.call(commit(group, due, &image)));
                 commits.push((group, due.to_vec()));
             }
         }
@@ -112,29 +113,34 @@ async fn round(
 
 /// Returns the link's groups at the source that this broker coordinates here, sorted by name.
 async fn coordinated_groups(
-    broker: &Broker,
+    manager: &LinkManager,
     source: &LinkSource,
     admin: &Admin,
 ) -> Result<Vec<String>, String> {
-    if !broker.image().links().topics_of(&source.spec.name).any(|(_, topic)| topic.state.is_copy())
+    if !manager
+        .node
+        .image()
+        .links()
+        .topics_of(&source.spec.name)
+        .any(|(_, topic)| topic.state.is_copy())
     {
         return Ok(Vec::new());
     }
     let listed = link_groups(admin, source).await;
     let listed = listed.map_err(|error| format!("cannot list the source's groups: {error}"))?;
-    broker.check_source(source, &source.cluster.view())?;
+    manager.check_source(source, &source.cluster.view())?;
     let mut groups = Vec::from_iter(listed);
-    if !groups.is_empty() && broker.image().topic(TopicName::CONSUMER_OFFSETS).is_none() {
+    if !groups.is_empty() && manager.node.image().topic(TopicName::CONSUMER_OFFSETS).is_none() {
         let name = TopicName::new(TopicName::CONSUMER_OFFSETS).expect("a valid topic name");
-        broker.topic_creator().auto_create(vec![name]).await;
+        TopicCreator::new(&manager.node, &manager.partitions).auto_create(vec![name]).await;
     }
-    let image = broker.image();
+    let image = manager.node.image();
     if !groups.is_empty() && image.topic(TopicName::CONSUMER_OFFSETS).is_none() {
         return Err(format!("cannot create {}", TopicName::CONSUMER_OFFSETS));
     }
     groups.retain(|group| {
         let coordinator = image.coordinator(TopicName::CONSUMER_OFFSETS, group);
-        coordinator.is_some_and(|(_, leader)| leader == Some(broker.node.id))
+        coordinator.is_some_and(|(_, leader)| leader == Some(manager.node.id))
     });
     Ok(groups)
 }

@@ -10,7 +10,7 @@ use protocol::ids::{NodeId, TimestampMs, TopicId};
 use protocol::link::{CoordinateSwitch, Progress};
 use tokio::time::timeout;
 
-use crate::Broker;
+use super::LinkManager;
 use crate::logs::hosted::HostedPartition;
 
 /// The time limit for handling a request.
@@ -20,11 +20,11 @@ const PRODUCER_QUIET_MIN: Duration = Duration::from_secs(5);
 
 /// Sends a request to a broker, which may be this one.
 pub(super) async fn call(
-    broker: &Broker,
+    manager: &LinkManager,
     to: NodeId,
     request: &CoordinateSwitch,
 ) -> Result<Vec<Progress>, String> {
-    let reply = Box::pin(broker.node.peers.call(to, request, 0)).await;
+    let reply = Box::pin(manager.node.peers.call(to, request, 0)).await;
     let reply = reply.map_err(|_| format!("broker {to} does not respond"))?;
     let why = reply.error_message.as_deref().unwrap_or("it cannot take part in a switch");
     reply.content.ok_or_else(|| format!("broker {to}: {why}"))
@@ -32,18 +32,18 @@ pub(super) async fn call(
 
 /// Handles a request that has been authorized.
 pub(crate) async fn handle(
-    broker: &Arc<Broker>,
+    manager: &Arc<LinkManager>,
     request: CoordinateSwitch,
 ) -> Result<Vec<Progress>, ApiError> {
     let handling = async {
         match request {
-            CoordinateSwitch::Report(topics) => return report(broker, topics).await,
+            CoordinateSwitch::Report(topics) => return report(manager, topics).await,
             CoordinateSwitch::AwaitOffsets(link) => {
-                let source = broker.link_source(&link)?;
+                let source = manager.source(&link)?;
                 drop(source.offsets.lock().await);
             }
             CoordinateSwitch::CopySettings(link) => {
-                broker.link_source(&link)?.wants_settings.notify_one()
+                manager.source(&link)?.wants_settings.notify_one()
             }
         }
         Ok(Vec::new())
@@ -53,25 +53,27 @@ pub(crate) async fn handle(
 }
 
 async fn report(
-    broker: &Arc<Broker>,
+    manager: &Arc<LinkManager>,
     topics: Vec<(TopicId, TimestampMs)>,
 ) -> Result<Vec<Progress>, ApiError> {
     let has_seen = |image: &Arc<Image>| {
         let mut topics = topics.iter();
         topics.all(|(id, since)| image.links().topic(*id).is_some_and(|it| it.since >= *since))
     };
-    let mut images = broker.node.controller.subscribe();
+    let mut images = manager.node.controller.subscribe();
     if images.wait_for(has_seen).await.is_err() {
         return Err(ApiError::new(ErrorCode::BrokerNotAvailable, "it is shutting down"));
     }
     // A hung disk delays the lock of a partition.
-    let reported = broker.blocking(move |broker| {
-        let registry = broker.partitions.registry.topics();
+    let shared = Arc::clone(manager);
+    let reported = manager.node.platform.workers.run(move || {
+        let manager = &*shared;
+        let registry = manager.partitions.registry.topics();
         let mut reported = Vec::new();
         for topic in topics.iter().filter_map(|(id, _)| registry.by_id(*id)) {
             let replicas_min = topic.config().min_insync_replicas;
             let hosted = topic.partitions.iter();
-            let of = |hosted: &Arc<HostedPartition>| progress(broker, hosted, replicas_min);
+            let of = |hosted: &Arc<HostedPartition>| progress(manager, hosted, replicas_min);
             reported.extend(hosted.flatten().filter_map(of));
         }
         reported
@@ -80,19 +82,23 @@ async fn report(
 }
 
 /// Returns the progress of a partition, if this broker leads it.
-fn progress(broker: &Broker, hosted: &Arc<HostedPartition>, replicas_min: i32) -> Option<Progress> {
-    let partition = broker.partitions.observe(hosted).filter(|it| it.leader().is_ok())?;
+fn progress(
+    manager: &LinkManager,
+    hosted: &Arc<HostedPartition>,
+    replicas_min: i32,
+) -> Option<Progress> {
+    let partition = manager.partitions.observe(hosted).filter(|it| it.leader().is_ok())?;
     let offsets = partition.offsets();
     let durable =
         offsets.acknowledged(partition.log().config().write_caching).max(offsets.local_start);
     drop(partition);
     // No request waits for copied records, so nothing else would sync them soon.
     if durable < offsets.end {
-        broker.partitions.flush_queue.enqueue(hosted);
+        manager.partitions.flush_queue.enqueue(hosted);
     }
-    let image = broker.image();
+    let image = manager.node.image();
     let linked = image.links().topic(hosted.topic_id)?;
-    let source = broker.link_source(&linked.link).ok()?;
+    let source = manager.source(&linked.link).ok()?;
     let last_write = source.progress.lock().get(&hosted.key()).and_then(|copy| copy.last_write);
     let recent_write = last_write.filter(|(_, at)| at.elapsed() < PRODUCER_QUIET_MIN);
     let known = image.partition(&hosted.id.topic, hosted.id.partition)?;
@@ -104,6 +110,6 @@ fn progress(broker: &Broker, hosted: &Arc<HostedPartition>, replicas_min: i32) -
         end: offsets.end,
         recent_producer: recent_write.map(|(producer, _)| producer),
         has_replicas: known.isr.len() >= replicas_min,
-        has_space: broker.partitions.dirs[hosted.log_dir()].space.has_space(),
+        has_space: manager.partitions.dirs[hosted.log_dir()].space.has_space(),
     })
 }

@@ -26,11 +26,11 @@ use protocol::ids::{Offset, TopicPartition};
 use protocol::{ErrorCode, Isolation};
 use tokio::time::sleep;
 
+use super::LinkManager;
 use super::change::groups::{CONCURRENT_MAX, listed_groups};
 use super::change::observe::ends;
 use super::change::scope::{own_client, partitions_of};
 use super::sources::LinkSource;
-use crate::Broker;
 
 /// The pause between two rounds.
 const INTERVAL: Duration = Duration::from_secs(5);
@@ -98,11 +98,11 @@ impl CopiedSettings {
 }
 
 /// Runs until it is aborted. The active broker with the lowest id does the work.
-pub(super) async fn run(broker: Arc<Broker>, source: Arc<LinkSource>) {
-    let mut images = broker.node.controller.subscribe();
+pub(super) async fn run(manager: Arc<LinkManager>, source: Arc<LinkSource>) {
+    let mut images = manager.node.controller.subscribe();
     let is_due = |image: &Arc<Image>| {
         image.links().state(&source.spec.name).is_copy()
-            && image.brokers().active().next().is_some_and(|it| it.id == broker.node.id)
+            && image.brokers().active().next().is_some_and(|it| it.id == manager.node.id)
     };
     loop {
         sleep(INTERVAL).await;
@@ -112,23 +112,23 @@ pub(super) async fn run(broker: Arc<Broker>, source: Arc<LinkSource>) {
         let problems = tokio::select! {
             biased;
             () = async { drop(images.wait_for(|image| !is_due(image)).await) } => Vec::new(),
-            problems = Box::pin(round(&broker, &source)) => problems,
+            problems = Box::pin(round(&manager, &source)) => problems,
         };
         source.set_problems("share groups and streams groups", problems);
     }
 }
 
-async fn round(broker: &Broker, source: &LinkSource) -> Vec<String> {
+async fn round(manager: &LinkManager, source: &LinkSource) -> Vec<String> {
     // The task that copies the settings reports a source that is unreachable or has been replaced.
-    if broker.check_source(source, &source.cluster.view()).is_err() {
+    if manager.check_source(source, &source.cluster.view()).is_err() {
         return Vec::new();
     }
-    let image = broker.image();
+    let image = manager.node.image();
     let running = linked_topics(&source.spec.name, &image).filter(|it| it.1.stopped.is_none());
     let mut partitions: Vec<_> = running.flat_map(|it| partitions_of(it.0)).collect();
     partitions.sort();
     let there = &Admin::new(source.cluster.clone());
-    let here = &own_client(broker);
+    let here = &own_client(manager);
     let copier = QueueCopier { there, here, source, partitions: &partitions, pass: Pass::Follow };
     match copier.copy().await {
         Ok(failures) => failures.iter().map(|why| format!("cannot copy group {why}")).collect(),

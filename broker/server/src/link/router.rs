@@ -13,9 +13,9 @@ use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
 
+use super::LinkManager;
 use super::copier::{Assigned, Assignment, Copier};
 use super::sources::LinkSource;
-use crate::Broker;
 use crate::logs::hosted::HostedPartition;
 
 /// The interval at which the assignments are recomputed.
@@ -31,14 +31,14 @@ const METADATA_AGE_UNASSIGNED: Duration = Duration::from_secs(1);
 type Led = (Arc<HostedPartition>, LinkedTopic);
 
 /// Runs until it is aborted, or until a copier panics.
-pub(super) async fn run(broker: Arc<Broker>, source: Arc<LinkSource>) {
+pub(super) async fn run(manager: Arc<LinkManager>, source: Arc<LinkSource>) {
     let is_stale = Arc::new(AtomicBool::new(true));
     let mut copiers: BTreeMap<NodeId, watch::Sender<Assignment>> = BTreeMap::new();
     let mut tasks = JoinSet::new();
     let mut refreshed_at = Instant::now();
     let mut age_max = METADATA_AGE_MAX;
     while tasks.try_join_next().is_none_or(|ended| ended.is_ok()) {
-        let led = led(&broker, &source);
+        let led = led(&manager, &source);
         if led.is_empty() {
             source.set_problems("records", Vec::new());
         } else if is_stale.swap(false, Ordering::Relaxed) || refreshed_at.elapsed() >= age_max {
@@ -46,7 +46,7 @@ pub(super) async fn run(broker: Arc<Broker>, source: Arc<LinkSource>) {
             source.set_problems("records", problem.into_iter().collect());
             refreshed_at = Instant::now();
         }
-        let assignments = assign(&broker, &source, &led);
+        let assignments = assign(&manager, &source, &led);
         let is_complete = assignments.values().map(Vec::len).sum::<usize>() == led.len();
         age_max = if is_complete { METADATA_AGE_MAX } else { METADATA_AGE_UNASSIGNED };
         // A copier ends when its sender is dropped.
@@ -54,7 +54,7 @@ pub(super) async fn run(broker: Arc<Broker>, source: Arc<LinkSource>) {
         for (leader, partitions) in assignments {
             let copier = copiers.entry(leader).or_insert_with(|| {
                 let (sender, assignment) = watch::channel(Assignment::default());
-                tasks.spawn(Copier::new(&broker, &source, leader, &is_stale).run(assignment));
+                tasks.spawn(Copier::new(&manager, &source, leader, &is_stale).run(assignment));
                 sender
             });
             copier.send_replace(Arc::new(partitions));
@@ -64,16 +64,16 @@ pub(super) async fn run(broker: Arc<Broker>, source: Arc<LinkSource>) {
 }
 
 /// Returns the partitions that this broker has to copy.
-fn led(broker: &Broker, source: &LinkSource) -> Vec<Led> {
-    let image = broker.image();
-    let registry = broker.partitions.registry.topics();
+fn led(manager: &LinkManager, source: &LinkSource) -> Vec<Led> {
+    let image = manager.node.image();
+    let registry = manager.partitions.registry.topics();
     let mut led = Vec::new();
     for (id, linked) in image.links().topics_of(&source.spec.name) {
         let (Some(topic), Some(hosted)) = (image.topics().by_id(id), registry.by_id(id)) else {
             continue;
         };
         if linked.state.is_copy() && linked.stopped.is_none() {
-            let mine = topic.numbered().filter(|(_, one)| one.leader == Some(broker.node.id));
+            let mine = topic.numbered().filter(|(_, one)| one.leader == Some(manager.node.id));
             let mine = mine.filter_map(|(index, _)| hosted.partition(index));
             led.extend(mine.map(|hosted| (Arc::clone(hosted), linked.clone())));
         }
@@ -91,9 +91,13 @@ async fn refresh(source: &LinkSource, led: &[Led]) -> Result<(), String> {
 }
 
 /// Groups the partitions by their leader at the source, and records why the others have none.
-fn assign(broker: &Broker, source: &LinkSource, led: &[Led]) -> BTreeMap<NodeId, Vec<Assigned>> {
+fn assign(
+    manager: &LinkManager,
+    source: &LinkSource,
+    led: &[Led],
+) -> BTreeMap<NodeId, Vec<Assigned>> {
     let view = source.cluster.view();
-    let identity = broker.check_source(source, &view);
+    let identity = manager.check_source(source, &view);
     let mut assignments: BTreeMap<NodeId, Vec<Assigned>> = BTreeMap::new();
     for (hosted, linked) in led {
         match identity.clone().and_then(|()| route(hosted, linked, &view)) {

@@ -19,13 +19,13 @@ use protocol::ErrorCode;
 use protocol::acl::{Operation, Permission, ResourceType};
 use protocol::link::LinkState;
 
+use super::LinkManager;
 use super::access::{Names, SourceAuthorizer, check_grant, grants_access};
 use super::change::fence;
 use super::change::groups::transactions;
 use super::change::scope::own_client;
 use super::sources::{LinkSource, Selection};
 use super::topics::is_selected;
-use crate::Broker;
 
 /// The number of changes in one request to the controller.
 const CHANGES_PER_REQUEST: usize = 1_000;
@@ -64,27 +64,27 @@ impl SecurityCopier {
     /// Copies once. Returns the problems with single items, or the reason why the round has failed.
     pub(super) async fn copy(
         &mut self,
-        broker: &Broker,
+        manager: &LinkManager,
         source: &LinkSource,
         found: &SourceSecurity,
     ) -> Result<Vec<String>, String> {
         let link = source.spec.name.as_str();
         let previous = std::mem::take(&mut self.copied);
-        let changes = found.changes(link, &broker.image());
+        let changes = found.changes(link, &manager.node.image());
         let mut problems = found.problems.clone();
         for changes in changes.chunks(CHANGES_PER_REQUEST) {
             let request = CopyItems { link: link.into(), changes: changes.to_vec() };
-            let copied = broker.node.controller.submit(request).await;
+            let copied = manager.node.controller.submit(request).await;
             let copied = copied.unwrap_or_else(|error| Err(ApiError::from(error)));
             problems.extend(
                 copied.map_err(|why| format!("cannot copy ACLs and quotas: {}", why.message))?,
             );
         }
-        let image = broker.image();
+        let image = manager.node.image();
         for ItemChange { item, quota, is_present } in &changes {
             if held(item, &image) == is_present.then_some(*quota) {
                 let operation = if *is_present { Operation::Alter } else { Operation::Delete };
-                broker.access.record_copy(
+                manager.access.record_copy(
                     link,
                     operation,
                     ResourceType::Cluster,
@@ -113,7 +113,7 @@ impl SecurityCopier {
 
 /// Reads the ACLs and quotas of a source. Fails if it does not say whether it has an authorizer.
 pub(super) async fn read(
-    broker: &Broker,
+    manager: &LinkManager,
     source: &LinkSource,
     view: &ClusterView,
 ) -> Result<SourceSecurity, Error> {
@@ -141,7 +141,7 @@ pub(super) async fn read(
     {
         found.problems.push(format!("ACLs are not copied: {why}"));
     }
-    Box::pin(found.add_acls(broker, source, view, acls)).await?;
+    Box::pin(found.add_acls(manager, source, view, acls)).await?;
     if !source.spec.skip_quotas {
         match admin.describe_quotas(&[]).await {
             Ok(entities) => {
@@ -171,9 +171,12 @@ fn topic_names<'a>(source: &'a LinkSource, view: &ClusterView, image: &Image) ->
     Names { selection: &source.topics, inside, outside }
 }
 
-async fn group_names<'a>(broker: &Broker, source: &'a LinkSource) -> Result<Names<'a>, Error> {
-    let here = own_client(broker);
-    let image = broker.image();
+async fn group_names<'a>(
+    manager: &LinkManager,
+    source: &'a LinkSource,
+) -> Result<Names<'a>, Error> {
+    let here = own_client(manager);
+    let image = manager.node.image();
     let names =
         |listed: Vec<ListedGroup>| BTreeSet::from_iter(listed.into_iter().map(|it| it.group));
     let theirs = names(Admin::new(source.cluster.clone()).list_groups().await?);
@@ -194,14 +197,17 @@ async fn group_names<'a>(broker: &Broker, source: &'a LinkSource) -> Result<Name
 }
 
 /// Returns the transactional ids. Until the switch, those that this cluster knows are its own.
-async fn transactional_ids(broker: &Broker, source: &LinkSource) -> Result<Names<'static>, Error> {
+async fn transactional_ids(
+    manager: &LinkManager,
+    source: &LinkSource,
+) -> Result<Names<'static>, Error> {
     let ids = async |admin: Admin| {
         Ok::<_, Error>(BTreeSet::from_iter(
             transactions(&admin, &[]).await?.into_iter().map(|it| it.0),
         ))
     };
-    let is_copying = broker.image().links().state(&source.spec.name) == LinkState::Copying;
-    let outside = if is_copying { ids(own_client(broker)).await? } else { BTreeSet::new() };
+    let is_copying = manager.node.image().links().state(&source.spec.name) == LinkState::Copying;
+    let outside = if is_copying { ids(own_client(manager)).await? } else { BTreeSet::new() };
     let theirs = if outside.is_empty() {
         BTreeSet::new()
     } else {
@@ -220,16 +226,16 @@ impl SourceSecurity {
     /// Returns the entries of this cluster that grant access to these topics, unlike the source.
     pub(super) fn local_grants<'a>(
         &self,
-        broker: &Broker,
+        manager: &LinkManager,
         source: &LinkSource,
         topics: &(impl Iterator<Item = &'a str> + Clone),
     ) -> Vec<LinkedItem> {
         if self.authorizer != SourceAuthorizer::Copied
-            || broker.config().links.link_allow_wider_access
+            || manager.node.config().links.link_allow_wider_access
         {
             return Vec::new();
         }
-        let image = broker.image();
+        let image = manager.node.image();
         let all = image
             .acls()
             .iter()
@@ -294,7 +300,7 @@ impl SourceSecurity {
 
     async fn add_acls(
         &mut self,
-        broker: &Broker,
+        manager: &LinkManager,
         source: &LinkSource,
         view: &ClusterView,
         mut acls: Vec<Acl>,
@@ -303,9 +309,9 @@ impl SourceSecurity {
             return Ok(());
         }
         fence::leave_out(&mut acls);
-        let groups = Box::pin(group_names(broker, source)).await?;
-        let ids = Box::pin(transactional_ids(broker, source)).await?;
-        let image = broker.image();
+        let groups = Box::pin(group_names(manager, source)).await?;
+        let ids = Box::pin(transactional_ids(manager, source)).await?;
+        let image = manager.node.image();
         let link = source.spec.name.as_str();
         let topics = topic_names(source, view, &image);
         let is_final = !image.links().state(link).is_copy();
@@ -323,7 +329,7 @@ impl SourceSecurity {
             };
             // The administrators of this source must not open the source of another link.
             patterns.retain(|pattern| {
-                check_grant(broker, &(pattern.clone(), entry.clone()), Some(link)).is_ok()
+                check_grant(manager, &(pattern.clone(), entry.clone()), Some(link)).is_ok()
             });
             if patterns != [pattern] {
                 self.incomplete.push(original.to_string());

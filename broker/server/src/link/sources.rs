@@ -21,8 +21,8 @@ use tokio::sync::Notify;
 use tokio::time::Instant;
 use tracing::{info, warn};
 
+use super::LinkManager;
 use super::client_settings;
-use crate::Broker;
 use crate::logs::hosted::Key;
 use crate::scheduling::throttle::Throttle;
 use crate::telemetry::{Gauge, LinkMetrics};
@@ -38,13 +38,13 @@ const NOTICES_MAX: usize = 100;
 
 /// The sources of all links. It is empty until a link is used.
 #[derive(Debug)]
-pub(crate) struct LinkSources {
+pub(super) struct LinkSources {
     /// The platform's own connector, without the TLS that this cluster's brokers use among
     /// themselves.
     connector: Arc<dyn Connector>,
     open: Mutex<BTreeMap<String, Arc<LinkSource>>>,
     /// The number of running copiers of all links. Each has at most one fetch in flight.
-    pub(crate) copiers: Gauge,
+    pub(super) copiers: Gauge,
 }
 
 /// The source of a link, according to one version of the link's definition.
@@ -99,17 +99,17 @@ pub(crate) struct Selection {
     excluded: Vec<Regex>,
 }
 
-impl Broker {
+impl LinkManager {
     /// Returns the source of a link.
-    pub(crate) fn link_source(&self, name: &str) -> Result<Arc<LinkSource>, ApiError> {
+    pub(crate) fn source(&self, name: &str) -> Result<Arc<LinkSource>, ApiError> {
         // The image is read under the lock, so that a slow caller cannot bring back an older
         // definition.
-        let mut open = self.links.open.lock();
-        let image = self.image();
+        let mut open = self.sources.open.lock();
+        let image = self.node.image();
         let link = find_link(name, &image)?;
         // The broker that copies the ACLs may have an authorizer although this one has none.
         if self.access.authorizer.is_none()
-            && !self.config().links.link_allow_wider_access
+            && !self.node.config().links.link_allow_wider_access
             && image.links().has_acls(name)
         {
             let message = "the source has ACLs, but authorizer.class.name is not set here";
@@ -118,8 +118,11 @@ impl Broker {
         if let Some(source) = open.get(name).filter(|source| source.spec == link.spec) {
             return Ok(Arc::clone(source));
         }
-        let source =
-            Arc::new(self.links.prepare(link.spec.clone(), &self.config(), &self.node.platform)?);
+        let source = Arc::new(self.sources.prepare(
+            link.spec.clone(),
+            &self.node.config(),
+            &self.node.platform,
+        )?);
         open.insert(name.to_owned(), Arc::clone(&source));
         Ok(source)
     }
@@ -131,7 +134,7 @@ impl Broker {
         source: &LinkSource,
         view: &ClusterView,
     ) -> Result<(), String> {
-        let image = self.image();
+        let image = self.node.image();
         let link = find_link(&source.spec.name, &image).map_err(|refusal| refusal.message)?;
         let expected = &*link.source_cluster_id;
         match view.cluster_id.as_deref().unwrap_or_default() {
@@ -145,12 +148,12 @@ impl Broker {
 }
 
 impl LinkSources {
-    pub(crate) fn new(connector: Arc<dyn Connector>) -> Self {
+    pub(super) fn new(connector: Arc<dyn Connector>) -> Self {
         Self { connector, open: Mutex::default(), copiers: Gauge::default() }
     }
 
     /// Validates a definition, and returns its source without connecting to it.
-    pub(crate) fn prepare(
+    pub(super) fn prepare(
         &self,
         spec: LinkSpec,
         config: &BrokerConfig,
@@ -174,7 +177,7 @@ impl LinkSources {
     }
 
     /// Drops the sources of links that have ended.
-    pub(crate) fn retain(&self, links: &Links) {
+    pub(super) fn retain(&self, links: &Links) {
         self.open.lock().retain(|name, _| links.get(name).is_some());
     }
 

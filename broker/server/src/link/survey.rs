@@ -9,11 +9,11 @@ use engine::controller::{SourceTopic, linked_topics};
 use engine::link::{Check, FailedPrecondition};
 use engine::metadata::Image;
 
+use super::LinkManager;
 use super::change::fence;
 use super::security::{self, SourceSecurity};
 use super::sources::LinkSource;
 use super::topics;
-use crate::Broker;
 
 const WIDER_ACCESS: &str = "Change that, or set link.allow.wider.access=true on all brokers.";
 const CHANGED: &str = "Before the switch, wait until the link has noticed that. Afterwards, only `finish --force` ends the link.";
@@ -32,17 +32,17 @@ pub(super) struct SourceMetadata {
 
 impl SourceMetadata {
     /// Reads the source. The error says why that has failed.
-    pub(super) async fn take(broker: &Broker, source: &LinkSource) -> Result<Self, String> {
+    pub(super) async fn take(manager: &LinkManager, source: &LinkSource) -> Result<Self, String> {
         let view = source.cluster.refresh(TopicSelection::All).await;
         let view = view.map_err(|error| format!("cannot read the source's metadata: {error}"))?;
         // A link that is being created has no source yet to compare with.
-        if broker.image().links().get(&source.spec.name).is_some() {
-            broker.check_source(source, &view)?;
+        if manager.node.image().links().get(&source.spec.name).is_some() {
+            manager.check_source(source, &view)?;
         }
-        let read = Box::pin(topics::read(broker, source, &view)).await;
+        let read = Box::pin(topics::read(manager, source, &view)).await;
         let (topics, unreadable) =
             read.map_err(|error| format!("cannot read the source's topics: {error}"))?;
-        let security = Box::pin(security::read(broker, source, &view)).await;
+        let security = Box::pin(security::read(manager, source, &view)).await;
         let security =
             security.map_err(|error| format!("cannot read the source's ACLs: {error}"))?;
         Ok(Self { view, topics, unreadable, security })
@@ -51,16 +51,16 @@ impl SourceMetadata {
     /// Returns the differences between the source and this cluster.
     pub(super) fn failed_preconditions(
         &self,
-        broker: &Broker,
+        manager: &LinkManager,
         source: &LinkSource,
     ) -> Vec<FailedPrecondition> {
-        let image = broker.image();
+        let image = manager.node.image();
         let link = source.spec.name.as_str();
-        let unenforced = self.security.authorizer.why_unenforced(&broker.config());
+        let unenforced = self.security.authorizer.why_unenforced(&manager.node.config());
         let unenforced =
             unenforced.map(|why| FailedPrecondition::new(Check::Access, why, WIDER_ACCESS));
         let names = self.topics.iter().map(|topic| topic.name.as_str());
-        let grants = self.security.local_grants(broker, source, &names);
+        let grants = self.security.local_grants(manager, source, &names);
         let grants = FailedPrecondition::of(
             Check::Access,
             "this cluster allows what the source does not",

@@ -12,10 +12,10 @@ use protocol::ErrorCode;
 use protocol::acl::{Operation, ResourceType};
 use protocol::ids::{TopicId, TopicName};
 
+use super::LinkManager;
 use super::sources::LinkSource;
 use super::stop_topic;
 use super::survey::SourceMetadata;
-use crate::Broker;
 
 /// The number of topics in one request to the source or to the controller.
 pub(super) const TOPICS_PER_REQUEST: usize = 100;
@@ -53,31 +53,31 @@ impl TopicCopier {
     /// the round has failed.
     pub(super) async fn copy(
         &mut self,
-        broker: &Broker,
+        manager: &LinkManager,
         source: &LinkSource,
         survey: &SourceMetadata,
     ) -> Result<Vec<String>, String> {
         let previous = std::mem::take(&mut self.copied);
         let mut problems = Vec::new();
-        let before = broker.image();
+        let before = manager.node.image();
         // A new topic waits while an ACL of this cluster would expose it.
         let is_safe = |topic: &&SourceTopic| {
             let name = std::iter::once(topic.name.as_str());
             before.topic(&topic.name).is_some()
-                || survey.security.local_grants(broker, source, &name).is_empty()
+                || survey.security.local_grants(manager, source, &name).is_empty()
         };
         let selected: Vec<SourceTopic> = survey.topics.iter().filter(is_safe).cloned().collect();
         for topics in selected.chunks(TOPICS_PER_REQUEST) {
             let request =
                 CopyTopics { link: source.spec.name.as_str().into(), topics: topics.to_vec() };
-            let copied = broker.node.controller.submit(request).await;
+            let copied = manager.node.controller.submit(request).await;
             let copied = copied.unwrap_or_else(|error| Err(ApiError::from(error)));
             let copied =
                 copied.map_err(|refusal| format!("cannot copy topics: {}", refusal.message))?;
             problems.extend(copied.problems);
-            let image = broker.image();
+            let image = manager.node.image();
             let audit = |operation, name: &str| {
-                broker.access.record_copy(&source.spec.name, operation, ResourceType::Topic, name);
+                manager.access.record_copy(&source.spec.name, operation, ResourceType::Topic, name);
             };
             let is_new =
                 |name: &TopicName| before.topic(name).is_none() && image.topic(name).is_some();
@@ -104,16 +104,21 @@ impl TopicCopier {
                 }
             }
         }
-        self.stop_vanished(broker, source, &survey.view).await;
+        self.stop_vanished(manager, source, &survey.view).await;
         Ok(problems)
     }
 
     /// Stops the copies of topics that the source has deleted, or that the link no longer selects.
-    async fn stop_vanished(&mut self, broker: &Broker, source: &LinkSource, view: &ClusterView) {
+    async fn stop_vanished(
+        &mut self,
+        manager: &LinkManager,
+        source: &LinkSource,
+        view: &ClusterView,
+    ) {
         let missing = std::mem::take(&mut self.missing);
-        for (id, name) in running_copies(broker, source) {
+        for (id, name) in running_copies(manager, source) {
             if !source.topics.has(&name) {
-                stop_topic(broker, source, id, NOT_SELECTED).await;
+                stop_topic(manager, source, id, NOT_SELECTED).await;
             } else if !view.topics.contains_key(&name) {
                 // A topic that the link's user may not describe is missing from the list too, but
                 // gets another error here.
@@ -124,7 +129,8 @@ impl TopicCopier {
                     let rounds = missing.get(&id).map_or(1, |rounds| rounds + 1);
                     self.missing.insert(id, rounds);
                     if rounds >= MISSING_ROUNDS {
-                        stop_topic(broker, source, id, "the topic was deleted at the source").await;
+                        stop_topic(manager, source, id, "the topic was deleted at the source")
+                            .await;
                     }
                 }
             }
@@ -139,8 +145,11 @@ pub(super) fn is_selected(source: &LinkSource, topic: &Topic) -> bool {
 }
 
 /// Returns the topics of the link that are being copied.
-pub(super) fn running_copies(broker: &Broker, source: &LinkSource) -> Vec<(TopicId, TopicName)> {
-    let image = broker.image();
+pub(super) fn running_copies(
+    manager: &LinkManager,
+    source: &LinkSource,
+) -> Vec<(TopicId, TopicName)> {
+    let image = manager.node.image();
     let linked = image.links().topics_of(&source.spec.name);
     let running = linked.filter(|(_, linked)| linked.state.is_copy() && linked.stopped.is_none());
     running.filter_map(|(id, _)| Some((id, image.topics().by_id(id)?.name.clone()))).collect()
@@ -149,7 +158,7 @@ pub(super) fn running_copies(broker: &Broker, source: &LinkSource) -> Vec<(Topic
 /// Reads the selected topics with their configurations. Also returns those whose configuration is
 /// not readable, each with the error.
 pub(super) async fn read(
-    broker: &Broker,
+    manager: &LinkManager,
     source: &LinkSource,
     view: &ClusterView,
 ) -> Result<(Vec<SourceTopic>, Vec<String>), client::Error> {
@@ -168,7 +177,7 @@ pub(super) async fn read(
                 Some(Ok(entries)) => found.push(source_topic(
                     topic,
                     entries,
-                    TopicId(broker.node.platform.random.uuid()),
+                    TopicId(manager.node.platform.random.uuid()),
                 )),
                 Some(Err(error)) => unreadable.push(format!("{} ({error})", topic.name)),
                 None => unreadable.push(topic.name.to_string()),

@@ -15,8 +15,8 @@ use protocol::ids::TopicName;
 use storage::producer::Origin;
 use tokio::time::timeout;
 
+use super::SchemaLog;
 use super::{cursor, leader};
-use crate::Broker;
 use crate::logs::hosted::HostedPartition;
 use crate::logs::signal::Signal;
 
@@ -28,18 +28,21 @@ const PRODUCE_VERSION: i16 = 9;
 
 /// Appends a batch and waits until it is acknowledged. Returns false if the log does not end at the
 /// request's cursor.
-pub(crate) async fn serve(broker: &Broker, request: AppendSchemaLog) -> Result<bool, ApiError> {
-    if !broker.image().is_registry_topic(TopicName::SCHEMAS) {
+pub(crate) async fn serve(
+    schema_log: &SchemaLog,
+    request: AppendSchemaLog,
+) -> Result<bool, ApiError> {
+    if !schema_log.node.image().is_registry_topic(TopicName::SCHEMAS) {
         let message = "its leader does not know yet that the brokers have taken it over";
         return Err(ApiError::new(ErrorCode::NotLeaderOrFollower, message));
     }
-    let batch = validated(broker, request.batch)?;
-    append(broker, request.after, batch).await.map_err(leader::refusal)
+    let batch = validated(schema_log, request.batch)?;
+    append(schema_log, request.after, batch).await.map_err(leader::refusal)
 }
 
 /// Checks a batch like a producer's, since any client may send one in a cluster without an
 /// authorizer.
-fn validated(broker: &Broker, bytes: Bytes) -> Result<RecordBatch, ApiError> {
+fn validated(schema_log: &SchemaLog, bytes: Bytes) -> Result<RecordBatch, ApiError> {
     let rules = Rules {
         produce_version: PRODUCE_VERSION,
         max_batch_size: AppendSchemaLog::BATCH_BYTES_MAX,
@@ -47,7 +50,7 @@ fn validated(broker: &Broker, bytes: Bytes) -> Result<RecordBatch, ApiError> {
         timestamp_type: TimestampType::CreateTime,
         timestamp_before_max_ms: i64::MAX,
         timestamp_after_max_ms: i64::MAX,
-        now: broker.date(),
+        now: schema_log.node.date(),
         compression: None,
         max_decompressed_record_size: AppendSchemaLog::BATCH_BYTES_MAX,
         decompressed_len_max: AppendSchemaLog::BATCH_BYTES_MAX,
@@ -61,42 +64,42 @@ fn validated(broker: &Broker, bytes: Bytes) -> Result<RecordBatch, ApiError> {
 }
 
 async fn append(
-    broker: &Broker,
+    schema_log: &SchemaLog,
     after: SchemaCursor,
     batch: RecordBatch,
 ) -> Result<bool, ErrorCode> {
-    let hosted = leader::hosted(broker)?;
-    let config = broker.partitions.resolve_topic(&broker.image(), &hosted.id.topic);
+    let hosted = leader::hosted(schema_log)?;
+    let config = schema_log.partitions.resolve_topic(&schema_log.node.image(), &hosted.id.topic);
     let signal = Signal::after(1);
     let bytes = batch.size_in_bytes();
     let all = AcksAll {
         min_insync_replicas: config.min_insync_replicas,
-        unreachable: broker.node.peers.lease.silence(),
+        unreachable: schema_log.node.peers.lease.silence(),
         waiter: signal.waker(),
     };
     let produced = {
         let mut partition = hosted.lock()?;
-        partition.leader_under(&broker.node.peers.lease.current())?;
+        partition.leader_under(&schema_log.node.peers.lease.current())?;
         if cursor::find(&partition, after) != Some(partition.offsets().end) {
             return Ok(false);
         }
         let origin = Origin::Client { verified: false };
-        hosted.write(|| partition.produce(vec![batch], broker.date(), origin, Some(all)))
+        hosted.write(|| partition.produce(vec![batch], schema_log.node.date(), origin, Some(all)))
     };
     let produced = produced.map_err(|error| match error {
         ProduceError::NotEnoughReplicas => ErrorCode::NotEnoughReplicas,
-        ProduceError::Append(error) => broker.partitions.append_failed(&hosted, &error),
+        ProduceError::Append(error) => schema_log.partitions.append_failed(&hosted, &error),
     })?;
     hosted.metrics.bytes_in.add(bytes as u64);
     let Some(awaited) = produced.awaited else { return Ok(true) };
-    broker.partitions.flush_queue.enqueue(&hosted);
-    let acknowledged = timeout(WAIT_MAX, outcome(broker, &hosted, &awaited, signal)).await;
+    schema_log.partitions.flush_queue.enqueue(&hosted);
+    let acknowledged = timeout(WAIT_MAX, outcome(schema_log, &hosted, &awaited, signal)).await;
     acknowledged.unwrap_or(Err(ErrorCode::RequestTimedOut)).map(|()| true)
 }
 
 /// Waits for the result of an append. The signal is already registered with the partition.
 async fn outcome(
-    broker: &Broker,
+    schema_log: &SchemaLog,
     hosted: &HostedPartition,
     awaited: &AwaitedAck,
     mut signal: Arc<Signal>,
@@ -104,7 +107,7 @@ async fn outcome(
     loop {
         signal.fired().await;
         let mut partition = hosted.lock()?;
-        if let Some(outcome) = partition.produce_result(awaited, None, broker.date()) {
+        if let Some(outcome) = partition.produce_result(awaited, None, schema_log.node.date()) {
             return outcome;
         }
         signal = Signal::after(1);

@@ -12,8 +12,8 @@ use protocol::extension::Extension;
 use protocol::ids::{Offset, PartitionIndex, TopicName};
 use tokio::time::timeout;
 
+use super::SchemaLog;
 use super::SchemaLogError;
-use crate::Broker;
 use crate::logs::hosted::HostedPartition;
 use crate::logs::signal::Signal;
 
@@ -26,31 +26,32 @@ pub(super) const CALL_WAIT_MAX: Duration = Duration::from_secs(15);
 
 /// Returns whether `_schemas` exists. Another broker may just have created it, so only the
 /// controller can deny that.
-pub(super) async fn topic_exists(broker: &Broker) -> Result<bool, SchemaLogError> {
-    let exists = || broker.image().topic(TopicName::SCHEMAS).is_some();
+pub(super) async fn topic_exists(schema_log: &SchemaLog) -> Result<bool, SchemaLogError> {
+    let exists = || schema_log.node.image().topic(TopicName::SCHEMAS).is_some();
     if exists() {
         return Ok(true);
     }
     // A reply comes only after this broker's image has caught up with the controller's.
     let nothing = ElectLeaders { partitions: Some(Vec::new()) };
-    broker.node.controller.submit_within(nothing, CALL_WAIT_MAX).await.map_err(unanswered)?;
+    schema_log.node.controller.submit_within(nothing, CALL_WAIT_MAX).await.map_err(unanswered)?;
     Ok(exists())
 }
 
 /// Sends a request to the leader, or runs `here` if this broker leads. Each task has its own
 /// connection.
 pub(super) async fn call<E: Extension>(
-    broker: &Broker,
+    schema_log: &SchemaLog,
     task: &'static str,
     request: &E,
     here: impl Future<Output = Result<E::Response, ApiError>>,
 ) -> Result<E::Response, SchemaLogError> {
-    let leader = broker.image().partition(TopicName::SCHEMAS, PARTITION).and_then(|it| it.leader);
+    let leader =
+        schema_log.node.image().partition(TopicName::SCHEMAS, PARTITION).and_then(|it| it.leader);
     let leader = leader.ok_or_else(|| unavailable("it has no leader"))?;
-    if leader == broker.node.id {
+    if leader == schema_log.node.id {
         return here.await.map_err(|refusal| unavailable(refusal.message));
     }
-    let call = Box::pin(broker.node.peers.call_for_task(task, leader, request, 0));
+    let call = Box::pin(schema_log.node.peers.call_for_task(task, leader, request, 0));
     let Ok(Ok(reply)) = timeout(CALL_WAIT_MAX, call).await else {
         return Err(unavailable(format!("its leader, broker {leader}, has not responded")));
     };
@@ -75,15 +76,15 @@ pub(super) fn refusal(code: ErrorCode) -> ApiError {
 }
 
 /// Returns this broker's replica.
-pub(super) fn hosted(broker: &Broker) -> Result<Arc<HostedPartition>, ErrorCode> {
-    let topics = broker.partitions.registry.topics();
-    broker.partitions.find(&topics, TopicRef::Name(TopicName::SCHEMAS), PARTITION).cloned()
+pub(super) fn hosted(schema_log: &SchemaLog) -> Result<Arc<HostedPartition>, ErrorCode> {
+    let topics = schema_log.partitions.registry.topics();
+    schema_log.partitions.find(&topics, TopicRef::Name(TopicName::SCHEMAS), PARTITION).cloned()
 }
 
 /// Waits until the records before `end` are acknowledged, the replica's role has changed, or the
 /// time is up.
 pub(super) async fn await_acknowledged(
-    broker: &Broker,
+    schema_log: &SchemaLog,
     hosted: &Arc<HostedPartition>,
     end: Offset,
     wait: Duration,
@@ -97,7 +98,7 @@ pub(super) async fn await_acknowledged(
         partition.park(Watch::Acknowledged, end, signal.waker())
     };
     let _parked = Parked { hosted, id };
-    broker.partitions.flush_queue.enqueue(hosted);
+    schema_log.partitions.flush_queue.enqueue(hosted);
     timeout(wait, signal.fired()).await.unwrap_or_default();
     Ok(())
 }

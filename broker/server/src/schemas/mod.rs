@@ -14,12 +14,26 @@ use protocol::extension::{
     AppendSchemaLog, ReadSchemaLog, RegistryReply, SchemaCursor, SchemaLogPart,
 };
 
-use crate::Broker;
 use crate::access::permissions::Permissions;
+use crate::context::NodeContext;
+use crate::coordinators::groups::Groups;
+use crate::link::LinkManager;
+use crate::logs::Partitions;
 use crate::scheduling::Tenant;
 
 /// The body of every reply while the registry is off.
 const DISABLED: &str = r#"{"error_code":50005,"message":"The schema registry is not enabled. Set schema.registry.enable=true on the brokers."}"#;
+
+/// Reads and appends to `_schemas`, whichever broker leads it.
+#[derive(Debug)]
+pub struct SchemaLog {
+    node: Arc<NodeContext>,
+    partitions: Arc<Partitions>,
+    /// A takeover looks for the group of another registry.
+    groups: Arc<Groups>,
+    /// A takeover checks that no link is about to copy the topic.
+    links: Arc<LinkManager>,
+}
 
 /// The sender of a request to the registry.
 #[derive(Clone, Debug)]
@@ -44,13 +58,19 @@ pub fn disabled_reply() -> RegistryReply {
     RegistryReply { status: 503, body: Bytes::from_static(DISABLED.as_bytes()) }
 }
 
-impl Broker {
+impl SchemaLog {
+    pub(crate) fn new(
+        node: Arc<NodeContext>,
+        partitions: Arc<Partitions>,
+        groups: Arc<Groups>,
+        links: Arc<LinkManager>,
+    ) -> Self {
+        Self { node, partitions, groups, links }
+    }
+
     /// Makes one attempt to get the acknowledged records after a cursor from the leader. A missing
     /// topic is an empty log.
-    pub async fn read_schema_log(
-        self: &Arc<Self>,
-        after: SchemaCursor,
-    ) -> Result<SchemaLogPart, SchemaLogError> {
+    pub async fn read(&self, after: SchemaCursor) -> Result<SchemaLogPart, SchemaLogError> {
         if !leader::topic_exists(self).await? {
             let restarts = after != SchemaCursor::default();
             return Ok(SchemaLogPart { restarts, is_complete: true, ..SchemaLogPart::default() });
@@ -63,11 +83,7 @@ impl Broker {
     /// the log does not end at the cursor.
     ///
     /// The first call creates the topic, or takes it over. It may then return false.
-    pub async fn append_schema_log(
-        self: &Arc<Self>,
-        after: SchemaCursor,
-        batch: Bytes,
-    ) -> Result<bool, SchemaLogError> {
+    pub async fn append(&self, after: SchemaCursor, batch: Bytes) -> Result<bool, SchemaLogError> {
         Box::pin(takeover::ensure(self)).await?;
         let request = AppendSchemaLog { after, batch };
         let here = Box::pin(append::serve(self, request.clone()));

@@ -15,9 +15,9 @@ use protocol::ids::{Offset, TopicName};
 use protocol::{ErrorCode, Isolation};
 use storage::log::{ReadLimits, ReadPlan};
 
+use super::SchemaLog;
 use super::cursor;
 use super::leader::{self, PARTITION};
-use crate::Broker;
 use crate::logs::damage::repair::has_source;
 use crate::logs::hosted::HostedPartition;
 use crate::logs::reads;
@@ -33,17 +33,23 @@ const WAIT_MAX: Duration = Duration::from_secs(2);
 const READER: Tenant = Tenant::Address(IpAddr::V4(Ipv4Addr::UNSPECIFIED));
 
 /// Returns the next acknowledged batches after a cursor.
-pub(crate) async fn serve(broker: &Broker, after: SchemaCursor) -> Result<SchemaLogPart, ApiError> {
-    next_part(broker, after).await.map_err(leader::refusal)
+pub(crate) async fn serve(
+    schema_log: &SchemaLog,
+    after: SchemaCursor,
+) -> Result<SchemaLogPart, ApiError> {
+    next_part(schema_log, after).await.map_err(leader::refusal)
 }
 
-async fn next_part(broker: &Broker, after: SchemaCursor) -> Result<SchemaLogPart, ErrorCode> {
-    let hosted = leader::hosted(broker)?;
+async fn next_part(
+    schema_log: &SchemaLog,
+    after: SchemaCursor,
+) -> Result<SchemaLogPart, ErrorCode> {
+    let hosted = leader::hosted(schema_log)?;
     let end = hosted.lock_briefly()?.offsets().end;
-    leader::await_acknowledged(broker, &hosted, end, WAIT_MAX).await?;
+    leader::await_acknowledged(schema_log, &hosted, end, WAIT_MAX).await?;
     let (epoch, found, wanted) = {
         let partition = hosted.lock_briefly()?;
-        let leader = partition.leader_under(&broker.node.peers.lease.current())?;
+        let leader = partition.leader_under(&schema_log.node.peers.lease.current())?;
         // An earlier leader may have acknowledged records that this one would not return yet.
         if leader.acknowledged() < leader.epoch_start() {
             return Err(ErrorCode::OffsetNotAvailable);
@@ -55,10 +61,10 @@ async fn next_part(broker: &Broker, after: SchemaCursor) -> Result<SchemaLogPart
     let (batches, next) = if wanted.is_empty() {
         (Bytes::new(), wanted.start)
     } else {
-        load(broker, &hosted, wanted.clone()).await?
+        load(schema_log, &hosted, wanted.clone()).await?
     };
     // The image is never older than the partition's role.
-    let image = broker.image();
+    let image = schema_log.node.image();
     let losses = image.partition(TopicName::SCHEMAS, PARTITION).map_or(0, |it| it.epoch_jumps());
     let partition = hosted.lock_briefly()?;
     // The log may have been truncated in another epoch.
@@ -75,28 +81,28 @@ async fn next_part(broker: &Broker, after: SchemaCursor) -> Result<SchemaLogPart
 /// Returns the first batches of a range, and the offset after them. That is beyond the start of the
 /// range.
 async fn load(
-    broker: &Broker,
+    schema_log: &SchemaLog,
     hosted: &Arc<HostedPartition>,
     Range { start: from, end }: Range<Offset>,
 ) -> Result<(Bytes, Offset), ErrorCode> {
     let Some(local) = LocalRead::plan(hosted, from..end)? else {
         let place = (hosted, from);
         let all = Isolation::ReadUncommitted;
-        let chunk = reads::read(&broker.partitions, &READER, place, PART_BYTES, all).await?;
+        let chunk = reads::read(&schema_log.partitions, &READER, place, PART_BYTES, all).await?;
         let next = chunk.end().ok_or(ErrorCode::OffsetNotAvailable)?;
         return Ok((chunk.bytes, next));
     };
     let is_beyond_repair = local.is_beyond_repair;
-    let loaded = reads::run_cold(&broker.partitions, &READER, hosted.log_dir(), || local.run());
+    let loaded = reads::run_cold(&schema_log.partitions, &READER, hosted.log_dir(), || local.run());
     match loaded.await.map_err(|_| ErrorCode::KafkaStorageError)? {
         Ok(part) if part.is_intact => Ok((part.bytes, part.next)),
-        Ok(part) if is_beyond_repair && !has_source(&broker.partitions, hosted) => {
+        Ok(part) if is_beyond_repair && !has_source(&schema_log.partitions, hosted) => {
             Ok((part.bytes, part.next))
         }
         // The segment was compacted or moved meanwhile. The next attempt finds its successor.
         Err(error) if error.kind() == ErrorKind::NotFound => Err(ErrorCode::OffsetNotAvailable),
         Ok(_) | Err(_) => {
-            broker.partitions.read_checks.force_inspection(hosted, Some(from));
+            schema_log.partitions.read_checks.force_inspection(hosted, Some(from));
             Err(ErrorCode::KafkaStorageError)
         }
     }

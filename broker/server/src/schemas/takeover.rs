@@ -14,30 +14,31 @@ use protocol::messages::DescribeGroupsRequest;
 use tokio::time::timeout;
 use tracing::info;
 
+use super::SchemaLog;
 use super::SchemaLogError::{self, ReadOnly};
 use super::leader::{CALL_WAIT_MAX, unanswered, unavailable};
-use crate::Broker;
+use crate::auto_creation::TopicCreator;
 use crate::coordinators::share_calls;
 
 /// Makes `_schemas` the brokers' own, unless it is already. Fails if the registry must not write to
 /// it.
-pub(super) async fn ensure(broker: &Broker) -> Result<(), SchemaLogError> {
-    if !broker.config().schemas.enable {
+pub(super) async fn ensure(schema_log: &SchemaLog) -> Result<(), SchemaLogError> {
+    if !schema_log.node.config().schemas.enable {
         let why = "schema.registry.enable is false; set it to true on the brokers";
         return Err(ReadOnly(why.into()));
     }
-    if broker.image().topic(TopicName::SCHEMAS).is_none() {
-        check_not_in_trash(&broker.image())?;
-        check_no_link_brings_it(broker).await?;
-        create_topic(broker).await?;
+    if schema_log.node.image().topic(TopicName::SCHEMAS).is_none() {
+        check_not_in_trash(&schema_log.node.image())?;
+        check_no_link_brings_it(schema_log).await?;
+        create_topic(schema_log).await?;
     }
-    let image = broker.image();
+    let image = schema_log.node.image();
     if let Some(why) = schemas_topic_problem(&image) {
         return Err(ReadOnly(why));
     }
     if !image.is_registry_topic(TopicName::SCHEMAS) {
-        check_no_other_registry(broker).await?;
-        enable_feature(broker).await?;
+        check_no_other_registry(schema_log).await?;
+        enable_feature(schema_log).await?;
     }
     Ok(())
 }
@@ -54,14 +55,14 @@ fn check_not_in_trash(image: &Image) -> Result<(), SchemaLogError> {
 }
 
 /// A topic of that name would keep a link from copying the schemas that the copied records need.
-async fn check_no_link_brings_it(broker: &Broker) -> Result<(), SchemaLogError> {
+async fn check_no_link_brings_it(schema_log: &SchemaLog) -> Result<(), SchemaLogError> {
     let name = TopicName::new(TopicName::SCHEMAS).expect("the name is valid");
-    let image = broker.image();
+    let image = schema_log.node.image();
     for link in image.links().iter().map(|link| link.spec.name.as_str()) {
         if !image.links().state(link).is_copy() {
             continue;
         }
-        let source = broker.link_source(link).map_err(read_only)?;
+        let source = schema_log.links.source(link).map_err(read_only)?;
         if !source.topics.has(&name) {
             continue;
         }
@@ -78,10 +79,12 @@ async fn check_no_link_brings_it(broker: &Broker) -> Result<(), SchemaLogError> 
     Ok(())
 }
 
-async fn create_topic(broker: &Broker) -> Result<(), SchemaLogError> {
-    let request =
-        CreateTopics { topics: vec![broker.topic_creator().schemas_topic()], validate_only: false };
-    let outcomes = broker.node.controller.submit(request).await.map_err(unanswered)?;
+async fn create_topic(schema_log: &SchemaLog) -> Result<(), SchemaLogError> {
+    let request = CreateTopics {
+        topics: vec![TopicCreator::new(&schema_log.node, &schema_log.partitions).schemas_topic()],
+        validate_only: false,
+    };
+    let outcomes = schema_log.node.controller.submit(request).await.map_err(unanswered)?;
     // Another broker may have been faster.
     let mut refusals = outcomes.into_iter().filter_map(Result::err);
     match refusals.find(|refusal| refusal.code != ErrorCode::TopicAlreadyExists) {
@@ -95,8 +98,8 @@ async fn create_topic(broker: &Broker) -> Result<(), SchemaLogError> {
 }
 
 /// Another registry could no longer write after the takeover, so it must be stopped first.
-async fn check_no_other_registry(broker: &Broker) -> Result<(), SchemaLogError> {
-    let members = timeout(CALL_WAIT_MAX, count_other_registries(broker)).await;
+async fn check_no_other_registry(schema_log: &SchemaLog) -> Result<(), SchemaLogError> {
+    let members = timeout(CALL_WAIT_MAX, count_other_registries(schema_log)).await;
     match members.unwrap_or(Err(ErrorCode::RequestTimedOut)) {
         Ok(0) | Err(ErrorCode::GroupIdNotFound) => Ok(()),
         Ok(members) => Err(ReadOnly(format!(
@@ -108,25 +111,25 @@ async fn check_no_other_registry(broker: &Broker) -> Result<(), SchemaLogError> 
     }
 }
 
-async fn count_other_registries(broker: &Broker) -> Result<usize, ErrorCode> {
-    let place = broker.image().coordinator(TopicName::CONSUMER_OFFSETS, REGISTRY_GROUP);
+async fn count_other_registries(schema_log: &SchemaLog) -> Result<usize, ErrorCode> {
+    let place = schema_log.node.image().coordinator(TopicName::CONSUMER_OFFSETS, REGISTRY_GROUP);
     let Some((_, coordinator)) = place else { return Ok(0) };
     let coordinator = coordinator.ok_or(ErrorCode::CoordinatorNotAvailable)?;
-    if coordinator == broker.node.id {
-        let group = broker.groups().call(DescribeGroup { group: REGISTRY_GROUP.into() }).await;
+    if coordinator == schema_log.node.id {
+        let group = schema_log.groups.call(DescribeGroup { group: REGISTRY_GROUP.into() }).await;
         return share_calls::check(group.error.code()).map(|()| group.members.len());
     }
     let request = DescribeGroupsRequest::default().with_groups(vec![text(REGISTRY_GROUP).into()]);
-    let response = broker.node.peers.call(coordinator, &request, 0).await?;
+    let response = schema_log.node.peers.call(coordinator, &request, 0).await?;
     let group = response.groups.first().ok_or(ErrorCode::UnknownServerError)?;
     share_calls::check(group.error_code).map(|()| group.members.len())
 }
 
 /// Fails while a node runs a release that would let clients write to the topic.
-async fn enable_feature(broker: &Broker) -> Result<(), SchemaLogError> {
+async fn enable_feature(schema_log: &SchemaLog) -> Result<(), SchemaLogError> {
     let update = FeatureUpdate { name: REGISTRY_VERSION.into(), level: 1, allow_downgrade: false };
     let enable = UpdateFeatures { updates: vec![update], validate_only: false, known: Vec::new() };
-    broker.node.controller.submit(enable).await.map_err(unanswered)?.map_err(read_only)?;
+    schema_log.node.controller.submit(enable).await.map_err(unanswered)?.map_err(read_only)?;
     info!(topic = TopicName::SCHEMAS, "the schema registry has taken over its topic");
     Ok(())
 }

@@ -64,7 +64,7 @@ pub(super) const MUTATIONS: &[Mutation] = &[
         by: By::Backups,
         file: "broker/server/src/backups/attempt.rs",
         place: "«self.run(step, Uuid::nil()).await;»",
-        wrong: "let (this, backup_generation) = (&*self, self.broker.image().remote().last_number().cast_signed()); \
+        wrong: "let (this, backup_generation) = (&*self, self.backups.node.image().remote().last_number().cast_signed()); \
                 let all = [Step::Hold, Step::Offsets, Step::Ends, Step::Compare]; \
                 if step == Step::Hold { join_all(this.brokers.iter().map(|to| async move { for step in all { \
                 let request = TakeBackup { step: step as i8, attempt: this.number, series: Uuid::nil(), backup_generation }; \
@@ -87,17 +87,17 @@ pub(super) const MUTATIONS: &[Mutation] = &[
         description: "a backup records the offsets along with the records",
         by: By::Backups,
         file: "broker/server/src/backups/snapshot.rs",
-        place: "«broker.partitions.snapshot_logs(|topic| !is_schemas(topic))»",
-        wrong: "snapshot.report.coordinators = broker.coordinators.back_up_coordinators(); \
-                broker.partitions.snapshot_logs(|topic| !is_schemas(topic))",
+        place: "«backups.partitions.snapshot_logs(|topic| !is_schemas(topic))»",
+        wrong: "snapshot.report.coordinators = backups.coordinators.back_up_coordinators(); \
+                backups.partitions.snapshot_logs(|topic| !is_schemas(topic))",
     },
     Mutation {
         description: "a backup records the offsets after the records",
         by: By::Backups,
         file: "broker/server/src/backups/snapshot.rs",
-        place: "snapshot.logs.extend(«broker.partitions.snapshot_logs(is_schemas)»)",
-        wrong: "snapshot.report.coordinators = broker.coordinators.back_up_coordinators(); \
-                broker.partitions.snapshot_logs(is_schemas)",
+        place: "snapshot.logs.extend(«backups.partitions.snapshot_logs(is_schemas)»)",
+        wrong: "snapshot.report.coordinators = backups.coordinators.back_up_coordinators(); \
+                backups.partitions.snapshot_logs(is_schemas)",
     },
     Mutation {
         description: "a backup ends at the high watermarks",

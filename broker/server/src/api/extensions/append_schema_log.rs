@@ -12,6 +12,6 @@ impl Handler for AppendSchemaLog {
     needs!(ClusterAction on Cluster);
 
     async fn handle(self, from: Sender) -> Result<bool, ApiError> {
-        crate::schemas::append::serve(&from.broker, self).await
+        crate::schemas::append::serve(&from.broker.schema_log, self).await
     }
 }

@@ -9,7 +9,7 @@ impl Handler for ChangeLink {
 
     async fn handle(self, from: Sender) -> Result<Vec<LinkCheck>, ApiError> {
         let LinkChange { action, link, dry_run, fence, force } = self.change.clone();
-        let outcome = crate::link::change::run(&from.broker, self.change).await;
+        let outcome = crate::link::change::run(&from.broker.links, self.change).await;
         if !dry_run {
             let fence = if fence { " --fence" } else { "" };
             let force = if force { " --force" } else { "" };

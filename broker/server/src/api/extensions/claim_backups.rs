@@ -10,7 +10,8 @@ impl Handler for ClaimBackups {
     async fn handle(self, from: Sender) -> Result<(), ApiError> {
         let backups = self.keys.len();
         let accepts_loss = self.accepts_loss;
-        Box::pin(crate::backups::admin::claim(&from.broker, self.keys, accepts_loss)).await?;
+        Box::pin(crate::backups::admin::claim(&from.broker.backups, self.keys, accepts_loss))
+            .await?;
         tracing::info!(backups, accepts_loss, principal = %from.client.principal, "claimed the foreign backups");
         Ok(())
     }

@@ -11,6 +11,6 @@ impl Handler for CoordinateSwitch {
     needs!(ClusterAction on Cluster);
 
     async fn handle(self, from: Sender) -> Result<Vec<Progress>, ApiError> {
-        crate::link::peer::handle(&from.broker, self).await
+        crate::link::peer::handle(&from.broker.links, self).await
     }
 }

@@ -10,6 +10,6 @@ impl Handler for DescribeForeignBackups {
     needs!(Alter on Cluster);
 
     async fn handle(self, from: Sender) -> Result<ForeignRecords, ApiError> {
-        Box::pin(crate::backups::admin::describe_foreign(&from.broker)).await
+        Box::pin(crate::backups::admin::describe_foreign(&from.broker.backups)).await
     }
 }

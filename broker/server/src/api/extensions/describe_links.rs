@@ -13,6 +13,6 @@ impl Handler for DescribeLinks {
     }
 
     async fn handle(self, from: Sender) -> Result<Vec<LinkDescription>, ApiError> {
-        crate::link::describe::here(&from.broker, self.name.as_deref())
+        crate::link::describe::here(&from.broker.links, self.name.as_deref())
     }
 }

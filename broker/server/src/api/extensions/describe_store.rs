@@ -8,6 +8,6 @@ impl Handler for DescribeStore {
     needs!(Describe on Cluster);
 
     async fn handle(self, from: Sender) -> Result<Option<StoreState>, ApiError> {
-        from.blocking(|from| from.broker.describe_store()).await
+        from.blocking(|from| from.broker.backups.describe_store()).await
     }
 }

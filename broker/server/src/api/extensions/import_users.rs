@@ -6,7 +6,7 @@ impl Handler for ImportUsers {
     changes_links!();
 
     async fn handle(self, from: Sender) -> Result<(), ApiError> {
-        let outcome = crate::link::admin::import_users(&from.broker, &self.users).await;
+        let outcome = crate::link::admin::import_users(&from.broker.links, &self.users).await;
         for user in &self.users {
             let change = format!("import user {}", user.name);
             from.broker.access.record_link_change(&from.client, &change, outcome.is_ok());

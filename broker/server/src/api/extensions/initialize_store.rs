@@ -9,7 +9,7 @@ impl Handler for InitializeStore {
     needs!(Alter on Cluster);
 
     async fn handle(self, from: Sender) -> Result<(), ApiError> {
-        Box::pin(crate::backups::admin::initialize(&from.broker)).await?;
+        Box::pin(crate::backups::admin::initialize(&from.broker.backups)).await?;
         tracing::info!(principal = %from.client.principal, "initialized an empty object store");
         Ok(())
     }

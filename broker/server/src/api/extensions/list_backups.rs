@@ -8,6 +8,6 @@ impl Handler for ListBackups {
     needs!(Describe on Cluster);
 
     async fn handle(self, from: Sender) -> Result<Vec<ListedBackup>, ApiError> {
-        crate::backups::admin::list(&from.broker).await
+        crate::backups::admin::list(&from.broker.backups).await
     }
 }

@@ -8,6 +8,6 @@ impl Handler for ProbeStore {
     needs!(Alter on Cluster);
 
     async fn handle(self, from: Sender) -> Result<Vec<String>, ApiError> {
-        Ok(Box::pin(crate::backups::probe::run(&from.broker)).await)
+        Ok(Box::pin(crate::backups::probe::run(&from.broker.backups)).await)
     }
 }

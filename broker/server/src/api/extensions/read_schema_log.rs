@@ -10,6 +10,6 @@ impl Handler for ReadSchemaLog {
     needs!(ClusterAction on Cluster);
 
     async fn handle(self, from: Sender) -> Result<SchemaLogPart, ApiError> {
-        crate::schemas::read::serve(&from.broker, self.after).await
+        crate::schemas::read::serve(&from.broker.schema_log, self.after).await
     }
 }

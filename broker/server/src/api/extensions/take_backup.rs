@@ -11,6 +11,6 @@ impl Handler for TakeBackup {
     needs!(ClusterAction on Cluster);
 
     async fn handle(self, from: Sender) -> Result<Bytes, ApiError> {
-        crate::backups::snapshot::serve(&from.broker, self).await
+        crate::backups::snapshot::serve(&from.broker.backups, self).await
     }
 }

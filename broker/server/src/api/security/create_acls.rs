@@ -34,7 +34,7 @@ impl Api for CreateAclsRequest {
                     None => Err(ApiError::new(ErrorCode::SecurityDisabled, NO_AUTHORIZER)),
                     Some(_) => entry(creation)
                         .ok_or_else(|| ApiError::new(ErrorCode::InvalidRequest, UNKNOWN))
-                        .and_then(|acl| check_new_acl(&broker, &acl).map(|()| acl)),
+                        .and_then(|acl| check_new_acl(&broker.links, &acl).map(|()| acl)),
                 });
             let outcomes =
                 decide(&broker, requested.collect(), |entries| controller::CreateAcls { entries })

@@ -58,7 +58,7 @@ async fn delete(
     broker: &Broker,
     filters: Vec<AclFilter>,
 ) -> Result<Vec<Vec<(ResourcePattern, AclEntry)>>, ApiError> {
-    filters.iter().try_for_each(|filter| check_deleted_acls(broker, filter))?;
+    filters.iter().try_for_each(|filter| check_deleted_acls(&broker.links, filter))?;
     let mut deleted = Vec::new();
     for filters in filters.chunks(FILTERS_PER_STEP) {
         let request = controller::DeleteAcls { filters: filters.to_vec() };

@@ -18,17 +18,17 @@ use tracing::info;
 use self::observe::ends;
 use self::scope::{Scope, own_client, partitions_of};
 use super::survey;
-use crate::Broker;
+use crate::link::LinkManager;
 
 /// Runs the checks of a change, and makes the change if all of them pass.
 pub(crate) async fn run(
-    broker: &Arc<Broker>,
+    manager: &Arc<LinkManager>,
     change: LinkChange,
 ) -> Result<Vec<LinkCheck>, ApiError> {
     match change.action {
         LinkAction::Switch => {
-            let scope = Scope::new(broker, change)?;
-            check_can_switch(&scope.change.link, &broker.image())?;
+            let scope = Scope::new(manager, change)?;
+            check_can_switch(&scope.change.link, &manager.node.image())?;
             if scope.change.fence {
                 let checked = Box::pin(fence::check(&scope.source, &scope.names())).await;
                 checked.map_err(|why| ApiError::new(ErrorCode::InvalidRequest, why))?;
@@ -41,15 +41,18 @@ pub(crate) async fn run(
         LinkAction::Finish if change.fence => {
             Err(ApiError::new(ErrorCode::InvalidRequest, "only a switch can fence the source"))
         }
-        LinkAction::Finish => Box::pin(finish(broker, change)).await,
+        LinkAction::Finish => Box::pin(finish(manager, change)).await,
     }
 }
 
-async fn finish(broker: &Arc<Broker>, change: LinkChange) -> Result<Vec<LinkCheck>, ApiError> {
+async fn finish(
+    manager: &Arc<LinkManager>,
+    change: LinkChange,
+) -> Result<Vec<LinkCheck>, ApiError> {
     let link = change.link.as_str();
-    let image = broker.image();
+    let image = manager.node.image();
     let mut version = LinkVersion::of(link, &image)?;
-    let mut failed_preconditions = match Scope::new(broker, change.clone()) {
+    let mut failed_preconditions = match Scope::new(manager, change.clone()) {
         Ok(mut scope) => {
             let failed_preconditions = Box::pin(scope.compare()).await;
             version = scope.version;
@@ -60,16 +63,16 @@ async fn finish(broker: &Arc<Broker>, change: LinkChange) -> Result<Vec<LinkChec
     };
     if image.links().state(link).is_copy() {
         // The comparison has found the stopped copies already, unless the source does not respond.
-        let stopped =
-            survey::stopped(link, &broker.image()).filter(|it| !failed_preconditions.contains(it));
+        let stopped = survey::stopped(link, &manager.node.image())
+            .filter(|it| !failed_preconditions.contains(it));
         failed_preconditions.extend(stopped);
-        failed_preconditions.extend(Box::pin(abandoned_copies(broker, link)).await);
+        failed_preconditions.extend(Box::pin(abandoned_copies(manager, link)).await);
     }
     let checks = Command::Change(LinkAction::Finish).evaluate(change.force, &failed_preconditions);
     if change.dry_run || checks.iter().any(|check| !check.passed) {
         return Ok(checks);
     }
-    broker.node.controller.submit(FinishLink { link: version }).await??;
+    manager.node.controller.submit(FinishLink { link: version }).await??;
     let losses = Vec::from_iter(checks.iter().filter(|check| check.is_forced).map(|it| &it.text));
     info!(link, ?losses, "finished a link");
     Ok(checks)
@@ -77,10 +80,10 @@ async fn finish(broker: &Arc<Broker>, change: LinkChange) -> Result<Vec<LinkChec
 
 /// Returns what a link loses if it ends before the switch, as far as this cluster knows it without
 /// the source.
-async fn abandoned_copies(broker: &Broker, link: &str) -> Vec<FailedPrecondition> {
+async fn abandoned_copies(manager: &LinkManager, link: &str) -> Vec<FailedPrecondition> {
     const SWITCH: &str = "Switch the link first.";
-    let here = own_client(broker);
-    let image = broker.image();
+    let here = own_client(manager);
+    let image = manager.node.image();
     let partitions: Vec<_> =
         linked_topics(link, &image).flat_map(|it| partitions_of(it.0)).collect();
     let stable = ends(&here, &partitions, Isolation::ReadCommitted).await.unwrap_or_default();

@@ -42,7 +42,7 @@ impl Scope {
 
     /// Asks every broker for the partitions that it leads.
     async fn progress(&self) -> Result<BTreeMap<TopicPartition, Progress>, String> {
-        let image = self.broker.image();
+        let image = self.manager.node.image();
         let request = CoordinateSwitch::Report(self.version.topics.clone());
         let replies = self.call_active(&request).await?;
         let mut all = BTreeMap::new();
@@ -61,7 +61,7 @@ impl Scope {
         let text = |error: Error| error.to_string();
         let wanted = TopicSelection::Topics(self.names().into_iter().collect());
         let view = self.source.cluster.refresh(wanted).await.map_err(text)?;
-        self.broker.check_source(&self.source, &view)?;
+        self.manager.check_source(&self.source, &view)?;
         for (topic, linked) in &self.topics {
             let there = view.topics.get(&topic.name).filter(|it| it.id == linked.source_id);
             if there.is_none_or(|it| it.partitions.len() != topic.partitions.len()) {
@@ -133,7 +133,7 @@ impl Scope {
     /// as ours after the switch.
     fn is_rival_registry(&self, group: &GroupDescription) -> bool {
         group.group == REGISTRY_GROUP
-            && self.broker.config().schemas.enable
+            && self.manager.node.config().schemas.enable
             && self.topics.iter().any(|(topic, _)| *topic.name == *TopicName::SCHEMAS)
     }
 

@@ -14,7 +14,7 @@ use protocol::StrBytes;
 use protocol::ids::{NodeId, TopicName, TopicPartition};
 use protocol::link::{CoordinateSwitch, LinkChange, LinkState, Progress};
 
-use crate::Broker;
+use crate::link::LinkManager;
 use crate::link::peer;
 use crate::link::sources::LinkSource;
 
@@ -23,7 +23,7 @@ const OPERATION_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// A change in progress.
 pub(in crate::link) struct Scope {
-    pub(in crate::link) broker: Arc<Broker>,
+    pub(in crate::link) manager: Arc<LinkManager>,
     pub(in crate::link) change: LinkChange,
     /// The state of the link when the change began.
     pub(in crate::link) state: LinkState,
@@ -38,13 +38,13 @@ pub(in crate::link) struct Scope {
 
 impl Scope {
     /// Fails if the link does not exist, or if its settings cannot be used.
-    pub(super) fn new(broker: &Arc<Broker>, change: LinkChange) -> Result<Self, ApiError> {
-        let source = broker.link_source(&change.link)?;
-        let image = broker.image();
+    pub(super) fn new(manager: &Arc<LinkManager>, change: LinkChange) -> Result<Self, ApiError> {
+        let source = manager.source(&change.link)?;
+        let image = manager.node.image();
         Ok(Self {
-            broker: Arc::clone(broker),
+            manager: Arc::clone(manager),
             state: image.links().state(&change.link),
-            here: own_client(broker),
+            here: own_client(manager),
             there: Admin::new(source.cluster.clone()),
             version: LinkVersion::of(&change.link, &image)?,
             topics: sorted_topics(&change.link, &image),
@@ -56,7 +56,7 @@ impl Scope {
     /// Includes the topics that the link has copied since the change began. Fails if its state or
     /// its definition has changed.
     pub(in crate::link) fn refresh(&mut self) -> Result<(), String> {
-        let image = self.broker.image();
+        let image = self.manager.node.image();
         let link = self.change.link.as_str();
         let version = LinkVersion::of(link, &image).map_err(|refusal| refusal.message)?;
         if image.links().state(link) != self.state || *version.spec != self.source.spec {
@@ -72,9 +72,9 @@ impl Scope {
         &self,
         request: &CoordinateSwitch,
     ) -> Result<Vec<(NodeId, Vec<Progress>)>, String> {
-        let brokers = Vec::from_iter(self.broker.image().brokers().active().map(|it| it.id));
+        let brokers = Vec::from_iter(self.manager.node.image().brokers().active().map(|it| it.id));
         let asking: Vec<_> =
-            brokers.iter().map(|id| peer::call(&self.broker, *id, request)).collect();
+            brokers.iter().map(|id| peer::call(&self.manager, *id, request)).collect();
         let replies = join_all(asking).await;
         brokers.into_iter().zip(replies).map(|(id, reply)| Ok((id, reply?))).collect()
     }
@@ -103,18 +103,18 @@ fn sorted_topics(link: &str, image: &Image) -> Vec<(Arc<Topic>, LinkedTopic)> {
 }
 
 /// Returns a client for this cluster, with the broker's credentials.
-pub(in crate::link) fn own_client(broker: &Broker) -> Admin {
-    let config = broker.config();
-    let image = broker.image();
-    let clock = broker.node.platform.clock;
+pub(in crate::link) fn own_client(manager: &LinkManager) -> Admin {
+    let config = manager.node.config();
+    let image = manager.node.image();
+    let clock = manager.node.platform.clock;
     let listener = config.cluster.inter_broker.as_str();
     let endpoints = image.brokers().active().filter_map(|it| it.endpoint(listener));
     let addresses = endpoints.map(|it| Address::new(&*it.host, it.port)).collect();
     let mut options = ClusterOptions::new(addresses);
     options.platform = client::Platform {
-        connector: Arc::clone(&broker.node.platform.connector),
+        connector: Arc::clone(&manager.node.platform.connector),
         clock: Clock::from_fn(move || clock.wall()),
-        random: broker.node.platform.random.for_client(),
+        random: manager.node.platform.random.for_client(),
     };
     options.operation_timeout = OPERATION_TIMEOUT;
     options.connection.client_id = StrBytes::from_static_str("sapwood-link");

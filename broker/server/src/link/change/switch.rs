@@ -47,9 +47,9 @@ struct Switch {
 pub(super) async fn run(scope: Scope) -> Vec<LinkCheck> {
     let mut switch = Switch { scope, has_fence: false };
     let mut failed_preconditions = Box::pin(switch.run()).await.err().unwrap_or_default();
-    let Scope { broker, change, source, .. } = &switch.scope;
+    let Scope { manager, change, source, .. } = &switch.scope;
     // If another command has switched the link meanwhile, it relies on the same fence.
-    let is_copying = broker.image().links().state(&change.link).is_copy();
+    let is_copying = manager.node.image().links().state(&change.link).is_copy();
     if !failed_preconditions.is_empty() && switch.has_fence && is_copying {
         let removed = Box::pin(fence::remove(source, &switch.scope.names())).await;
         if let Err(why) = removed {
@@ -152,11 +152,11 @@ impl Switch {
     }
 
     async fn commit(&mut self, seen: &Observation) -> Result<(), Vec<FailedPrecondition>> {
-        let Scope { broker, change, version, .. } = &self.scope;
+        let Scope { manager, change, version, .. } = &self.scope;
         let request = SwitchLink { link: version.clone(), ends: self.ends(seen) };
-        let decided = broker.node.controller.submit(request).await;
+        let decided = manager.node.controller.submit(request).await;
         // The response may have been lost, or another command may have switched the link meanwhile.
-        if !broker.image().links().state(&change.link).is_copy() {
+        if !manager.node.image().links().state(&change.link).is_copy() {
             return Ok(());
         }
         match decided {
@@ -196,7 +196,8 @@ impl Switch {
     /// returns.
     async fn await_brokers(&self) {
         let link = self.scope.change.link.as_str();
-        let Ok(LinkVersion { topics, .. }) = LinkVersion::of(link, &self.scope.broker.image())
+        let Ok(LinkVersion { topics, .. }) =
+            LinkVersion::of(link, &self.scope.manager.node.image())
         else {
             return;
         };

@@ -137,7 +137,7 @@ impl Scope {
         if self.change.action != LinkAction::Switch {
             return Ok(None);
         }
-        let assigned = self.broker.image().producer_ids();
+        let assigned = self.manager.node.image().producer_ids();
         let mut ambiguous = Vec::new();
         for (id, known) in transactions(&self.here, &[]).await? {
             if assigned.is_ambiguous(known.producer) {

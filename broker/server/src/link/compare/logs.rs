@@ -15,7 +15,7 @@ use protocol::Isolation;
 use protocol::ids::{Offset, TopicPartition};
 use protocol::link::LinkAction;
 
-use crate::Broker;
+use crate::link::LinkManager;
 use crate::link::change::groups::CONCURRENT_MAX;
 use crate::link::change::observe::ends;
 use crate::link::change::scope::{Scope, partitions_of};
@@ -35,7 +35,7 @@ pub(super) async fn compare(
     view: &ClusterView,
 ) -> Result<Vec<FailedPrecondition>, Error> {
     if !scope.state.is_copy() {
-        return Ok(Vec::from_iter(late_records(&scope.broker, &scope.source, view).await?));
+        return Ok(Vec::from_iter(late_records(&scope.manager, &scope.source, view).await?));
     }
     let pairs = pairs(scope, view).await?;
     let mut found = Vec::from_iter(Box::pin(diverged(scope, &pairs)).await?);
@@ -57,11 +57,11 @@ pub(super) async fn compare(
 
 /// Finds the records that the source has gained since the switch.
 pub(in crate::link) async fn late_records(
-    broker: &Broker,
+    manager: &LinkManager,
     source: &LinkSource,
     view: &ClusterView,
 ) -> Result<Option<FailedPrecondition>, Error> {
-    let image = broker.image();
+    let image = manager.node.image();
     let shared = shared_partitions(&source.spec.name, &image, view);
     let partitions = Vec::from_iter(shared.keys().cloned());
     let there = Admin::new(source.cluster.clone());
@@ -104,7 +104,7 @@ fn shared_partitions<'a>(
 }
 
 async fn pairs(scope: &Scope, view: &ClusterView) -> Result<Vec<Pair>, Error> {
-    let image = scope.broker.image();
+    let image = scope.manager.node.image();
     let shared = shared_partitions(&scope.change.link, &image, view);
     let partitions = Vec::from_iter(shared.keys().cloned());
     // The copy is read first, so that new records cannot make it appear longer than its source.

@@ -39,7 +39,7 @@ impl Scope {
 
     /// Compares everything but the logs again, just before the handover.
     pub(super) async fn compare_again(&self) -> Result<Vec<FailedPrecondition>, String> {
-        let survey = Box::pin(SourceMetadata::take(&self.broker, &self.source)).await?;
+        let survey = Box::pin(SourceMetadata::take(&self.manager, &self.source)).await?;
         Ok(self.needed(self.differences(&survey).await?))
     }
 
@@ -50,9 +50,9 @@ impl Scope {
             |it: &FailedPrecondition| matches!(it.check, Check::Topics | Check::Settings);
         let mut rounds = 0;
         loop {
-            let survey = Box::pin(SourceMetadata::take(&self.broker, &self.source)).await?;
+            let survey = Box::pin(SourceMetadata::take(&self.manager, &self.source)).await?;
             let is_behind =
-                survey.failed_preconditions(&self.broker, &self.source).iter().any(is_copied);
+                survey.failed_preconditions(&self.manager, &self.source).iter().any(is_copied);
             if !is_behind || rounds == ROUNDS_MAX || !self.state.is_copy() {
                 self.refresh()?;
                 return Ok(survey);
@@ -67,7 +67,7 @@ impl Scope {
         &self,
         survey: &SourceMetadata,
     ) -> Result<Vec<FailedPrecondition>, String> {
-        let mut found = survey.failed_preconditions(&self.broker, &self.source);
+        let mut found = survey.failed_preconditions(&self.manager, &self.source);
         found.extend(Box::pin(self.of_groups()).await.map_err(text)?);
         found.extend(Box::pin(self.of_transactional_ids()).await.map_err(text)?);
         Ok(found)

@@ -112,7 +112,7 @@ impl Copier {
     async fn move_end(&mut self, (assigned, at): &Work, offset: Offset) {
         let hosted = &assigned.hosted;
         let at = *at;
-        let moving = self.broker.partitions.truncate_log(hosted, move |partition, lower| {
+        let moving = self.manager.partitions.truncate_log(hosted, move |partition, lower| {
             partition.align_with_source(at, offset, lower)
         });
         let moved = moving.await;
@@ -126,7 +126,7 @@ impl Copier {
                 ));
             }
             Ok(end) => {
-                self.broker.partitions.dirs[hosted.log_dir()].want_checkpoints();
+                self.manager.partitions.dirs[hosted.log_dir()].want_checkpoints();
                 if was > Offset::ZERO {
                     self.source.report(format!(
                         "{id} continues at offset {end}: the source deleted the records from offset {was} on before they were copied"

@@ -40,7 +40,7 @@ impl Copier {
     /// Fetches once, and appends the records. `wait` is the time for which the source may hold the
     /// request.
     pub(super) async fn fetch(&mut self, mut partitions: Vec<Work>, wait: Duration) {
-        let clock = self.broker.node.platform.clock;
+        let clock = self.manager.node.platform.clock;
         let rate = self.source.spec.bytes_per_second_max.map(|rate| rate as f64);
         let pause =
             rate.map_or(Duration::ZERO, |rate| self.source.throttle.delay(rate, clock.instant()));
@@ -49,7 +49,7 @@ impl Copier {
         }
         let first = self.served % partitions.len();
         partitions.rotate_left(first);
-        let sent_at = self.broker.date();
+        let sent_at = self.manager.node.date();
         let response = self.send(&partitions, wait).await;
         let response = match response {
             Ok(response) => response,
@@ -91,9 +91,9 @@ impl Copier {
     /// is larger.
     fn bytes_max(&self) -> i32 {
         let spec = &self.source.spec;
-        let broker = &self.broker;
-        let free = i64::try_from(broker.memory_pools.free()).unwrap_or(i64::MAX);
-        let share = memory_share(free, broker.links.copiers.get());
+        let manager = &self.manager;
+        let free = i64::try_from(manager.memory_pools.free()).unwrap_or(i64::MAX);
+        let share = memory_share(free, manager.sources.copiers.get());
         let limit = share.min(spec.bytes_per_second_max.unwrap_or(i64::MAX));
         spec.fetch_bytes_max
             .unwrap_or(FETCH_BYTES_DEFAULT)
@@ -143,7 +143,7 @@ impl Copier {
             partitions.into_iter().map(|work| (work.0.hosted.key(), work)).collect();
         let mut bytes = 0;
         let mut out_of_range = Vec::new();
-        let image = self.broker.image();
+        let image = self.manager.node.image();
         for topic in response.responses {
             // Depending on its version, a response has either names or ids.
             let id = image.topic(&topic.topic).map_or(TopicId(topic.topic_id), |known| known.id);
@@ -172,7 +172,7 @@ impl Copier {
         if !needs_conversion {
             return convert();
         }
-        self.broker.blocking(move |_| convert()).await.map_err(|error| error.to_string())?
+        self.manager.node.platform.workers.run(convert).await.map_err(|error| error.to_string())?
     }
 
     async fn append(&mut self, work: &Work, data: PartitionData, sent_at: TimestampMs) {
@@ -195,9 +195,9 @@ impl Copier {
         let Ok(mut partition) = hosted.lock() else { return };
         let start = partition.log().start_offset();
         let appended =
-            hosted.write(|| partition.append_from_source(*at, records, self.broker.date()));
+            hosted.write(|| partition.append_from_source(*at, records, self.manager.node.date()));
         let has_new_start = partition.log().start_offset() > start;
-        self.broker.partitions.propose_update(hosted, &partition);
+        self.manager.partitions.propose_update(hosted, &partition);
         let wants_sync = partition.log().config().wants_flushes();
         let is_complete = at.last_epoch == LeaderEpoch::NONE
             || partition.offsets().end.get() >= data.high_watermark;
@@ -214,7 +214,7 @@ impl Copier {
         }
         drop(all_progress);
         if has_new_start {
-            self.broker.partitions.dirs[hosted.log_dir()].want_checkpoints();
+            self.manager.partitions.dirs[hosted.log_dir()].want_checkpoints();
         }
         match appended {
             Ok(0) | Err(CopyError::Outdated) => {}
@@ -224,12 +224,12 @@ impl Copier {
                 hosted.metrics.bytes_in.add(bytes as u64);
                 hosted.traffic.bytes_in.add(bytes as u64);
                 if wants_sync {
-                    self.broker.partitions.flush_queue.enqueue_lazy(hosted);
+                    self.manager.partitions.flush_queue.enqueue_lazy(hosted);
                 }
             }
             Err(CopyError::LaterEpoch(epoch)) => self.state(key).seen_epoch = Some(epoch),
             Err(CopyError::Append(error)) => {
-                self.broker.partitions.append_failed(hosted, &error);
+                self.manager.partitions.append_failed(hosted, &error);
                 self.fail(
                     key,
                     format!("cannot append the source's records at offset {end}: {error}"),

@@ -28,10 +28,10 @@ impl Copier {
         };
         // Every record of the copy was fetched after this time, or was compared with the source
         // then.
-        let since = self.broker.image().links().topic(hosted.topic_id).map(|it| it.since);
+        let since = self.manager.node.image().links().topic(hosted.topic_id).map(|it| it.since);
         let known = self.source.progress.lock().get(&hosted.key()).and_then(|it| it.complete_at);
         let complete_at = known.or(since).unwrap_or(TimestampMs(0));
-        if self.broker.date().get().saturating_sub(complete_at.get()) < kept_ms {
+        if self.manager.node.date().get().saturating_sub(complete_at.get()) < kept_ms {
             return Ok(());
         }
         let reason = format!(

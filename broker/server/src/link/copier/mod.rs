@@ -27,7 +27,7 @@ use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
 
 use super::sources::LinkSource;
-use crate::Broker;
+use crate::link::LinkManager;
 use crate::link::stop_topic;
 use crate::logs::hosted::HostedPartition;
 use crate::logs::hosted::Key;
@@ -77,7 +77,7 @@ struct FetchPlan {
 
 /// The task that copies partitions from one broker of a link's source.
 pub(super) struct Copier {
-    broker: Arc<Broker>,
+    manager: Arc<LinkManager>,
     source: Arc<LinkSource>,
     /// A handle with its own connection for fetches.
     cluster: Cluster,
@@ -92,13 +92,13 @@ pub(super) struct Copier {
 
 impl Copier {
     pub(super) fn new(
-        broker: &Arc<Broker>,
+        manager: &Arc<LinkManager>,
         source: &Arc<LinkSource>,
         leader: NodeId,
         is_stale: &Arc<AtomicBool>,
     ) -> Self {
         Self {
-            broker: Arc::clone(broker),
+            manager: Arc::clone(manager),
             source: Arc::clone(source),
             cluster: source.cluster.with_dedicated_connections(),
             leader,
@@ -110,8 +110,8 @@ impl Copier {
 
     /// Copies until the sender of the assignment is dropped.
     pub(super) async fn run(mut self, assignment: watch::Receiver<Assignment>) {
-        let broker = Arc::clone(&self.broker);
-        let _running = broker.links.copiers.hold();
+        let manager = Arc::clone(&self.manager);
+        let _running = manager.sources.copiers.hold();
         while assignment.has_changed().is_ok() {
             let partitions = Arc::clone(&assignment.borrow());
             let FetchPlan { to_raise, to_align, to_fetch } = self.plan(&partitions);
@@ -145,11 +145,11 @@ impl Copier {
             if state.paused_until.is_some_and(|until| now < until) {
                 continue;
             }
-            if !self.broker.partitions.may_copy(hosted) {
+            if !self.manager.partitions.may_copy(hosted) {
                 self.fail(key, "the log dir here is full or has failed".into());
                 continue;
             }
-            let at = self.broker.partitions.observe(hosted).and_then(|held| held.copy_position());
+            let at = self.manager.partitions.observe(hosted).and_then(|held| held.copy_position());
             let Some(at) = at else { continue };
             let others = state.seen_epoch.max(at.is_truncated.then_some(at.leader_epoch));
             let above = assigned.source_epoch.max(others.unwrap_or(LeaderEpoch::NONE));
@@ -166,7 +166,7 @@ impl Copier {
 
     async fn raise(&mut self, partitions: Vec<(Key, LeaderEpoch)>) {
         let request = RaiseLeaderEpochs { partitions: partitions.clone() };
-        let raised = self.broker.node.controller.submit(request).await;
+        let raised = self.manager.node.controller.submit(request).await;
         if let Err(refusal) = raised.unwrap_or_else(|error| Err(ApiError::from(error))) {
             for (key, _) in partitions {
                 self.fail(key, format!("cannot raise the leader epoch: {}", refusal.message));
@@ -179,7 +179,7 @@ impl Copier {
     async fn stop_if_unchanged(&self, (assigned, at): &Work, reason: &str) {
         let hosted = &assigned.hosted;
         if hosted.lock().is_ok_and(|partition| partition.copy_position() == Some(*at)) {
-            stop_topic(&self.broker, &self.source, hosted.topic_id, reason).await;
+            stop_topic(&self.manager, &self.source, hosted.topic_id, reason).await;
         }
     }
 
