@@ -25,7 +25,7 @@ impl DiskSaturation {
         Self {
             percent: fields
                 .get(&tags::DISK_SATURATION)
-                .and_then(|it| it.first().copied())
+                .and_then(|field| field.first().copied())
                 .unwrap_or(0),
         }
     }

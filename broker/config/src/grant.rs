@@ -59,7 +59,7 @@ impl Grant {
 
     /// Returns whether this key stores a grant.
     pub fn is_key(key: &str) -> bool {
-        DelegatingKey::ALL.iter().any(|it| it.grant == key)
+        DelegatingKey::ALL.iter().any(|delegating| delegating.grant == key)
     }
 
     /// Parses the stored form, such as `10.0.0.1 User:ada`.

@@ -129,7 +129,9 @@ pub(crate) fn of_registry(
         return None;
     }
     let mut tls = reader.for_listener(&name, Tls::read);
-    let has_ssl = |it: &Listener| !it.for_controllers && it.protocol == SecurityProtocol::Ssl;
+    let has_ssl = |listener: &Listener| {
+        !listener.for_controllers && listener.protocol == SecurityProtocol::Ssl
+    };
     if !listeners.iter().any(has_ssl) && !reader.is_set(&name.key("ssl.client.auth")) {
         tls.ssl_client_auth = ClientAuth::None;
     }

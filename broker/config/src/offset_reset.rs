@@ -43,8 +43,11 @@ fn iso_duration(text: &str) -> Option<Duration> {
     {
         for (unit, factor) in units {
             if let Some((number, after)) = rest.split_once(*unit) {
-                (seconds, rest) =
-                    (seconds + factor * number.parse::<f64>().ok().filter(|it| *it >= 0.0)?, after);
+                (seconds, rest) = (
+                    seconds
+                        + factor * number.parse::<f64>().ok().filter(|amount| *amount >= 0.0)?,
+                    after,
+                );
             }
         }
         rest.is_empty().then_some(())?;

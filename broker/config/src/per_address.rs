@@ -29,7 +29,7 @@ impl PerAddress {
 /// Returns the address that Java picks for a host: its first one, with a preference for IPv4.
 fn address_of(host: &str) -> Option<IpAddr> {
     let addresses = (host, 0).to_socket_addrs().ok()?;
-    addresses.map(|it| it.ip().to_canonical()).min_by_key(IpAddr::is_ipv6)
+    addresses.map(|socket| socket.ip().to_canonical()).min_by_key(IpAddr::is_ipv6)
 }
 
 impl Value for PerAddress {

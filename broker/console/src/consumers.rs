@@ -176,10 +176,9 @@ async fn add_extents(cluster_query: &ClusterQuery, groups: &mut [GroupLag]) {
     .await;
     for group in &mut *groups {
         let topics = group.used_topics();
-        let own = backlogs
-            .iter()
-            .map(|(_, it)| it)
-            .filter(|it| it.group == group.description.group && topics.contains(&*it.topic));
+        let own = backlogs.iter().map(|(_, backlog)| backlog).filter(|backlog| {
+            backlog.group == group.description.group && topics.contains(&*backlog.topic)
+        });
         group.backlogs = own.cloned().collect();
     }
     for position in groups.iter_mut().flat_map(|group| &mut group.positions) {

@@ -165,7 +165,7 @@ mod tests {
         let stopped = Backlog { stalled_ms: 600_000, ..reading.clone() };
         let experiment = Backlog { is_brief: true, ..stopped.clone() };
         let abandoned = Backlog { idle_ms: i64::MAX, ..stopped.clone() };
-        let ranks = [abandoned, experiment, reading, stopped].map(|it| urgency(0, &[it]));
+        let ranks = [abandoned, experiment, reading, stopped].map(|backlog| urgency(0, &[backlog]));
         assert!(ranks.is_sorted_by(|lower, higher| lower < higher), "{ranks:?}");
         assert_eq!(urgency(3, &[]), ranks[2]);
     }

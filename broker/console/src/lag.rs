@@ -35,8 +35,8 @@ impl GroupLag {
     fn of(group: &Group) -> Self {
         let worst = protocol::extension::Backlog::worst(&group.backlogs);
         Self {
-            trend: worst.as_ref().map_or("", |it| it.trend().name()).to_owned(),
-            age_ms: worst.and_then(|it| it.age_ms),
+            trend: worst.as_ref().map_or("", |backlog| backlog.trend().name()).to_owned(),
+            age_ms: worst.and_then(|backlog| backlog.age_ms),
             id: group.id.to_string(),
             state: group.state.to_owned(),
             members: group.members,

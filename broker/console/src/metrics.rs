@@ -124,11 +124,12 @@ fn problems(facts: &PipelineFacts, page: &mut Page) {
 
 /// Adds the use of quotas.
 fn quotas(broker: &Broker, page: &mut Page) {
-    for it in broker.access().quota_usage() {
-        let labels = [&it.key, &it.user, &it.client_id, &it.address, &it.topic].map(String::as_str);
-        let (limit, used) = it.limit_and_use();
+    for usage in broker.access().quota_usage() {
+        let labels = [&usage.key, &usage.user, &usage.client_id, &usage.address, &usage.topic]
+            .map(String::as_str);
+        let (limit, used) = usage.limit_and_use();
         page.sample(&QUOTA_LIMIT, &labels, limit);
         page.sample(&QUOTA_USED, &labels, used);
-        page.sample(&QUOTA_THROTTLED, &labels, it.throttled_ms as f64 / 1000.0);
+        page.sample(&QUOTA_THROTTLED, &labels, usage.throttled_ms as f64 / 1000.0);
     }
 }

@@ -70,9 +70,14 @@ fn log_dirs(broker: &Broker, page: &mut Page) {
 fn queues(broker: &Broker, page: &mut Page) {
     page.sample(&SHARE_SESSIONS, &[], broker.queues().session_count() as f64);
     let mut sums = BTreeMap::<_, [i64; 4]>::new();
-    for (group, it) in broker.queues().describe(None) {
-        let sum = sums.entry((group, it.topic)).or_default();
-        *sum = [sum[0] + it.held, sum[1] + it.waiting, sum[2] + it.blocked, sum[3] + it.archiving];
+    for (group, queue) in broker.queues().describe(None) {
+        let sum = sums.entry((group, queue.topic)).or_default();
+        *sum = [
+            sum[0] + queue.held,
+            sum[1] + queue.waiting,
+            sum[2] + queue.blocked,
+            sum[3] + queue.archiving,
+        ];
     }
     let mut sums = Vec::from_iter(sums);
     sums.sort_by_key(|(_, sum)| Reverse(sum.iter().sum::<i64>()));

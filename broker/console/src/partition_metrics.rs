@@ -52,7 +52,11 @@ struct Replica {
 /// Returns the broker that reports for the whole cluster where no other one is in charge.
 pub(crate) fn reporter(image: &Image) -> Option<NodeId> {
     let brokers = image.brokers();
-    brokers.active().map(|it| it.id).min().or_else(|| brokers.iter().map(|broker| broker.id).min())
+    brokers
+        .active()
+        .map(|broker| broker.id)
+        .min()
+        .or_else(|| brokers.iter().map(|broker| broker.id).min())
 }
 
 impl<'a> PartitionMetrics<'a> {
@@ -61,7 +65,8 @@ impl<'a> PartitionMetrics<'a> {
         let mut states = BTreeMap::<TopicPartition, State<'a>>::new();
         let all = broker.registry().partitions();
         for hosted in &all {
-            let known = image.partition(&hosted.id.topic, hosted.id.partition).map(|it| &**it);
+            let known =
+                image.partition(&hosted.id.topic, hosted.id.partition).map(|state| &**state);
             let Some(replica) = Replica::read(broker, hosted, known) else { continue };
             let state = State { known, reported_among: None, replica: Some(replica) };
             states.insert(hosted.id.clone(), state);
@@ -110,9 +115,21 @@ impl<'a> PartitionMetrics<'a> {
         let lag = replicas().map(|replica| replica.follower_lag).max().unwrap_or(0);
         page.sample(&FOLLOWER_LAG, &[], lag as f64);
         page.sample(&PARTITIONS, &[], self.hosted as f64);
-        page.sample(&LEADERS, &[], replicas().filter(|it| it.min_isr.is_some()).count() as f64);
-        page.sample(&REMOTE_COPY_LAG, &[], replicas().map(|it| it.upload_lag).sum::<u64>() as f64);
-        page.sample(&REMOTE_LOG_SIZE, &[], replicas().map(|it| it.remote_size).sum::<u64>() as f64);
+        page.sample(
+            &LEADERS,
+            &[],
+            replicas().filter(|replica| replica.min_isr.is_some()).count() as f64,
+        );
+        page.sample(
+            &REMOTE_COPY_LAG,
+            &[],
+            replicas().map(|replica| replica.upload_lag).sum::<u64>() as f64,
+        );
+        page.sample(
+            &REMOTE_LOG_SIZE,
+            &[],
+            replicas().map(|replica| replica.remote_size).sum::<u64>() as f64,
+        );
         let mut under_replicated = 0;
         let mut reassigning = 0;
         let mut under_min = 0;
@@ -186,7 +203,8 @@ impl Replica {
     /// Returns `None` if the replica is out of service, or its disk hangs.
     fn read(broker: &Broker, hosted: &HostedPartition, known: Option<&Partition>) -> Option<Self> {
         let topics = broker.registry().topics();
-        let min_isr = topics.by_id(hosted.topic_id).map_or(1, |it| it.config().min_insync_replicas);
+        let min_isr =
+            topics.by_id(hosted.topic_id).map_or(1, |topic| topic.config().min_insync_replicas);
         let adding = known.map_or(&[][..], |known| &known.reassignment.adding);
         let write_rate = broker.partitions().write_rate(hosted);
         let partition = broker.partitions().observe(hosted)?;

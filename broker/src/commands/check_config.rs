@@ -88,7 +88,8 @@ impl CheckConfig {
     fn report(&self) -> Report {
         let overrides = self.overrides.clone();
         let sources = Sources::of_process(self.file.as_deref(), overrides, self.lenient);
-        let with_registry = |it: Sources| Ok((RegistryContainer::of(&it).transpose()?, it));
+        let with_registry =
+            |sources: Sources| Ok((RegistryContainer::of(&sources).transpose()?, sources));
         match sources.and_then(with_registry) {
             // A container that replaces a schema registry has none of the broker's keys.
             Ok((Some(_), _)) => Report::default(),

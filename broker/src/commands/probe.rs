@@ -46,7 +46,7 @@ fn probe(broker: &Process) -> Result<(), Failure> {
     let unreadable = || Failure::failed("cannot read the configuration of the running broker");
     let sources = broker.sources().ok_or_else(unreadable)?;
     if let Some(container) = RegistryContainer::of(&sources) {
-        let address = container.ok().and_then(|it| it.listeners.into_iter().next());
+        let address = container.ok().and_then(|registry| registry.listeners.into_iter().next());
         return check(&address.ok_or_else(unreadable)?, Some("/"));
     }
     let loaded = load(&sources);

@@ -72,7 +72,7 @@ impl DevOptions {
     /// Turns off the registry's port if another program has its default address. The broker works
     /// without it.
     pub(super) fn avoiding_busy_registry_port(mut self) -> Self {
-        let is_chosen = self.overrides.iter().any(|it| it.starts_with(REGISTRY_LISTENER));
+        let is_chosen = self.overrides.iter().any(|setting| setting.starts_with(REGISTRY_LISTENER));
         if !is_chosen && let Err(error) = TcpListener::bind(REGISTRY_ADDRESS) {
             print_note(format!(
                 "warning: cannot serve the schema registry on {REGISTRY_ADDRESS}: {error}. \

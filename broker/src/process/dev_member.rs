@@ -77,7 +77,7 @@ impl Member {
     }
 
     fn address_in(&self, start: &str) -> Option<SocketAddr> {
-        self.settings.iter().rev().find_map(|it| it.strip_prefix(start))?.parse().ok()
+        self.settings.iter().rev().find_map(|setting| setting.strip_prefix(start))?.parse().ok()
     }
 
     pub(super) fn pid(&self) -> u32 {

@@ -92,8 +92,9 @@ pub(super) async fn create(
                 admin.elect_leaders(Election::Preferred, Some(partitions.as_slice())).await;
             let mut errors = elected.map_err(failure)?.into_iter().filter_map(|(_, one)| one.err());
             errors
-                .find(|it| {
-                    it.code() != Some(ErrorCode::ElectionNotNeeded) && !Election::is_pending(it)
+                .find(|partition| {
+                    partition.code() != Some(ErrorCode::ElectionNotNeeded)
+                        && !Election::is_pending(partition)
                 })
                 .map_or(Ok(()), Err)
         }

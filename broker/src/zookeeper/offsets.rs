@@ -28,7 +28,8 @@ pub(super) async fn view(peer: &Peer, names: &[&str]) -> Result<Option<View>, Fa
         ["consumers"] => {
             let groups = peer.admin.list_groups().await.map_err(failure)?;
             // Old consumers cannot join share groups or streams groups.
-            let is_old = |it: &client::admin::ListedGroup| !it.is_share() && !it.is_streams();
+            let is_old =
+                |group: &client::admin::ListedGroup| !group.is_share() && !group.is_streams();
             // Kafka allows a slash in a group id, but a path cannot name such a group.
             let groups = groups.into_iter().filter(is_old).map(|listed| listed.group);
             return Ok(Some(View::parent(groups.filter(|id| !id.is_empty() && !id.contains('/')))));

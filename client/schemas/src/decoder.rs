@@ -345,7 +345,7 @@ impl Part {
             Self::Key => (record.key.as_deref()?, "__key_schema_id"),
             Self::Value => (record.value.as_deref()?, "__value_schema_id"),
         };
-        match record.headers.iter().rfind(|it| it.key == header) {
+        match record.headers.iter().rfind(|candidate| candidate.key == header) {
             // Protobuf's indexes follow the id, so they are in the header too.
             Some(header) => {
                 let (id, indexes) = split_id(header.value.as_deref()?)?;

@@ -152,8 +152,9 @@ impl Registry {
         subject: &str,
         version: Option<i32>,
     ) -> Result<Version, RegistryError> {
-        let version =
-            version.filter(|it| *it > 0).map_or("latest".into(), |it| format!("{it}?deleted=true"));
+        let version = version
+            .filter(|number| *number > 0)
+            .map_or("latest".into(), |number| format!("{number}?deleted=true"));
         self.get(&format!("/subjects/{}/versions/{version}", escape(subject))).await
     }
 
@@ -265,7 +266,7 @@ async fn ask_server(
     let broken = |error: reqwest::Error| {
         let error = error.without_url();
         let causes =
-            std::iter::successors(Some(&error as &dyn std::error::Error), |it| it.source());
+            std::iter::successors(Some(&error as &dyn std::error::Error), |cause| cause.source());
         failed(&causes.last().unwrap_or(&error))
     };
     let method = Method::from_bytes(call.method.as_bytes()).map_err(|error| failed(&error))?;

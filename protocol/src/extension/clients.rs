@@ -117,8 +117,8 @@ impl ClientActivity {
 
     /// Returns the rates of bytes that it writes and reads, in all topics.
     pub fn bytes(&self) -> (i64, i64) {
-        let add = |(written, read): (i64, i64), it: &TopicActivity| {
-            (written.saturating_add(it.bytes_in), read.saturating_add(it.bytes_out))
+        let add = |(written, read): (i64, i64), topic: &TopicActivity| {
+            (written.saturating_add(topic.bytes_in), read.saturating_add(topic.bytes_out))
         };
         self.topics.iter().fold((0, 0), add)
     }

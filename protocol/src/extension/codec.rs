@@ -106,15 +106,15 @@ macro_rules! encoded_as {
 }
 
 encoded_as! {
-    String: |it: StrBytes| Ok(it.as_str().to_owned()), text;
-    TopicName: |it: StrBytes| Ok(Self::new(&it)?), text;
-    TopicId: |it| Ok(Self(it)), |it: &Self| it.0;
-    PartitionIndex: |it| Ok(Self(it)), |it: &Self| it.0;
-    Offset: |it| Ok(Self(it)), |it: &Self| it.0;
-    ProducerId: |it| Ok(Self(it)), |it: &Self| it.0;
-    TimestampMs: |it| Ok(Self(it)), |it: &Self| it.0;
-    LinkAction: |it| Self::from_code(it).ok_or(FieldError::State(it)), |it: &Self| it.code();
-    LinkState: |it| Self::from_code(it).ok_or(FieldError::State(it)), |it: &Self| it.code();
+    String: |value: StrBytes| Ok(value.as_str().to_owned()), text;
+    TopicName: |value: StrBytes| Ok(Self::new(&value)?), text;
+    TopicId: |value| Ok(Self(value)), |value: &Self| value.0;
+    PartitionIndex: |value| Ok(Self(value)), |value: &Self| value.0;
+    Offset: |value| Ok(Self(value)), |value: &Self| value.0;
+    ProducerId: |value| Ok(Self(value)), |value: &Self| value.0;
+    TimestampMs: |value| Ok(Self(value)), |value: &Self| value.0;
+    LinkAction: |value| Self::from_code(value).ok_or(FieldError::State(value)), |value: &Self| value.code();
+    LinkState: |value| Self::from_code(value).ok_or(FieldError::State(value)), |value: &Self| value.code();
 }
 
 impl Field for () {

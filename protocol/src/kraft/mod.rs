@@ -146,22 +146,30 @@ impl ControlRecord {
     /// Returns the kind and the value of the record.
     pub fn encode(&self) -> (ControlKind, Bytes) {
         match self {
-            Self::LeaderChange(it) => (ControlKind::LeaderChange, encode(it.version, it)),
-            Self::SnapshotHeader(it) => (ControlKind::SnapshotHeader, encode(it.version, it)),
-            Self::SnapshotFooter(it) => (ControlKind::SnapshotFooter, encode(it.version, it)),
-            Self::KraftVersion(it) => (ControlKind::KraftVersion, encode(it.version, it)),
-            Self::Voters(it) => (ControlKind::KraftVoters, encode(it.version, it)),
+            Self::LeaderChange(record) => {
+                (ControlKind::LeaderChange, encode(record.version, record))
+            }
+            Self::SnapshotHeader(record) => {
+                (ControlKind::SnapshotHeader, encode(record.version, record))
+            }
+            Self::SnapshotFooter(record) => {
+                (ControlKind::SnapshotFooter, encode(record.version, record))
+            }
+            Self::KraftVersion(record) => {
+                (ControlKind::KraftVersion, encode(record.version, record))
+            }
+            Self::Voters(record) => (ControlKind::KraftVoters, encode(record.version, record)),
         }
     }
 
     /// Returns the fields as `kafka-dump-log` prints them.
     pub fn to_json(&self) -> Value {
         match self {
-            Self::LeaderChange(it) => it.to_json(it.version),
-            Self::SnapshotHeader(it) => it.to_json(it.version),
-            Self::SnapshotFooter(it) => it.to_json(it.version),
-            Self::KraftVersion(it) => it.to_json(it.version),
-            Self::Voters(it) => it.to_json(it.version),
+            Self::LeaderChange(record) => record.to_json(record.version),
+            Self::SnapshotHeader(record) => record.to_json(record.version),
+            Self::SnapshotFooter(record) => record.to_json(record.version),
+            Self::KraftVersion(record) => record.to_json(record.version),
+            Self::Voters(record) => record.to_json(record.version),
         }
     }
 }

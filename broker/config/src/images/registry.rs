@@ -61,12 +61,16 @@ impl RegistryContainer {
             if !problems.is_empty() {
                 return Err(ConfigError { problems });
             }
-            Self::read(sources, &variables).map_err(|it| ConfigError { problems: vec![it] })
+            Self::read(sources, &variables)
+                .map_err(|problem| ConfigError { problems: vec![problem] })
         })
     }
 
     fn read(sources: &Sources, variables: &Variables<'_>) -> Result<Self, Problem> {
-        let allowed = sources.environment.iter().filter(|it| it.0 == "SAPWOOD_HTTP_ALLOWED_HOSTS");
+        let allowed = sources
+            .environment
+            .iter()
+            .filter(|variable| variable.0 == "SAPWOOD_HTTP_ALLOWED_HOSTS");
         let names = allowed.flat_map(|(_, names)| list(names)).chain(variables.get("HOST_NAME"));
         Ok(Self {
             listeners: variables.listeners()?,

@@ -59,8 +59,9 @@ section! {
     /// The maximum time for the rest of a request to arrive after its first byte, in milliseconds.
     /// The broker allows one more second for every 16 KB of the request. The timeout applies only
     /// while connection slots are scarce (see `connection.first.request.timeout.ms`) or its tenant
-    /// has no room within `client.memory.max.bytes`; then it also closes a connection that holds
-    /// memory without progress. Otherwise, `connections.max.idle.ms` applies. Sapwood-specific.
+    /// has no headroom within `client.memory.max.bytes`; then it also closes a connection that
+    /// holds memory without progress. Otherwise, `connections.max.idle.ms` applies.
+    /// Sapwood-specific.
     connection_stall_timeout: Ms<i64> = "connection.stall.timeout.ms", "60000", at_least(1), READ_ONLY;
     /// The maximum size of a request, in bytes. A connection that sends a larger one is closed
     /// before any memory is allocated.
@@ -69,10 +70,11 @@ section! {
     sasl_server_max_receive_size: Count<i32> = "sasl.server.max.receive.size", "524288", Check::Any, READ_ONLY;
     /// The memory that all clients together may keep alive for requests, unsent responses and
     /// sessions, in bytes. Groups, transactional ids and producer ids get one and a half times as
-    /// much again. One tenant gets at most half of each. A tenant without room waits, or loses its
-    /// sessions and its oldest idle producer ids. −1 means a quarter of the memory of the machine
-    /// or container. Other values must be at least 2 MiB. A request that needs more than this, and
-    /// more than 64 MiB, is refused. Other nodes have a separate reserve. Sapwood-specific.
+    /// much again. One tenant gets at most half of each. A tenant without headroom waits, or loses
+    /// its sessions and its oldest idle producer ids. −1 means a quarter of the memory of the
+    /// machine or container. Other values must be at least 2 MiB. A request that needs more than
+    /// this, and more than 64 MiB, is refused. Other nodes have a separate reserve.
+    /// Sapwood-specific.
     client_memory_max_bytes: Count<i64> = "client.memory.max.bytes", "-1", Check::BetweenOr(2 << 20, i64::MAX, -1), CLUSTER_WIDE;
     /// The size of a connection's send buffer in the kernel, in bytes; −1 lets the system adjust
     /// it. Kafka's default is 102400, which slows down fast connections.

@@ -18,7 +18,7 @@ section! {
     /// If true, topics can be deleted.
     delete_topic_enable: bool = "delete.topic.enable", "true", Check::Any, READ_ONLY;
     /// The time for which a deleted topic can be undeleted, in milliseconds; 0 erases it at once.
-    /// It ends early if live topics need the room: on a disk that is under pressure
+    /// It ends early if live topics need the space: on a disk that is under pressure
     /// (`log.dir.usage.max.percent`), or within a tenant's quotas. Sapwood-specific.
     topic_delete_delay_ms: i64 = "topic.delete.delay.ms", "86400000", at_least(0), CLUSTER_WIDE;
     refused {

@@ -23,9 +23,9 @@ pub(super) async fn page(context: PageContext) -> Result<Markup, PageError> {
     let part = fields.text("q").trim();
     let wants_all = fields.get("all").is_some();
     let mut all = of_topic(&cluster_query, fields.get("topic").map(str::trim)).await;
-    all.retain(|it| {
-        (wants_all || it.is_notable())
-            && [&it.client_id, &it.principal, &it.address, &it.software]
+    all.retain(|activity| {
+        (wants_all || activity.is_notable())
+            && [&activity.client_id, &activity.principal, &activity.address, &activity.software]
                 .iter()
                 .any(|name| name.contains(part))
     });
@@ -82,18 +82,18 @@ pub(super) fn table(clients: &[ClientActivity]) -> Markup {
         th.wide scope="col" { "Last error" }
     };
     let body = html! {
-        @for it in clients {
+        @for activity in clients {
             tr {
-                td.name { span.unbroken { (it.client_id) } @if it.is_throttled { " " (badge("throttled")) } div.quiet { (it.software) } }
-                td.name.user { (it.principal) div.quiet { (it.address) } }
+                td.name { span.unbroken { (activity.client_id) } @if activity.is_throttled { " " (badge("throttled")) } div.quiet { (activity.software) } }
+                td.name.user { (activity.principal) div.quiet { (activity.address) } }
                 td.name.wide {
-                    @for (at, topic) in it.topics.iter().take(TOPICS_MAX).enumerate() { @if at > 0 { ", " } span.unbroken { (topic.name()) } }
-                    @if it.topics.len() > TOPICS_MAX { " and " (it.topics.len() - TOPICS_MAX) " more" }
+                    @for (at, topic) in activity.topics.iter().take(TOPICS_MAX).enumerate() { @if at > 0 { ", " } span.unbroken { (topic.name()) } }
+                    @if activity.topics.len() > TOPICS_MAX { " and " (activity.topics.len() - TOPICS_MAX) " more" }
                 }
-                @for rate in <[i64; 2]>::from(it.bytes()) { td.number { (numbers::bytes_per_second(rate as f32)) } }
-                td.number.wide { @match it.last_write_ms { Some(ms) => { (numbers::milliseconds(ms)) " ago" } None => "–" } }
-                td.number.wide { (super::groups::time(Some(it.throttled_ms).filter(|ms| *ms > 0))) }
-                td.name.wide { @match &it.last_error { Some(error) => { (error) div.quiet { (numbers::milliseconds(error.age_ms)) " ago" } } None => "–" } }
+                @for rate in <[i64; 2]>::from(activity.bytes()) { td.number { (numbers::bytes_per_second(rate as f32)) } }
+                td.number.wide { @match activity.last_write_ms { Some(ms) => { (numbers::milliseconds(ms)) " ago" } None => "–" } }
+                td.number.wide { (super::groups::time(Some(activity.throttled_ms).filter(|ms| *ms > 0))) }
+                td.name.wide { @match &activity.last_error { Some(error) => { (error) div.quiet { (numbers::milliseconds(error.age_ms)) " ago" } } None => "–" } }
             }
         }
     };
@@ -116,15 +116,15 @@ fn quotas(usage: &[(NodeId, QuotaUsage)]) -> Markup {
         th.number.wide scope="col" { "Throttled" }
     };
     let body = html! {
-        @for (broker, it) in usage {
-            @let (limit, used) = it.limit_and_use();
+        @for (broker, quota) in usage {
+            @let (limit, used) = quota.limit_and_use();
             tr {
-                td.name { (it.entity()) }
-                td { code { (it.key) } }
+                td.name { (quota.entity()) }
+                td { code { (quota.key) } }
                 td.number.wide { (broker) }
-                @for value in [used, limit] { td.number { @if it.key.contains("byte") { (numbers::bytes(value)) } @else { (value) } } }
-                td.wide { meter min="0" max="1" low="0.8" high="0.95" optimum="0" value=(share(it)) { ((100.0 * share(it)).round()) " %" } }
-                td.number.wide { (super::groups::time(Some(it.throttled_ms).filter(|ms| *ms > 0))) }
+                @for value in [used, limit] { td.number { @if quota.key.contains("byte") { (numbers::bytes(value)) } @else { (value) } } }
+                td.wide { meter min="0" max="1" low="0.8" high="0.95" optimum="0" value=(share(quota)) { ((100.0 * share(quota)).round()) " %" } }
+                td.number.wide { (super::groups::time(Some(quota.throttled_ms).filter(|ms| *ms > 0))) }
             }
         }
     };

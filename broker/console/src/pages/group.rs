@@ -57,7 +57,7 @@ pub(super) async fn page(
     let (backlogs, topic_links) =
         paging::page(&backlogs, context.fields.text("topics"), &address("topics"));
     let mut by_lag = Vec::from_iter(&group.positions);
-    by_lag.sort_by_key(|it| std::cmp::Reverse(it.lag()));
+    by_lag.sort_by_key(|position| std::cmp::Reverse(position.lag()));
     let (offsets, offset_links) =
         paging::page(&by_lag, context.fields.text("offsets"), &address("offsets"));
     let (shown, member_links) =
@@ -177,13 +177,13 @@ fn unread(backlogs: &[&Backlog]) -> Markup {
         th.number.wide scope="col" { "Deleted unread" }
     };
     let body = html! {
-        @for it in backlogs {
+        @for backlog in backlogs {
             tr {
-                td.name { a href={ "/topics/" (it.topic) } { (it.topic) } }
-                td { (badge(it.trend().name())) }
-                td.number { (groups::time(it.age_ms)) }
-                @for ms in [it.age_ms.map(|_| it.stalled_ms), it.catch_up_ms, it.expires_ms] { td.number.wide { (groups::time(ms)) } }
-                td.number.wide { (numbers::whole(it.deleted_unread)) }
+                td.name { a href={ "/topics/" (backlog.topic) } { (backlog.topic) } }
+                td { (badge(backlog.trend().name())) }
+                td.number { (groups::time(backlog.age_ms)) }
+                @for ms in [backlog.age_ms.map(|_| backlog.stalled_ms), backlog.catch_up_ms, backlog.expires_ms] { td.number.wide { (groups::time(ms)) } }
+                td.number.wide { (numbers::whole(backlog.deleted_unread)) }
             }
         }
     };

@@ -65,7 +65,7 @@ pub(super) fn table(groups: &[GroupLag]) -> Markup {
             @let backlog = Backlog::worst(&group.backlogs);
             tr {
                 td.name { a href={ "/groups/" (in_path(&description.group)) } { (description.group) } @if description.is_share() || description.protocol_type == "streams" { " " span.state { (description.group_type.name()) } } }
-                td { (group_badge(&description.state, backlog.as_ref().map_or("", |it| it.trend().name()))) @if backlog.as_ref().is_some_and(|it| it.deleted_unread > 0) { " " span.state.poor { "lost records" } } }
+                td { (group_badge(&description.state, backlog.as_ref().map_or("", |backlog| backlog.trend().name()))) @if backlog.as_ref().is_some_and(|backlog| backlog.deleted_unread > 0) { " " span.state.poor { "lost records" } } }
                 td.number.wide { (description.members.len()) }
                 td.name.wide {
                     @for (at, topic) in topics.iter().take(TOPICS_MAX).enumerate() {
@@ -75,7 +75,7 @@ pub(super) fn table(groups: &[GroupLag]) -> Markup {
                     @if topics.len() > TOPICS_MAX { " and " (topics.len() - TOPICS_MAX) " more" }
                 }
                 td.number.wide { (description.coordinator) }
-                td.number.wide { (time(backlog.and_then(|it| it.age_ms))) }
+                td.number.wide { (time(backlog.and_then(|backlog| backlog.age_ms))) }
                 td.number { (lag(group)) }
             }
         }

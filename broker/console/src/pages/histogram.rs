@@ -24,7 +24,7 @@ pub(super) fn chart(histogram: &Histogram) -> Markup {
     let label = |time| utc(time, if width_ms < 1000 { "%F %T%.3f" } else { "%F %T" });
     let top = bars.iter().map(|(_, counts)| counts.iter().sum()).max().unwrap_or(0);
     let totals: Counts =
-        Level::ALL.map(|level| bars.iter().map(|(_, it)| it[level as usize]).sum());
+        Level::ALL.map(|level| bars.iter().map(|(_, counts)| counts[level as usize]).sum());
     let width =
         if width_ms < 1000 { format!("{width_ms} ms") } else { numbers::milliseconds(width_ms) };
     html! {

@@ -35,7 +35,8 @@ pub(super) fn json(text: &str, filter: &Filter) -> Markup {
         let here = at..at + token.len();
         at = here.end;
         let clip = |offset: usize| offset.clamp(here.start, here.end) - here.start;
-        let mut marks: Vec<_> = in_text.iter().map(|it| clip(it.start)..clip(it.end)).collect();
+        let mut marks: Vec<_> =
+            in_text.iter().map(|mark| clip(mark.start)..clip(mark.end)).collect();
         let quoted = token.strip_prefix('"').map(|rest| rest.strip_suffix('"').unwrap_or(rest));
         let content = quoted.unwrap_or(token);
         if class == Some("member") {
@@ -43,7 +44,7 @@ pub(super) fn json(text: &str, filter: &Filter) -> Markup {
         } else if class.is_some() {
             let shift = usize::from(quoted.is_some());
             let in_field = filter.conditions.marks(name, content).into_iter();
-            marks.extend(in_field.map(|it| it.start + shift..it.end + shift));
+            marks.extend(in_field.map(|mark| mark.start + shift..mark.end + shift));
         }
         marks.retain(|mark| !mark.is_empty());
         Some((class, marked(token, marks)))

@@ -37,20 +37,23 @@ pub(super) async fn section(
     .await;
     let settings = settings.into_iter().flatten().flat_map(|(_, settings)| settings).flatten();
     let settings =
-        Vec::from_iter(settings.filter(|it| it.source == client::admin::ConfigSource::Group));
+        Vec::from_iter(settings.filter(|entry| entry.source == client::admin::ConfigSource::Group));
     let queues = Queues::new(
         group.starts.clone(),
-        records.into_iter().map(|(_, it)| it),
+        records.into_iter().map(|(_, queue)| queue),
         cluster_query.is_complete(),
     );
-    let topic = settings.iter().find(|it| it.name == TOPIC_KEY).and_then(|it| it.value.as_deref());
+    let topic = settings
+        .iter()
+        .find(|entry| entry.name == TOPIC_KEY)
+        .and_then(|entry| entry.value.as_deref());
     let dead_letters = match topic.and_then(|topic| TopicName::new(topic).ok()) {
         Some(topic) => Box::pin(replay::section(context, cluster_query, name, &topic)).await,
         None => Markup::default(),
     };
     let reasons = queues.reasons(&group.description);
     let mut by_lag = Vec::from_iter(&queues.partitions);
-    by_lag.sort_by_key(|(_, it)| std::cmp::Reverse(it.offset.lag));
+    by_lag.sort_by_key(|(_, partition)| std::cmp::Reverse(partition.offset.lag));
     let (shown, links) = paging::page(&by_lag, page, address);
     html! {
         @if !reasons.is_empty() {
@@ -65,7 +68,7 @@ pub(super) async fn section(
         (dead_letters)
         @if !settings.is_empty() {
             h2 { "Settings" }
-            ul { @for it in settings { li { code { (it.name) "=" (it.value.unwrap_or_default()) } } } }
+            ul { @for entry in settings { li { code { (entry.name) "=" (entry.value.unwrap_or_default()) } } } }
         }
     }
 }
@@ -76,7 +79,8 @@ fn partitions(shown: &[(&TopicPartition, &QueueState)]) -> Markup {
         @for label in ["Partition", "First unfinished", "Lag"] { th.number scope="col" { (label) } }
         @for label in ["Held", "Waiting", "Blocked by key", "Archiving"] { th.number.wide scope="col" { (label) } }
     };
-    let counts = |it: &Queue| [it.held, it.waiting, it.blocked, it.archiving].map(Some);
+    let counts =
+        |queue: &Queue| [queue.held, queue.waiting, queue.blocked, queue.archiving].map(Some);
     let body = html! {
         @for (of, state) in shown {
             tr {

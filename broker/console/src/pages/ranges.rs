@@ -61,11 +61,12 @@ impl Extents {
     pub(super) async fn held_back(&self, cluster_query: &ClusterQuery) -> i64 {
         let all = Vec::from_iter(self.ranges.iter().map(|range| range.partition.clone()));
         let written = cluster_query.offsets(&all, OffsetAt::End, Isolation::ReadUncommitted).await;
-        let is_longer = |it: &&PartitionRange| {
-            written.get(&it.partition).is_some_and(|end| end.get() > it.offsets.end)
+        let is_longer = |range: &&PartitionRange| {
+            written.get(&range.partition).is_some_and(|end| end.get() > range.offsets.end)
         };
-        let longer =
-            Vec::from_iter(self.ranges.iter().filter(is_longer).map(|it| it.partition.clone()));
+        let longer = Vec::from_iter(
+            self.ranges.iter().filter(is_longer).map(|range| range.partition.clone()),
+        );
         // Those records may simply have arrived since. They are held back only if they are still
         // not stable.
         let stable = cluster_query.offsets(&longer, OffsetAt::End, Isolation::ReadCommitted).await;
@@ -137,7 +138,7 @@ async fn split(
     all: Vec<PartitionRange>,
     time: TimestampMs,
 ) -> Vec<[PartitionRange; 2]> {
-    let partitions: Vec<TopicPartition> = all.iter().map(|it| it.partition.clone()).collect();
+    let partitions: Vec<TopicPartition> = all.iter().map(|range| range.partition.clone()).collect();
     let found = cluster_query
         .listed(&partitions, OffsetAt::Timestamp(time), Isolation::ReadCommitted)
         .await;
@@ -159,8 +160,8 @@ fn within(range: &Range<i64>, offset: i64) -> i64 {
 
 /// Formats ranges as `0:5-12,3:0-40`.
 pub(super) fn remaining_text(ranges: &[PartitionRange]) -> String {
-    let text = |it: &PartitionRange| {
-        format!("{}:{}-{}", it.partition.partition, it.offsets.start, it.offsets.end)
+    let text = |range: &PartitionRange| {
+        format!("{}:{}-{}", range.partition.partition, range.offsets.start, range.offsets.end)
     };
     ranges.iter().map(text).collect::<Vec<_>>().join(",")
 }

@@ -138,8 +138,9 @@ pub(super) async fn usual_columns(
     user: &Allowance,
     records: &[Record],
 ) -> Vec<String> {
-    let is_small =
-        |it: &Record| it.value.as_ref().is_some_and(|value| value.len() <= SAMPLED_BYTES_MAX);
+    let is_small = |record: &Record| {
+        record.value.as_ref().is_some_and(|value| value.len() <= SAMPLED_BYTES_MAX)
+    };
     let sample: Vec<_> =
         records.iter().filter(|record| is_small(record)).take(SAMPLE).cloned().collect();
     let registered = decode::registered(cluster_query, user, &sample).await;
@@ -147,7 +148,7 @@ pub(super) async fn usual_columns(
         let deadline = Instant::now() + SAMPLE_TIME;
         let plain = |record: Record| {
             let decoder = registered.as_ref().filter(|_| Instant::now() < deadline);
-            decoder.and_then(|it| it.as_json(&record)).unwrap_or(record)
+            decoder.and_then(|decoder| decoder.as_json(&record)).unwrap_or(record)
         };
         columns_in(&Vec::from_iter(sample.into_iter().map(plain).filter(is_small)))
     };
@@ -164,7 +165,7 @@ fn columns_in(sample: &[Record]) -> Vec<String> {
         &["message", "msg", "log"],
     ];
     let is_present = |name: &&&str| {
-        let mut texts = sample.iter().flat_map(|it| filter::texts(name, it, 1));
+        let mut texts = sample.iter().flat_map(|record| filter::texts(name, record, 1));
         texts.any(|text| !text.starts_with('{'))
     };
     let found = USUAL.map(|names| names.iter().find(is_present));

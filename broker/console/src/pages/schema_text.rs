@@ -64,7 +64,8 @@ fn changes(lines: &[Line]) -> Markup {
         let near = at.saturating_sub(CONTEXT_LINES)..lines.len().min(at + CONTEXT_LINES + 1);
         lines[near].iter().any(|line| line.change != Change::Kept)
     };
-    let lines: Vec<_> = lines.iter().enumerate().map(|(at, it)| (it, is_near_change(at))).collect();
+    let lines: Vec<_> =
+        lines.iter().enumerate().map(|(at, line)| (line, is_near_change(at))).collect();
     html! {
         p { (words::count(added, "line")) " added, " (words::count(removed, "line")) " removed." }
         pre.command.difference {

@@ -24,7 +24,7 @@ pub(super) fn of_cluster(snapshot: &ClusterSnapshot) -> Markup {
         h2 { "Object store" }
         dl.tiles {
             (tile("Newest backup", or_dash(age)))
-            (sizes(sum(|it| it.local_bytes), Some(sum(|it| it.remote_bytes)), sum(|it| it.lag_bytes)))
+            (sizes(sum(|state| state.local_bytes), Some(sum(|state| state.remote_bytes)), sum(|state| state.lag_bytes)))
         }
     }
 }
@@ -40,12 +40,12 @@ pub(super) async fn of_topic(broker: &Broker, cluster_query: &ClusterQuery, topi
     if all.is_empty() {
         return Markup::default();
     }
-    all.sort_by_key(|it| it.partition);
-    all.dedup_by_key(|it| it.partition);
-    let local_bytes: i64 = all.iter().map(|it| it.local_bytes).sum();
-    let remote_bytes: Option<i64> = all.iter().map(|it| it.remote_bytes).sum();
-    let lag_bytes: i64 = all.iter().map(|it| it.lag_bytes).sum();
-    let backed_up = if all.iter().all(|it| it.is_backed_up) { "yes" } else { "no" };
+    all.sort_by_key(|uploads| uploads.partition);
+    all.dedup_by_key(|uploads| uploads.partition);
+    let local_bytes: i64 = all.iter().map(|uploads| uploads.local_bytes).sum();
+    let remote_bytes: Option<i64> = all.iter().map(|uploads| uploads.remote_bytes).sum();
+    let lag_bytes: i64 = all.iter().map(|uploads| uploads.lag_bytes).sum();
+    let backed_up = if all.iter().all(|uploads| uploads.is_backed_up) { "yes" } else { "no" };
     html! {
         h2 { "Object store" }
         dl.tiles { (tile("Backed up", backed_up)) (sizes(local_bytes, remote_bytes, lag_bytes)) }
@@ -83,13 +83,13 @@ fn partitions(all: &[PartitionUploads]) -> Markup {
         th.number scope="col" { "Upload lag" }
     };
     let body = html! {
-        @for it in all {
+        @for uploads in all {
             tr {
-                td.number { (it.partition) }
-                td.number.wide { (numbers::whole(it.local_start)) }
-                td.number.wide { (or_dash(it.remote_end.map(numbers::whole))) }
-                td.number { (size(it.remote_bytes.map(i64::unsigned_abs))) }
-                td.number { (lag(it.remote_bytes, it.lag_bytes)) }
+                td.number { (uploads.partition) }
+                td.number.wide { (numbers::whole(uploads.local_start)) }
+                td.number.wide { (or_dash(uploads.remote_end.map(numbers::whole))) }
+                td.number { (size(uploads.remote_bytes.map(i64::unsigned_abs))) }
+                td.number { (lag(uploads.remote_bytes, uploads.lag_bytes)) }
             }
         }
     };

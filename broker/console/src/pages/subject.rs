@@ -75,7 +75,7 @@ fn choice(shown: &Version, old: Option<&Version>) -> Markup {
     html! {
         form.fields.panel method="get" action=(address(&shown.subject)) {
             label.short { span { "Show version" } input type="number" name="version" min="1" value=(shown.version); }
-            label.short { span { "Compare with version" } input type="number" name="against" min="1" value=[old.map(|it| it.version)]; }
+            label.short { span { "Compare with version" } input type="number" name="against" min="1" value=[old.map(|old_version| old_version.version)]; }
             button { "Show" }
         }
     }

@@ -32,7 +32,7 @@ pub(super) fn section(
         @if group.state == "NotReady" {
             p.message.partial { "The members get no tasks until all topics exist, and joined topics have equally many partitions." }
         }
-        @for (label, topics) in ["Source topics", "Internal topics"].into_iter().zip(group.topology()).filter(|(_, it)| !it.is_empty()) {
+        @for (label, topics) in ["Source topics", "Internal topics"].into_iter().zip(group.topology()).filter(|(_, names)| !names.is_empty()) {
             p {
                 (label) ":"
                 @for topic in topics {

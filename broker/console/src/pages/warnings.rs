@@ -84,7 +84,8 @@ fn add_report(facts: &mut Facts, member: &Member, report: &Report, now_seconds: 
     if report.is_clock_wrong {
         facts.clocks.push(Clock { broker, ahead_ms: report.clock_ahead_ms });
     }
-    let store = report.usage.as_ref().map(|it| Store { broker, state: it.store_state().cloned() });
+    let store =
+        report.usage.as_ref().map(|usage| Store { broker, state: usage.store_state().cloned() });
     facts.stores.extend(store);
     facts.certificates.extend(report.certificates.iter().map(|(listener, expiry)| Certificate {
         owner: format!("listener {listener} of broker {broker}"),

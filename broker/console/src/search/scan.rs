@@ -129,7 +129,8 @@ impl Scan {
         let mut cursors = Vec::<Cursor>::new();
         let mut queues = <[VecDeque<usize>; 2]>::default();
         for rest in ranges {
-            let is_second = cursors.last().is_some_and(|it| it.rest.partition == rest.partition);
+            let is_second =
+                cursors.last().is_some_and(|previous| previous.rest.partition == rest.partition);
             queues[usize::from(is_second)].push_back(cursors.len());
             cursors.push(Cursor { rest, is_second, span: search.limit as i64, has_failed: false });
         }

@@ -288,8 +288,8 @@ impl Window {
             let may_be_missed =
                 is_raw && self.search.decodes.value && !self.search.filter.matches(compared);
             if may_be_missed && self.why_undecoded.is_none() {
-                self.why_undecoded =
-                    decoder.and_then(|it| it.why_undecoded(schemas::Part::Value, &record));
+                self.why_undecoded = decoder
+                    .and_then(|decoder| decoder.why_undecoded(schemas::Part::Value, &record));
             }
             self.compare(record, decoded.as_ref());
         }

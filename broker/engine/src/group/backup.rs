@@ -22,7 +22,8 @@ impl Coordinator {
     pub fn backup_records(&self) -> Vec<Record> {
         let mut records = Vec::new();
         for (id, group) in self.stored.groups() {
-            let share = group.share().into_iter().flat_map(|it| it.without_members());
+            let share =
+                group.share().into_iter().flat_map(|share_group| share_group.without_members());
             records.extend(share.map(|entry| Record::Share(id.clone(), entry.into())));
             for (topic, partitions) in &group.offsets {
                 records.extend(partitions.iter().map(|(partition, commit)| Record::Offset {

@@ -68,7 +68,8 @@ impl Coordinator {
     /// Deletes or moves the offsets in deleted and restored topics. It visits only the groups that
     /// have such offsets.
     pub(super) fn move_offsets(&mut self, now: Now, out: &mut Out<Self>) {
-        let ids = BTreeSet::from_iter(self.moves.topics().flat_map(|it| self.stored.readers(it)));
+        let ids =
+            BTreeSet::from_iter(self.moves.topics().flat_map(|topic| self.stored.readers(topic)));
         let groups = ids.into_iter().filter_map(|id| Some((id, self.stored.group(id)?)));
         let due = groups.flat_map(|(id, group)| self.due_in_group((now, None), id, group));
         let is_written = self.record_batch(due.chain(self.staged_in_deleted_topics()), out);

@@ -64,7 +64,7 @@ impl Coordinator {
             let members = group.members.iter().map(classic_bytes).chain(pending).chain(topics);
             TABLES_BYTES + text_bytes(group.protocol_type.as_deref()) + members.sum::<usize>()
         });
-        let staged = self.stored.staged_in(id).map(|it| 2 * MAP_BYTES + offset_bytes(it));
+        let staged = self.stored.staged_in(id).map(|offset| 2 * MAP_BYTES + offset_bytes(offset));
         let staged = staged.reduce(|sum, more| sum + more);
         let reported = self.streams.get(id).map(|soft_state| {
             soft_state.offsets.values().flatten().map(|offsets| task_bytes(offsets)).sum::<usize>()
@@ -104,9 +104,10 @@ impl Coordinator {
     pub fn growth(&self, request: &Request) -> usize {
         let Some(id) = request.group() else { return 0 };
         let stored = self.stored.group(id);
-        let consumers = stored.and_then(|group| group.consumer.as_deref()).map(|it| &it.members);
-        let sharers = stored.and_then(StoredGroup::share).map(|it| &it.members);
-        let streamers = stored.and_then(StoredGroup::streams).map(|it| &it.members);
+        let consumers =
+            stored.and_then(|group| group.consumer.as_deref()).map(|group| &group.members);
+        let sharers = stored.and_then(StoredGroup::share).map(|group| &group.members);
+        let streamers = stored.and_then(StoredGroup::streams).map(|group| &group.members);
         let bytes = match request {
             Request::JoinGroup(join) => self.growth_by_join(join),
             Request::SyncGroup(sync) => growth_by_sync(stored, sync),
@@ -114,18 +115,24 @@ impl Coordinator {
             Request::StageOffsets(staged) => {
                 self.growth_by_commit(&staged.commit, Some(staged.producer.id))
             }
-            Request::ConsumerHeartbeat(it)
-                if joins_or_stays(it.epoch, &it.member_id, consumers) =>
+            Request::ConsumerHeartbeat(heartbeat)
+                if joins_or_stays(heartbeat.epoch, &heartbeat.member_id, consumers) =>
             {
-                growth_by_consumer(stored, it)
+                growth_by_consumer(stored, heartbeat)
             }
-            Request::ShareHeartbeat(it) if joins_or_stays(it.epoch, &it.caller.member, sharers) => {
-                growth_by_share(stored, it)
-            }
-            Request::StreamsHeartbeat(it)
-                if joins_or_stays(it.request.member_epoch, &it.caller.member, streamers) =>
+            Request::ShareHeartbeat(heartbeat)
+                if joins_or_stays(heartbeat.epoch, &heartbeat.caller.member, sharers) =>
             {
-                growth_by_streams(stored, it) + self.growth_by_task_offsets(it)
+                growth_by_share(stored, heartbeat)
+            }
+            Request::StreamsHeartbeat(heartbeat)
+                if joins_or_stays(
+                    heartbeat.request.member_epoch,
+                    &heartbeat.caller.member,
+                    streamers,
+                ) =>
+            {
+                growth_by_streams(stored, heartbeat) + self.growth_by_task_offsets(heartbeat)
             }
             Request::ShareAdmin(ShareAdmin { action: ShareAction::Reset(wanted), .. }) => {
                 growth_by_reset(stored, id, wanted)
@@ -162,7 +169,8 @@ impl Coordinator {
 
     fn growth_by_task_offsets(&self, heartbeat: &StreamsHeartbeat) -> usize {
         let StreamsHeartbeat { caller, request, .. } = heartbeat;
-        let known = self.streams.get(&caller.group).and_then(|it| it.offsets.get(&caller.member));
+        let known =
+            self.streams.get(&caller.group).and_then(|state| state.offsets.get(&caller.member));
         let sent = [&request.task_offsets, &request.task_end_offsets].into_iter().enumerate();
         let growth = sent.map(|(at, sent)| {
             let replaced = known.map_or(0, |known| task_bytes(&known[at]));
@@ -182,8 +190,9 @@ impl Coordinator {
         };
         let cost = |protocols: &[Protocol]| {
             let read = protocols.iter().filter(|_| *join.protocol_type == *CONSUMER);
-            let names = read
-                .filter_map(|it| Some(topic_count(&it.metadata)? * NAME_BYTES + it.metadata.len()));
+            let names = read.filter_map(|protocol| {
+                Some(topic_count(&protocol.metadata)? * NAME_BYTES + protocol.metadata.len())
+            });
             protocol_bytes(protocols) + names.max().unwrap_or(0)
         };
         let bytes = cost(&join.protocols);
@@ -215,12 +224,12 @@ fn growth_by_consumer(stored: Option<&StoredGroup>, heartbeat: &ConsumerHeartbea
     let group = stored.and_then(|group| group.consumer.as_deref());
     let known = group.and_then(|group| group.members.get(&heartbeat.member_id));
     let texts = [
-        (heartbeat.rack.as_deref(), known.and_then(|it| it.rack.as_deref())),
-        (heartbeat.instance_id.as_deref(), known.and_then(|it| it.instance_id.as_deref())),
-        (Some(&*heartbeat.client_id), known.map(|it| &*it.client_id)),
+        (heartbeat.rack.as_deref(), known.and_then(|member| member.rack.as_deref())),
+        (heartbeat.instance_id.as_deref(), known.and_then(|member| member.instance_id.as_deref())),
+        (Some(&*heartbeat.client_id), known.map(|member| &*member.client_id)),
         (
             heartbeat.pattern.as_ref().and_then(Option::as_deref),
-            known.and_then(|it| it.pattern.as_deref()),
+            known.and_then(|member| member.pattern.as_deref()),
         ),
     ];
     let texts = texts.map(|(new, old)| text_bytes(new).saturating_sub(text_bytes(old)));
@@ -232,11 +241,12 @@ fn growth_by_consumer(stored: Option<&StoredGroup>, heartbeat: &ConsumerHeartbea
         bytes += MEMBER_BYTES + heartbeat.member_id.len();
     }
     if let Some(topics) = &heartbeat.topics {
-        bytes += name_bytes(topics).saturating_sub(known.map_or(0, |it| name_bytes(&it.topics)));
+        bytes +=
+            name_bytes(topics).saturating_sub(known.map_or(0, |member| name_bytes(&member.topics)));
         // The members of a group usually have the same topics, whose partitions are assigned only
         // once.
         let peer = known.or_else(|| group?.members.values().next());
-        bytes += partition_bytes(&heartbeat.image, topics, peer.map(|it| &*it.topics));
+        bytes += partition_bytes(&heartbeat.image, topics, peer.map(|member| &*member.topics));
     }
     if let Some((pattern, topics)) = &heartbeat.matched {
         let matched = group.and_then(|group| group.subscriptions.patterns.get(pattern));
@@ -316,16 +326,19 @@ fn partition_bytes(
 fn stored_bytes(group: &StoredGroup) -> usize {
     let offsets = group.offsets.values().flat_map(|partitions| partitions.values());
     let classic = group.metadata.iter().flat_map(|metadata| &metadata.members);
-    let classic = classic.map(|it| ENTRY_BYTES + it.subscription.len() + it.assignment.len());
+    let classic =
+        classic.map(|member| ENTRY_BYTES + member.subscription.len() + member.assignment.len());
     offsets
         .map(|offset| offset_bytes(offset))
         .chain(group.offsets.keys().map(topic_bytes))
         .chain(classic)
         .sum::<usize>()
-        + text_bytes(group.metadata.as_ref().and_then(|it| it.protocol_type.as_deref()))
-        + group.consumer.as_deref().map_or(0, |it| TABLES_BYTES + consumer_bytes(it))
-        + group.share().map_or(0, |it| roster_bytes(it, share_member_bytes, record_bytes))
-        + group.streams().map_or(0, |it| roster_bytes(it, streams_member_bytes, topology_bytes))
+        + text_bytes(group.metadata.as_ref().and_then(|metadata| metadata.protocol_type.as_deref()))
+        + group.consumer.as_deref().map_or(0, |consumers| TABLES_BYTES + consumer_bytes(consumers))
+        + group.share().map_or(0, |roster| roster_bytes(roster, share_member_bytes, record_bytes))
+        + group
+            .streams()
+            .map_or(0, |roster| roster_bytes(roster, streams_member_bytes, topology_bytes))
 }
 
 fn classic_bytes(member: &Member) -> usize {
@@ -335,14 +348,19 @@ fn classic_bytes(member: &Member) -> usize {
 }
 
 fn consumer_bytes(group: &ConsumerGroup) -> usize {
-    let members = group.members.iter().map(|(id, it)| {
-        let texts = [it.rack.as_deref(), it.instance_id.as_deref(), it.pattern.as_deref()];
+    let members = group.members.iter().map(|(id, member)| {
+        let texts =
+            [member.rack.as_deref(), member.instance_id.as_deref(), member.pattern.as_deref()];
         let texts: usize = texts.into_iter().map(text_bytes).sum();
-        let protocols = it.classic.as_ref().map_or(0, |classic| protocol_bytes(&classic.protocols));
-        member_bytes(id) + it.client_id.len() + texts + name_bytes(&it.topics) + protocols
+        let protocols =
+            member.classic.as_ref().map_or(0, |classic| protocol_bytes(&classic.protocols));
+        member_bytes(id) + member.client_id.len() + texts + name_bytes(&member.topics) + protocols
     });
     let targets = group.targets.values().map(BTreeSet::len);
-    let current = group.current.values().map(|it| it.assigned.len() + it.revoking.len());
+    let current = group
+        .current
+        .values()
+        .map(|assignment| assignment.assigned.len() + assignment.revoking.len());
     let partitions = (targets.map(|count| count * ITEM_BYTES))
         .chain(current.map(|count| count * (ITEM_BYTES + INDEX_BYTES)));
     let patterns = group.subscriptions.patterns.values().map(|topics| name_bytes(topics));
@@ -354,7 +372,8 @@ fn roster_bytes<K: Kind>(
     measure_member: fn(&K::Member) -> usize,
     measure_work: fn(&K::Work) -> usize,
 ) -> usize {
-    let members = roster.members.iter().map(|(id, it)| member_bytes(id) + measure_member(it));
+    let members =
+        roster.members.iter().map(|(id, member)| member_bytes(id) + measure_member(member));
     let targets = roster.targets.values().map(record_bytes);
     let current = roster.current.values().map(record_bytes);
     let work = roster.work.as_ref().map_or(0, measure_work);

@@ -55,18 +55,21 @@ impl Coordinator {
     }
 
     fn summary(&self, id: &GroupId) -> Option<ListedGroup> {
-        let (protocol_type, state, kind) =
-            match self.stored.group(id).map(|it| (&it.consumer, it.share(), it.streams())) {
-                Some((Some(group), ..)) => {
-                    (subscription::CONSUMER.into(), group.state().name(), "consumer")
-                }
-                Some((_, Some(group), _)) => ("share".into(), group.state(), "share"),
-                Some((.., Some(group))) => ("streams".into(), group.state(), "streams"),
-                _ => {
-                    let (protocol_type, state) = self.classic(id)?;
-                    (protocol_type, state.name(), "classic")
-                }
-            };
+        let (protocol_type, state, kind) = match self
+            .stored
+            .group(id)
+            .map(|group| (&group.consumer, group.share(), group.streams()))
+        {
+            Some((Some(group), ..)) => {
+                (subscription::CONSUMER.into(), group.state().name(), "consumer")
+            }
+            Some((_, Some(group), _)) => ("share".into(), group.state(), "share"),
+            Some((.., Some(group))) => ("streams".into(), group.state(), "streams"),
+            _ => {
+                let (protocol_type, state) = self.classic(id)?;
+                (protocol_type, state.name(), "classic")
+            }
+        };
         Some(ListedGroup { group: id.clone(), protocol_type, state, kind })
     }
 

@@ -154,7 +154,7 @@ impl Coordinator {
     pub(super) fn expect_rosters(&mut self, now: Now) {
         for (id, group) in self.stored.groups() {
             let timeout = self.config.roster_session_timeouts[usize::from(group.share().is_none())];
-            let sharing = group.share().into_iter().flat_map(|it| it.members.keys());
+            let sharing = group.share().into_iter().flat_map(|roster| roster.members.keys());
             for member in
                 sharing.chain(group.streams().into_iter().flat_map(|stream| stream.members.keys()))
             {
@@ -228,7 +228,7 @@ impl StoredGroup {
         let share = self
             .share
             .iter()
-            .flat_map(|it| it.tombstones())
+            .flat_map(|roster| roster.tombstones())
             .map(|entry| Record::Share(id.clone(), entry.into()));
         share.chain(
             self.streams

@@ -116,8 +116,8 @@ impl Coordinator {
             Request::DescribeConsumers(request) => {
                 Reply::DescribeConsumers(self.describe_consumers(request.group))
             }
-            Request::ShareHeartbeat(it) => {
-                Reply::ShareHeartbeat(self.share_heartbeat(now, it, out))
+            Request::ShareHeartbeat(request) => {
+                Reply::ShareHeartbeat(self.share_heartbeat(now, request, out))
             }
             Request::ShareAdmin(request) => {
                 self.unsettle_share(&request.group);
@@ -126,8 +126,8 @@ impl Coordinator {
             Request::StreamsHeartbeat(request) => {
                 Reply::StreamsHeartbeat(self.streams_heartbeat(now, request, out))
             }
-            Request::DescribeRoster(it) => {
-                Reply::DescribeRoster(Ok(self.describe_roster(&it.group)))
+            Request::DescribeRoster(request) => {
+                Reply::DescribeRoster(Ok(self.describe_roster(&request.group)))
             }
             Request::OffsetCommit(request) => {
                 let reply = self.commit(now, &request, None, out);

@@ -35,12 +35,13 @@ impl TopicMove {
         topics: &BTreeSet<&TopicName>,
     ) -> (Vec<Self>, Vec<TopicName>) {
         let mut moves = Self::all(image);
-        let hidden: BTreeSet<_> = moves.iter().map(|it| Trash::hidden_name(it.id)).collect();
+        let hidden: BTreeSet<_> =
+            moves.iter().map(|topic_move| Trash::hidden_name(topic_move.id)).collect();
         let gone = topics
             .iter()
             .copied()
             .filter(|name| image.topic(name).is_none() && !hidden.contains(*name));
-        moves.retain(|it| topics.contains(&it.from));
+        moves.retain(|topic_move| topics.contains(&topic_move.from));
         (moves, gone.cloned().collect())
     }
 
@@ -61,23 +62,24 @@ impl TopicMove {
         let deleted = trash
             .oldest_first()
             .into_iter()
-            .map(|it| (it.topic.id, it.topic.name.clone(), it.deleted_at));
-        let restored = trash.all_restored().flat_map(|(id, it)| {
-            [(id, it.former_name.clone(), it.deleted_at), (id, Trash::hidden_name(id), ALWAYS)]
+            .map(|deleted| (deleted.topic.id, deleted.topic.name.clone(), deleted.deleted_at));
+        let restored = trash.all_restored().flat_map(|(id, restoration)| {
+            [
+                (id, restoration.former_name.clone(), restoration.deleted_at),
+                (id, Trash::hidden_name(id), ALWAYS),
+            ]
         });
         let mut moves: Vec<_> = deleted
             .chain(restored)
             .map(|(id, from, until)| Self { id, from, until, to: place(image, id) })
             .collect();
-        moves.sort_by_key(|it| it.until);
+        moves.sort_by_key(|topic_move| topic_move.until);
         // A commit may follow the deletion by a moment. If no later topic has taken the name, it
         // can only belong to the last one.
         let mut later = BTreeSet::new();
-        for last in moves
-            .iter_mut()
-            .rev()
-            .filter(|it| later.insert(it.from.clone()) && image.topic(&it.from).is_none())
-        {
+        for last in moves.iter_mut().rev().filter(|topic_move| {
+            later.insert(topic_move.from.clone()) && image.topic(&topic_move.from).is_none()
+        }) {
             last.until = ALWAYS;
         }
         moves

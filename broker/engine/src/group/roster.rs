@@ -225,12 +225,12 @@ impl<'a, K: Kind> Draft<'a, K> {
     pub(super) fn of(roster: Option<&'a Roster<K>>) -> Self {
         Self {
             before: roster,
-            group: roster.and_then(|it| it.group.clone()),
-            work: roster.and_then(|it| it.work.as_ref()).map(Cow::Borrowed),
-            target_epoch: roster.and_then(|it| it.target_epoch.clone()),
-            members: Overlay::of(roster.map(|it| &it.members)),
-            targets: Overlay::of(roster.map(|it| &it.targets)),
-            current: Overlay::of(roster.map(|it| &it.current)),
+            group: roster.and_then(|stored| stored.group.clone()),
+            work: roster.and_then(|stored| stored.work.as_ref()).map(Cow::Borrowed),
+            target_epoch: roster.and_then(|stored| stored.target_epoch.clone()),
+            members: Overlay::of(roster.map(|stored| &stored.members)),
+            targets: Overlay::of(roster.map(|stored| &stored.targets)),
+            current: Overlay::of(roster.map(|stored| &stored.current)),
             entries: Vec::new(),
         }
     }

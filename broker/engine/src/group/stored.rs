@@ -156,7 +156,9 @@ impl Stored {
         (group, topic, partition): (&GroupId, &TopicName, PartitionIndex),
         producer: ProducerId,
     ) -> bool {
-        self.staged.waiting(group, topic, partition).is_some_and(|it| !it.contains_key(&producer))
+        self.staged
+            .waiting(group, topic, partition)
+            .is_some_and(|by_producer| !by_producer.contains_key(&producer))
     }
 
     /// Returns the partitions in which transactions may change offsets.
@@ -206,8 +208,8 @@ impl StoredGroup {
 
     /// Returns whether it is a share group or a streams group with members.
     pub fn has_roster_members(&self) -> bool {
-        self.share().is_some_and(|it| !it.members.is_empty())
-            || self.streams().is_some_and(|it| !it.members.is_empty())
+        self.share().is_some_and(|roster| !roster.members.is_empty())
+            || self.streams().is_some_and(|roster| !roster.members.is_empty())
     }
 
     fn forget(&mut self, topic: &TopicName, partition: PartitionIndex) {

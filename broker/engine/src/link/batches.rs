@@ -11,13 +11,19 @@ pub fn have_diverged(
     one: Option<BatchHeader>,
     other: Option<BatchHeader>,
 ) -> Option<bool> {
-    let [one, other] = [one, other].map(|header| header.filter(|it| it.base_offset <= at));
+    let [one, other] = [one, other].map(|header| header.filter(|batch| batch.base_offset <= at));
     let (one, other) = one.zip(other)?;
     // Compaction keeps these fields.
-    let origin = |it: &BatchHeader| {
-        (it.base_offset, it.last_offset_delta, it.producer_id, it.producer_epoch, it.base_sequence)
+    let origin = |batch: &BatchHeader| {
+        (
+            batch.base_offset,
+            batch.last_offset_delta,
+            batch.producer_id,
+            batch.producer_epoch,
+            batch.base_sequence,
+        )
     };
-    let is_whole = |it: &BatchHeader| it.record_count - 1 == it.last_offset_delta;
+    let is_whole = |batch: &BatchHeader| batch.record_count - 1 == batch.last_offset_delta;
     // Another codec, or a delete horizon, changes the checksum.
     let has_other_content = one.max_timestamp != other.max_timestamp
         || (one.attributes == other.attributes && one.crc != other.crc);

@@ -117,7 +117,9 @@ impl Command {
                     checks.extend(losses.map(|loss| result(true, true, loss)));
                 }
                 Force | Must => {
-                    checks.extend(found.iter().map(|it| result(false, false, it.to_string())));
+                    checks.extend(
+                        found.iter().map(|failed| result(false, false, failed.to_string())),
+                    );
                 }
             }
         }
@@ -195,13 +197,17 @@ mod tests {
     use super::*;
 
     fn results(action: LinkAction, is_forced: bool, check: Check) -> Vec<(bool, String)> {
-        let failed_precondition =
-            FailedPrecondition::of(check, "lost", (0..12).map(|it| it.to_string()), "Wait.");
+        let failed_precondition = FailedPrecondition::of(
+            check,
+            "lost",
+            (0..12).map(|number| number.to_string()),
+            "Wait.",
+        );
         let checks = Command::Change(action).evaluate(is_forced, failed_precondition.as_slice());
         checks
             .into_iter()
             .filter(|check| !check.text.is_empty())
-            .map(|it| (it.passed, it.text))
+            .map(|check| (check.passed, check.text))
             .collect()
     }
 

@@ -95,7 +95,9 @@ impl Coordinator {
     pub fn archiving(&self) -> impl Iterator<Item = &Key> {
         let is_archiving = |batch: &StateBatch| Outcome::of(batch) == Outcome::Archiving;
         let states = self.states.iter();
-        states.filter(move |(_, state)| state.batches().iter().any(is_archiving)).map(|it| it.0)
+        states
+            .filter(move |(_, state)| state.batches().iter().any(is_archiving))
+            .map(|entry| entry.0)
     }
 
     /// Returns the records for a backup: the start offsets alone, with epochs that fence no leader
@@ -234,7 +236,9 @@ impl Coordinator {
 /// visible before they are synced, so new ones can get the offsets of records that were accepted.
 /// This is the only case in which the start offset moves back.
 fn truncate(state: &mut State, known_epoch: i32, epoch_starts: &[EpochStart]) {
-    if let Some(next) = epoch_starts.iter().find(|it| it.epoch > known_epoch && known_epoch >= 0) {
+    if let Some(next) =
+        epoch_starts.iter().find(|start| start.epoch > known_epoch && known_epoch >= 0)
+    {
         state.start = state.start.min(next.offset);
         state.ranges.remove(next.offset..i64::MAX);
     }

@@ -61,7 +61,9 @@ impl Outcome {
     /// Converts Kafka's number. An unknown state counts as available, which loses no record.
     pub(super) fn of(batch: &StateBatch) -> Self {
         let all = [Self::Acknowledged, Self::Archiving, Self::Archived];
-        all.into_iter().find(|it| *it as i8 == batch.delivery_state).unwrap_or(Self::Available)
+        all.into_iter()
+            .find(|outcome| *outcome as i8 == batch.delivery_state)
+            .unwrap_or(Self::Available)
     }
 
     pub(super) fn is_finished(self) -> bool {

@@ -90,7 +90,8 @@ impl Authority {
 /// Returns whether the first certificate in this PEM text is from an authority that this command
 /// has created.
 pub(super) fn is_ours(pem: &str) -> bool {
-    CertificateDer::from_pem_slice(pem.as_bytes()).is_ok_and(|it| contains(&it, NAME.as_bytes()))
+    CertificateDer::from_pem_slice(pem.as_bytes())
+        .is_ok_and(|certificate| contains(&certificate, NAME.as_bytes()))
 }
 
 fn contains(certificate: &[u8], part: &[u8]) -> bool {

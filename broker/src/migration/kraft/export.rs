@@ -182,23 +182,27 @@ impl Export {
 
     fn convert(&mut self, record: Record) -> Result<Option<MetadataRecord>, ExportError> {
         Ok(match record {
-            Record::Topic(it) => Some(MetadataRecord::Topic(kafka::TopicRecord {
-                name: text(&it.name),
-                topic_id: it.id.0,
+            Record::Topic(record) => Some(MetadataRecord::Topic(kafka::TopicRecord {
+                name: text(&record.name),
+                topic_id: record.id.0,
             })),
-            Record::Partition(it) => Some(partition(&it)),
-            Record::Config(it) => self.config(&it),
-            Record::ProducerIds(it) => {
+            Record::Partition(record) => Some(partition(&record)),
+            Record::Config(record) => self.config(&record),
+            Record::ProducerIds(record) => {
                 Some(MetadataRecord::ProducerIds(kafka::ProducerIdsRecord {
                     broker_id: -1,
                     broker_epoch: -1,
-                    next_producer_id: it.next.get(),
+                    next_producer_id: record.next.get(),
                 }))
             }
-            Record::ScramCredential(it) => credential(it),
-            Record::Acl(it) => self.acl(&it)?,
-            Record::Quota(it) => it.quota.and_then(|limit| self.quota(&it.entity, it.key, limit)),
-            Record::DelegationToken(it) => it.token.as_ref().map(|held| token(&it.id, held)),
+            Record::ScramCredential(record) => credential(record),
+            Record::Acl(record) => self.acl(&record)?,
+            Record::Quota(record) => {
+                record.quota.and_then(|limit| self.quota(&record.entity, record.key, limit))
+            }
+            Record::DelegationToken(record) => {
+                record.token.as_ref().map(|held| token(&record.id, held))
+            }
             Record::RemoteLog(_) | Record::Backup(_) | Record::Damage(_) => {
                 self.warnings.insert(UPLOADS_END);
                 None

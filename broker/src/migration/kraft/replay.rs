@@ -133,7 +133,8 @@ impl Replay {
             self.apply(record).map_err(|reason| Problem::Rejected { offset, reason })?;
             // This check precedes the records of a newer release, whose errors would say less.
             let latest = releases::stable().last().map(|(_, level, _)| level);
-            if let Some(level) = self.features.get(METADATA_VERSION).filter(|it| Some(*it) > latest)
+            if let Some(level) =
+                self.features.get(METADATA_VERSION).filter(|level| Some(*level) > latest)
             {
                 return Err(Problem::TooNew(*level));
             }
@@ -144,43 +145,43 @@ impl Replay {
     fn apply(&mut self, record: MetadataRecord) -> Result<(), String> {
         use MetadataRecord as M;
         match record {
-            M::Topic(it) => self.topics.add(&it)?,
-            M::RemoveTopic(it) => {
-                self.configs.remove(&ConfigResource::topic(&self.topics.remove(it.topic_id)?));
+            M::Topic(record) => self.topics.add(&record)?,
+            M::RemoveTopic(record) => {
+                self.configs.remove(&ConfigResource::topic(&self.topics.remove(record.topic_id)?));
             }
-            M::Partition(it) => self.topics.put_partition(it)?,
-            M::PartitionChange(it) => self.topics.change_partition(it)?,
-            M::ClearElr(it) => self.topics.clear_eligible(&it.topic_name),
-            M::Config(it) => self.configure(&it)?,
-            M::FeatureLevel(it) => self.set_level(&it),
-            M::ProducerIds(it) => self.next_producer_id = ProducerId(it.next_producer_id),
-            M::UserScramCredential(it) => self.security.add_credential(&it)?,
-            M::RemoveUserScramCredential(it) => self.security.remove_credential(&it)?,
-            M::AccessControlEntry(it) => self.security.add_acl(it),
-            M::RemoveAccessControlEntry(it) => self.security.remove_acl(it.id),
-            M::ClientQuota(it) => self.security.set_quota(&it),
-            M::DelegationToken(it) => self.security.add_token(&it),
-            M::RemoveDelegationToken(it) => self.security.remove_token(&it.token_id),
-            M::RegisterBroker(it) => {
-                self.brokers.insert(it.broker_id, fenced_broker(it));
+            M::Partition(record) => self.topics.put_partition(record)?,
+            M::PartitionChange(record) => self.topics.change_partition(record)?,
+            M::ClearElr(record) => self.topics.clear_eligible(&record.topic_name),
+            M::Config(record) => self.configure(&record)?,
+            M::FeatureLevel(record) => self.set_level(&record),
+            M::ProducerIds(record) => self.next_producer_id = ProducerId(record.next_producer_id),
+            M::UserScramCredential(record) => self.security.add_credential(&record)?,
+            M::RemoveUserScramCredential(record) => self.security.remove_credential(&record)?,
+            M::AccessControlEntry(record) => self.security.add_acl(record),
+            M::RemoveAccessControlEntry(record) => self.security.remove_acl(record.id),
+            M::ClientQuota(record) => self.security.set_quota(&record),
+            M::DelegationToken(record) => self.security.add_token(&record),
+            M::RemoveDelegationToken(record) => self.security.remove_token(&record.token_id),
+            M::RegisterBroker(record) => {
+                self.brokers.insert(record.broker_id, fenced_broker(record));
             }
-            M::UnregisterBroker(it) => {
-                self.brokers.remove(&it.broker_id);
+            M::UnregisterBroker(record) => {
+                self.brokers.remove(&record.broker_id);
             }
-            M::BrokerRegistrationChange(it) => {
-                let broker = self.brokers.get_mut(&it.broker_id);
-                if let Some(broker) = broker.filter(|_| !it.log_dirs.is_empty()) {
-                    broker.log_dirs = it.log_dirs;
+            M::BrokerRegistrationChange(record) => {
+                let broker = self.brokers.get_mut(&record.broker_id);
+                if let Some(broker) = broker.filter(|_| !record.log_dirs.is_empty()) {
+                    broker.log_dirs = record.log_dirs;
                 }
             }
-            M::RegisterController(it) => {
-                self.controllers.insert(NodeId(it.controller_id));
+            M::RegisterController(record) => {
+                self.controllers.insert(NodeId(record.controller_id));
             }
-            M::UnregisterController(it) => {
-                self.controllers.remove(&NodeId(it.controller_id));
+            M::UnregisterController(record) => {
+                self.controllers.remove(&NodeId(record.controller_id));
             }
-            M::ZkMigrationState(it) => {
-                self.is_migrating = !NOT_MIGRATING.contains(&it.zk_migration_state);
+            M::ZkMigrationState(record) => {
+                self.is_migrating = !NOT_MIGRATING.contains(&record.zk_migration_state);
             }
             M::FenceBroker(_) | M::UnfenceBroker(_) | M::NoOp(_) => {}
             M::BeginTransaction(_) => return Err("a transaction begins inside another".into()),

@@ -64,7 +64,7 @@ impl Topics {
     /// Clears the eligible leader replicas of a topic, or of all topics if the name is empty.
     pub(super) fn clear_eligible(&mut self, name: &str) {
         let topics =
-            self.by_id.values_mut().filter(|it| name.is_empty() || it.name.as_str() == name);
+            self.by_id.values_mut().filter(|topic| name.is_empty() || topic.name.as_str() == name);
         for partition in topics.flat_map(|topic| topic.partitions.values_mut()) {
             if partition
                 .eligible_leader_replicas

@@ -141,8 +141,9 @@ impl ChoiceArgs {
         refused: &BackupName,
     ) -> Result<String, Failure> {
         let mut others = Vec::from_iter(clusters.iter().flat_map(|cluster| &cluster.backups));
-        others
-            .retain(|it| it.cluster_id == refused.cluster_id && *it != refused && self.allows(it));
+        others.retain(|backup| {
+            backup.cluster_id == refused.cluster_id && *backup != refused && self.allows(backup)
+        });
         for name in others.into_iter().take(ATTEMPTS_MAX) {
             match Box::pin(inspect(node, name, to, Verification::Listing)).await {
                 // The first backup of a cluster is complete, and of no use.
@@ -195,8 +196,9 @@ impl ChoiceArgs {
         now: TimestampMs,
     ) -> Result<&'a Cluster, Failure> {
         let all = || {
-            let describe =
-                |it: &Cluster| format!("{} (last backup {} ago)", it.id, age(&it.backups[0], now));
+            let describe = |cluster: &Cluster| {
+                format!("{} (last backup {} ago)", cluster.id, age(&cluster.backups[0], now))
+            };
             format!("it has {}", Vec::from_iter(clusters.iter().map(describe)).join(", "))
         };
         match (&self.from, clusters) {

@@ -50,7 +50,8 @@ fn counts(events: &[consumer::Record]) -> Record {
 
 /// Returns the offset after the last of these events in each partition.
 fn ends(events: &[consumer::Record]) -> Committed {
-    let end =
-        |it: &consumer::Record| (it.partition.clone(), CommittedOffset::at(it.offset.plus(1)));
+    let end = |record: &consumer::Record| {
+        (record.partition.clone(), CommittedOffset::at(record.offset.plus(1)))
+    };
     events.iter().map(end).collect()
 }

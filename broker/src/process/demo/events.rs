@@ -43,7 +43,7 @@ impl Host {
         let seed = self
             .name
             .bytes()
-            .fold(second as u64, |seed, it| RandomGenerator(seed ^ u64::from(it)).next_u64());
+            .fold(second as u64, |seed, byte| RandomGenerator(seed ^ u64::from(byte)).next_u64());
         let mut random = RandomGenerator(seed);
         let has_incident = has_incident(second);
         let retries = if has_incident { 1.6 } else { 1.0 };

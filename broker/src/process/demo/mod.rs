@@ -109,7 +109,8 @@ pub(super) async fn write_history(brokers: Vec<Address>) -> Result<(), Error> {
 /// Runs all clients until they are told to stop, or one of them fails.
 async fn run(context: &DemoContext) -> Result<(), Error> {
     create_topics(context).await?;
-    let mut clients = Vec::from_iter((0..HOSTS.len()).map(|it| shipper::run(context, it).boxed()));
+    let mut clients =
+        Vec::from_iter((0..HOSTS.len()).map(|index| shipper::run(context, index).boxed()));
     clients.extend([indexer::run(context).boxed(), counter::run(context).boxed()]);
     clients.extend([checkout::run(context).boxed(), mailer::run(context).boxed()]);
     try_join_all(clients).await?;

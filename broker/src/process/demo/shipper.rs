@@ -49,7 +49,7 @@ impl Shipper {
         let newest = BTreeMap::from([(partition.clone(), OffsetAt::MaxTimestamp)]);
         let admin = Admin::new(cluster.clone());
         let mut listed = admin.list_offsets(&newest, Isolation::ReadUncommitted).await?;
-        let newest = listed.remove(&partition).transpose()?.and_then(|it| it.timestamp);
+        let newest = listed.remove(&partition).transpose()?.and_then(|found| found.timestamp);
         let next = newest.map_or(0, |time| time.get() / 1_000 + 1);
         let options = ProducerOptions { compression: Compression::Lz4, ..Default::default() };
         Ok(Self { host, partition, producer: Producer::new(cluster, options)?, next })

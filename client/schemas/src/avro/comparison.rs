@@ -85,7 +85,8 @@ impl<'a> Comparison<'a> {
             (_, Kind::Union(branches)) => {
                 let mut is_readable = true;
                 for (index, branch) in branches.iter().enumerate() {
-                    is_readable &= self.at(&[Index(index)], |it| it.types(reader, branch))?;
+                    is_readable &=
+                        self.at(&[Index(index)], |comparison| comparison.types(reader, branch))?;
                 }
                 Ok(is_readable)
             }
@@ -93,9 +94,11 @@ impl<'a> Comparison<'a> {
                 Ok(self.probe(branches, writer)? || self.refuse(&Fault::Branch(writer)))
             }
             (Kind::Array(new), Kind::Array(old)) => {
-                self.at(&[Key("items")], |it| it.types(new, old))
+                self.at(&[Key("items")], |comparison| comparison.types(new, old))
             }
-            (Kind::Map(new), Kind::Map(old)) => self.at(&[Key("values")], |it| it.types(new, old)),
+            (Kind::Map(new), Kind::Map(old)) => {
+                self.at(&[Key("values")], |comparison| comparison.types(new, old))
+            }
             (Kind::Named(new), Kind::Named(old))
                 if self.reader[*new].body.word() == self.writer[*old].body.word() =>
             {
@@ -165,7 +168,8 @@ impl<'a> Comparison<'a> {
         let mut is_readable = true;
         for (index, field) in reader.fields.iter().enumerate() {
             self.place = Place::Field(name, &field.name);
-            is_readable &= self.at(&[Key("fields"), Index(index)], |it| it.field(field, writer))?;
+            is_readable &= self
+                .at(&[Key("fields"), Index(index)], |comparison| comparison.field(field, writer))?;
         }
         self.place = outer;
         Ok(is_readable)
@@ -177,16 +181,16 @@ impl<'a> Comparison<'a> {
         let matches: BTreeSet<_> = names.filter_map(|name| writer.positions.get(name)).collect();
         match matches.first() {
             Some(_) if matches.len() > 1 => Ok(self.refuse(&Fault::Aliases)),
-            Some(&&position) => {
-                self.at(&[Key("type")], |it| it.types(&field.of, &writer.fields[position].of))
-            }
+            Some(&&position) => self.at(&[Key("type")], |comparison| {
+                comparison.types(&field.of, &writer.fields[position].of)
+            }),
             None => Ok(field.default.is_some() || self.refuse(&Fault::Default(field))),
         }
     }
 
     fn enums(&mut self, name: &Name, reader: &Enum, writer: &Enum) -> Result<bool, Invalid> {
         self.steps.take(writer.symbols.len())?;
-        let has_default = reader.default.as_ref().is_some_and(|it| reader.has(it));
+        let has_default = reader.default.as_ref().is_some_and(|symbol| reader.has(symbol));
         let has_all = writer.symbols.iter().all(|symbol| reader.has(symbol));
         Ok(has_default || has_all || self.refuse(&Fault::Symbols(name, reader, writer)))
     }

@@ -134,7 +134,9 @@ impl<'a> Decoding<'a> {
             (Body::Record(record), Datum::Record(data)) => {
                 let fields = record.fields.iter().zip(data);
                 fields
-                    .map(|(it, (_, datum))| self.entry(it.name.clone(), &it.of, datum, depth))
+                    .map(|(field, (_, datum))| {
+                        self.entry(field.name.clone(), &field.of, datum, depth)
+                    })
                     .collect()
             }
             (Body::Enum(choices), Datum::Enum(index, _)) => {
@@ -159,7 +161,9 @@ impl<'a> Decoding<'a> {
     /// A value that does not fit its logical type is shown as its underlying type.
     fn scalar(&mut self, logical: Option<Logical>, datum: Datum) -> Result<Value, String> {
         let integer = |number: i64| {
-            logical.and_then(|it| it.show_number(number)).map_or(number.into(), Value::String)
+            logical
+                .and_then(|logical| logical.show_number(number))
+                .map_or(number.into(), Value::String)
         };
         let value = match datum {
             Datum::Null => Value::Null,
@@ -170,7 +174,7 @@ impl<'a> Decoding<'a> {
             Datum::Double(number) => float(number.to_string()),
             Datum::String(text) => text.into(),
             Datum::Bytes(bytes) | Datum::Fixed(_, bytes) => {
-                let shown = logical.and_then(|it| it.show_bytes(&bytes));
+                let shown = logical.and_then(|logical| logical.show_bytes(&bytes));
                 shown.unwrap_or_else(|| hex(&bytes)).into()
             }
             _ => return Err(MISMATCH.into()),

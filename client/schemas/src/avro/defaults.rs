@@ -17,7 +17,7 @@ pub(super) fn check(types: &Types) -> Result<(), Invalid> {
         .definitions
         .iter()
         .filter(|definition| definition.is_new)
-        .try_for_each(|it| check.definition(it))
+        .try_for_each(|definition| check.definition(definition))
 }
 
 struct Check<'a> {
@@ -29,7 +29,7 @@ impl Check<'_> {
     fn definition(&mut self, definition: &Definition) -> Result<(), Invalid> {
         match &definition.body {
             Body::Record(record) => {
-                record.fields.iter().try_for_each(|it| self.field(definition, it))
+                record.fields.iter().try_for_each(|field| self.field(definition, field))
             }
             Body::Enum(choices) => match &choices.default {
                 Some(default) if !choices.has(default) => Err(Invalid::Malformed(format!(
@@ -71,7 +71,7 @@ impl Check<'_> {
             | (Kind::Boolean, Value::Bool(_))
             | (Kind::Float | Kind::Double, Value::Number(_))
             | (Kind::Bytes | Kind::String, Value::String(_)) => true,
-            (Kind::Int, _) => value.as_i64().is_some_and(|it| i32::try_from(it).is_ok()),
+            (Kind::Int, _) => value.as_i64().is_some_and(|number| i32::try_from(number).is_ok()),
             (Kind::Long, _) => value.is_i64(),
             (Kind::Array(of), Value::Array(items)) => self.all_fit(of, items.iter(), depth)?,
             (Kind::Map(of), Value::Object(entries)) => self.all_fit(of, entries.values(), depth)?,

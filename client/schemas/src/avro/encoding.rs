@@ -105,7 +105,9 @@ impl Encoding<'_> {
             Kind::Float => out.extend(scalar::float(value)?.to_le_bytes()),
             Kind::Double => out.extend(scalar::double(value)?.to_le_bytes()),
             Kind::String => self.write_bytes(value.as_str()?.as_bytes()),
-            Kind::Bytes => self.bytes(value, of.logical, None).map(|it| self.write_bytes(&it))?,
+            Kind::Bytes => {
+                self.bytes(value, of.logical, None).map(|content| self.write_bytes(&content))?
+            }
             _ => return None,
         }
         Some(())
@@ -128,8 +130,9 @@ impl Encoding<'_> {
             (Body::Fixed(size), _) => {
                 self.count_bytes(*size)?;
                 let bytes = self.bytes(value, definition.logical, Some(*size));
-                let bytes =
-                    bytes.filter(|it| it.len() == *size).ok_or_else(|| self.mismatch(of, value))?;
+                let bytes = bytes
+                    .filter(|content| content.len() == *size)
+                    .ok_or_else(|| self.mismatch(of, value))?;
                 self.out.extend(bytes);
             }
             _ => return Err(self.mismatch(of, value)),
@@ -229,9 +232,10 @@ impl Encoding<'_> {
     /// Returns the branch and the content of `{"type": value}`. A type may be named without its
     /// namespace.
     fn unwrap_branch<'v>(&self, branches: &[Type], value: &'v Value) -> Option<(usize, &'v Value)> {
-        let (key, inner) = value.as_object().filter(|it| it.len() == 1)?.iter().next()?;
+        let (key, inner) = value.as_object().filter(|object| object.len() == 1)?.iter().next()?;
         let labels = || branches.iter().map(|branch| self.types.label(branch));
-        let is_short = |label: &str| label.strip_suffix(key).is_some_and(|it| it.ends_with('.'));
+        let is_short =
+            |label: &str| label.strip_suffix(key).is_some_and(|prefix| prefix.ends_with('.'));
         let index =
             labels().position(|label| label == key).or_else(|| labels().position(is_short))?;
         Some((index, inner))

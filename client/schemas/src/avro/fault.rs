@@ -92,7 +92,7 @@ impl Fault<'_> {
             Self::Symbols(name, new, old) => format!(
                 "The enum '{name}' {place} lacks symbols in the {{reader}} schema that the \
                  {{writer}} one has: {}. Keep them, or give the enum a default",
-                list(old.symbols.iter().map(String::as_str).filter(|it| !new.has(it)))
+                list(old.symbols.iter().map(String::as_str).filter(|symbol| !new.has(symbol)))
             ),
             Self::Default(Field { name, .. }) => format!(
                 "The field '{name}' has no default in the {{reader}} schema, and is missing in the \

@@ -78,7 +78,8 @@ impl Logical {
     }
 
     pub(super) fn show_number(self, number: i64) -> Option<String> {
-        let civil = |unit| instant(number, unit).map(|it| Offset::UTC.to_datetime(it));
+        let civil =
+            |unit| instant(number, unit).map(|timestamp| Offset::UTC.to_datetime(timestamp));
         match self {
             Self::Date => Some(civil(DAY)?.date().to_string()),
             Self::Time { unit } if (0..DAY / unit).contains(&number) => {
@@ -115,7 +116,8 @@ impl Logical {
             Self::Time { .. } => text,
             _ => text.split_once(['T', 't', ' ']).map_or("", |(_, clock)| clock),
         };
-        let is_bare = !text.contains('[') && clock.chars().all(|it| "0123456789:.,".contains(it));
+        let is_bare = !text.contains('[')
+            && clock.chars().all(|character| "0123456789:.,".contains(character));
         let is_leap_second = clock.replace(':', "").get(4..6) == Some("60");
         is_leap_second || !(is_bare || matches!(self, Self::Timestamp { .. }))
     }
@@ -126,7 +128,8 @@ impl Logical {
         match self {
             Self::Uuid => Uuid::from_slice(bytes).ok().map(|uuid| uuid.to_string()),
             Self::Decimal { precision, scale } if scale <= SCALE_MAX => {
-                let unscaled = from_twos_complement(bytes).filter(|it| digits(*it) <= precision)?;
+                let unscaled =
+                    from_twos_complement(bytes).filter(|number| digits(*number) <= precision)?;
                 let text = format!("{:01$}", unscaled.unsigned_abs(), scale + 1);
                 let (whole, fraction) = text.split_at(text.len() - scale);
                 let sign = if unscaled < 0 { "-" } else { "" };
@@ -144,7 +147,9 @@ impl Logical {
             Self::Decimal { precision, scale } if scale <= SCALE_MAX => {
                 let (whole, fraction) = text.split_once('.').unwrap_or((text, ""));
                 let fraction = fraction.trim_end_matches('0');
-                if !whole.ends_with(|it: char| it.is_ascii_digit()) || fraction.len() > scale {
+                if !whole.ends_with(|character: char| character.is_ascii_digit())
+                    || fraction.len() > scale
+                {
                     return None;
                 }
                 let unscaled: i128 = format!("{whole}{fraction:0<scale$}").parse().ok()?;
@@ -156,8 +161,10 @@ impl Logical {
 }
 
 fn decimal(json: &Value, precision_max: u64) -> Option<Logical> {
-    let precision = json["precision"].as_u64().filter(|it| (1..=precision_max).contains(it))?;
-    let scale = json.get("scale").map_or(Some(0), Value::as_u64).filter(|it| *it <= precision)?;
+    let precision =
+        json["precision"].as_u64().filter(|number| (1..=precision_max).contains(number))?;
+    let scale =
+        json.get("scale").map_or(Some(0), Value::as_u64).filter(|number| *number <= precision)?;
     Some(Logical::Decimal { precision: precision as usize, scale: scale as usize })
 }
 

@@ -70,7 +70,8 @@ impl Schema {
     }
 
     pub(crate) fn decode(&self, mut payload: &[u8]) -> Result<Value, String> {
-        let value = decoding::run(&self.types, self.layout()?, |mut it| it.read(&mut payload))?;
+        let value =
+            decoding::run(&self.types, self.layout()?, |mut decoding| decoding.read(&mut payload))?;
         match payload.len() {
             0 => Ok(value),
             left => Err(format!("{left} bytes remain after the last field of the schema")),

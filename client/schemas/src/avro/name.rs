@@ -65,7 +65,9 @@ pub(super) fn check_length(name: &str) -> Result<(), Invalid> {
 /// Checks a field's name, a symbol, or a part of a type's name.
 pub(super) fn check_spelling(word: &str) -> Result<(), Invalid> {
     let begins_well = word.starts_with(|first: char| !first.is_ascii_digit());
-    if !begins_well || !word.chars().all(|it| it.is_ascii_alphanumeric() || it == '_') {
+    if !begins_well
+        || !word.chars().all(|character| character.is_ascii_alphanumeric() || character == '_')
+    {
         return Err(Invalid::Malformed(format!(
             "\"{word}\" is not a valid name. Use only A-Z, a-z, 0-9 and _, and do not begin with a \
              digit"

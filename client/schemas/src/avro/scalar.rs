@@ -11,7 +11,9 @@ pub(super) fn integer(value: &Value, logical: Option<Logical>) -> Option<i64> {
 
 /// JSON lacks NaN and the infinities, so they are strings.
 pub(super) fn double(value: &Value) -> Option<f64> {
-    value.as_f64().or_else(|| value.as_str()?.parse().ok().filter(|it: &f64| !it.is_finite()))
+    value
+        .as_f64()
+        .or_else(|| value.as_str()?.parse().ok().filter(|number: &f64| !number.is_finite()))
 }
 
 pub(super) fn float(value: &Value) -> Option<f32> {
@@ -41,12 +43,12 @@ pub(super) fn bytes(
 
 /// Reads Avro's notation for bytes, which has a character for each byte.
 pub(super) fn code_points(value: &Value) -> Option<Vec<u8>> {
-    value.as_str()?.chars().map(|it| u8::try_from(it).ok()).collect()
+    value.as_str()?.chars().map(|character| u8::try_from(character).ok()).collect()
 }
 
 fn from_hex(digits: &str) -> Option<Vec<u8>> {
     let (pairs, []) = digits.as_bytes().as_chunks() else { return None };
-    let digit = |byte: u8| char::from(byte).to_digit(16).map(|it| it as u8);
+    let digit = |byte: u8| char::from(byte).to_digit(16).map(|nibble| nibble as u8);
     pairs.iter().map(|&[high, low]| Some(digit(high)? << 4 | digit(low)?)).collect()
 }
 

@@ -117,7 +117,7 @@ impl<'a> Writer<'a> {
         }
         object.extend(self.properties(&definition.properties, definition.logical));
         let aliases =
-            self.aliases(&definition.aliases, |it| it.within(definition.name.namespace()));
+            self.aliases(&definition.aliases, |alias| alias.within(definition.name.namespace()));
         put_some(&mut object, "aliases", aliases);
         Ok(object.into())
     }
@@ -147,7 +147,7 @@ impl<'a> Writer<'a> {
         put_some(
             &mut object,
             "namespace",
-            Some(definition.name.namespace()).filter(|it| *it != namespace),
+            Some(definition.name.namespace()).filter(|own| *own != namespace),
         );
         put_some(&mut object, "doc", doc);
         object
@@ -175,7 +175,8 @@ impl<'a> Writer<'a> {
         match (&of.kind, &mut *default) {
             (Kind::Double, Value::Number(number)) => *default = number.as_f64().into(),
             (Kind::Float, Value::Number(number)) => {
-                let rounded = number.as_f64().and_then(|it| (it as f32).to_string().parse().ok());
+                let rounded =
+                    number.as_f64().and_then(|float| (float as f32).to_string().parse().ok());
                 if let Some(rounded) = rounded.and_then(serde_json::Number::from_f64) {
                     *number = rounded;
                 }
@@ -184,10 +185,10 @@ impl<'a> Writer<'a> {
                 self.normalize_numbers(&branches[0], default)
             }
             (Kind::Array(of), Value::Array(items)) => {
-                items.iter_mut().for_each(|it| self.normalize_numbers(of, it))
+                items.iter_mut().for_each(|item| self.normalize_numbers(of, item))
             }
             (Kind::Map(of), Value::Object(entries)) => {
-                entries.values_mut().for_each(|it| self.normalize_numbers(of, it))
+                entries.values_mut().for_each(|item| self.normalize_numbers(of, item))
             }
             (Kind::Named(id), Value::Object(entries)) => {
                 let Body::Record(record) = &self.types[*id].body else { return };

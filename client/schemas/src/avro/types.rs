@@ -135,7 +135,7 @@ impl Kind {
         use Kind::*;
         [Null, Boolean, Int, Long, Float, Double, Bytes, String]
             .into_iter()
-            .find(|it| it.word() == word)
+            .find(|kind| kind.word() == word)
     }
 
     pub(super) fn word(&self) -> &'static str {

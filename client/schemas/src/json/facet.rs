@@ -68,7 +68,7 @@ impl Facet {
                 "oneOf" => Some(Self::Branches(Combinator::One)),
                 "format" if draft.is_modern() => None,
                 _ => Type::constrained_by(keyword)
-                    .filter(|implied| !types.iter().any(|it| it.widened() == *implied))
+                    .filter(|implied| !types.iter().any(|declared| declared.widened() == *implied))
                     .map(Self::Type),
             };
             facets.extend(facet.filter(|facet| !facets.contains(facet)));

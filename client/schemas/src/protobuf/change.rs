@@ -133,7 +133,7 @@ fn oneof_path(oneof: &OneofDescriptor) -> String {
 
 fn field_path(field: &FieldDescriptor) -> String {
     let parent = declared_oneof(field)
-        .map_or_else(|| message_path(field.parent_message()), |it| oneof_path(&it));
+        .map_or_else(|| message_path(field.parent_message()), |oneof| oneof_path(&oneof));
     format!("{parent}/{}", field.number())
 }
 

@@ -226,15 +226,15 @@ fn is_required(field: &FieldDescriptor) -> bool {
 fn surviving_oneofs(reader: &MessageDescriptor, writer: &MessageDescriptor) -> BTreeSet<String> {
     let with_fields = writer
         .oneofs()
-        .filter(|it| it.fields().any(|field| reader.get_field(field.number()).is_some()));
+        .filter(|oneof| oneof.fields().any(|field| reader.get_field(field.number()).is_some()));
     reader.oneofs().chain(with_fields).map(|oneof| oneof.name().to_owned()).collect()
 }
 
 /// Like Confluent, compares labels only if both fields are numbers, and both have one in their
 /// text.
 fn compare_labels(reader: &FieldDescriptor, writer: &FieldDescriptor) -> Option<Mismatch> {
-    let [read, written] =
-        [reader, writer].map(|it| label(it.field_descriptor_proto(), it.parent_file().syntax()));
+    let [read, written] = [reader, writer]
+        .map(|field| label(field.field_descriptor_proto(), field.parent_file().syntax()));
     let is_number = !matches!(reader.kind(), Kind::String | Kind::Bytes | Kind::Message(_));
     (is_number && !read.is_empty() && !written.is_empty() && read != written)
         .then_some(Mismatch::Label)

@@ -29,8 +29,8 @@ pub(super) fn check(file: &FileDescriptorProto, size: &mut Size) -> Result<(), I
     }
     size.add_extensions(file.extension.len())?;
     file.extension.iter().try_for_each(|field| check_field(package, field))?;
-    file.enum_type.iter().try_for_each(|it| check_enum(package, it))?;
-    file.message_type.iter().try_for_each(|it| check_message(package, it, size))
+    file.enum_type.iter().try_for_each(|enumeration| check_enum(package, enumeration))?;
+    file.message_type.iter().try_for_each(|message| check_message(package, message, size))
 }
 
 fn full_name(scope: &str, name: &str) -> Result<String, Invalid> {
@@ -61,8 +61,8 @@ fn check_message(scope: &str, message: &DescriptorProto, size: &mut Size) -> Res
     }
     limit(message.field.len(), "fields in a message", MEMBERS_MAX)?;
     size.add_extensions(message.extension.len())?;
-    let reserved = message.reserved_range.iter().map(|it| (it.start(), it.end()));
-    let extensions = message.extension_range.iter().map(|it| (it.start(), it.end()));
+    let reserved = message.reserved_range.iter().map(|range| (range.start(), range.end()));
+    let extensions = message.extension_range.iter().map(|range| (range.start(), range.end()));
     check_ranges(
         &name,
         reserved.chain(extensions).map(|(start, end)| start.into()..end.into()).collect(),
@@ -73,8 +73,8 @@ fn check_message(scope: &str, message: &DescriptorProto, size: &mut Size) -> Res
         .iter()
         .chain(&message.extension)
         .try_for_each(|field| check_field(&name, field))?;
-    message.enum_type.iter().try_for_each(|it| check_enum(&name, it))?;
-    message.nested_type.iter().try_for_each(|it| check_message(&name, it, size))
+    message.enum_type.iter().try_for_each(|enumeration| check_enum(&name, enumeration))?;
+    message.nested_type.iter().try_for_each(|nested| check_message(&name, nested, size))
 }
 
 fn has_key_and_value(entry: &DescriptorProto) -> bool {
@@ -118,8 +118,10 @@ fn check_enum(scope: &str, definition: &EnumDescriptorProto) -> Result<(), Inval
     let name = full_name(scope, definition.name())?;
     limit(definition.value.len(), "values in an enum", MEMBERS_MAX)?;
     definition.value.iter().try_for_each(|value| full_name(scope, value.name()).map(drop))?;
-    let reserved =
-        definition.reserved_range.iter().map(|it| it.start().into()..i64::from(it.end()) + 1);
+    let reserved = definition
+        .reserved_range
+        .iter()
+        .map(|range| range.start().into()..i64::from(range.end()) + 1);
     check_ranges(&name, reserved.collect())
 }
 

@@ -153,7 +153,8 @@ pub(super) fn with_header(
     let mut file = DynamicMessage::decode(descriptor, encoded).map_err(malformed)?;
     let names = dependencies.iter().map(|dependency| Value::String(dependency.name.clone()));
     let indexes = |modifier| {
-        let matching = (0..).zip(dependencies).filter(|(_, it)| it.modifier == modifier);
+        let matching =
+            (0..).zip(dependencies).filter(|(_, dependency)| dependency.modifier == modifier);
         Value::List(matching.map(|(index, _)| Value::I32(index)).collect())
     };
     file.set_field_by_name("name", Value::String(name.into()));

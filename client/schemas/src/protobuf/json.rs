@@ -150,7 +150,7 @@ fn scalar(value: &Value, kind: &Kind) -> Json {
         Value::String(value) => json!(value),
         Value::Bytes(value) => json!(BASE64_STANDARD.encode(value)),
         Value::EnumNumber(number) => {
-            let known = kind.as_enum().and_then(|it| it.get_value(*number));
+            let known = kind.as_enum().and_then(|enumeration| enumeration.get_value(*number));
             known.map_or_else(|| json!(number), |value| json!(value.name()))
         }
         Value::Message(_) | Value::List(_) | Value::Map(_) => Json::Null,

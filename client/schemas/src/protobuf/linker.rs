@@ -181,6 +181,10 @@ impl Linker<'_> {
     }
 
     fn visible<'a>(&self, dependencies: impl Iterator<Item = &'a Dependency>) -> BTreeSet<String> {
-        dependencies.filter_map(|it| self.exports.get(&it.name)).flatten().cloned().collect()
+        dependencies
+            .filter_map(|dependency| self.exports.get(&dependency.name))
+            .flatten()
+            .cloned()
+            .collect()
     }
 }

@@ -25,10 +25,9 @@ pub(super) fn is_map_entry(message: &DescriptorProto) -> bool {
     let is_set = |option: &UninterpretedOption| {
         has_name(option, "map_entry") && option.identifier_value() == "true"
     };
-    message
-        .options
-        .as_ref()
-        .is_some_and(|it| it.map_entry() || it.uninterpreted_option.iter().any(is_set))
+    message.options.as_ref().is_some_and(|options| {
+        options.map_entry() || options.uninterpreted_option.iter().any(is_set)
+    })
 }
 
 /// Returns true if any option is still in the parser's form.
@@ -67,8 +66,8 @@ pub(super) fn essential(file: &FileDescriptorProto) -> FileDescriptorProto {
 pub(super) fn check_cost(pool: &DescriptorPool, bytes: usize) -> Result<(), Invalid> {
     let extensions = pool
         .all_extensions()
-        .filter(|it| it.containing_message().package_name() == "google.protobuf");
-    let mut pending: Vec<Kind> = extensions.map(|it| it.kind()).collect();
+        .filter(|extension| extension.containing_message().package_name() == "google.protobuf");
+    let mut pending: Vec<Kind> = extensions.map(|extension| extension.kind()).collect();
     let mut seen = BTreeSet::new();
     let mut width = 1;
     while let Some(kind) = pending.pop() {
@@ -79,8 +78,8 @@ pub(super) fn check_cost(pool: &DescriptorPool, bytes: usize) -> Result<(), Inva
             pending.extend(
                 message
                     .fields()
-                    .map(|it| it.kind())
-                    .chain(message.extensions().map(|it| it.kind())),
+                    .map(|field| field.kind())
+                    .chain(message.extensions().map(|extension| extension.kind())),
             );
         }
     }
@@ -136,7 +135,9 @@ fn of_fields(fields: &mut [FieldDescriptorProto]) -> impl Iterator<Item = &mut O
 }
 
 fn of_enums(enums: &mut [EnumDescriptorProto]) -> impl Iterator<Item = &mut Options> {
-    enums.iter_mut().flat_map(|it| {
-        list!(it).into_iter().chain(it.value.iter_mut().filter_map(|value| list!(value)))
+    enums.iter_mut().flat_map(|enumeration| {
+        list!(enumeration)
+            .into_iter()
+            .chain(enumeration.value.iter_mut().filter_map(|value| list!(value)))
     })
 }

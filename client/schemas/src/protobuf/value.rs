@@ -64,7 +64,9 @@ fn child(parent: &MessageDescriptor, index: usize) -> Option<MessageDescriptor> 
 
 fn named(file: &FileDescriptor, name: &str) -> Option<MessageDescriptor> {
     let find = |name: &str| {
-        file.parent_pool().get_message_by_name(name).filter(|it| it.parent_file() == *file)
+        file.parent_pool()
+            .get_message_by_name(name)
+            .filter(|message| message.parent_file() == *file)
     };
     find(&join(file.package_name(), name))
         .or_else(|| find(name))

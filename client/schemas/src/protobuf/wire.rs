@@ -81,7 +81,7 @@ impl Budget {
                     match inner {
                         Some(_) => self.take_fields(inner, &mut content, depth + 1)?,
                         None => {
-                            self.take_packed(kind.map_or(0, |it| packed_count(&it, content)))?
+                            self.take_packed(kind.map_or(0, |kind| packed_count(&kind, content)))?
                         }
                     }
                 }
@@ -105,7 +105,10 @@ fn find(message: &MessageDescriptor, number: u32) -> (Option<Kind>, usize) {
         Some(field) => {
             (Some(field.kind()), field.containing_oneof().map_or(0, |oneof| oneof.fields().len()))
         }
-        None => (message.get_extension(number).map(|it| it.kind()), 3 * message.extensions().len()),
+        None => (
+            message.get_extension(number).map(|extension| extension.kind()),
+            3 * message.extensions().len(),
+        ),
     }
 }
 

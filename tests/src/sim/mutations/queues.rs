@@ -14,7 +14,7 @@ pub(super) const MUTATIONS: &[Mutation] = &[
         description: "a share group's state keeps offsets that the log has lost",
         by: By::Broker,
         file: "broker/engine/src/share/machine.rs",
-        place: "it.epoch > known_epoch && «known_epoch >= 0»",
+        place: "start.epoch > known_epoch && «known_epoch >= 0»",
         wrong: "false",
     },
     Mutation {

@@ -57,9 +57,11 @@ impl ConsumerGroup {
     fn set_member(&mut self, id: &MemberId, new: Option<&Subscription>) {
         let new = new.map(|member| self.subscriptions.shared(member));
         let old = self.members.get(id);
-        let instance = |member: Option<&Subscription>| member.and_then(|it| it.instance_id.clone());
+        let instance = |member: Option<&Subscription>| {
+            member.and_then(|subscription| subscription.instance_id.clone())
+        };
         let classic = |member: Option<&Subscription>| {
-            usize::from(member.is_some_and(|it| it.classic.is_some()))
+            usize::from(member.is_some_and(|subscription| subscription.classic.is_some()))
         };
         self.subscriptions.replace(old, new.as_ref());
         self.instances.replace(id, instance(old), instance(new.as_ref()));

@@ -78,12 +78,15 @@ impl Coordinator {
             check_assignment_steps(&group.subscriptions, &draft.subscriptions)?;
         }
         let soft_state = self.soft_state.get(id);
-        if has_changed || !soft_state.is_some_and(|it| Arc::ptr_eq(&it.image, &request.image)) {
+        if has_changed || !soft_state.is_some_and(|state| Arc::ptr_eq(&state.image, &request.image))
+        {
             let bumped = draft.bump_epoch(has_changed, Some(&request.image));
             self.generations += u64::from(bumped);
         }
-        let assignment_interval =
-            soft_state.filter(|_| !is_urgent).map(|it| it.assignment_interval).unwrap_or_default();
+        let assignment_interval = soft_state
+            .filter(|_| !is_urgent)
+            .map(|state| state.assignment_interval)
+            .unwrap_or_default();
         let wait =
             assignment_interval.wait(now.instant, draft.members.len(), request.assignment_interval);
         let has_assigned =
@@ -156,10 +159,13 @@ impl Coordinator {
         soft_state.image = Arc::clone(&request.image);
         if let Some((pattern, _)) = &request.matched {
             // The image of an unused pattern would keep old metadata alive.
-            let used = self.stored.consumer_group(&request.group).map(|it| &it.subscriptions);
+            let used = self
+                .stored
+                .consumer_group(&request.group)
+                .map(|consumers| &consumers.subscriptions);
             soft_state
                 .patterns
-                .retain(|it, _| used.is_some_and(|all| all.patterns.contains_key(it)));
+                .retain(|pattern, _| used.is_some_and(|all| all.patterns.contains_key(pattern)));
             soft_state.patterns.insert(pattern.clone(), Arc::clone(&request.image));
         }
         let is_current = |owned: &PartitionSet| owned.iter().eq(current.assigned.keys());

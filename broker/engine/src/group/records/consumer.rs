@@ -197,20 +197,21 @@ impl ConsumerEntry {
     ) -> Result<Option<(GroupId, Self)>, FieldError> {
         let (group, entry) = match key.version() {
             GroupEpochValue::KIND => {
-                let epoch = |it: GroupEpochValue| {
-                    Ok(GroupEpoch { epoch: it.epoch, topics: it.metadata_hash })
+                let epoch = |stored: GroupEpochValue| {
+                    Ok(GroupEpoch { epoch: stored.epoch, topics: stored.metadata_hash })
                 };
                 (key.read::<GroupKey>()?.group_id, Self::Epoch(decode(value, epoch)?))
             }
             TargetEpochValue::KIND => {
-                let epoch = |it: TargetEpochValue| Ok(it.assignment_epoch);
+                let epoch = |stored: TargetEpochValue| Ok(stored.assignment_epoch);
                 (key.read::<GroupKey>()?.group_id, Self::TargetEpoch(decode(value, epoch)?))
             }
             kind @ (MemberValue::KIND | TargetValue::KIND | CurrentValue::KIND) => {
                 let MemberKey { group_id, member_id } = key.read()?;
                 let id = MemberId::new(&member_id);
-                let target =
-                    |it: TargetValue| Ok(from_topics(it.topic_partitions, 0).into_keys().collect());
+                let target = |stored: TargetValue| {
+                    Ok(from_topics(stored.topic_partitions, 0).into_keys().collect())
+                };
                 let entry = match kind {
                     MemberValue::KIND => Self::Member(id, decode(value, Subscription::from_value)?),
                     TargetValue::KIND => Self::Target(id, decode(value, target)?),
@@ -220,7 +221,7 @@ impl ConsumerEntry {
             }
             PatternValue::KIND => {
                 let PatternKey { group_id, regular_expression } = key.read()?;
-                let topics = decode(value, |it: PatternValue| topic_names(&it.topics))?;
+                let topics = decode(value, |stored: PatternValue| topic_names(&stored.topics))?;
                 (group_id, Self::Pattern(regular_expression.as_str().into(), topics))
             }
             _ => return Ok(None),
@@ -242,8 +243,10 @@ fn size_of<'a>(partitions: impl Iterator<Item = &'a TopicIdPartition>) -> usize 
 
 impl Subscription {
     fn to_value(&self) -> MemberValue {
-        let protocol =
-            |it: &Protocol| ClassicProtocol { name: text(&it.name), metadata: it.metadata.clone() };
+        let protocol = |protocol: &Protocol| ClassicProtocol {
+            name: text(&protocol.name),
+            metadata: protocol.metadata.clone(),
+        };
         MemberValue {
             instance_id: self.instance_id.as_deref().map(text),
             rack_id: self.rack.as_deref().map(text),
@@ -261,8 +264,10 @@ impl Subscription {
     }
 
     fn from_value(value: MemberValue) -> Result<Self, FieldError> {
-        let protocol =
-            |it: ClassicProtocol| Protocol { name: it.name.as_str().into(), metadata: it.metadata };
+        let protocol = |protocol: ClassicProtocol| Protocol {
+            name: protocol.name.as_str().into(),
+            metadata: protocol.metadata,
+        };
         let pattern = value.subscribed_topic_regex.as_deref().filter(|text| !text.is_empty());
         Ok(Self {
             instance_id: value.instance_id.as_deref().map(InstanceId::new),
@@ -293,7 +298,9 @@ impl Current {
                 MemberState::Waiting => 2,
             },
             assigned_partitions: by_topic(assigned),
-            partitions_pending_revocation: by_topic(self.revoking.iter().map(|it| (it, None))),
+            partitions_pending_revocation: by_topic(
+                self.revoking.iter().map(|partition| (partition, None)),
+            ),
         }
     }
 

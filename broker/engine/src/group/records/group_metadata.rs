@@ -78,7 +78,9 @@ impl GroupMetadata {
 
     pub(super) fn from_value(value: ClassicGroupValue) -> Self {
         Self {
-            protocol_type: Some(&*value.protocol_type).filter(|it| !it.is_empty()).map(Arc::from),
+            protocol_type: Some(&*value.protocol_type)
+                .filter(|name| !name.is_empty())
+                .map(Arc::from),
             generation: Generation(value.generation),
             protocol: value.protocol.as_deref().map(Arc::from),
             leader: value.leader.as_deref().map(MemberId::new),

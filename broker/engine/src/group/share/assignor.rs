@@ -96,8 +96,8 @@ mod tests {
                 assert!(least <= PARTITIONS_MAX || readers <= 2);
                 assert!(all.iter().all(|own| (least.max(1)..=least + 1).contains(&own.len())));
                 let mut seen = vec![0; count];
-                for it in all.into_iter().flat_map(BTreeSet::from_iter) {
-                    seen[it] += 1;
+                for partition in all.into_iter().flat_map(BTreeSet::from_iter) {
+                    seen[partition] += 1;
                 }
                 assert_eq!(seen, vec![readers; count]);
             }

@@ -90,13 +90,15 @@ impl Coordinator {
         let earlier = draft.members.get(member).cloned();
         let has_changed = subscribe(&mut draft, &caller, rack, topics);
         let soft_state = self.shares.get(id);
-        let settled = soft_state.and_then(|it| it.settled.as_ref()).filter(|_| !has_changed);
+        let settled = soft_state.and_then(|state| state.settled.as_ref()).filter(|_| !has_changed);
         let is_settled = settled.is_some_and(|image| Arc::ptr_eq(image, &caller.image));
         // The old target of a member may have topics that it no longer wants.
-        let is_urgent =
-            has_changed && earlier.is_some_and(|it| drops_topics(&it, &draft.members[member]));
-        let assignment_interval =
-            soft_state.filter(|_| !is_urgent).map(|it| it.assignment_interval).unwrap_or_default();
+        let is_urgent = has_changed
+            && earlier.is_some_and(|previous| drops_topics(&previous, &draft.members[member]));
+        let assignment_interval = soft_state
+            .filter(|_| !is_urgent)
+            .map(|state| state.assignment_interval)
+            .unwrap_or_default();
         let wait =
             assignment_interval.wait(now.instant, draft.members.len(), caller.assignment_interval);
         let may_assign = wait.is_none();
@@ -180,7 +182,8 @@ fn check_size(
     if names.iter().map(|name| name.len() + 1).sum::<usize>() > record_bytes_max {
         return Err(too_large());
     }
-    let known = draft.members.get(&caller.member).map_or(0, |it| it.subscribed_topic_names.len());
+    let known =
+        draft.members.get(&caller.member).map_or(0, |member| member.subscribed_topic_names.len());
     check_items(known, names.len(), draft.before.map_or(0, |group| group.items))
 }
 
@@ -200,8 +203,8 @@ fn subscribe(
     let known = draft.members.get(&caller.member).map(Arc::as_ref);
     let client_id = text(&caller.client_id);
     let client_host = text(&caller.client_host);
-    let is_same_client =
-        known.is_some_and(|it| it.client_id == client_id && it.client_host == client_host);
+    let is_same_client = known
+        .is_some_and(|member| member.client_id == client_id && member.client_host == client_host);
     if is_same_client && rack.is_none() && topics.is_none() {
         return false;
     }
@@ -255,8 +258,10 @@ fn assign(
     }
     draft.add(Entry::Work(Some(topics.value())));
     let assignment_epoch = draft.epoch();
-    let is_due =
-        draft.target_epoch.as_ref().is_none_or(|it| it.assignment_epoch != assignment_epoch);
+    let is_due = draft
+        .target_epoch
+        .as_ref()
+        .is_none_or(|stored| stored.assignment_epoch != assignment_epoch);
     if is_due {
         let targets = assignor::assign(&group, &assignable)
             .into_iter()

@@ -103,7 +103,8 @@ fn candidates<'a, 'b>(
     if names.len() <= count {
         return names.iter().collect();
     }
-    let found = others.filter_map(|other| names.binary_search_by(|it| it.as_str().cmp(other)).ok());
+    let found =
+        others.filter_map(|other| names.binary_search_by(|name| name.as_str().cmp(other)).ok());
     found.map(|at| &names[at]).collect()
 }
 

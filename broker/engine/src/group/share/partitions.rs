@@ -68,11 +68,17 @@ impl Topics {
     pub(super) fn of(group: &ShareGroup) -> Self {
         let mut topics = Self(BTreeMap::new());
         let value = group.work.clone().unwrap_or_default();
-        for it in value.initializing_topics {
-            topics.entry(TopicId(it.topic_id), it.topic_name).initializing.extend(it.partitions);
+        for listed in value.initializing_topics {
+            topics
+                .entry(TopicId(listed.topic_id), listed.topic_name)
+                .initializing
+                .extend(listed.partitions);
         }
-        for it in value.initialized_topics {
-            topics.entry(TopicId(it.topic_id), it.topic_name).initialized.extend(it.partitions);
+        for listed in value.initialized_topics {
+            topics
+                .entry(TopicId(listed.topic_id), listed.topic_name)
+                .initialized
+                .extend(listed.partitions);
         }
         for topic in value.deleting_topics {
             topics.entry(TopicId(topic.topic_id), topic.topic_name).is_deleting = true;
@@ -88,22 +94,22 @@ impl Topics {
 
     pub(super) fn value(&self) -> SharePartitionsValue {
         let list = |of: fn(&TopicState) -> &BTreeSet<i32>| {
-            let topics = self.0.iter().filter(|(_, it)| !of(it).is_empty());
-            let named = |(id, it): (&TopicId, &TopicState)| NamedPartitions {
+            let topics = self.0.iter().filter(|(_, state)| !of(state).is_empty());
+            let named = |(id, state): (&TopicId, &TopicState)| NamedPartitions {
                 topic_id: id.0,
-                topic_name: it.name.clone(),
-                partitions: of(it).iter().copied().collect(),
+                topic_name: state.name.clone(),
+                partitions: of(state).iter().copied().collect(),
             };
             topics.map(named).collect()
         };
         let deleting = self
             .0
             .iter()
-            .filter(|(_, it)| it.is_deleting)
-            .map(|(id, it)| NamedTopic { topic_id: id.0, topic_name: it.name.clone() });
+            .filter(|(_, state)| state.is_deleting)
+            .map(|(id, state)| NamedTopic { topic_id: id.0, topic_name: state.name.clone() });
         SharePartitionsValue {
-            initializing_topics: list(|it| &it.initializing),
-            initialized_topics: list(|it| &it.initialized),
+            initializing_topics: list(|state| &state.initializing),
+            initialized_topics: list(|state| &state.initialized),
             deleting_topics: deleting.collect(),
         }
     }
@@ -126,23 +132,22 @@ impl Topics {
     }
 
     pub(super) fn work(&self, epoch: i32) -> StateWork {
-        let new = self.0.iter().flat_map(|(id, it)| {
+        let new = self.0.iter().flat_map(|(id, state)| {
             // Partitions below the last initialized one were there from the start, and have only
             // been slower.
-            let start = |index| {
-                if it
-                    .initialized
-                    .last()
-                    .is_some_and(|last| index > last && it.initialized.len() as i32 == last + 1)
-                {
-                    0
-                } else {
-                    -1
-                }
-            };
-            it.initializing.iter().map(move |index| (*id, *index, start(index)))
+            let start =
+                |index| {
+                    if state.initialized.last().is_some_and(|last| {
+                        index > last && state.initialized.len() as i32 == last + 1
+                    }) {
+                        0
+                    } else {
+                        -1
+                    }
+                };
+            state.initializing.iter().map(move |index| (*id, *index, start(index)))
         });
-        let delete = self.0.iter().filter(|(_, it)| it.is_deleting).map(|(id, _)| *id);
+        let delete = self.0.iter().filter(|(_, state)| state.is_deleting).map(|(id, _)| *id);
         StateWork { epoch, initialize: new.collect(), delete: delete.collect() }
     }
 
@@ -156,7 +161,7 @@ impl Topics {
             }
         }
         let deleted = BTreeSet::from_iter(&done.delete);
-        self.0.retain(|id, it| !(it.is_deleting && deleted.contains(id)));
+        self.0.retain(|id, state| !(state.is_deleting && deleted.contains(id)));
     }
 }
 
@@ -164,7 +169,7 @@ impl ShareGroup {
     /// Returns the partitions in which it has a state, or is about to get one.
     pub fn partitions(&self) -> Partitions {
         let topics = Topics::of(self).0.into_iter();
-        topics.map(|(id, it)| (id, &it.initialized | &it.initializing)).collect()
+        topics.map(|(id, state)| (id, &state.initialized | &state.initializing)).collect()
     }
 
     /// Returns the records that recreate it without members.
@@ -177,8 +182,10 @@ impl ShareGroup {
     pub(in crate::group) fn partition_counts(&self) -> BTreeMap<TopicId, usize> {
         let mut counts = BTreeMap::<TopicId, usize>::new();
         let work = self.work.iter();
-        for it in work.flat_map(|it| it.initializing_topics.iter().chain(&it.initialized_topics)) {
-            *counts.entry(TopicId(it.topic_id)).or_default() += it.partitions.len();
+        for listed in work
+            .flat_map(|listed| listed.initializing_topics.iter().chain(&listed.initialized_topics))
+        {
+            *counts.entry(TopicId(listed.topic_id)).or_default() += listed.partitions.len();
         }
         counts
     }

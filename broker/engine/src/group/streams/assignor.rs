@@ -38,7 +38,9 @@ impl MemberState<'_> {
 /// said so.
 pub(super) fn lag([restored, ends]: &TaskOffsets, task: &Task) -> Option<i64> {
     let find = |all: &[TaskOffset]| {
-        let place = |it: &TaskOffset| (&it.subtopology_id, it.partition).cmp(&(&task.0, task.1));
+        let place = |offset: &TaskOffset| {
+            (&offset.subtopology_id, offset.partition).cmp(&(&task.0, task.1))
+        };
         Some(all[all.binary_search_by(place).ok()?].offset)
     };
     let end = find(ends).filter(|end| *end != UNKNOWN_OFFSET)?;
@@ -143,7 +145,7 @@ fn place_active(
     free.sort_by_key(|task| (!warming.contains(*task), !tasks[*task]));
     let near = holders(member_states, |state_of_member| {
         let restored = state_of_member.offsets.into_iter().flat_map(|[restored, _]| restored);
-        let restored = restored.map(|it| (it.subtopology_id.clone(), it.partition));
+        let restored = restored.map(|offset| (offset.subtopology_id.clone(), offset.partition));
         state_of_member.before.iter().flatten().cloned().chain(restored).collect()
     });
     let mut loads = loads(member_states);

@@ -87,20 +87,21 @@ impl Coordinator {
         let soft_state = self.streams.get(id);
         check_size(group, soft_state, member, &request)?;
         let mut draft = Draft::of(group);
-        let mut group_status = soft_state.map(|it| it.group_status.clone()).unwrap_or_default();
+        let mut group_status =
+            soft_state.map(|state| state.group_status.clone()).unwrap_or_default();
         group_status.began = group_status.began.or(draft.members.is_empty().then_some(now.instant));
         let replaced = admit(&mut draft, &caller, &request)?;
         if request.shutdown_application && group_status.shutdown_by.is_none() {
             group_status.shutdown_by = Some(member.clone());
         }
         let new_offsets =
-            reported_offsets(soft_state.and_then(|it| it.offsets.get(member)), &request);
+            reported_offsets(soft_state.and_then(|state| state.offsets.get(member)), &request);
         let before = draft.current.get(member).cloned().unwrap_or_default();
         if request.member_epoch < 0 {
             self.store_soft_state(&caller, group_status, new_offsets);
             return Ok(self.streams_member_leaves(&caller, &request, out));
         }
-        let mut offsets = Overlay::of(soft_state.map(|it| &it.offsets));
+        let mut offsets = Overlay::of(soft_state.map(|state| &state.offsets));
         if new_offsets.is_some() {
             offsets.set(member, new_offsets.clone());
         }
@@ -127,17 +128,17 @@ impl Coordinator {
         let has_new_assignment = request.member_epoch != before.member_epoch
             || request.member_epoch == 0
             || reconcile::owned(&before)[0] != assigned;
-        let sent = (has_new_assignment || reported.is_some_and(|it| it != assigned))
+        let sent = (has_new_assignment || reported.is_some_and(|tasks| tasks != assigned))
             .then(|| assignment(&assigned));
         let response =
             response(&draft, (member, &request), (&layout, &group_status, is_delayed), sent);
         let rebalance_timeout = duration(draft.members[member].rebalance_timeout_ms);
         let entries = draft.finish(self.config.record_bytes_max).ok_or_else(too_large)?;
-        for it in former
+        for record in former
             .into_iter()
             .chain(entries.into_iter().map(|entry| Record::Streams(id.clone(), entry.into())))
         {
-            out.record(it);
+            out.record(record);
         }
 
         let is_new = group_status.began.is_some_and(|began| {
@@ -215,7 +216,7 @@ impl Coordinator {
         let consumer = group
             .consumer
             .iter()
-            .flat_map(|it| it.tombstones())
+            .flat_map(|roster| roster.tombstones())
             .map(|entry| Record::Consumer { group: id.clone(), entry: entry.into() });
         Ok((None, classic.into_iter().chain(consumer).chain(group.roster_tombstones(id)).collect()))
     }
@@ -278,7 +279,11 @@ fn validate(
 ) -> Result<Option<Roles>, ApiError> {
     caller.check([])?;
     topics::check_ids(request)?;
-    if request.topology.as_ref().is_some_and(|it| topology_items(it) > TOPOLOGY_ITEMS_MAX) {
+    if request
+        .topology
+        .as_ref()
+        .is_some_and(|topology| topology_items(topology) > TOPOLOGY_ITEMS_MAX)
+    {
         let why = format!("A topology lists at most {TOPOLOGY_ITEMS_MAX} topics and settings.");
         return Err(ApiError::new(ErrorCode::StreamsInvalidTopology, why));
     }
@@ -314,13 +319,16 @@ fn check_size(
     member: &MemberId,
     request: &StreamsGroupHeartbeatRequest,
 ) -> Result<(), ApiError> {
-    let tags = group.and_then(|it| it.members.get(member)).map_or(0, |it| it.client_tags.len());
-    let offsets = soft_state.and_then(|it| it.offsets.get(member));
+    let tags = group
+        .and_then(|stored| stored.members.get(member))
+        .map_or(0, |stored| stored.client_tags.len());
+    let offsets = soft_state.and_then(|state| state.offsets.get(member));
     let [restored, ends] = offsets.map_or([0, 0], |lists| lists.each_ref().map(Vec::len));
     let sent = request.client_tags.as_ref().map_or(tags, Vec::len)
         + request.task_offsets.as_ref().map_or(restored, Vec::len)
         + request.task_end_offsets.as_ref().map_or(ends, Vec::len);
-    let all = group.map_or(0, |it| it.items) + soft_state.map_or(0, |it| it.items);
+    let all =
+        group.map_or(0, |counted| counted.items) + soft_state.map_or(0, |counted| counted.items);
     check_items(tags + restored + ends, sent, all)
 }
 
@@ -333,7 +341,8 @@ fn admit(
     let id = &caller.member;
     let epoch = request.member_epoch;
     let named = draft.before.zip(request.instance_id.clone());
-    let holder = named.and_then(|(group, name)| group.instances.get(name).find(|it| *it != id));
+    let holder =
+        named.and_then(|(group, name)| group.instances.get(name).find(|holder| *holder != id));
     if let Some(holder) = holder.cloned() {
         if epoch != 0 {
             return Err(ApiError::new(
@@ -357,8 +366,10 @@ fn admit(
         draft.add(Entry::Target(id.clone(), target));
         return Ok(Some(holder));
     }
-    let epochs =
-        draft.current.get(id).map_or((0, 0), |it| (it.member_epoch, it.previous_member_epoch));
+    let epochs = draft
+        .current
+        .get(id)
+        .map_or((0, 0), |current| (current.member_epoch, current.previous_member_epoch));
     caller.admit(epoch, draft.members.contains_key(id).then_some(epochs), draft.members.len())?;
     if epoch == 0 {
         // The client has started over, and owns nothing.

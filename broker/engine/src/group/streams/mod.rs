@@ -84,8 +84,8 @@ const UNRELEASED: i8 = 3;
 impl StreamsGroup {
     /// Returns Kafka's name for its state.
     pub fn state(&self) -> &'static str {
-        let is_settled = |it: &StreamsCurrentValue| {
-            (it.state, it.member_epoch) == (STABLE, self.assignment_epoch())
+        let is_settled = |current: &StreamsCurrentValue| {
+            (current.state, current.member_epoch) == (STABLE, self.assignment_epoch())
         };
         match () {
             () if self.members.is_empty() => "Empty",

@@ -10,18 +10,20 @@ use crate::group::ids::MemberId;
 use crate::group::roster::Draft;
 
 /// Returns the tasks that a member is to keep, and those that it has to revoke.
-pub(super) fn owned(it: &StreamsCurrentValue) -> [Roles; 2] {
+pub(super) fn owned(current: &StreamsCurrentValue) -> [Roles; 2] {
     let set = |all: &Vec<OwnedTasks>| {
         all.iter()
-            .flat_map(|it| it.partitions.iter().map(|index| (it.subtopology_id.clone(), *index)))
+            .flat_map(|tasks| {
+                tasks.partitions.iter().map(|index| (tasks.subtopology_id.clone(), *index))
+            })
             .collect()
     };
     [
-        [&it.active_tasks, &it.standby_tasks, &it.warmup_tasks].map(set),
+        [&current.active_tasks, &current.standby_tasks, &current.warmup_tasks].map(set),
         [
-            &it.active_tasks_pending_revocation,
-            &it.standby_tasks_pending_revocation,
-            &it.warmup_tasks_pending_revocation,
+            &current.active_tasks_pending_revocation,
+            &current.standby_tasks_pending_revocation,
+            &current.warmup_tasks_pending_revocation,
         ]
         .map(set),
     ]
@@ -30,9 +32,9 @@ pub(super) fn owned(it: &StreamsCurrentValue) -> [Roles; 2] {
 /// Returns the epoch since which a member has had each of its active tasks.
 pub(super) fn owned_since(current: &StreamsCurrentValue) -> BTreeMap<Task, i32> {
     let all = current.active_tasks.iter().chain(&current.active_tasks_pending_revocation);
-    all.flat_map(|it| {
-        let epochs = it.assignment_epochs.iter().flatten().copied();
-        let tasks = it.partitions.iter().map(|index| (it.subtopology_id.clone(), *index));
+    all.flat_map(|listed| {
+        let epochs = listed.assignment_epochs.iter().flatten().copied();
+        let tasks = listed.partitions.iter().map(|index| (listed.subtopology_id.clone(), *index));
         tasks.zip(epochs.chain(std::iter::repeat(current.member_epoch)))
     })
     .collect()
@@ -48,7 +50,7 @@ pub(super) fn next(
     let [assigned, revoking] = owned(current);
     // The member may not have noticed yet that a task has changed its role.
     let still_has = |tasks: &Roles| {
-        let has = |task| reported.is_none_or(|it| it.iter().any(|role| role.contains(task)));
+        let has = |task| reported.is_none_or(|roles| roles.iter().any(|role| role.contains(task)));
         tasks.iter().flatten().any(has)
     };
     if still_has(&revoking) {

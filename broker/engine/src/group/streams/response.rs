@@ -47,8 +47,8 @@ pub(super) fn response(
             )
         }),
     ];
-    let [active_tasks, standby_tasks, warmup_tasks] = sent.map_or([None, None, None], |it| {
-        [it.active_tasks, it.standby_tasks, it.warmup_tasks].map(Some)
+    let [active_tasks, standby_tasks, warmup_tasks] = sent.map_or([None, None, None], |roles| {
+        [roles.active_tasks, roles.standby_tasks, roles.warmup_tasks].map(Some)
     });
     let asked = (member, request.endpoint_information_epoch);
     let (endpoint_information_epoch, partitions_by_user_endpoint) =
@@ -97,7 +97,7 @@ fn endpoints(group: &StreamsGroup, layout: &Layout) -> Vec<EndpointToPartitions>
             topics::sources(part).filter_map(|name| Some((*layout.counts.get(name)?, name)));
         Vec::from_iter(BTreeSet::from_iter(counted).into_iter().rev())
     };
-    let parts = group.work.iter().flat_map(|it| &it.subtopologies);
+    let parts = group.work.iter().flat_map(|topology| &topology.subtopologies);
     let parts = BTreeMap::from_iter(parts.map(|part| (&part.subtopology_id, widest_first(part))));
     let of_member = |(id, member): (&MemberId, &Arc<StreamsMemberValue>)| {
         let user_endpoint = member.user_endpoint.clone()?;

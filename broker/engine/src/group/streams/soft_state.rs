@@ -38,7 +38,9 @@ pub(super) struct GroupStatus {
 impl StreamsSoftState {
     /// Sets the offsets of a member, or removes them.
     pub(super) fn set_offsets(&mut self, member: &MemberId, offsets: Option<TaskOffsets>) {
-        let count = |it: Option<&TaskOffsets>| it.map_or(0, |it| it[0].len() + it[1].len());
+        let count = |offsets: Option<&TaskOffsets>| {
+            offsets.map_or(0, |offsets| offsets[0].len() + offsets[1].len())
+        };
         self.items = self.items + count(offsets.as_ref()) - count(self.offsets.get(member));
         put(&mut self.offsets, member, offsets);
     }
@@ -59,7 +61,10 @@ pub(super) fn reported_offsets(
 
 /// Returns offsets that do not keep the request's frame alive.
 fn sorted_copy(sent: &[TaskOffset]) -> Vec<TaskOffset> {
-    let copy = |it: &TaskOffset| TaskOffset { subtopology_id: text(&it.subtopology_id), ..*it };
+    let copy = |offset: &TaskOffset| TaskOffset {
+        subtopology_id: text(&offset.subtopology_id),
+        ..*offset
+    };
     let mut copies = Vec::from_iter(sent.iter().map(copy));
     copies.sort_by_key(|copy| (copy.subtopology_id.clone(), copy.partition));
     copies

@@ -62,9 +62,9 @@ pub(super) fn check_ids(request: &StreamsGroupHeartbeatRequest) -> Result<(), Ap
     let parts = request.topology.iter().flat_map(|topology| &topology.subtopologies);
     let tasks = [&request.active_tasks, &request.standby_tasks, &request.warmup_tasks];
     let offsets = [&request.task_offsets, &request.task_end_offsets];
-    let mut ids = (parts.map(|it| &it.subtopology_id))
-        .chain(tasks.into_iter().flatten().flatten().map(|it| &it.subtopology_id))
-        .chain(offsets.into_iter().flatten().flatten().map(|it| &it.subtopology_id));
+    let mut ids = (parts.map(|part| &part.subtopology_id))
+        .chain(tasks.into_iter().flatten().flatten().map(|item| &item.subtopology_id))
+        .chain(offsets.into_iter().flatten().flatten().map(|item| &item.subtopology_id));
     if ids.any(|id| id.len() > SUBTOPOLOGY_ID_MAX) {
         return Err(invalid(format!(
             "The id of a subtopology has at most {SUBTOPOLOGY_ID_MAX} bytes."
@@ -106,9 +106,9 @@ pub(super) fn check(topology: &Topology) -> Result<(), ApiError> {
             return Err(invalid(
                 "A subtopology needs a source, and must not set the partitions of its changelogs.",
             ));
-        } else if !groups.all(|it| {
-            is_in(&it.source_topics, part.source_topics.len())
-                && is_in(&it.repartition_source_topics, part.repartition_source_topics.len())
+        } else if !groups.all(|group| {
+            is_in(&group.source_topics, part.source_topics.len())
+                && is_in(&group.repartition_source_topics, part.repartition_source_topics.len())
         }) {
             return Err(invalid(
                 "A copartition group names a source that its subtopology does not have.",

@@ -67,7 +67,9 @@ impl Window {
     /// clock cannot be trusted.
     pub fn advance_time(&mut self, now: Instant, date: Option<TimestampMs>) {
         self.expire_locks(now);
-        while let Some((_, start, end)) = self.backoffs.first().copied().filter(|it| it.0 <= now) {
+        while let Some((_, start, end)) =
+            self.backoffs.first().copied().filter(|backoff| backoff.0 <= now)
+        {
             self.backoffs.pop_first();
             self.change(start..end, |_, slot| match *slot {
                 Slot::Backoff(count, _) => Some(Slot::Available(count)),
@@ -85,7 +87,10 @@ impl Window {
         let due = due.map(|at| {
             now.after(Duration::from_millis(at.saturating_sub(date.get()).max(1).unsigned_abs()))
         });
-        [self.backoffs.first().map(|it| it.0), self.next_expiry, due].into_iter().flatten().min()
+        [self.backoffs.first().map(|backoff| backoff.0), self.next_expiry, due]
+            .into_iter()
+            .flatten()
+            .min()
     }
 
     /// Returns the offset from which to read, or `None` if no record can be acquired, whatever the
@@ -216,9 +221,10 @@ impl Window {
     fn observe(&mut self, from: i64, batch: &Batch) -> bool {
         let Range { start, end } = batch.offsets;
         // Records are missing if the settings have changed since the read began.
-        let is_refused = |it: &Waiting| {
-            let lacks_records = batch.records.is_none() || batch.records_from > it.known.max(start);
-            it.known < end && (it.len() >= self.settings.waiting_max || lacks_records)
+        let is_refused = |waiting: &Waiting| {
+            let lacks_records =
+                batch.records.is_none() || batch.records_from > waiting.known.max(start);
+            waiting.known < end && (waiting.len() >= self.settings.waiting_max || lacks_records)
         };
         if self.waiting.as_ref().is_some_and(is_refused) || (end > self.end && !self.has_headroom())
         {

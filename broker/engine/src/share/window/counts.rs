@@ -28,7 +28,7 @@ pub struct RecordCounts {
 impl Window {
     /// Counts the records.
     pub fn counts(&self) -> RecordCounts {
-        let (waiting, blocked) = self.waiting.as_ref().map_or((0, 0), |it| it.count());
+        let (waiting, blocked) = self.waiting.as_ref().map_or((0, 0), |waiting| waiting.count());
         let mut counts = RecordCounts {
             start: self.start,
             waiting,
@@ -53,7 +53,8 @@ impl Window {
 
     /// Returns whether this member holds a record.
     pub fn is_held_by(&self, member: &str) -> bool {
-        self.locks(ALL).any(|(_, slot)| matches!(slot, Slot::Held(_, it, ..) if **it == *member))
+        self.locks(ALL)
+            .any(|(_, slot)| matches!(slot, Slot::Held(_, holder, ..) if **holder == *member))
     }
 
     fn limit(&self) -> Option<String> {

@@ -120,7 +120,8 @@ impl Waiting {
 
     fn update_readiness(&mut self, offset: i64) {
         let is_first = |key| self.first_of(key) == Some(offset);
-        let is_ready = |it: &Entry| it.is_due && it.is_available && it.key.is_none_or(is_first);
+        let is_ready =
+            |entry: &Entry| entry.is_due && entry.is_available && entry.key.is_none_or(is_first);
         let is_ready = self.records.get(&offset).is_some_and(is_ready);
         self.ready.include(offset..offset + 1, is_ready);
     }

@@ -35,7 +35,9 @@ pub(super) fn verify(dir: &Path, first_offsets: &[FirstOffset]) -> io::Result<Op
         Err(error) => Some(Problem::of(&path, error.to_string())),
         Ok(known) => first_offsets
             .iter()
-            .filter(|first| !may_lag || known.latest().is_some_and(|it| first.epoch <= it.epoch))
+            .filter(|first| {
+                !may_lag || known.latest().is_some_and(|entry| first.epoch <= entry.epoch)
+            })
             .find_map(|first| mismatch(&known, *first, &path)),
     })
 }
@@ -44,7 +46,7 @@ fn mismatch(known: &EpochCache, first: FirstOffset, path: &Path) -> Option<Probl
     let FirstOffset { epoch, offset } = first;
     let cached = known.epoch_at(offset);
     let is_deleted =
-        known.earliest().is_some_and(|it| offset < it.start_offset && epoch <= it.epoch);
+        known.earliest().is_some_and(|entry| offset < entry.start_offset && epoch <= entry.epoch);
     // Records that predate leader epochs have no epoch.
     if epoch < LeaderEpoch(0) || is_deleted || cached == Some(epoch) {
         return None;

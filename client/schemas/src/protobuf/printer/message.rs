@@ -24,9 +24,12 @@ impl Nested {
     /// Lists the messages that none of the fields defines.
     pub(super) fn new(messages: impl Iterator<Item = MessageDescriptor>, fields: &[Field]) -> Self {
         let implied: BTreeSet<_> =
-            fields.iter().filter_map(Field::own_message).map(|it| it.name()).collect();
+            fields.iter().filter_map(Field::own_message).map(|message| message.name()).collect();
         Self {
-            declared: messages.enumerate().filter(|(_, it)| !implied.contains(it.name())).collect(),
+            declared: messages
+                .enumerate()
+                .filter(|(_, message)| !implied.contains(message.name()))
+                .collect(),
             next: 0,
         }
     }
@@ -78,7 +81,7 @@ impl Printer<'_> {
             .descriptor_proto()
             .field
             .iter()
-            .filter_map(|it| message.get_field_by_name(it.name()));
+            .filter_map(|declared| message.get_field_by_name(declared.name()));
         let fields =
             self.ordered(declared.filter(|field| declared_oneof(field).is_none()).map(Into::into));
         self.text.section(fields.len());

@@ -98,7 +98,7 @@ impl Printer<'_> {
         let scope = definition.full_name();
         self.text.open(&format!("enum {} {{", definition.name()));
         let proto = definition.enum_descriptor_proto();
-        let ranges = proto.reserved_range.iter().map(|it| (it.start(), it.end()));
+        let ranges = proto.reserved_range.iter().map(|range| (range.start(), range.end()));
         self.reserved(ranges.collect(), i32::MAX, &proto.reserved_name);
         let options = definition.options();
         let options = self.options(scope, &options);
@@ -110,8 +110,8 @@ impl Printer<'_> {
         if self.is_normalized {
             // In proto3, zero must come before negative numbers.
             let is_proto3 = self.file.syntax() == Syntax::Proto3;
-            values.sort_by_key(|it| {
-                (is_proto3 && it.number() != 0, it.number(), it.name().to_owned())
+            values.sort_by_key(|value| {
+                (is_proto3 && value.number() != 0, value.number(), value.name().to_owned())
             });
         }
         for value in values {

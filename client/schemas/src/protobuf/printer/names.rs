@@ -23,10 +23,10 @@ impl Names {
         for file in pool.files() {
             names.extend(scopes(file.package_name()).map(str::to_owned));
         }
-        names.extend(pool.all_messages().map(|it| it.full_name().to_owned()));
-        names.extend(pool.all_enums().map(|it| it.full_name().to_owned()));
-        names.extend(pool.all_extensions().map(|it| it.full_name().to_owned()));
-        names.extend(pool.services().map(|it| it.full_name().to_owned()));
+        names.extend(pool.all_messages().map(|definition| definition.full_name().to_owned()));
+        names.extend(pool.all_enums().map(|definition| definition.full_name().to_owned()));
+        names.extend(pool.all_extensions().map(|definition| definition.full_name().to_owned()));
+        names.extend(pool.services().map(|definition| definition.full_name().to_owned()));
         Self(names)
     }
 

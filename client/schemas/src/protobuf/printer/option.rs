@@ -95,7 +95,7 @@ impl Printer<'_> {
             let kind = field.kind();
             let group = kind.as_message().filter(|_| field.is_group());
             settings.push(Setting::borrowed(
-                group.map_or(field.name(), |it| it.name()),
+                group.map_or(field.name(), |message| message.name()),
                 value,
                 field.kind(),
             ));
@@ -168,7 +168,7 @@ impl Printer<'_> {
             }
             Value::List(_) | Value::Map(_) => match items(value).as_slice() {
                 [item] if self.is_normalized => self.content(item, kind),
-                items => self.lines(("[", "]"), items, |printer, it| printer.content(it, kind)),
+                items => self.lines(("[", "]"), items, |printer, item| printer.content(item, kind)),
             },
             _ => self.text.push(&scalar(value, kind)),
         }
@@ -206,7 +206,7 @@ fn scalar(value: &Value, kind: &Kind) -> String {
         Value::String(value) => quoted(value),
         Value::Bytes(value) => format!("\"{}\"", value.escape_ascii()),
         Value::EnumNumber(number) => {
-            let known = kind.as_enum().and_then(|it| it.get_value(*number));
+            let known = kind.as_enum().and_then(|enumeration| enumeration.get_value(*number));
             known.map_or_else(|| number.to_string(), |value| value.name().to_owned())
         }
         Value::Message(_) | Value::List(_) | Value::Map(_) => String::new(),
