@@ -47,7 +47,7 @@ impl Draft {
         self.condition(id, key).is_some_and(|condition| condition < Condition::Unverified)
     }
 
-    /// Notes that this broker is alive, because a message from it has just arrived.
+    /// Records that this broker is alive, because a message from it has just arrived.
     pub(super) fn mark_live(&mut self, id: NodeId) {
         self.live.insert(id);
     }

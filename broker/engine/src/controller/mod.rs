@@ -221,7 +221,7 @@ impl Controller {
         }
     }
 
-    /// Notes that the previous active controller was on `node`, which was last heard from at
+    /// Records that the previous active controller was on `node`, which was last heard from at
     /// `heard`.
     #[must_use]
     pub fn after(mut self, node: NodeId, heard: Instant) -> Self {

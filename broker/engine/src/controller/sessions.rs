@@ -38,7 +38,7 @@ impl Sessions {
         }
     }
 
-    /// Notes that the previous active controller was on node `id`, which was last heard from at
+    /// Records that the previous active controller was on node `id`, which was last heard from at
     /// `heard`.
     pub fn take_over(&mut self, id: NodeId, heard: Instant) {
         self.before = Some((id, heard));
@@ -81,9 +81,9 @@ impl Sessions {
         self.extended.remove(&id);
     }
 
-    /// Notes that the controller was busy, and could not hear heartbeats, from `since` until `now`.
-    /// After a long time, each broker gets half a session to send one. It gets that only once, so
-    /// that a stream of costly requests cannot keep a dead broker alive.
+    /// Records that the controller was busy, and could not hear heartbeats, from `since` until
+    /// `now`. After a long time, each broker gets half a session to send one. It gets that only
+    /// once, so that a stream of costly requests cannot keep a dead broker alive.
     pub fn extend_after_pause(&mut self, since: Instant, now: Instant) {
         if now.since(since) < self.timeout / 4 {
             return;

@@ -7,8 +7,8 @@ use std::collections::BinaryHeap;
 use protocol::extension::SegmentSize;
 use protocol::ids::Offset;
 
-/// The number of percentage points by which relief lowers the usage below its limit.
-const RELIEF_PERCENT: u64 = 5;
+/// The number of percentage points by which a deletion lowers the usage below its limit.
+const MARGIN_PERCENT: u64 = 5;
 
 /// The bytes or the inodes of a file system.
 #[derive(Clone, Copy, Debug)]
@@ -26,35 +26,39 @@ pub struct Capacity {
 impl Capacity {
     /// Returns whether the file system is under pressure.
     pub fn is_short(&self) -> bool {
-        self.marks().iter().any(|(least, _)| self.free < *least)
+        self.thresholds().iter().any(|(threshold, _)| self.free < *threshold)
     }
 
     /// Returns whether writes may stop soon.
     pub fn is_nearly_full(&self) -> bool {
-        let [_, (least, _), _] = self.marks();
-        self.free < least
+        let [_, (threshold, _), _] = self.thresholds();
+        self.free < threshold
     }
 
-    /// Returns the amount to free, if `expendable` may go. That is nothing unless it lifts the free
-    /// amount above a mark that it has fallen below: a deletion that leaves the disk in the same
-    /// state would only lose records.
+    /// Returns the amount to free, if at most `expendable` may be deleted. That is nothing unless
+    /// it lifts the free amount above a threshold that it has fallen below: a deletion that leaves
+    /// the disk in the same state would only lose records.
     pub fn amount_to_free(&self, expendable: u64) -> u64 {
-        let helps = |least: u64| self.free < least && least - self.free <= expendable;
-        let aims = self.marks().into_iter().filter(|(least, _)| helps(*least));
-        aims.map(|(_, aim)| (aim - self.free).min(expendable)).max().unwrap_or(0)
+        let mut amount = 0;
+        for (threshold, target) in self.thresholds() {
+            if self.free < threshold && threshold - self.free <= expendable {
+                amount = amount.max((target - self.free).min(expendable));
+            }
+        }
+        amount
     }
 
     /// Returns the free amounts below which the usage is above its limit, the disk is nearly full,
-    /// and it is full. Each comes with the amount that relief aims for.
-    fn marks(&self) -> [(u64, u64); 3] {
+    /// and it is full. Each comes with the amount that a deletion aims for.
+    fn thresholds(&self) -> [(u64, u64); 3] {
         let percent = self.used.saturating_add(self.free) / 100;
         let limit = percent * (100 - self.percent_max);
         let full = self.reserve + self.reserve / 4;
-        let roomy = self.reserve.saturating_mul(2);
+        let twice_reserve = self.reserve.saturating_mul(2);
         [
-            (limit, limit + percent * RELIEF_PERCENT),
-            (full.saturating_add(limit / 5), roomy.saturating_add(limit / 5 * 2)),
-            (full, roomy),
+            (limit, limit + percent * MARGIN_PERCENT),
+            (full.saturating_add(limit / 5), twice_reserve.saturating_add(limit / 5 * 2)),
+            (full, twice_reserve),
         ]
     }
 }
@@ -71,31 +75,43 @@ pub enum Excess {
 /// Chooses the oldest segments of these logs, each of which lists its deletable segments from its
 /// start on. Returns the new start offset of each log, or `None` if it keeps all its records.
 pub fn oldest_segments(logs: &[&[SegmentSize]], excess: Excess) -> Vec<Option<Offset>> {
-    // No segment is younger than its successors, even if a producer's clock was wrong.
-    let times = |segments: &&[SegmentSize]| {
-        let newest_first = segments.iter().rev().scan(i64::MAX, |time, segment| {
-            *time = segment.youngest.min(*time);
-            Some(*time)
-        });
-        newest_first.collect::<Vec<_>>()
-    };
-    let mut times: Vec<Vec<i64>> = logs.iter().map(times).collect();
-    let mut heads: BinaryHeap<_> = times
-        .iter_mut()
-        .enumerate()
-        .filter_map(|(log, times)| Some(Reverse((times.pop()?, log, 0))))
-        .collect();
+    // For each log, the times of its segments, with the oldest segment last. No segment counts as
+    // younger than its successors, even if a producer's clock was wrong.
+    let mut times = Vec::new();
+    for segments in logs {
+        let mut time = i64::MAX;
+        let mut times_of_log = Vec::new();
+        for segment in segments.iter().rev() {
+            time = time.min(segment.youngest);
+            times_of_log.push(time);
+        }
+        times.push(times_of_log);
+    }
+
+    // A k-way merge by time. The heap has the oldest remaining segment of each log.
+    let mut heads = BinaryHeap::new();
+    for (log, times_of_log) in times.iter_mut().enumerate() {
+        if let Some(time) = times_of_log.pop() {
+            heads.push(Reverse((time, log, 0)));
+        }
+    }
     let mut starts = vec![None; logs.len()];
-    let mut deleted = 0_i64;
+    let mut deleted_bytes = 0_i64;
     while let Some(Reverse((_, log, index))) = heads.pop() {
         let segment: &SegmentSize = &logs[log][index];
-        let after = deleted.saturating_add(segment.bytes);
-        match excess {
-            Excess::AtMost(bytes) if after > bytes => break,
-            Excess::AtLeast(bytes) if deleted >= bytes => break,
-            _ => (starts[log], deleted) = (Some(Offset(segment.end)), after),
+        let with_segment = deleted_bytes.saturating_add(segment.bytes);
+        let is_done = match excess {
+            Excess::AtMost(bytes) => with_segment > bytes,
+            Excess::AtLeast(bytes) => deleted_bytes >= bytes,
+        };
+        if is_done {
+            break;
         }
-        heads.extend(times[log].pop().map(|time| Reverse((time, log, index + 1))));
+        starts[log] = Some(Offset(segment.end));
+        deleted_bytes = with_segment;
+        if let Some(time) = times[log].pop() {
+            heads.push(Reverse((time, log, index + 1)));
+        }
     }
     starts
 }

@@ -8,9 +8,9 @@
 //!   reacts to OUT_OF_ORDER_SEQUENCE_NUMBER by starting a new epoch and resending its batches. That
 //!   would duplicate any batches that are already stored.
 //! - *The batch is in the log, but its producer got an error*: the replicas were too slow, the
-//!   broker seemed to be cut off, or a retry of the batch was rejected. If a batch after it were
-//!   acknowledged, librdkafka would conclude that the failed batch is stored, and report it as
-//!   delivered without an offset.
+//!   broker seemed to be partitioned from the cluster, or a retry of the batch was rejected. If a
+//!   batch after it were acknowledged, librdkafka would conclude that the failed batch is stored,
+//!   and report it as delivered without an offset.
 //! - *The log has no records of its producer.* Then the producer may start with any sequence
 //!   (KIP-360), and a later batch would be appended before the rejected batch.
 //!
@@ -49,7 +49,7 @@ pub(super) struct DeferredBatches {
     /// The first batch of each producer that was not appended.
     missing: BTreeMap<Producer, DeferredBatch>,
     /// The first batch of each producer that is in the log and was reported as failed.
-    failed: BTreeMap<Producer, Failed>,
+    failed: BTreeMap<Producer, FailedBatch>,
     takeover: Takeover,
 }
 
@@ -61,9 +61,9 @@ type Producer = (ProducerId, ProducerEpoch);
 enum Takeover {
     /// There has been no recent takeover.
     #[default]
-    Settled,
+    NotRecent,
     /// This broker has taken over, and no records have arrived yet.
-    Fresh,
+    AwaitingProduce,
     /// The time at which the first records arrived after the takeover.
     Since(TimestampMs),
 }
@@ -83,7 +83,7 @@ impl DeferredBatch {
 
 /// A batch that is in the log but was reported as failed.
 #[derive(Clone, Copy, Debug)]
-struct Failed {
+struct FailedBatch {
     first: Sequence,
     /// The last sequence in the log at that time. If there are later ones now, the producer has
     /// moved on with another leader.
@@ -94,17 +94,31 @@ struct Failed {
 }
 
 impl DeferredBatches {
-    /// Notes that batches starting with `first` were rejected with a retriable error.
-    pub(super) fn note(&mut self, first: Option<First>, known: &Producers, now: TimestampMs) {
+    /// Records that batches starting with `first` were rejected with a retriable error.
+    pub(super) fn record_rejection(
+        &mut self,
+        first: Option<FirstSequence>,
+        known: &Producers,
+        now: TimestampMs,
+    ) {
         let Some((producer, sequence)) = first else { return };
         let last = last_sequence(producer, known);
         if sequence != Sequence::NONE && sequence <= last {
-            return self.fail(producer, sequence, last, ErrorCode::NotEnoughReplicas, now);
+            // This was the retry of a batch that the log already has.
+            return self.record_failure(
+                producer,
+                sequence,
+                last,
+                ErrorCode::NotEnoughReplicas,
+                now,
+            );
         }
-        self.record_one(producer, DeferredBatch { first: sequence, since: now }, last);
+        self.record_gap(producer, DeferredBatch { first: sequence, since: now }, last);
     }
 
-    fn fail(
+    /// Records that a batch in the log was reported as failed. Only the earliest such batch of a
+    /// producer is kept.
+    fn record_failure(
         &mut self,
         producer: Producer,
         first: Sequence,
@@ -118,21 +132,21 @@ impl DeferredBatches {
         let known = self.failed.get(&producer).filter(|known| known.last == last);
         let is_first = known.is_none_or(|known| first <= known.first);
         if is_first && (self.failed.len() < PRODUCERS_MAX || self.failed.contains_key(&producer)) {
-            self.failed.insert(producer, Failed { first, last, since, code });
+            self.failed.insert(producer, FailedBatch { first, last, since, code });
         }
     }
 
     /// Adds a gap. Drops an earlier gap that starts at or before `last`, because another leader has
     /// filled it.
-    fn record_one(&mut self, producer: Producer, refused: DeferredBatch, last: Sequence) {
+    fn record_gap(&mut self, producer: Producer, batch: DeferredBatch, last: Sequence) {
         if self.missing.get(&producer).is_some_and(|missing| missing.first <= last) {
             self.missing.remove(&producer);
         }
         if self.missing.len() >= PRODUCERS_MAX {
-            self.missing.retain(|_, gap| gap.is_recent(refused.since));
+            self.missing.retain(|_, gap| gap.is_recent(batch.since));
         }
         if self.missing.len() < PRODUCERS_MAX {
-            self.missing.entry(producer).or_insert(refused);
+            self.missing.entry(producer).or_insert(batch);
         }
     }
 
@@ -143,14 +157,14 @@ impl DeferredBatches {
         }
     }
 
-    /// Notes that this broker has taken over from another leader.
-    pub(super) fn taken_over(&mut self) {
-        self.takeover = Takeover::Fresh;
+    /// Records that this broker has taken over from another leader.
+    pub(super) fn record_takeover(&mut self) {
+        self.takeover = Takeover::AwaitingProduce;
     }
 
-    /// Notes that a produce request has arrived.
+    /// Records that a produce request has arrived.
     pub(super) fn record_produce(&mut self, now: TimestampMs) {
-        if let Takeover::Fresh = self.takeover {
+        if let Takeover::AwaitingProduce = self.takeover {
             self.takeover = Takeover::Since(now);
         }
     }
@@ -167,7 +181,7 @@ impl DeferredBatches {
     /// no state for their producer.
     pub(super) fn overtakes(
         &self,
-        first: Option<First>,
+        first: Option<FirstSequence>,
         known: &Producers,
         now: TimestampMs,
     ) -> bool {
@@ -191,7 +205,7 @@ impl DeferredBatches {
     /// when that batch is resent.
     pub(super) fn follows_failed(
         &mut self,
-        first: Option<First>,
+        first: Option<FirstSequence>,
         known: &Producers,
         now: TimestampMs,
     ) -> bool {
@@ -210,7 +224,7 @@ impl DeferredBatches {
     /// producer.
     pub(super) fn in_order(
         &mut self,
-        first: Option<First>,
+        first: Option<FirstSequence>,
         outcome: Result<(), ErrorCode>,
         known: &Producers,
         now: TimestampMs,
@@ -223,13 +237,13 @@ impl DeferredBatches {
             return Err(failed.code);
         }
         if let Err(code) = outcome {
-            self.fail(producer, sequence, last_sequence(producer, known), code, now);
+            self.record_failure(producer, sequence, last_sequence(producer, known), code, now);
         }
         outcome
     }
 }
 
-impl Failed {
+impl FailedBatch {
     fn is_recent(&self, now: TimestampMs) -> bool {
         now.get().saturating_sub(self.since.get()) < FAILED_MAX_MS
     }
@@ -242,13 +256,13 @@ fn last_sequence(producer: Producer, known: &Producers) -> Sequence {
 }
 
 /// The producer of some batches, and the sequence of their first record.
-pub(super) type First = (Producer, Sequence);
+pub(super) type FirstSequence = (Producer, Sequence);
 
 /// Returns the producer and the first sequence of these batches, if they have a producer id.
-pub(super) fn first(batches: &[RecordBatch]) -> Option<First> {
+pub(super) fn first_sequence(batches: &[RecordBatch]) -> Option<FirstSequence> {
     let header = batches.first()?.header();
-    let is_numbered = header.producer_id != ProducerId::NONE;
-    is_numbered.then_some(((header.producer_id, header.producer_epoch), header.base_sequence))
+    let has_producer_id = header.producer_id != ProducerId::NONE;
+    has_producer_id.then_some(((header.producer_id, header.producer_epoch), header.base_sequence))
 }
 
 #[cfg(test)]
@@ -271,9 +285,9 @@ mod tests {
         assert!(deferred.explains(&rejected(7, 4, 9)));
         assert!(!deferred.explains(&rejected(7, 6, 9)), "a different batch is missing");
         assert!(!deferred.explains(&rejected(8, 4, 9)), "another producer");
-        deferred.record_one(PRODUCER, gap(9), Sequence(4));
+        deferred.record_gap(PRODUCER, gap(9), Sequence(4));
         assert!(deferred.explains(&rejected(7, 4, 12)), "the first batch is missing");
-        deferred.record_one(PRODUCER, gap(20), Sequence(19));
+        deferred.record_gap(PRODUCER, gap(20), Sequence(19));
         assert!(
             deferred.explains(&rejected(7, 19, 25)),
             "another leader stored the batches before it"
@@ -284,22 +298,28 @@ mod tests {
 
     /// Regression: producers that never came back filled the maps permanently.
     #[test]
-    fn abandoned_entries_make_room_for_new_producers() {
+    fn abandoned_entries_are_evicted_for_new_producers() {
         let mut deferred = DeferredBatches::default();
-        let mut note = |id, now| {
+        let mut record = |id, now| {
             let producer = (ProducerId(id), ProducerEpoch(0));
             let since = TimestampMs(now);
-            deferred.record_one(
+            deferred.record_gap(
                 producer,
                 DeferredBatch { first: Sequence(0), since },
                 Sequence::NONE,
             );
-            deferred.fail(producer, Sequence(0), Sequence(0), ErrorCode::NotEnoughReplicas, since);
+            deferred.record_failure(
+                producer,
+                Sequence(0),
+                Sequence(0),
+                ErrorCode::NotEnoughReplicas,
+                since,
+            );
             [deferred.missing.contains_key(&producer), deferred.failed.contains_key(&producer)]
         };
         let full = PRODUCERS_MAX as i64;
-        assert!((0..full).all(|id| note(id, 0) == [true; 2]));
-        assert_eq!(note(full, 1), [false; 2]);
-        assert_eq!(note(full, UNKNOWN_MAX_MS), [true; 2]);
+        assert!((0..full).all(|id| record(id, 0) == [true; 2]));
+        assert_eq!(record(full, 1), [false; 2]);
+        assert_eq!(record(full, UNKNOWN_MAX_MS), [true; 2]);
     }
 }

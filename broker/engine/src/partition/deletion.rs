@@ -367,7 +367,7 @@ impl<W: Waiter> Partition<W> {
         self.log.start_offset() > self.start_on_disk
     }
 
-    /// Notes that a checkpoint has this log start.
+    /// Records that a checkpoint has this log start.
     pub fn start_written(&mut self, start: Offset) {
         self.start_on_disk = start.max(self.start_on_disk);
         self.advance_and_wake();

@@ -12,7 +12,7 @@ impl<W: Waiter> Partition<W> {
         self.log.unflushed()
     }
 
-    /// Notes a completed sync. Returns the waiters to wake. Release the partition's lock before
+    /// Records a completed sync. Returns the waiters to wake. Release the partition's lock before
     /// waking them, because they lock the partition as soon as they run.
     #[must_use = "the waiters must be woken"]
     pub fn flushed(&mut self, flushed: Flushed) -> Vec<W> {

@@ -1,7 +1,7 @@
 //! Fetches: which records a reader gets from its partitions, and whether it waits for more.
 //!
 //! A fetch names many partitions, and the minimum size of a response. Each pass ([`FetchPass`])
-//! visits them in the reader's order and divides the allowed bytes among them; [`Partition::fetch`]
+//! reads them in the reader's order and divides the allowed bytes among them; [`Partition::fetch`]
 //! plans the read of one partition. If a pass finds too little, the reader waits on its partitions
 //! ([`Partition::park_reader`]), or in its fetch session, and retries when one of them advances. It
 //! is answered at once if waiting would not help:
@@ -10,7 +10,7 @@
 //! |---|---|
 //! | at least `min_bytes` | it has what it asked for |
 //! | a partition that fails, or whose log diverges from the reader's | it has to react to that |
-//! | a read cut short by a limit or the end of a segment | more records are available to the next fetch |
+//! | a read that was ended by a limit or the end of a segment | more records are available to the next fetch |
 //! | no partition to wait on | nothing could wake it |
 
 use protocol::ErrorCode;
@@ -72,7 +72,7 @@ pub struct FetchLimits {
 impl FetchLimits {
     /// Returns `false` for a follower that asks for no records and fetches only to report its
     /// progress.
-    fn takes_records(&self, wanted: &PartitionRequest) -> bool {
+    fn asks_for_records(&self, wanted: &PartitionRequest) -> bool {
         self.bytes_max.min(wanted.bytes_max) > 0 || matches!(self.reader, Reader::Consumer(_))
     }
 
@@ -136,23 +136,23 @@ pub struct FetchPass {
 }
 
 impl FetchPass {
-    /// Creates a pass that has not visited any partition yet.
+    /// Creates a pass that has not read any partition yet.
     pub fn new(limits: FetchLimits) -> Self {
         Self { limits, bytes: 0, may_wait: false, is_urgent: false, has_overflowed: false }
     }
 
-    /// Notes that the reader also has partitions that the pass does not visit. They can wake it.
+    /// Records that the reader also has partitions that the pass skips. They can wake it.
     pub fn record_skipped_partitions(&mut self) {
         self.may_wait = true;
     }
 
-    /// Returns whether the response can take the records of another partition.
+    /// Returns whether the response has space for the records of another partition.
     pub fn has_headroom(&self) -> bool {
-        let takes_first = self.bytes == 0 && matches!(self.limits.reader, Reader::Consumer(_));
-        !self.has_overflowed && (self.bytes < self.limits.bytes_max || takes_first)
+        let gets_first_batch = self.bytes == 0 && matches!(self.limits.reader, Reader::Consumer(_));
+        !self.has_overflowed && (self.bytes < self.limits.bytes_max || gets_first_batch)
     }
 
-    /// Visits the next partition, and calls `fetch` to plan the read.
+    /// Calls `fetch` to plan the read of the next partition, and counts its result.
     pub fn fetch_partition(
         &mut self,
         wanted: &PartitionRequest,
@@ -161,7 +161,7 @@ impl FetchPass {
         let left = self.limits.bytes_max.saturating_sub(self.bytes);
         let fetched = fetch(&Fetch {
             wanted: PartitionRequest { bytes_max: wanted.bytes_max.min(left), ..*wanted },
-            at_least_one: self.bytes == 0 && self.limits.takes_records(wanted),
+            at_least_one: self.bytes == 0 && self.limits.asks_for_records(wanted),
             reader: self.limits.reader,
             followers_serve: self.limits.followers_serve,
         });
@@ -171,7 +171,8 @@ impl FetchPass {
                 self.bytes += plan.as_ref().map_or(0, ReadPlan::bytes_len);
                 // The partition has records, but its next batch does not fit behind those of
                 // others.
-                let is_full = self.bytes > 0 && plan.as_ref().is_some_and(|it| it.bytes_len() == 0);
+                let is_full =
+                    self.bytes > 0 && plan.as_ref().is_some_and(|plan| plan.bytes_len() == 0);
                 self.has_overflowed |= is_full && left < wanted.bytes_max;
                 self.is_urgent |= is_full
                     || preferred_replica.is_some()
@@ -187,7 +188,7 @@ impl FetchPass {
     /// batch does not fit.
     pub fn record_remote(&mut self, bytes: usize) {
         self.bytes += bytes;
-        // More records follow those of the history.
+        // More records follow the remote-only ones.
         self.is_urgent |= self.bytes > 0;
     }
 
@@ -215,33 +216,27 @@ impl<W: Waiter> Partition<W> {
         }
         let offsets = self.offsets();
         let is_sync_awaited = self.is_sync_awaited();
-        let nothing = |diverging| {
-            let plan = None;
-            let remote = None;
-            let preferred_replica = None;
-            let aborted = None;
-            Fetched {
-                plan,
-                remote,
-                offsets,
-                diverging,
-                is_sync_awaited,
-                preferred_replica,
-                aborted,
-            }
+        let without_records = |diverging| Fetched {
+            plan: None,
+            remote: None,
+            offsets,
+            diverging,
+            is_sync_awaited,
+            preferred_replica: None,
+            aborted: None,
         };
         let diverging = match reader {
             Reader::Replica { id, .. } => self.follower_divergence(*id, wanted),
             Reader::Consumer(_) => self.divergence(wanted),
         };
         if diverging.is_some() {
-            return Ok(nothing(diverging));
+            return Ok(without_records(diverging));
         }
         let up_to = match reader {
             Reader::Consumer(isolation) => offsets.visible(*isolation),
             // A follower below the local start must restart its log there.
             Reader::Replica { .. } if wanted.from < offsets.local_start => {
-                return Ok(nothing(None));
+                return Ok(without_records(None));
             }
             Reader::Replica { .. } if self.following().is_some() => offsets.high_watermark,
             Reader::Replica { .. } => offsets.end,
@@ -253,38 +248,37 @@ impl<W: Waiter> Partition<W> {
             return Err(ErrorCode::OffsetOutOfRange);
         }
         if wanted.from >= up_to || (wanted.bytes_max == 0 && !*at_least_one) {
-            return Ok(nothing(None));
+            return Ok(without_records(None));
         }
         let limits = ReadLimits { max_bytes: wanted.bytes_max, up_to, at_least_one: *at_least_one };
         let wants_aborted = *reader == Reader::Consumer(Isolation::ReadCommitted);
         if let Some(plan) = self.plan_remote(wanted.from) {
             let limits = ReadLimits { up_to: offsets.local_start, ..limits };
             let remote = Some(Box::new(RemotePlan { limits, wants_aborted, ..plan }));
-            return Ok(Fetched { remote, ..nothing(None) });
+            return Ok(Fetched { remote, ..without_records(None) });
         }
         let plan = self.log().read(wanted.from, limits).map_err(|_| ErrorCode::OffsetOutOfRange)?;
         let aborted = wants_aborted.then(|| self.log().aborted_from(wanted.from));
-        Ok(Fetched { plan: Some(plan), aborted, ..nothing(None) })
+        Ok(Fetched { plan: Some(plan), aborted, ..without_records(None) })
     }
 
     /// Redirects a consumer to one of the `near` replicas, if one of them has the wanted offset.
     pub fn redirect(&self, near: &[NodeId], wanted: &PartitionRequest) -> Option<Fetched> {
         let replicas = self.leader().ok()?.replicas();
         let offsets = self.offsets();
-        let preferred_replica = replicas.readable_at(near, wanted.from);
-        let preferred_replica =
-            Some(preferred_replica.filter(|_| wanted.from >= offsets.local_start)?);
-        let plan = None;
-        let diverging = None;
-        let aborted = None;
+        let preferred_replica = replicas.readable_at(near, wanted.from)?;
+        // Only the leader reads from the store.
+        if wanted.from < offsets.local_start {
+            return None;
+        }
         Some(Fetched {
-            plan,
+            plan: None,
             remote: None,
             offsets,
-            diverging,
+            diverging: None,
             is_sync_awaited: false,
-            preferred_replica,
-            aborted,
+            preferred_replica: Some(preferred_replica),
+            aborted: None,
         })
     }
 

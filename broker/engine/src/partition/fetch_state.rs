@@ -1,4 +1,4 @@
-//! The fetch state of a partition: the state that decides what a fetch finds in it.
+//! The fetch state of a partition: everything that decides what a fetch finds in it.
 //!
 //! A reader that has all records, and repeats its request, gets the same result until the fetch
 //! state changes.
@@ -11,7 +11,7 @@ use super::{Offsets, Partition, Role, Waiter};
 /// The state of a partition that its readers depend on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct FetchState {
-    service: Service,
+    role: RoleState,
     start: Offset,
     local_start: Offset,
     last_stable: Offset,
@@ -19,18 +19,18 @@ pub struct FetchState {
     end: Offset,
     synced: Offset,
     /// Changes with the progress of any follower.
-    reports: u64,
+    report_count: u64,
 }
 
 /// The role, without the progress of the followers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Service {
+enum RoleState {
     Leader { epoch: LeaderEpoch, partition_epoch: i32, is_linked: bool },
     Follower(LeaderEpoch),
     Offline(ErrorCode),
 }
 
-/// A kind of change to an fetch state. Each kind includes the changes of the role and of the ISR.
+/// A kind of change to a fetch state. Each kind includes the changes of the role and of the ISR.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Interest {
     /// A change that consumers can see.
@@ -49,8 +49,8 @@ impl Interest {
 impl FetchState {
     /// Returns whether a change of this kind has happened since `before`.
     pub fn has_changed(&self, before: &Self, interest: Interest) -> bool {
-        let visible = |it: &Self| (it.start, it.last_stable, it.high_watermark);
-        self.service != before.service
+        let visible = |state: &Self| (state.start, state.last_stable, state.high_watermark);
+        self.role != before.role
             || match interest {
                 // A truncation can leave a consumer beyond the log end.
                 Interest::Visible => visible(self) != visible(before) || self.end < before.end,
@@ -65,25 +65,25 @@ impl<W: Waiter> Partition<W> {
     pub fn fetch_state(&self) -> FetchState {
         let Offsets { start, local_start, last_stable, high_watermark, end, synced, .. } =
             self.offsets();
-        let service = match &self.role {
-            Role::Leader(leader) => Service::Leader {
+        let role = match &self.role {
+            Role::Leader(leader) => RoleState::Leader {
                 epoch: leader.epoch(),
                 partition_epoch: leader.replicas().partition_epoch(),
                 is_linked: self.is_linked(),
             },
-            Role::Follower(following) => Service::Follower(following.epoch),
-            Role::Offline(code) => Service::Offline(*code),
+            Role::Follower(following) => RoleState::Follower(following.epoch),
+            Role::Offline(code) => RoleState::Offline(*code),
         };
-        let reports = self.leader().map_or(0, |leader| leader.replicas().reports());
+        let report_count = self.leader().map_or(0, |leader| leader.replicas().report_count());
         FetchState {
-            service,
+            role,
             start,
             local_start,
             last_stable,
             high_watermark,
             end,
             synced,
-            reports,
+            report_count,
         }
     }
 }

@@ -1,10 +1,10 @@
 //! The follower's part of a partition: it copies the leader's log, batch by batch, and truncates
-//! what the leader does not have.
+//! what the leader does not have (KIP-101, KIP-279, KIP-595).
 //!
 //! ```text
-//!  next_fetch_request() ─► fetch from the leader ─┬─► records        append_copied()
-//!                                    ├─► diverging      truncate_to_leader()   the logs diverge there (KIP-595)
-//!                                    └─► a later start  truncate_to_leader()   the leader's log starts beyond our end
+//!  next_fetch_request() ─► the leader responds ─┬─► records                   append_copied()
+//!                                               ├─► a point of divergence     truncate_to_leader()
+//!                                               └─► a start beyond our end    truncate_to_leader()
 //! ```
 //!
 //! Responses from the leader of an earlier epoch are rejected, because the current leader's log may
@@ -99,8 +99,11 @@ impl<W: Waiter> Partition<W> {
     /// first one.
     pub fn must_start_over(&self, start: Offset, records: &[u8]) -> bool {
         let end = self.log.end_offset();
-        let overlaps = || BatchHeader::read(records).is_ok_and(|first| first.base_offset < end);
-        start > end || (start == end && overlaps() && self.log.size_bytes() > 0)
+        if start != end {
+            return start > end;
+        }
+        let overlaps = BatchHeader::read(records).is_ok_and(|first| first.base_offset < end);
+        overlaps && self.log.size_bytes() > 0
     }
 
     /// Appends records fetched from the leader of this epoch. Returns the new log end offset.
@@ -140,9 +143,11 @@ impl<W: Waiter> Partition<W> {
     ) -> Result<Offset, TruncationError> {
         self.check_following(epoch).map_err(TruncationError::NotFollowing)?;
         match truncation {
-            Truncation::Diverging(theirs, end) => {
-                let agreed = self.agreed_end(theirs, end);
-                Ok(self.truncate(agreed, lower_checkpoints)?)
+            Truncation::Diverging(leader_epoch, leader_end) => {
+                // This may be below the high watermark, after an unclean election. If the logs
+                // diverge earlier still, the response to the next fetch says so.
+                let common_end = self.common_end(leader_epoch, leader_end);
+                Ok(self.truncate(common_end, lower_checkpoints)?)
             }
             Truncation::StartAt(start) => self.start_over(start, lower_checkpoints),
         }
@@ -156,11 +161,15 @@ impl<W: Waiter> Partition<W> {
         self.advance_and_wake();
     }
 
-    /// Returns the offset up to which this log matches another one, in which the epoch `theirs`
-    /// ends at `end`.
-    pub(super) fn agreed_end(&self, theirs: LeaderEpoch, end: Offset) -> Offset {
-        let ours = self.log.epochs().end_offset_for(theirs, self.log.end_offset());
-        ours.map_or(end, |ours| ours.end_offset.min(end))
+    /// Returns the offset up to which this log may match another one, in which `epoch` ends at
+    /// `other_end`.
+    pub(super) fn common_end(&self, epoch: LeaderEpoch, other_end: Offset) -> Offset {
+        match self.log.epochs().end_offset_for(epoch, self.log.end_offset()) {
+            // If the epoch ends earlier here, the records after it come from a leader whose
+            // records the other log lacks (KIP-279).
+            Some(own) => own.end_offset.min(other_end),
+            None => other_end,
+        }
     }
 
     fn check_following(&self, epoch: LeaderEpoch) -> Result<(), ErrorCode> {

@@ -1,8 +1,17 @@
-//! The leader's part in a planned change of leader: it *seals* the partition, so that its log stops
-//! growing and a follower can catch up with all of it (docs/decisions/handovers.md).
+//! The leader's part in a planned change of leader (docs/decisions/handovers.md), like the
+//! leadership transfer of Raft. [`crate::controller`] has the other part.
+//!
+//! When the metadata names a successor, the broker
+//!
+//! 1. *seals* the partition ([`Partition::seal`]), so that its log stops growing;
+//! 2. waits until the successor is among the [`Partition::caught_up_followers`], and no produce
+//!    [waits](Partition::has_pending_acks) for its acknowledgement, or until a time limit;
+//! 3. sends [`CompleteHandovers`](crate::controller::CompleteHandovers) with the partition epoch of
+//!    the seal.
 //!
 //! A seal lasts for one partition epoch. The controller moves the leadership only in that epoch, so
-//! the leader appends nothing that its successor would lack.
+//! the leader appends nothing that its successor would lack. Any later epoch either makes this
+//! broker a follower, or ends the seal.
 
 use protocol::ids::NodeId;
 
@@ -20,16 +29,16 @@ impl<W: Waiter> Partition<W> {
         true
     }
 
-    /// Refuses records for the rest of this leadership, because the broker stops. If its handover
-    /// fails, a replica that lacks them may lead next.
+    /// Refuses records for the rest of this leader epoch, because the broker stops. Even if the
+    /// handover fails, another replica will lead next, and may lack later records.
     pub fn seal_permanently(&mut self) {
         if let Role::Leader(leader) = &mut self.role {
             leader.is_stopping = true;
         }
     }
 
-    /// Ends a [`Self::seal`]. New records with `acks=1` are at risk if the controller has been
-    /// told of it.
+    /// Ends a [`Self::seal`] within its partition epoch, because no controller responds. If a
+    /// request to complete the handover still arrives there, new records with `acks=1` may be lost.
     pub fn unseal(&mut self) {
         if let Role::Leader(leader) = &mut self.role {
             leader.is_sealed = false;

@@ -59,27 +59,26 @@ impl<W: Waiter> Partition<W> {
         &mut self,
         follower: NodeId,
         broker_epoch: i64,
-        wanted: &PartitionRequest,
+        request: &PartitionRequest,
         now: Instant,
     ) -> Result<bool, ErrorCode> {
-        self.leader()?.check_epoch(wanted.leader_epoch)?;
+        self.leader()?.check_epoch(request.leader_epoch)?;
         // Records after the point of divergence do not count as progress.
-        if self.follower_divergence(follower, wanted).is_some() {
+        if self.follower_divergence(follower, request).is_some() {
             return Ok(false);
         }
-        let position = self.position();
+        let Some(position) = self.position() else { return Ok(false) };
         let progress = Progress {
-            end: wanted.from,
-            synced: wanted.synced.min(wanted.from),
-            start: wanted.start_on_disk.unwrap_or(Offset(i64::MAX)),
+            end: request.from,
+            synced: request.synced.min(request.from),
+            // A follower that reports no start does not hold back the low watermark.
+            start: request.start_on_disk.unwrap_or(Offset(i64::MAX)),
         };
-        let (Role::Leader(leader), Some(position)) = (&mut self.role, position) else {
-            return Ok(false);
-        };
+        let Role::Leader(leader) = &mut self.role else { return Ok(false) };
         if !leader.replicas.update_progress(follower, broker_epoch, progress, position.end, now) {
             return Err(ErrorCode::UnknownTopicOrPartition);
         }
-        leader.replicas.set_paused(follower, wanted.bytes_max == 0);
+        leader.replicas.set_paused(follower, request.bytes_max == 0);
         let may_join = leader.replicas.may_join(follower, &position);
         self.advance_and_wake();
         Ok(may_join)
@@ -104,30 +103,31 @@ impl<W: Waiter> Partition<W> {
     ) -> Vec<NodeId> {
         let Ok(leader) = self.leader() else { return Vec::new() };
         let replicas = leader.replicas();
-        let others = replicas.in_sync_followers().filter(|id| !is_read_only(*id)).count();
-        let lacking = leader.required_in_sync(min_insync_replicas).saturating_sub(1 + others);
+        let writable_count = replicas.in_sync_followers().filter(|id| !is_read_only(*id)).count();
+        let missing_count =
+            leader.required_in_sync(min_insync_replicas).saturating_sub(1 + writable_count);
         let fetching = replicas.ends().map(|(id, _)| id);
         let mut needed = Vec::new();
         for id in replicas.in_sync_followers().chain(fetching) {
             let is_candidate = is_read_only(id) && !replicas.is_paused(id) && !needed.contains(&id);
-            if is_candidate && needed.len() < lacking {
+            if is_candidate && needed.len() < missing_count {
                 needed.push(id);
             }
         }
         needed
     }
 
-    /// Returns the ISR change to propose now. It counts as pending from then on. For `serves` see
-    /// [`Replicas::proposal`](super::Replicas::proposal).
+    /// Returns the ISR change to propose now. It counts as pending from then on. For `is_allowed`
+    /// see [`Replicas::proposal`](super::Replicas::proposal).
     pub fn propose(
         &mut self,
         now: Instant,
         lag_max: Duration,
-        serves: impl Fn(NodeId, Option<i64>) -> bool,
+        is_allowed: impl Fn(NodeId, Option<i64>) -> bool,
     ) -> Option<IsrProposal> {
         let position = self.position()?;
         let Role::Leader(leader) = &mut self.role else { return None };
-        let in_sync = leader.replicas.proposal(now, lag_max, &position, serves)?;
+        let in_sync = leader.replicas.proposal(now, lag_max, &position, is_allowed)?;
         let joining = leader.replicas.joining(&in_sync);
         leader.replicas.propose(in_sync.clone());
         let partition_epoch = leader.replicas.partition_epoch();
@@ -145,10 +145,9 @@ impl<W: Waiter> Partition<W> {
     /// Returns whether [`Self::propose`] need not be called until the [fetch
     /// state](Self::fetch_state) or a broker changes.
     pub fn try_quiesce(&mut self) -> bool {
-        match (self.position(), &mut self.role) {
-            (Some(position), Role::Leader(leader)) => leader.replicas.try_quiesce(&position),
-            _ => true,
-        }
+        let Some(position) = self.position() else { return true };
+        let Role::Leader(leader) = &mut self.role else { return true };
+        leader.replicas.try_quiesce(&position)
     }
 
     /// Handles the rejection of a proposal. May remove its joining replicas, as the module
@@ -164,11 +163,13 @@ impl<W: Waiter> Partition<W> {
                 ProposalStatus::Superseded
             }
             ErrorCode::NotController => ProposalStatus::Retry,
+            // The earlier attempt may still be committed, so the maximal ISR must stay as it is.
             ErrorCode::StaleBrokerEpoch | ErrorCode::OperationNotAttempted
                 if has_unanswered_attempt =>
             {
                 ProposalStatus::Retry
             }
+            // Without the joining replicas, the proposal can succeed and fence the earlier attempt.
             ErrorCode::IneligibleReplica if has_unanswered_attempt => {
                 let joining = std::mem::take(&mut proposal.joining);
                 proposal.in_sync.retain(|id| joining.iter().all(|(other, _)| other != id));
@@ -186,7 +187,7 @@ impl<W: Waiter> Partition<W> {
             && leader.epoch() == proposal.epoch
             && leader.replicas.partition_epoch() == proposal.partition_epoch
         {
-            leader.replicas.refused();
+            leader.replicas.drop_proposal();
             self.advance_and_wake();
         }
     }

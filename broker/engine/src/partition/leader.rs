@@ -57,7 +57,9 @@ pub struct Leader {
     /// The log end offset at the start of the epoch. Records before it may come from earlier
     /// leaders.
     epoch_start: Offset,
+    /// See [`Leadership::original_replica_count`].
     original_replica_count: usize,
+    /// See [`Leadership::eligible`].
     eligible: Vec<NodeId>,
     /// The offset up to which the eligible replicas, if any, are known to have synced their logs.
     eligible_synced: Offset,
@@ -69,7 +71,7 @@ pub struct Leader {
     pub(super) replicas: Replicas,
     /// True if it refuses records until the partition epoch changes ([`super::handover`]).
     pub(super) is_sealed: bool,
-    /// True if it refuses records for good, because its broker stops.
+    /// True if it refuses records for the rest of this leadership, because its broker stops.
     pub(super) is_stopping: bool,
 }
 
@@ -86,17 +88,14 @@ impl Leader {
             eligible,
         } = leadership;
         let replicas = Replicas::new(me, assigned, in_sync, partition_epoch, now);
-        let first_epoch = epoch;
-        let eligible_synced = Offset::ZERO;
-        let eligible_start = Offset::ZERO;
         Self {
             epoch,
-            first_epoch,
+            first_epoch: epoch,
             epoch_start,
             original_replica_count,
             eligible,
-            eligible_synced,
-            eligible_start,
+            eligible_synced: Offset::ZERO,
+            eligible_start: Offset::ZERO,
             acknowledged: Offset::ZERO,
             replicas,
             is_sealed: false,
@@ -116,15 +115,19 @@ impl Leader {
         let Leadership {
             partition_epoch, assigned, original_replica_count, in_sync, eligible, ..
         } = leadership;
-        if partition_epoch > self.replicas.partition_epoch() {
-            // Replicas become eligible by leaving the ISR, so the current minimums still include
-            // them.
-            self.eligible_synced = self.lowest_synced(Offset(i64::MAX));
-            self.eligible_start = self.lowest_start(Offset(i64::MAX));
-            (self.original_replica_count, self.eligible) = (original_replica_count, eligible);
-            self.is_sealed = false;
-            self.replicas.decided(assigned, in_sync, partition_epoch, now);
+        if partition_epoch <= self.replicas.partition_epoch() {
+            return;
         }
+        // Replicas become eligible by leaving the ISR, so the minimums before the change still
+        // include them.
+        self.eligible_synced = self.lowest_synced(Offset(i64::MAX));
+        self.eligible_start = self.lowest_start(Offset(i64::MAX));
+        self.eligible = eligible;
+        self.original_replica_count = original_replica_count;
+        // The controller ignores a request to complete a handover from an earlier partition epoch,
+        // so the seal is no longer needed.
+        self.is_sealed = false;
+        self.replicas.apply_decision(assigned, in_sync, partition_epoch, now);
     }
 
     /// Returns the leader epoch.
@@ -154,45 +157,44 @@ impl Leader {
         &self.replicas
     }
 
-    /// Returns the least size of the ISR for this `min.insync.replicas`.
+    /// Returns the minimum size of the ISR for this `min.insync.replicas`.
     pub(super) fn required_in_sync(&self, min_insync_replicas: i32) -> usize {
         required_in_sync(min_insync_replicas, self.original_replica_count)
     }
 
     /// Returns whether enough replicas are in sync for this `min.insync.replicas`.
     pub fn has_enough_in_sync(&self, min_insync_replicas: i32) -> bool {
-        let required = required_in_sync(min_insync_replicas, self.original_replica_count);
+        let required = self.required_in_sync(min_insync_replicas);
         self.replicas.in_sync().len() >= required && self.eligible.is_empty()
     }
 
     /// Returns the number of replicas that `acks=all` can do without.
     pub(super) fn spare_replicas(&self, min_insync_replicas: i32) -> usize {
-        self.original_replica_count.saturating_sub(
-            required_in_sync(min_insync_replicas, self.original_replica_count).max(1),
-        )
+        self.original_replica_count
+            .saturating_sub(self.required_in_sync(min_insync_replicas).max(1))
     }
 
-    /// Returns whether records appended now with `acks=all` can be acknowledged without the silent
-    /// replicas.
+    /// Returns whether records appended now with `acks=all` can be acknowledged without the
+    /// unreachable replicas.
     pub fn can_acknowledge(
         &self,
         min_insync_replicas: i32,
         unreachable: &UnreachableNodes,
     ) -> bool {
         let responsive_in_sync = self.replicas.responsive_in_sync(unreachable);
-        // Without a controller the silent replicas stay in the ISR, and every member of the ISR
-        // must have the records.
+        // Without a controller the unreachable replicas stay in the ISR, and every member of the
+        // ISR must have the records.
         let can_shrink =
             !unreachable.controllers || responsive_in_sync == self.replicas.in_sync().len();
         self.has_enough_in_sync(min_insync_replicas)
-            && responsive_in_sync
-                >= required_in_sync(min_insync_replicas, self.original_replica_count)
+            && responsive_in_sync >= self.required_in_sync(min_insync_replicas)
             && can_shrink
     }
 
-    /// Returns whether a replica is in sync or eligible.
+    /// Returns whether a replica is *complete*: in sync or eligible, so that it has all
+    /// acknowledged records.
     pub(super) fn is_complete(&self, id: NodeId) -> bool {
-        self.replicas.counts(id) || self.eligible.contains(&id)
+        self.replicas.is_in_maximal_isr(id) || self.eligible.contains(&id)
     }
 
     /// Returns whether another replica could be elected if the controller fenced this broker.
@@ -213,17 +215,21 @@ impl Leader {
     /// Returns the high watermark, given the leader's log end offset. It never decreases during a
     /// leadership.
     pub fn high_watermark(&self, current: Offset, own_end: Offset) -> Offset {
-        let mut copied = self.replicas.lowest_end(own_end);
+        let mut replicated = self.replicas.lowest_end(own_end);
         if self.is_high_watermark_stalled() {
-            // Earlier leaders may have acknowledged more than this one knows. Eligible replicas on
-            // full disks can still confirm that.
-            copied = self.eligible_progress().map(|it| it.end).fold(copied, Offset::min);
+            // An eligible replica may be elected, so it must have every visible record (KIP-966).
+            // The high watermark can still advance to its end: this leader may have begun with a
+            // lower one than its predecessor had.
+            for progress in self.eligible_progress() {
+                replicated = replicated.min(progress.end);
+            }
+            // Above the high watermark, a produce keeps waiting, and succeeds once those replicas
+            // rejoin the ISR. Replicas on full disks cannot rejoin, so they are not waited for.
             if !self.waits_for_space() {
-                // Producers that wait for later records succeed if those replicas rejoin first.
-                copied = copied.min(self.epoch_start);
+                replicated = replicated.min(self.epoch_start);
             }
         }
-        copied.max(current)
+        replicated.max(current)
     }
 
     /// Returns whether the high watermark is stalled because of a follower's full disk.
@@ -245,9 +251,11 @@ impl Leader {
     /// Returns the lowest log start on the disk of any replica that may be elected. `own` is the
     /// leader's.
     pub fn lowest_start(&self, own: Offset) -> Offset {
-        let in_sync = self.replicas.lowest_start(own);
-        let eligible = self.eligible_progress().map(|it| it.start.max(self.eligible_start));
-        eligible.fold(in_sync, Offset::min)
+        let mut lowest = self.replicas.lowest_start(own);
+        for progress in self.eligible_progress() {
+            lowest = lowest.min(progress.start.max(self.eligible_start));
+        }
+        lowest
     }
 
     /// Checks the leader epoch of a request.

@@ -1,11 +1,11 @@
-//! The lease: the one rule for when a broker may still act in a role (docs/decisions/leases.md).
+//! The lease: the rule for when a broker may still act in a role (docs/decisions/leases.md).
 //!
-//! Every role rests on the leadership of a partition, including that of a coordinator. The
+//! Every role depends on the leadership of a partition, including that of a coordinator. The
 //! controller gives it to another replica once it has not heard from this broker for
 //! `broker.session.timeout.ms`. The broker measures a little less, from the sending of its last
 //! confirmed heartbeat, so its lease ends first (Gray and Cheriton, "Leases", SOSP 1989).
 //!
-//! After that, only the followers can vouch for a leader: while they all fetch from it, none of
+//! After that, only the followers can confirm a leader: while they all fetch from it, none of
 //! them has been elected. That keeps a cluster serving whose controllers are down.
 
 use protocol::ErrorCode;
@@ -13,7 +13,7 @@ use protocol::ids::NodeId;
 
 use super::{Leader, Partition, Waiter};
 
-/// A broker's knowledge of whether it may have been replaced.
+/// The state of a broker's lease.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub enum Lease {
     /// The controller has recently confirmed this broker, or the cluster has only one node.

@@ -102,11 +102,15 @@ impl<W: Waiter> Partition<W> {
     /// if there is none.
     fn last_record_epoch(&self) -> LeaderEpoch {
         let end = self.log.end_offset();
-        match self.tier() {
-            _ if self.decided_start() >= end => LeaderEpoch::NONE,
-            Some(tier) if self.log.start_offset() == end => tier.log().last_epoch,
-            _ => self.log.latest_epoch(),
+        if self.decided_start() >= end {
+            return LeaderEpoch::NONE;
         }
+        if let Some(tier) = self.tier()
+            && self.log.start_offset() == end
+        {
+            return tier.log().last_epoch;
+        }
+        self.log.latest_epoch()
     }
 
     /// Appends the records that the source has returned for the position `at`, and follows its log
@@ -136,17 +140,17 @@ impl<W: Waiter> Partition<W> {
     /// Returns the offset from which this log differs from a source's log in which `epoch` ends at
     /// `end`; `None` if it does not.
     pub fn diverges_at(&self, epoch: LeaderEpoch, end: Offset) -> Option<Offset> {
-        let agreed = self.agreed_end(epoch, end);
+        let common_end = self.common_end(epoch, end);
         let own_end = self.log.end_offset();
         // Without local records, the ends of earlier epochs are unknown. The source lacks at least
         // the last record.
         if self.log.start_offset() == own_end && epoch < self.last_record_epoch() {
-            return Some(agreed.min(Offset(own_end.get() - 1)));
+            return Some(common_end.min(Offset(own_end.get() - 1)));
         }
-        (agreed < own_end).then_some(agreed)
+        (common_end < own_end).then_some(common_end)
     }
 
-    /// Returns whether a truncation to `offset` spares all uploaded records, and leaves a local one
+    /// Returns whether a truncation to `offset` keeps all uploaded records, and leaves a local one
     /// that shows where the logs agree.
     pub fn can_continue_from(&self, offset: Offset) -> bool {
         offset > self.log.start_offset().max(self.decided_start()) && !self.is_uploaded(offset)

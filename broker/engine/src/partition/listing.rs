@@ -31,8 +31,8 @@ pub enum OffsetSpec {
 pub enum OffsetLookup {
     /// The result is known.
     Known(ListedOffset),
-    /// The segments have to be searched, after [the history](Partition::plan_remote_search).
-    /// Results at or beyond `below` are ignored.
+    /// The segments have to be searched, after [the remote-only
+    /// records](Partition::plan_remote_search). Results at or beyond `below` are ignored.
     Search {
         /// The search, which may read the disk.
         search: TimestampSearch,

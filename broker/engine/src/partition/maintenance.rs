@@ -1,4 +1,4 @@
-//! Maintenance: the changes that housekeeping may make to a partition's log.
+//! Maintenance: the changes that background tasks may make to a partition's log.
 //!
 //! The log's methods that delete records are missing here on purpose:
 //! [`Partition::delete`](super::Partition::delete) is the only way.

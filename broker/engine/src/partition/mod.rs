@@ -4,6 +4,13 @@
 //! to plan a read. An append is a copy in memory; requests wait for a sync, a cold read or a slow
 //! replica without holding the lock.
 //!
+//! # Replication
+//!
+//! The protocol is Kafka's: a leader, a set of in-sync replicas (ISR) that the controller keeps,
+//! and followers that fetch. Start with `produce` for an acknowledgement, `replicas` and `in_sync`
+//! for the ISR, `follower` for truncation, `handover` for a planned change of leader, and
+//! `deletion` for the log start. `tier` has the part of the log that is in an object store.
+//!
 //! # The offsets
 //!
 //! [`Offsets`] defines their order. With a single replica the high watermark is the log end: a
@@ -104,9 +111,11 @@ pub struct Partition<W: Waiter> {
     /// The last [`LeaderOffsets::synced`] that this replica received from its leader.
     synced_by_all: Offset,
     waiters: Waiters<W>,
+    /// The batches that idempotent producers must send again.
     deferred: DeferredBatches,
     recent_markers: RecentMarkers,
-    past: Option<Box<PastLeadership>>,
+    /// The last leadership of this broker that has ended.
+    past_leadership: Option<Box<PastLeadership>>,
     /// The replicas whose disks are under pressure.
     pressures: Vec<deletion::Pressure>,
     /// The producers that must not write, because a transaction from before an undelete still lacks
@@ -167,7 +176,7 @@ impl<W: Waiter> Partition<W> {
             waiters: Waiters::new(),
             deferred: DeferredBatches::default(),
             recent_markers: RecentMarkers::default(),
-            past: None,
+            past_leadership: None,
             pressures: Vec::new(),
             blocked_producers: Vec::new(),
             restored_in: LeaderEpoch::NONE,
@@ -197,7 +206,7 @@ impl<W: Waiter> Partition<W> {
         &self.log
     }
 
-    /// Returns the log for housekeeping: rolls, repairs, configuration. Call
+    /// Returns the log for maintenance: rolls, repairs, configuration. Call
     /// [`Partition::advance_and_wake`] afterwards.
     pub fn log_mut(&mut self) -> LogMaintenance<'_> {
         LogMaintenance(&mut self.log)
@@ -246,25 +255,26 @@ impl<W: Waiter> Partition<W> {
         if self.log.is_failed() {
             return;
         }
+        let log_end = self.log.end_offset();
         match &mut self.role {
-            Role::Leader(leader) if leader.epoch() > leadership.epoch => return,
-            Role::Leader(leader) if leader.epoch() == leadership.epoch => {
+            Role::Leader(leader) if leadership.epoch < leader.epoch() => return,
+            Role::Leader(leader) if leadership.epoch == leader.epoch() => {
                 leader.change_replicas(leadership, now);
+                // The offsets that the parked requests wait for may not be reached for a long time.
                 if leader.is_high_watermark_stalled() {
                     self.waiters.release_all();
                 }
             }
-            before => {
-                let end = self.log.end_offset();
-                let leader = match before {
-                    Role::Leader(leader) => leader.renewed(leadership, end, now),
-                    Role::Follower(_) => {
-                        self.deferred.taken_over();
-                        Leader::new(leadership, end, now)
-                    }
-                    Role::Offline(_) => Leader::new(leadership, end, now),
-                };
-                self.change_role(Role::Leader(leader));
+            Role::Leader(leader) => {
+                let renewed = leader.renewed(leadership, log_end, now);
+                self.change_role(Role::Leader(renewed));
+            }
+            Role::Follower(_) => {
+                self.deferred.record_takeover();
+                self.change_role(Role::Leader(Leader::new(leadership, log_end, now)));
+            }
+            Role::Offline(_) => {
+                self.change_role(Role::Leader(Leader::new(leadership, log_end, now)))
             }
         }
         self.advance_and_wake();
@@ -279,7 +289,8 @@ impl<W: Waiter> Partition<W> {
     fn change_role(&mut self, role: Role) {
         let offsets = self.offsets();
         if let Role::Leader(leader) = std::mem::replace(&mut self.role, role) {
-            self.past = Some(Box::new(PastLeadership { leader, offsets }));
+            // A parked produce must still succeed if its records were acknowledged by now.
+            self.past_leadership = Some(Box::new(PastLeadership { leader, offsets }));
         }
         if self.leader().is_err() {
             self.tier = None;
@@ -298,7 +309,7 @@ impl<W: Waiter> Partition<W> {
         let epoch = self.local_leader().map_err(AppendError::NotLeader)?.epoch();
         if matches!(origin, Origin::Markers { .. }) {
             for marker in batches.iter() {
-                self.recent_markers.note(marker.header().producer_id);
+                self.recent_markers.record(marker.header().producer_id);
             }
         }
         let appended = self.log.append_leader(batches, LeaderAppend { epoch, now, origin })?;
@@ -334,22 +345,27 @@ impl<W: Waiter> Partition<W> {
     /// KIP-279). A leader's own epoch ends at the log end even if it has no records yet; in that
     /// case, the previous epoch ends there too. Later epochs are unknown.
     pub fn end_of_epoch(&self, epoch: LeaderEpoch) -> Option<(LeaderEpoch, Offset)> {
-        let end = self.log.end_offset();
-        let epochs = self.log.epochs();
-        let known = || {
-            let known = epochs.end_offset_for(epoch, end)?;
-            Some((known.epoch, known.end_offset))
-        };
-        match &self.role {
-            Role::Leader(leader) if epoch == leader.epoch() => Some((epoch, end)),
-            Role::Leader(leader) if epoch > leader.epoch() => None,
-            // Nothing was written after `epoch`. If the result were "unknown", the reader would
-            // assume that the log was truncated.
-            Role::Leader(_) if epoch != LeaderEpoch::NONE => {
-                known().or_else(|| Some((epochs.latest().map_or(epoch, |last| last.epoch), end)))
+        let log_end = self.log.end_offset();
+        let leader_epoch = self.leader().ok().map(Leader::epoch);
+        if let Some(leader_epoch) = leader_epoch {
+            if epoch == leader_epoch {
+                return Some((epoch, log_end));
             }
-            _ => known(),
+            if epoch > leader_epoch {
+                return None;
+            }
         }
+        let epochs = self.log.epochs();
+        if let Some(found) = epochs.end_offset_for(epoch, log_end) {
+            return Some((found.epoch, found.end_offset));
+        }
+        if leader_epoch.is_none() || epoch == LeaderEpoch::NONE {
+            return None;
+        }
+        // Nothing was written after `epoch`. If the result were "unknown", the reader would assume
+        // that the log was truncated.
+        let last_epoch = epochs.latest().map_or(epoch, |last| last.epoch);
+        Some((last_epoch, log_end))
     }
 
     /// Returns the offsets at which a reader may start, in order: the log start, the start of each
@@ -357,9 +373,17 @@ impl<W: Waiter> Partition<W> {
     pub fn segment_boundaries(&self) -> Result<Vec<Offset>, ErrorCode> {
         self.leader()?;
         let Offsets { start, local_start, high_watermark, .. } = self.offsets();
-        let local = self.log.segments().map(|segment| segment.base_offset.max(local_start));
-        let starts = (start < local_start).then_some(start).into_iter().chain(local);
-        let mut boundaries: Vec<_> = starts.take_while(|base| *base < high_watermark).collect();
+        let mut boundaries = Vec::new();
+        if start < local_start {
+            boundaries.push(start);
+        }
+        for segment in self.log.segments() {
+            let boundary = segment.base_offset.max(local_start);
+            if boundary >= high_watermark {
+                break;
+            }
+            boundaries.push(boundary);
+        }
         boundaries.push(high_watermark);
         Ok(boundaries)
     }
@@ -405,23 +429,31 @@ impl<W: Waiter> Partition<W> {
     /// Advances the high watermark, checks the order of the offsets, and wakes the waiters whose
     /// offset is reached. Must be called after every change of the log.
     pub fn advance_and_wake(&mut self) {
-        self.advance().iter().for_each(Waiter::wake);
+        for waiter in &self.advance() {
+            waiter.wake();
+        }
     }
 
+    /// Like [`Self::advance_and_wake`], but returns the waiters instead of waking them.
     fn advance(&mut self) -> Vec<W> {
+        // A follower gets its high watermark from the leader.
         if let Role::Leader(leader) = &self.role {
             let high_watermark = leader.high_watermark(self.high_watermark, self.log.end_offset());
             assert!(high_watermark >= self.high_watermark, "a leader lowers its high watermark");
             self.high_watermark = high_watermark.max(self.log.start_offset());
         }
+        // A transaction holds back the last stable offset until its marker is replicated.
         self.log.producers_mut().advance_high_watermark(self.high_watermark);
         let offsets = self.offsets();
         offsets.check();
-        let mut released = self.waiters.release(Watch::Visible, offsets.high_watermark);
+
         let acknowledged = offsets.acknowledged(self.log.config().write_caching);
         if let Role::Leader(leader) = &mut self.role {
+            // The current value falls if a follower loses its disk, but acknowledgements stand.
             leader.acknowledged = leader.acknowledged.max(acknowledged);
         }
+
+        let mut released = self.waiters.release(Watch::Visible, offsets.high_watermark);
         released.extend(self.waiters.release(Watch::Acknowledged, acknowledged));
         released.extend(self.waiters.release(Watch::Appended, offsets.end));
         released.extend(self.waiters.release(Watch::Deleted, self.low_watermark()));

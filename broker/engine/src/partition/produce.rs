@@ -3,7 +3,8 @@
 //! `acks=all` has two conditions. Before the append, enough replicas must be in sync and likely to
 //! remain in sync. After the append, all in-sync replicas must have the records, on disk unless the
 //! topic sets `write.caching`. [`Partition::produce`] checks the first condition and parks the
-//! request until the second holds, under one lock; [`Partition::outcome`] returns the result.
+//! request until the second holds, under one lock; [`Partition::produce_result`] returns the
+//! result.
 //!
 //! After an error the client sends its records again, and duplicates them if it is not idempotent.
 //! So records that cannot be acknowledged soon are rejected *before* they are appended. After the
@@ -17,7 +18,7 @@
 //!
 //! | response | when |
 //! |---|---|
-//! | NOT_ENOUGH_REPLICAS | nothing was appended: too few replicas are in sync, or too few will remain once the silent ones have left the ISR. Later batches of the same producer get this error too |
+//! | NOT_ENOUGH_REPLICAS | nothing was appended: too few replicas are in sync, or too few will remain once the unreachable ones have left the ISR. Later batches of the same producer get this error too |
 //! | NOT_ENOUGH_REPLICAS_AFTER_APPEND | all in-sync replicas have the records, but there are too few of them now |
 //! | NOT_LEADER_OR_FOLLOWER | the leadership has ended since the append, and the log may have changed, even if this broker leads again. Also returned, without an append, while the partition is [sealed](Partition::seal) |
 //! | REQUEST_TIMED_OUT | the replicas did not copy or sync the records in time. If only this broker's own disk is slow, the response waits: the records are in the log, and a retry would duplicate them |
@@ -28,7 +29,6 @@ use protocol::ids::{LeaderEpoch, Offset, Sequence, TimestampMs};
 use storage::log::Appended;
 use storage::producer::Origin;
 
-use super::leader::PastLeadership;
 use super::{AppendError, Leader, Offsets, Partition, UnreachableNodes, Waiter, Watch, deferred};
 
 /// The conditions of `acks=all`.
@@ -36,9 +36,9 @@ use super::{AppendError, Leader, Offsets, Partition, UnreachableNodes, Waiter, W
 pub struct AcksAll<W> {
     /// The topic's `min.insync.replicas`.
     pub min_insync_replicas: i32,
-    /// The nodes that are currently silent.
+    /// The nodes that are currently unreachable.
     pub unreachable: UnreachableNodes,
-    /// Woken when `Partition::outcome` may have a result.
+    /// Woken when [`Partition::produce_result`] may have a result.
     pub waiter: W,
 }
 
@@ -63,7 +63,7 @@ pub struct AwaitedAck {
     /// The end offset of the records.
     end: Offset,
     /// The producer and its first sequence, if the producer is idempotent.
-    first: Option<deferred::First>,
+    first: Option<deferred::FirstSequence>,
     /// The topic's `min.insync.replicas`.
     min_insync_replicas: i32,
 }
@@ -80,107 +80,147 @@ pub enum ProduceError {
 }
 
 impl<W: Waiter> Partition<W> {
-    /// Appends validated batches of a producer. Parks `all.waiter` if the records are not
-    /// acknowledged at once.
+    /// Appends validated batches of a producer. `acks_all` is `None` for `acks=0` and `acks=1`. Its
+    /// waiter is parked if the records are not acknowledged at once.
     pub fn produce(
         &mut self,
         batches: Vec<RecordBatch>,
         now: TimestampMs,
         origin: Origin,
-        all: Option<AcksAll<W>>,
+        acks_all: Option<AcksAll<W>>,
     ) -> Result<Produced, ProduceError> {
-        let first = deferred::first(&batches);
-        let epoch = self.may_append(all.as_ref()).and_then(|epoch| {
-            if self.has_blocked_producer(&batches) {
-                Err(ProduceError::NotEnoughReplicas)
-            } else {
-                Ok(epoch)
+        // Every retriable rejection of an idempotent producer's batch is remembered, so that the
+        // batches behind it do not overtake it.
+        let first = deferred::first_sequence(&batches);
+        let epoch = match self.check_appendable(&batches, acks_all.as_ref()) {
+            Ok(epoch) => epoch,
+            Err(error) => {
+                self.deferred.record_rejection(first, self.log.producers(), now);
+                return Err(error);
             }
-        });
-        let epoch = epoch.inspect_err(|_| self.deferred.note(first, self.log.producers(), now))?;
+        };
+
         self.forget_old_batches(&batches);
         self.deferred.record_produce(now);
         let sequenced = first.filter(|(_, sequence)| *sequence != Sequence::NONE);
         if self.deferred.follows_failed(sequenced, self.log.producers(), now) {
-            self.deferred.note(first, self.log.producers(), now);
+            self.deferred.record_rejection(first, self.log.producers(), now);
             return Err(ProduceError::NotEnoughReplicas);
         }
         if self.deferred.overtakes(first, self.log.producers(), now) {
             return Err(ProduceError::NotEnoughReplicas);
         }
+
         let mut appended = match self.append(batches, now, origin) {
-            Err(error @ AppendError::Log(storage::log::AppendError::NoSpace(_))) => {
-                self.deferred.note(first, self.log.producers(), now);
-                return Err(error.into());
-            }
-            Err(AppendError::Log(storage::log::AppendError::Producer(rejected)))
-                if self.deferred.explains(&rejected)
-                    || self.deferred.may_still_arrive(&rejected, now) =>
-            {
-                return Err(ProduceError::NotEnoughReplicas);
-            }
-            appended => appended?,
+            Ok(appended) => appended,
+            Err(error) => return Err(self.handle_append_error(error, first, now)),
         };
         self.deferred.forget(first.map(|(producer, _)| producer));
-        let awaited = all.and_then(|AcksAll { min_insync_replicas, waiter, .. }| {
-            let end = appended.last_offset.next();
-            let needs_sync = !self.log.config().write_caching;
-            let awaited =
-                AwaitedAck { needs_sync, epoch, end, first: sequenced, min_insync_replicas };
-            if self.outcome(&awaited) == Some(Ok(())) {
-                return None;
+
+        let mut awaited = None;
+        if let Some(AcksAll { min_insync_replicas, waiter, .. }) = acks_all {
+            let ack = AwaitedAck {
+                needs_sync: !self.log.config().write_caching,
+                epoch,
+                end: appended.last_offset.next(),
+                first: sequenced,
+                min_insync_replicas,
+            };
+            // A duplicate, or a single replica with write caching, may be acknowledged already.
+            if self.outcome(&ack) != Some(Ok(())) {
+                self.park_for(&ack, waiter);
+                awaited = Some(ack);
             }
-            self.park_for(&awaited, waiter);
-            Some(awaited)
-        });
+        }
+        // The log knows only its local start.
         if self.has_remote_only_records() {
             appended.log_start_offset = self.offsets().start;
         }
         Ok(Produced { appended, awaited, wants_sync: self.log().config().wants_flushes() })
     }
 
-    /// Notes that these batches were rejected for a temporary reason outside the partition.
-    pub fn defer(&mut self, batches: &[RecordBatch], now: TimestampMs) {
-        self.deferred.note(deferred::first(batches), self.log.producers(), now);
+    /// Remembers a retriable failure of an append, and returns the error for the producer.
+    fn handle_append_error(
+        &mut self,
+        error: AppendError,
+        first: Option<deferred::FirstSequence>,
+        now: TimestampMs,
+    ) -> ProduceError {
+        match &error {
+            AppendError::Log(storage::log::AppendError::NoSpace(_)) => {
+                self.deferred.record_rejection(first, self.log.producers(), now);
+            }
+            // The producer will resend the missing batch, so the gap must be retriable too.
+            AppendError::Log(storage::log::AppendError::Producer(rejected))
+                if self.deferred.explains(rejected)
+                    || self.deferred.may_still_arrive(rejected, now) =>
+            {
+                return ProduceError::NotEnoughReplicas;
+            }
+            _ => {}
+        }
+        error.into()
     }
 
-    /// Returns the leader epoch if records may be appended now.
-    fn may_append(&self, all: Option<&AcksAll<W>>) -> Result<LeaderEpoch, ProduceError> {
+    /// Records that these batches were rejected for a temporary reason outside the partition.
+    pub fn defer(&mut self, batches: &[RecordBatch], now: TimestampMs) {
+        self.deferred.record_rejection(
+            deferred::first_sequence(batches),
+            self.log.producers(),
+            now,
+        );
+    }
+
+    /// Returns the leader epoch if these batches may be appended now.
+    fn check_appendable(
+        &self,
+        batches: &[RecordBatch],
+        acks_all: Option<&AcksAll<W>>,
+    ) -> Result<LeaderEpoch, ProduceError> {
         let leader = self.leader().map_err(AppendError::NotLeader)?;
+        // During a handover, the client looks for the next leader and retries there.
         if self.is_sealed() {
             return Err(AppendError::NotLeader(ErrorCode::NotLeaderOrFollower).into());
         }
-        match all {
-            Some(all) if !leader.can_acknowledge(all.min_insync_replicas, &all.unreachable) => {
-                Err(ProduceError::NotEnoughReplicas)
+        if let Some(acks_all) = acks_all {
+            if !leader.can_acknowledge(acks_all.min_insync_replicas, &acks_all.unreachable) {
+                return Err(ProduceError::NotEnoughReplicas);
             }
-            // Consumers could not drain these records, and no trim could delete them.
-            None if leader.waits_for_space() => Err(ProduceError::NotEnoughReplicas),
-            _ => Ok(leader.epoch()),
+        } else if leader.waits_for_space() {
+            // The records would stay above the high watermark, where consumers cannot read them
+            // and retention cannot delete them.
+            return Err(ProduceError::NotEnoughReplicas);
         }
+        if self.has_blocked_producer(batches) {
+            return Err(ProduceError::NotEnoughReplicas);
+        }
+        Ok(leader.epoch())
     }
 
     /// Parks `waiter` until there may be an outcome, or wakes it at once if there is one.
     pub fn park_for(&mut self, awaited: &AwaitedAck, waiter: W) {
-        match self.outcome(awaited) {
-            None => drop(self.park(Watch::Acknowledged, awaited.end, waiter)),
-            Some(_) => waiter.wake(),
+        if self.outcome(awaited).is_some() {
+            waiter.wake();
+        } else {
+            self.park(Watch::Acknowledged, awaited.end, waiter);
         }
     }
 
     /// Returns the result of a produce, or `None` if it is pending. Once the request has timed out,
-    /// `late` is the error to return if replicas still lack the records.
+    /// `timeout_error` is the error to return if replicas still lack the records.
     pub fn produce_result(
         &mut self,
         awaited: &AwaitedAck,
-        late: Option<ErrorCode>,
+        timeout_error: Option<ErrorCode>,
         now: TimestampMs,
     ) -> Option<Result<(), ErrorCode>> {
-        let outcome = match late {
-            Some(late) => self.late_outcome(awaited, late),
-            None => self.outcome(awaited),
+        let outcome = match (self.outcome(awaited), timeout_error) {
+            (Some(outcome), _) => outcome,
+            // Records that only wait for this broker's own disk never time out.
+            (None, Some(code)) if !self.is_synced_on_followers(awaited) => Err(code),
+            (None, _) => return None,
         };
-        Some(self.deferred.in_order(awaited.first, outcome?, self.log.producers(), now))
+        Some(self.deferred.in_order(awaited.first, outcome, self.log.producers(), now))
     }
 
     /// Returns the result for appended records, or `None` if it is still pending.
@@ -190,33 +230,31 @@ impl<W: Waiter> Partition<W> {
             Ok(leader) if leader.has_led_since(awaited.epoch) => {
                 return awaited.outcome(leader, self.offsets(), write_caching);
             }
+            // Another broker has led meanwhile, so these offsets may have other records now.
             Ok(_) => ErrorCode::NotLeaderOrFollower,
             Err(code) => code,
         };
-        let was_acknowledged = |past: &PastLeadership| {
-            past.leader.has_led_since(awaited.epoch)
-                && past.leader.epoch() >= awaited.epoch
-                && awaited.outcome(&past.leader, past.offsets, write_caching) == Some(Ok(()))
-        };
-        if self.past.as_deref().is_some_and(was_acknowledged) {
-            Some(Ok(()))
-        } else {
-            Some(Err(code))
+        // The leadership of the append has ended, but its final offsets may cover the records.
+        if let Some(past) = &self.past_leadership
+            && past.leader.has_led_since(awaited.epoch)
+            && past.leader.epoch() >= awaited.epoch
+            && awaited.outcome(&past.leader, past.offsets, write_caching) == Some(Ok(()))
+        {
+            return Some(Ok(()));
         }
+        Some(Err(code))
     }
 
-    /// Returns the result after the timeout. Records that only wait for this broker's own disk stay
-    /// pending.
-    fn late_outcome(&self, awaited: &AwaitedAck, late: ErrorCode) -> Option<Result<(), ErrorCode>> {
-        let is_on_replicas = self.leader().is_ok_and(|leader| {
-            let copied = self.offsets().high_watermark;
-            leader.replicas().lowest_synced(copied) >= awaited.end
-        });
-        self.outcome(awaited).or((!is_on_replicas).then_some(Err(late)))
+    /// Returns whether the records are below the high watermark, and all in-sync followers have
+    /// synced them.
+    fn is_synced_on_followers(&self, awaited: &AwaitedAck) -> bool {
+        let Ok(leader) = self.leader() else { return false };
+        leader.replicas().lowest_synced(self.high_watermark) >= awaited.end
     }
 }
 
 impl AwaitedAck {
+    /// Returns the result under a leader that has led since the append, or `None` if it is pending.
     fn outcome(
         &self,
         leader: &Leader,
@@ -228,10 +266,14 @@ impl AwaitedAck {
             // in sync again.
             return None;
         }
+        // The high watermark may have advanced only because the ISR has shrunk.
         if !leader.has_enough_in_sync(self.min_insync_replicas) {
             return Some(Err(ErrorCode::NotEnoughReplicasAfterAppend));
         }
-        (offsets.acknowledged(write_caching) >= self.end).then_some(Ok(()))
+        if offsets.acknowledged(write_caching) < self.end {
+            return None;
+        }
+        Some(Ok(()))
     }
 }
 
@@ -296,17 +338,20 @@ mod tests {
     }
 
     #[test]
-    fn records_that_need_silent_replicas_are_not_appended() {
+    fn records_that_need_unreachable_replicas_are_not_appended() {
         let leader = leader(4, 3);
-        let silent = |ids: &[i32], controllers| UnreachableNodes {
+        let unreachable = |ids: &[i32], controllers| UnreachableNodes {
             replicas: ids.iter().copied().map(NodeId).collect(),
             controllers,
             ..UnreachableNodes::default()
         };
-        assert!(leader.can_acknowledge(2, &silent(&[], true)), "the controllers are not needed");
-        assert!(leader.can_acknowledge(2, &silent(&[3], false)), "3 leaves the ISR");
-        assert!(!leader.can_acknowledge(2, &silent(&[3], true)), "3 cannot leave the ISR");
-        assert!(!leader.can_acknowledge(2, &silent(&[2, 3], false)), "only 1 would remain");
-        assert!(leader.can_acknowledge(1, &silent(&[2, 3], false)));
+        assert!(
+            leader.can_acknowledge(2, &unreachable(&[], true)),
+            "the controllers are not needed"
+        );
+        assert!(leader.can_acknowledge(2, &unreachable(&[3], false)), "3 leaves the ISR");
+        assert!(!leader.can_acknowledge(2, &unreachable(&[3], true)), "3 cannot leave the ISR");
+        assert!(!leader.can_acknowledge(2, &unreachable(&[2, 3], false)), "only 1 would remain");
+        assert!(leader.can_acknowledge(1, &unreachable(&[2, 3], false)));
     }
 }

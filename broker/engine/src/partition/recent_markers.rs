@@ -22,7 +22,7 @@ pub(super) struct RecentMarkers {
 }
 
 impl RecentMarkers {
-    pub(super) fn note(&mut self, producer: ProducerId) {
+    pub(super) fn record(&mut self, producer: ProducerId) {
         self.count += 1;
         if self.last.len() == REMEMBERED_MAX {
             self.last.pop_front();
@@ -38,7 +38,7 @@ impl RecentMarkers {
     /// taken.
     pub(super) fn may_have_ended_since(&self, since: MarkerCursor, producer: ProducerId) -> bool {
         let newer = usize::try_from(self.count - since.markers).unwrap_or(usize::MAX);
-        newer > self.last.len() || self.last.iter().rev().take(newer).any(|one| *one == producer)
+        newer > self.last.len() || self.last.iter().rev().take(newer).any(|id| *id == producer)
     }
 }
 
@@ -49,14 +49,14 @@ mod tests {
     #[test]
     fn only_producers_whose_transaction_may_have_ended_must_verify_again() {
         let mut markers = RecentMarkers::default();
-        markers.note(ProducerId(1));
+        markers.record(ProducerId(1));
         let since = markers.cursor(LeaderEpoch(0));
         assert!(!markers.may_have_ended_since(since, ProducerId(1)));
-        markers.note(ProducerId(2));
+        markers.record(ProducerId(2));
         assert!(markers.may_have_ended_since(since, ProducerId(2)));
         assert!(!markers.may_have_ended_since(since, ProducerId(1)));
         for _ in 0..REMEMBERED_MAX {
-            markers.note(ProducerId(3));
+            markers.record(ProducerId(3));
         }
         assert!(markers.may_have_ended_since(since, ProducerId(1)), "older entries are forgotten");
     }

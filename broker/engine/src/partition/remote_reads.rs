@@ -1,5 +1,5 @@
-//! The history of a partition: the records before its local start, which only its leader reads,
-//! from the remote segments in the store.
+//! Reads of *remote-only* records: those before the local start, which only the remote segments in
+//! the store have. Only the leader reads them.
 
 use protocol::ids::{LeaderEpoch, Offset, PartitionIndex, TimestampMs, TopicId};
 use storage::log::{ReadLimits, Unread};
@@ -32,9 +32,9 @@ impl RemotePlan {
 
     /// Returns the names of its remote segments.
     pub fn names(&self) -> impl Iterator<Item = RemoteSegmentName> {
-        self.remote_segments.iter().map(|remote_segment| RemoteSegmentName {
+        self.remote_segments.iter().map(|segment| RemoteSegmentName {
             partition: self.partition,
-            remote_segment: *remote_segment,
+            remote_segment: *segment,
         })
     }
 }
@@ -45,7 +45,7 @@ impl<W: Waiter> Partition<W> {
         self.tier_with_remote_only_records().is_some()
     }
 
-    /// Plans a read of one batch at an offset, if that is in the history.
+    /// Plans a read of one batch at an offset, if its record is remote-only.
     pub(super) fn plan_remote(&self, from: Offset) -> Option<RemotePlan> {
         let up_to = self.log.start_offset();
         let tier = self.tier().filter(|_| from < up_to)?;
@@ -53,7 +53,7 @@ impl<W: Waiter> Partition<W> {
             ..tier.remote_segments.len();
         let remote_segments = positions.map(|at| tier.remote_segment_at(at));
         let remote_segments = remote_segments
-            .take_while(|remote_segment| remote_segment.first < up_to)
+            .take_while(|segment| segment.first < up_to)
             .take(1 + RemotePlan::AHEAD_MAX);
         Some(RemotePlan {
             partition: (self.topic_id, self.id.partition),
@@ -65,32 +65,32 @@ impl<W: Waiter> Partition<W> {
         })
     }
 
-    /// Plans a read at the first place of the history, from `from` on, that may have a record with
+    /// Plans a read at the first remote-only offset, from `from` on, that may have a record with
     /// at least this timestamp. An unknown remote segment may have any.
     pub fn plan_remote_search(&self, time: TimestampMs, from: Offset) -> Option<RemotePlan> {
         let tier = self.tier_with_remote_only_records()?;
         let mut from = from.max(self.offsets().start);
-        for remote_segment in tier.remote_segments.range(
-            tier.remote_segments.partition_point(|remote_segment| remote_segment.end <= from)..,
-        ) {
-            if remote_segment.first > from || remote_segment.youngest >= time {
+        let first_index = tier.remote_segments.partition_point(|segment| segment.end <= from);
+        for segment in tier.remote_segments.range(first_index..) {
+            if segment.first > from || segment.youngest >= time {
                 break;
             }
-            from = remote_segment.end;
+            from = segment.end;
         }
         self.plan_remote(from)
     }
 
-    /// Returns an upper bound for the timestamps in the known remote segments of the history.
+    /// Returns an upper bound for the timestamps in the known remote segments before the local
+    /// start.
     pub fn max_remote_timestamp(&self) -> Option<TimestampMs> {
         let remote_segments = self.tier_with_remote_only_records()?.remote_segments.iter();
         remote_segments
-            .take_while(|remote_segment| remote_segment.first < self.log.start_offset())
-            .map(|remote_segment| remote_segment.youngest)
+            .take_while(|segment| segment.first < self.log.start_offset())
+            .map(|segment| segment.youngest)
             .max()
     }
 
-    /// Describes an unread record of the history by the names of the remote segments alone. Its
+    /// Describes an unread remote-only record by the names of the remote segments alone. Its
     /// time lies between those of two remote segments.
     pub fn unread_in_remote_log(&self, offset: Offset) -> Option<Unread> {
         let tier = self.tier_with_remote_only_records()?;
@@ -102,19 +102,19 @@ impl<W: Waiter> Partition<W> {
         let elapsed = (youngest.get().saturating_sub(oldest.get()) as f64 * part) as i64;
         let later = remote_segments
             .range(at + 1..)
-            .take_while(|remote_segment| remote_segment.end <= self.log.start_offset());
+            .take_while(|segment| segment.end <= self.log.start_offset());
         Some(Unread {
             offset,
             timestamp: TimestampMs(oldest.get().saturating_add(elapsed)),
             youngest,
-            later_bytes: later.map(|remote_segment| u64::from(remote_segment.bytes)).sum::<u64>()
+            later_bytes: later.map(|segment| u64::from(segment.bytes)).sum::<u64>()
                 + self.log.size_bytes(),
         })
     }
 
-    /// Like [`Self::end_of_epoch`], but for a consumer, who may be in the history (KIP-320). The
-    /// names of the remote segments tell where an epoch ends, because no remote segment has records
-    /// of two epochs. Fails if those remote segments are not listed yet.
+    /// Like [`Self::end_of_epoch`], but for a consumer, whose position may be before the local
+    /// start (KIP-320). The names of the remote segments tell where an epoch ends, because no
+    /// remote segment has records of two epochs. Fails if those remote segments are not listed yet.
     pub fn end_of_epoch_with_remote(
         &self,
         epoch: LeaderEpoch,
@@ -129,13 +129,11 @@ impl<W: Waiter> Partition<W> {
         if !tier.is_listed() && tier.search_range(seek).is_some() {
             return Err(seek);
         }
-        let later = tier
-            .remote_segments
-            .partition_point(|remote_segment| remote_segment.last_epoch <= epoch);
+        let later = tier.remote_segments.partition_point(|segment| segment.last_epoch <= epoch);
         let unknown = tier.unknown_before(later);
         let end = unknown.end.max(self.offsets().start).min(self.log.start_offset());
-        // A missing remote segment may have records of that epoch, and a consumer must not take
-        // them for truncated.
+        // A missing remote segment may have records of that epoch, and a consumer must not conclude
+        // that they were truncated.
         let before = later.checked_sub(1).filter(|_| unknown.is_empty());
         Ok(Some((before.map_or(epoch, |at| tier.remote_segments[at].last_epoch), end)))
     }
@@ -173,7 +171,7 @@ mod tests {
     }
 
     /// Returns a remote segment of ten records, whose largest timestamp is a hundred times its end.
-    fn remote_segment(first: i64) -> RemoteSegment {
+    fn segment(first: i64) -> RemoteSegment {
         let end = Offset(first + 10);
         let youngest = TimestampMs((first + 10) * 100);
         RemoteSegment {
@@ -188,8 +186,7 @@ mod tests {
 
     fn listed(firsts: &[i64]) -> Partition<Woken> {
         let mut partition = tiered();
-        partition
-            .record_remote_segments(EPOCH, firsts.iter().copied().map(remote_segment).collect());
+        partition.record_remote_segments(EPOCH, firsts.iter().copied().map(segment).collect());
         partition.finish_listing(EPOCH, Offset(40));
         partition
     }
@@ -209,13 +206,13 @@ mod tests {
     }
 
     #[test]
-    fn a_consumer_reads_runs_from_the_log_start_to_the_local_start() {
+    fn a_consumer_reads_remote_segments_from_the_log_start_to_the_local_start() {
         let partition = listed(&[0, 10, 20, 30]);
         assert_eq!(fetch(&partition, 4).err(), Some(ErrorCode::OffsetOutOfRange));
         let plan = plan(&partition, 12);
         assert_eq!(
             (plan.limits.up_to, plan.remote_segments),
-            (Offset(25), vec![remote_segment(10), remote_segment(20)])
+            (Offset(25), vec![segment(10), segment(20)])
         );
         let local = fetch(&partition, 25).expect("it is in the log");
         assert!(local.remote.is_none() && local.plan.is_some());
@@ -230,7 +227,7 @@ mod tests {
     }
 
     #[test]
-    fn a_search_by_time_skips_older_runs_but_no_unknown_one() {
+    fn a_search_by_time_skips_older_remote_segments_but_no_unknown_one() {
         let first = |firsts: &[i64], time| {
             let plan = listed(firsts).plan_remote_search(TimestampMs(time), Offset::ZERO);
             plan.map(|plan| plan.from.get())

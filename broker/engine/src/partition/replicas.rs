@@ -6,8 +6,9 @@
 //! it, and acknowledged (for `acks=all`) once they all have it on disk.
 //!
 //! The controller decides on the ISR. While a proposed change is pending, both the current and the
-//! proposed ISR count (KIP-497): a joining replica holds back the high watermark as soon as it is
-//! proposed, and a leaving one does so until the controller responds.
+//! proposed ISR count. Their union is the *maximal ISR* (KIP-497): a joining replica holds back the
+//! high watermark as soon as it is proposed, and a leaving one does so until the controller
+//! responds.
 //!
 //! A replica that has lost its disk returns under the same id, and the progress that its previous
 //! process reported no longer holds. So progress and proposals carry the broker epoch of the
@@ -60,7 +61,7 @@ pub struct Replicas {
     proposed: Option<Vec<NodeId>>,
     followers: SmallMap<NodeId, Follower>,
     /// The number of times that a follower has reported something new.
-    reports: u64,
+    report_count: u64,
     /// True from a successful [`Self::rest`] until the next [`Self::proposal`].
     is_quiescent: bool,
 }
@@ -77,7 +78,7 @@ struct Follower {
     caught_up: Instant,
     /// A sample of the leader's log end offset, with its time. A follower that reaches it counts as
     /// caught up as of that time.
-    mark: Option<(Offset, Instant)>,
+    catch_up_target: Option<(Offset, Instant)>,
 }
 
 impl Replicas {
@@ -100,16 +101,16 @@ impl Replicas {
             partition_epoch,
             proposed: None,
             followers: SmallMap::default(),
-            reports: 0,
+            report_count: 0,
             is_quiescent: false,
         };
-        replicas.watch_assigned(now);
+        replicas.track_assigned(now);
         replicas
     }
 
     /// Tracks the assigned replicas. A new follower gets the full `replica.lag.time.max.ms` to
     /// catch up.
-    fn watch_assigned(&mut self, now: Instant) {
+    fn track_assigned(&mut self, now: Instant) {
         let Self { me, assigned, followers, .. } = self;
         followers.retain(|id, _| assigned.contains(id));
         for id in assigned.iter().filter(|id| *id != me) {
@@ -118,7 +119,7 @@ impl Replicas {
                 progress: Progress::default(),
                 is_paused: false,
                 caught_up: now,
-                mark: None,
+                catch_up_target: None,
             };
             followers.insert_if_absent(*id, unknown);
         }
@@ -135,17 +136,21 @@ impl Replicas {
     }
 
     /// Returns the number of replicas that are expected to stay in sync. Counts the replicas that
-    /// are not silent in the current ISR and in the proposed ISR, and returns the smaller count.
+    /// are reachable in the current ISR and in the proposed ISR, and returns the smaller count.
     pub fn responsive_in_sync(&self, unreachable: &UnreachableNodes) -> usize {
-        let stays = |id: &&NodeId| !self.is_silent(**id, unreachable);
-        let count = |set: &Vec<NodeId>| set.iter().filter(stays).count();
-        let decided = count(&self.in_sync);
-        self.proposed.as_ref().map_or(decided, |proposed| count(proposed).min(decided))
+        let count_reachable = |isr: &[NodeId]| {
+            isr.iter().filter(|id| !self.is_unreachable(**id, unreachable)).count()
+        };
+        let current = count_reachable(&self.in_sync);
+        match &self.proposed {
+            Some(proposed) => current.min(count_reachable(proposed)),
+            None => current,
+        }
     }
 
     /// Returns whether a follower has stopped fetching. After a change of leader, followers get
     /// some time to start.
-    fn is_silent(&self, id: NodeId, unreachable: &UnreachableNodes) -> bool {
+    fn is_unreachable(&self, id: NodeId, unreachable: &UnreachableNodes) -> bool {
         let caught_up = self.followers.get(&id).map(|follower| follower.caught_up);
         unreachable.replicas.contains(&id) && caught_up.is_some_and(|at| at <= unreachable.began)
     }
@@ -156,8 +161,8 @@ impl Replicas {
     }
 
     /// Returns a number that changes whenever a follower reports something new.
-    pub(super) fn reports(&self) -> u64 {
-        self.reports
+    pub(super) fn report_count(&self) -> u64 {
+        self.report_count
     }
 
     /// Updates the progress of a follower, given the leader's log end offset. Returns false if it
@@ -175,32 +180,44 @@ impl Replicas {
             // A delayed request from the broker's previous process.
             return true;
         }
-        if (Some(broker_epoch), progress) != (follower.broker_epoch, follower.progress) {
-            self.reports += 1;
+        let is_new_process = Some(broker_epoch) > follower.broker_epoch;
+        if is_new_process || progress != follower.progress {
+            self.report_count += 1;
         }
-        if Some(broker_epoch) > follower.broker_epoch {
-            (follower.broker_epoch, follower.mark) = (Some(broker_epoch), None);
+        if is_new_process {
+            follower.broker_epoch = Some(broker_epoch);
+            follower.catch_up_target = None;
         }
-        if follower.mark.is_some_and(|(mark, _)| follower.has_synced_up_to(mark)) {
-            // It had everything at its last report, and a fetch session reports again only when the
-            // partition changes.
+
+        // A target that the previous report has reached means that the follower had everything. It
+        // has stayed caught up until now, because a fetch session reports again only when the
+        // partition changes.
+        if let Some((target, _)) = follower.catch_up_target
+            && follower.has_synced_up_to(target)
+        {
             follower.caught_up = follower.caught_up.max(now);
         }
         follower.progress = progress;
-        match follower.mark.filter(|(mark, _)| follower.has_synced_up_to(*mark)) {
-            Some((_, at)) => follower.caught_up = follower.caught_up.max(at),
-            None if follower.mark.is_some() => return true,
-            None => {}
+
+        // Under load a follower never reaches the current log end, so it is measured against an
+        // earlier one. That target stays until the follower has reached it.
+        if let Some((target, sampled_at)) = follower.catch_up_target {
+            if !follower.has_synced_up_to(target) {
+                return true;
+            }
+            follower.caught_up = follower.caught_up.max(sampled_at);
         }
-        follower.mark = Some((own_end, now));
+        follower.catch_up_target = Some((own_end, now));
         true
     }
 
-    /// Notes whether a follower asks for no records.
+    /// Records whether a follower asks for no records.
     pub(super) fn set_paused(&mut self, id: NodeId, is_paused: bool) {
-        if let Some(follower) = self.followers.get_mut(&id).filter(|it| it.is_paused != is_paused) {
+        if let Some(follower) = self.followers.get_mut(&id)
+            && follower.is_paused != is_paused
+        {
             follower.is_paused = is_paused;
-            self.reports += 1;
+            self.report_count += 1;
         }
     }
 
@@ -215,7 +232,8 @@ impl Replicas {
 
     /// Returns whether a follower outside the ISR may join it.
     pub fn may_join(&self, id: NodeId, position: &LeaderPosition) -> bool {
-        !self.counts(id) && self.followers.get(&id).is_some_and(|one| one.may_join(position))
+        !self.is_in_maximal_isr(id)
+            && self.followers.get(&id).is_some_and(|follower| follower.may_join(position))
     }
 
     /// Returns the candidate that a consumer can read from: the most up-to-date in-sync replica, if
@@ -230,53 +248,62 @@ impl Replicas {
     /// Returns the last reported log end offset of each follower that has fetched since the
     /// leadership began, or since it left the ISR.
     pub fn ends(&self) -> impl Iterator<Item = (NodeId, Offset)> {
-        let fetching = self.followers.iter().filter(|(_, one)| one.broker_epoch.is_some());
+        let fetching =
+            self.followers.iter().filter(|(_, follower)| follower.broker_epoch.is_some());
         fetching.map(|(id, follower)| (*id, follower.progress.end))
     }
 
-    /// Returns the lowest log end offset of the replicas that count as in sync. `own` is the
+    /// Returns the lowest log end offset of the maximal ISR. `own` is the
     /// leader's.
     pub fn lowest_end(&self, own: Offset) -> Offset {
         self.lowest(own, |progress| progress.end)
     }
 
-    /// Returns the offset up to which all replicas that count as in sync have synced their logs.
+    /// Returns the offset up to which all replicas in the maximal ISR have synced their logs.
     /// `own` is the leader's.
     pub fn lowest_synced(&self, own: Offset) -> Offset {
         self.lowest(own, |progress| progress.synced)
     }
 
-    /// Returns the lowest log start on the disks of the replicas that count as in sync. `own` is
+    /// Returns the lowest log start on the disks of the maximal ISR. `own` is
     /// the leader's.
     pub fn lowest_start(&self, own: Offset) -> Offset {
         self.lowest(own, |progress| progress.start)
     }
 
-    fn lowest(&self, own: Offset, of: impl Fn(&Progress) -> Offset) -> Offset {
-        let count = |id: &NodeId| self.counts(*id);
-        let followers = self.followers.iter().filter(|(id, _)| count(id));
-        followers.map(|(_, follower)| of(&follower.progress)).fold(own, Offset::min)
+    /// Returns the minimum of one offset over the maximal ISR. `own` is the leader's.
+    fn lowest(&self, own: Offset, offset_of: impl Fn(&Progress) -> Offset) -> Offset {
+        let mut lowest = own;
+        for (id, follower) in self.followers.iter() {
+            if self.is_in_maximal_isr(*id) {
+                lowest = lowest.min(offset_of(&follower.progress));
+            }
+        }
+        lowest
     }
 
-    pub(super) fn counts(&self, id: NodeId) -> bool {
+    /// Returns whether a replica is in the current ISR or in the proposed one.
+    pub(super) fn is_in_maximal_isr(&self, id: NodeId) -> bool {
         self.in_sync.contains(&id)
             || self.proposed.as_ref().is_some_and(|proposed| proposed.contains(&id))
     }
 
     /// Returns the ISR to propose, or `None` if it would not change or a proposal is pending. Must
     /// be called at least twice per `lag_max`, because only this call notices that a follower is
-    /// still caught up, unless the replicas [rest](Self::try_quiesce).
+    /// still caught up, unless the replicas are [quiescent](Self::try_quiesce).
     ///
-    /// `serves` returns whether the metadata allows a broker in the ISR, given the broker epoch of
-    /// its last fetch, if any. A replica whose broker is gone leaves at once. The controller would
-    /// reject the whole proposal if it added an ineligible broker.
+    /// `is_allowed` returns whether the metadata allows a broker in the ISR, given the broker epoch
+    /// of its last fetch, if any. A replica whose broker is not allowed leaves the ISR at once. The
+    /// controller would reject the whole proposal if it added an ineligible broker.
     pub fn proposal(
         &mut self,
         now: Instant,
         lag_max: Duration,
         position: &LeaderPosition,
-        serves: impl Fn(NodeId, Option<i64>) -> bool,
+        is_allowed: impl Fn(NodeId, Option<i64>) -> bool,
     ) -> Option<Vec<NodeId>> {
+        // The members of the ISR had everything when the replicas became quiescent, and their lag
+        // begins only now.
         let was_quiescent = std::mem::take(&mut self.is_quiescent);
         for (id, follower) in self.followers.iter_mut() {
             if follower.has_synced_up_to(position.end)
@@ -288,33 +315,42 @@ impl Replicas {
         if self.proposed.is_some() {
             return None;
         }
-        let belongs = |id: &&NodeId| {
-            let Some(follower) = self.followers.get(id) else { return **id == self.me };
+
+        let mut proposal = Vec::new();
+        for id in &self.assigned {
+            if *id == self.me {
+                proposal.push(*id);
+                continue;
+            }
+            let Some(follower) = self.followers.get(id) else { continue };
             // This also keeps a lagging replica from joining, only to be removed by the next call.
-            let follows = now.since(follower.caught_up) <= lag_max;
-            let has_all = || self.in_sync.contains(id) || follower.may_join(position);
-            follows && has_all() && serves(**id, follower.broker_epoch)
-        };
-        let proposal: Vec<NodeId> = self.assigned.iter().filter(belongs).copied().collect();
-        let same = proposal.len() == self.in_sync.len()
+            if now.since(follower.caught_up) > lag_max {
+                continue;
+            }
+            let has_all_records = self.in_sync.contains(id) || follower.may_join(position);
+            if has_all_records && is_allowed(*id, follower.broker_epoch) {
+                proposal.push(*id);
+            }
+        }
+        let is_unchanged = proposal.len() == self.in_sync.len()
             && proposal.iter().all(|id| self.in_sync.contains(id));
-        (!same).then_some(proposal)
+        if is_unchanged { None } else { Some(proposal) }
     }
 
-    /// Returns whether time alone cannot change the ISR: its members have everything, and no other
-    /// replica is about to join.
+    /// Makes the replicas quiescent, and returns true, if time alone cannot change the ISR: its
+    /// members have everything, and no other replica is about to join.
     ///
     /// If so, [`Self::proposal`] need not be called until the partition or a broker changes. The
     /// members count as caught up until then.
     pub fn try_quiesce(&mut self, position: &LeaderPosition) -> bool {
-        let is_settled = |(id, follower): (&NodeId, &Follower)| {
+        let is_stable = |(id, follower): (&NodeId, &Follower)| {
             if self.in_sync.contains(id) {
                 follower.has_synced_up_to(position.end)
             } else {
                 !follower.may_join(position)
             }
         };
-        self.is_quiescent = self.proposed.is_none() && self.followers.iter().all(is_settled);
+        self.is_quiescent = self.proposed.is_none() && self.followers.iter().all(is_stable);
         self.is_quiescent
     }
 
@@ -325,7 +361,7 @@ impl Replicas {
         new.filter_map(|id| Some((*id, self.followers.get(id)?.broker_epoch?))).collect()
     }
 
-    /// Notes that this ISR was proposed to the controller.
+    /// Records that this ISR was proposed to the controller.
     pub fn propose(&mut self, in_sync: Vec<NodeId>) {
         assert!(self.proposed.is_none(), "a proposal replaces one that may still take effect");
         debug_assert!(in_sync.contains(&self.me), "a leader proposes an ISR without itself");
@@ -333,12 +369,12 @@ impl Replicas {
     }
 
     /// Drops a proposal that the controller has definitively rejected.
-    pub fn refused(&mut self) {
+    pub fn drop_proposal(&mut self) {
         self.proposed = None;
     }
 
     /// Applies a decision of the controller. An older partition epoch is ignored.
-    pub fn decided(
+    pub fn apply_decision(
         &mut self,
         assigned: Vec<NodeId>,
         in_sync: Vec<NodeId>,
@@ -355,9 +391,13 @@ impl Replicas {
                 follower.broker_epoch = None;
             }
         }
-        (self.assigned, self.in_sync) = (assigned, in_sync);
-        (self.partition_epoch, self.proposed) = (partition_epoch, None);
-        self.watch_assigned(now);
+        debug_assert!(in_sync.contains(&self.me), "a leader stays in its own ISR");
+        self.assigned = assigned;
+        self.in_sync = in_sync;
+        self.partition_epoch = partition_epoch;
+        // A pending proposal is based on the old partition epoch, so it can no longer take effect.
+        self.proposed = None;
+        self.track_assigned(now);
     }
 }
 
@@ -372,6 +412,8 @@ impl Follower {
     fn may_join(&self, position: &LeaderPosition) -> bool {
         let Progress { end, synced, start } = self.progress;
         let has_fetched = self.broker_epoch.is_some();
+        // An earlier leader may have acknowledged any record before the start of this epoch, even
+        // if this leader's own offsets are still lower.
         has_fetched
             && !self.is_paused
             && start >= position.start
@@ -386,10 +428,10 @@ impl Follower {
 pub struct UnreachableNodes {
     /// Brokers that have stopped fetching from this one.
     pub replicas: Vec<NodeId>,
-    /// True if no controller responds. Silent replicas then stay in the ISR.
+    /// True if no controller responds. Unreachable replicas then stay in the ISR.
     pub controllers: bool,
-    /// The start of the silence. A replica that was heard from after this time does not count as
-    /// silent.
+    /// The time since which they have been unreachable. A replica that was caught up after this
+    /// time counts as reachable.
     pub began: Instant,
 }
 
@@ -465,11 +507,11 @@ mod tests {
         assert_eq!(replicas.lowest_end(Offset(9)), Offset(9));
         replicas.propose(nodes(&[1, 3]));
         assert_eq!(replicas.lowest_end(Offset(9)), Offset(6), "both 2 and 3 may be in the ISR");
-        replicas.refused();
+        replicas.drop_proposal();
         assert_eq!(replicas.lowest_end(Offset(9)), Offset(9));
-        replicas.decided(nodes(&[1, 2, 3]), nodes(&[1]), 8, at(2));
+        replicas.apply_decision(nodes(&[1, 2, 3]), nodes(&[1]), 8, at(2));
         assert_eq!(replicas.lowest_end(Offset(10)), Offset(10));
-        replicas.decided(nodes(&[1, 2, 3]), nodes(&[1, 2]), 8, at(2));
+        replicas.apply_decision(nodes(&[1, 2, 3]), nodes(&[1, 2]), 8, at(2));
         assert_eq!(replicas.in_sync(), nodes(&[1]), "this decision was already applied");
     }
 
@@ -507,7 +549,7 @@ mod tests {
     }
 
     #[test]
-    fn the_lag_of_a_follower_begins_when_the_replicas_stop_resting() {
+    fn the_lag_of_a_follower_begins_when_the_replicas_stop_being_quiescent() {
         let mut replicas = three(&[1, 2]);
         assert!(!replicas.try_quiesce(&position(99, 99)), "2 lacks records");
         replicas.update_progress(NodeId(2), 0, both(99), Offset(99), at(1));
@@ -518,14 +560,14 @@ mod tests {
     }
 
     #[test]
-    fn the_replicas_do_not_rest_while_one_is_about_to_join() {
+    fn the_replicas_do_not_quiesce_while_one_is_about_to_join() {
         let mut replicas = three(&[1]);
         replicas.update_progress(NodeId(2), 0, both(99), Offset(99), at(1));
         assert!(!replicas.try_quiesce(&position(99, 99)));
     }
 
     #[test]
-    fn a_follower_that_has_waited_for_records_lags_only_from_their_arrival() {
+    fn a_follower_that_has_waited_for_records_lags_only_from_their_append() {
         let mut replicas = three(&[1, 2]);
         replicas.update_progress(NodeId(2), 0, both(98), Offset(98), at(1));
         replicas.update_progress(NodeId(2), 0, both(98), Offset(99), at(20));
@@ -573,7 +615,7 @@ mod tests {
             replicas.proposal(at(2), LAG_MAX, &position(99, 99), |id, _| id == NodeId(2))
         };
         replicas.update_progress(NodeId(2), 0, both(99), Offset(99), at(1));
-        replicas.decided(nodes(&[1, 2, 3]), nodes(&[1]), 8, at(1));
+        replicas.apply_decision(nodes(&[1, 2, 3]), nodes(&[1]), 8, at(1));
         assert_eq!(proposal(&mut replicas), None);
         replicas.update_progress(NodeId(2), 0, both(99), Offset(99), at(2));
         assert_eq!(proposal(&mut replicas), Some(nodes(&[1, 2])));

@@ -1,8 +1,8 @@
 //! A partition that has returned from the trash, and the producers that wrote to it before.
 //!
 //! The markers of their open transactions could not reach the trash, so the topic's history has
-//! kept them. A leader writes them before it takes any other record of those producers. Otherwise,
-//! the marker of a producer's next transaction would decide the old one too.
+//! kept them. A leader writes them before it accepts any other record of those producers.
+//! Otherwise, the marker of a producer's next transaction would decide the old one too.
 
 use protocol::batch::RecordBatch;
 use protocol::control::EndTransactionMarker;
@@ -31,14 +31,16 @@ impl<W: Waiter> Partition<W> {
             return Ok(true);
         }
         let old = self.old_transactions(transaction_outcome);
-        let pending = old.iter().filter(|(_, transaction_outcome)| {
-            *transaction_outcome != TransactionOutcome::Continues
-        });
-        self.blocked_producers.extend(pending.map(|(producer, _)| producer.id));
-        let mut are_ended = true;
+        // Block the producers first, so that they stay blocked if an append below fails.
+        for (producer, outcome) in &old {
+            if *outcome != TransactionOutcome::Continues {
+                self.blocked_producers.push(producer.id);
+            }
+        }
+        let mut have_all_ended = true;
         for (producer, transaction_outcome) in old {
             let TransactionOutcome::Ended(outcome, epoch) = transaction_outcome else {
-                are_ended = false;
+                have_all_ended = false;
                 continue;
             };
             let known = self.log.producers().get(producer.id);
@@ -48,7 +50,7 @@ impl<W: Waiter> Partition<W> {
             self.append(vec![batch], now, Origin::Markers { transaction_version: 0 })?;
             self.blocked_producers.retain(|id| *id != producer.id);
         }
-        Ok(are_ended)
+        Ok(have_all_ended)
     }
 
     /// Returns the producers whose old transactions get their markers from the history, not from a
@@ -65,14 +67,15 @@ impl<W: Waiter> Partition<W> {
                 .any(|batch| self.blocked_producers.contains(&batch.header().producer_id))
     }
 
-    /// Forgets the old batches of a producer that takes this partition for a new one, and numbers
-    /// its records anew. They would otherwise be dropped as duplicates. Only the timestamp tells
-    /// such a batch from a retry.
+    /// Forgets the old batches of a producer that treats this partition as a new one, and restarts
+    /// its sequence numbers. They would otherwise be dropped as duplicates. Only the timestamp
+    /// tells such a batch from a retry.
     pub(super) fn forget_old_batches(&mut self, batches: &[RecordBatch]) {
         if self.restored_in == LeaderEpoch::NONE {
             return;
         }
-        for header in batches.iter().map(RecordBatch::header).filter(|it| !it.is_control()) {
+        for header in batches.iter().map(RecordBatch::header).filter(|header| !header.is_control())
+        {
             let Some(state) = self.log.producers().get(header.producer_id) else { continue };
             let Some(last) = state.last_batch() else { continue };
             let is_old = self.log.epochs().epoch_at(last.last_offset) < Some(self.restored_in);
@@ -92,11 +95,16 @@ impl<W: Waiter> Partition<W> {
         &self,
         transaction_outcome: impl Fn(Producer, LeaderEpoch) -> Option<TransactionOutcome>,
     ) -> Vec<(Producer, TransactionOutcome)> {
-        let old = self.log.producers().iter().filter_map(|(id, state)| {
-            let first = state.open_since?.max(self.log.start_offset());
+        let mut old = Vec::new();
+        for (id, state) in self.log.producers().iter() {
+            let Some(first_offset) = state.open_since else { continue };
+            let first_offset = first_offset.max(self.log.start_offset());
+            let Some(began_in) = self.log.epochs().epoch_at(first_offset) else { continue };
             let producer = Producer { id, epoch: state.epoch };
-            Some((producer, transaction_outcome(producer, self.log.epochs().epoch_at(first)?)?))
-        });
-        old.collect()
+            if let Some(outcome) = transaction_outcome(producer, began_in) {
+                old.push((producer, outcome));
+            }
+        }
+        old
     }
 }

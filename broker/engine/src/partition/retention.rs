@@ -548,9 +548,9 @@ mod tests {
             [(Some(999), 0, 20), (Some(999), 30, 60), (None, 0, 60), (Some(0), 0, 60)]
         {
             let youngest = third.map(TimestampMs);
-            let change = |it: SegmentAge| match it.end {
-                Offset(30) => SegmentAge { youngest, ..it },
-                _ => it,
+            let change = |segment: SegmentAge| match segment.end {
+                Offset(30) => SegmentAge { youngest, ..segment },
+                _ => segment,
             };
             let mut inputs = permissive_inputs();
             inputs.offsets.start = Offset(start);

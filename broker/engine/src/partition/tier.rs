@@ -347,7 +347,7 @@ impl<W: Waiter> Partition<W> {
         true
     }
 
-    /// Notes remote segments that the store has: a page of a listing, or a repair.
+    /// Records remote segments that the store has: a page of a listing, or a repair.
     pub fn record_remote_segments(
         &mut self,
         epoch: LeaderEpoch,
@@ -376,7 +376,7 @@ impl<W: Waiter> Partition<W> {
         true
     }
 
-    /// Notes that all pages of a listing are [recorded](Self::record_remote_segments). It began
+    /// Records that all pages of a listing are [recorded](Self::record_remote_segments). It began
     /// when the remote log ended at `as_of`.
     pub fn finish_listing(&mut self, epoch: LeaderEpoch, as_of: Offset) {
         if let Some(tier) = self.tier_in(epoch).filter(|tier| !tier.log.is_compacted) {
@@ -458,7 +458,7 @@ impl<W: Waiter> Partition<W> {
         Some(range.id)
     }
 
-    /// Notes that the store has a remote segment that was [begun](Self::begin_upload).
+    /// Records that the store has a remote segment that was [begun](Self::begin_upload).
     pub fn finish_upload(&mut self, remote_segment: RemoteSegment) {
         // If the leader epoch has changed, or the epoch range was abandoned meanwhile, the object
         // is left to the garbage collection.

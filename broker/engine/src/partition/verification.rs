@@ -30,7 +30,7 @@ pub enum UnverifiedReason {
     Unsynced,
 }
 
-/// The knowledge of an unverified replica.
+/// The inputs to an unverified replica's next step.
 #[derive(Clone, Copy, Debug)]
 pub struct Comparison<'a> {
     /// The reason for the comparison.
@@ -41,7 +41,7 @@ pub struct Comparison<'a> {
     pub is_suspect: bool,
     /// True if it is in sync or eligible.
     pub is_complete: bool,
-    /// The response of each other complete replica, or `None` if it is silent.
+    /// The response of each other complete replica, or `None` if it has not responded.
     pub peers: &'a [Option<IntactRange>],
     /// The log end offset in the first response of a trusted peer. Under load, a follower never
     /// reaches the latest one.
@@ -68,35 +68,48 @@ impl Comparison<'_> {
     pub fn verification_step(&self) -> VerificationStep {
         let Self { unverified_reason, own, is_suspect, is_complete, peers, target, has_waited } =
             *self;
-        let answers = || peers.iter().flatten();
+        let responses = || peers.iter().flatten();
+
+        // The damage begins before the log start, so the log start itself may be wrong.
         let is_start_suspect = own.end < own.start;
-        if is_start_suspect && answers().map(|peer| peer.start).min() >= Some(own.start) {
+        let lowest_peer_start = responses().map(|peer| peer.start).min();
+        if is_start_suspect && lowest_peer_start >= Some(own.start) {
             return VerificationStep::ClearSuspect;
         }
-        if is_suspect && answers().any(|peer| peer.is_trusted) {
+        if is_suspect && responses().any(|peer| peer.is_trusted) {
             return VerificationStep::Recopy;
         }
-        let has_caught_up = !is_suspect && target.is_some_and(|target| own.end >= target);
-        let is_longest = answers().all(|peer| own.end >= peer.end && !is_start_suspect);
-        let are_enough = match (unverified_reason, answers().count()) {
-            (_, count) if count == peers.len() => true,
-            (UnverifiedReason::Crash, 0) => has_waited,
-            (UnverifiedReason::Damage, 0) | (UnverifiedReason::Unsynced, _) => false,
-            _ => true,
-        };
-        let is_trusted = if is_complete {
-            has_caught_up || (is_longest && are_enough)
-        } else {
+        // A trusted peer had all acknowledged records when it reported the target.
+        if !is_suspect && target.is_some_and(|target| own.end >= target) {
+            return VerificationStep::Trust;
+        }
+        if !is_complete {
             // It must prove its progress to the leader anyway (KIP-903), unless that progress
             // predates the damage.
-            has_caught_up || unverified_reason != UnverifiedReason::Damage
-        };
-        if is_trusted { VerificationStep::Trust } else { VerificationStep::Wait }
+            if unverified_reason == UnverifiedReason::Damage {
+                return VerificationStep::Wait;
+            }
+            return VerificationStep::Trust;
+        }
+
+        let response_count = responses().count();
+        let has_enough_responses = response_count == peers.len()
+            || match unverified_reason {
+                UnverifiedReason::Crash => response_count > 0 || has_waited,
+                UnverifiedReason::Damage => response_count > 0,
+                UnverifiedReason::Unsynced => false,
+            };
+        let is_longest = responses().all(|peer| own.end >= peer.end && !is_start_suspect);
+        if is_longest && has_enough_responses {
+            VerificationStep::Trust
+        } else {
+            VerificationStep::Wait
+        }
     }
 }
 
 impl<W: Waiter> Partition<W> {
-    /// Returns the offsets for which this replica vouches.
+    /// Returns the offsets that this replica knows to be intact.
     pub fn intact_range(&self, is_trusted: bool) -> IntactRange {
         let end = self.log.end_offset();
         let end = self.log.suspect_from().map_or(end, |from| from.min(end));

@@ -83,7 +83,9 @@ impl<W: Waiter> Waiters<W> {
         while let Some(id) = self.first_of(watch)
             && id.reaches <= reached
         {
-            released.extend(self.parked.remove(&id));
+            if let Some(waiter) = self.parked.remove(&id) {
+                released.push(waiter);
+            }
         }
         if !released.is_empty() && self.parked.is_empty() {
             // An emptied map keeps a node of half a kilobyte, in every partition that has ever had

@@ -140,7 +140,7 @@ pub(super) const MUTATIONS: &[Mutation] = &[
         description: "a follower that lags behind joins the ISR",
         by: By::Replicas,
         file: "broker/engine/src/partition/replicas.rs",
-        place: "let has_all = || self.in_sync.contains(id) || «follower.may_join(position)»;",
+        place: "let has_all_records = self.in_sync.contains(id) || «follower.may_join(position)»;",
         wrong: "true",
     },
     Mutation {
@@ -161,14 +161,14 @@ pub(super) const MUTATIONS: &[Mutation] = &[
         description: "a follower truncates to the end of the leader's epoch, even if its own ends earlier (KIP-279)",
         by: By::Replicas,
         file: "broker/engine/src/partition/follower.rs",
-        place: "«ours.map_or(end, |ours| ours.end_offset.min(end))»",
-        wrong: "{ let _ = ours; end }",
+        place: "Some(own) => «own.end_offset.min(other_end)»,",
+        wrong: "{ let _ = own; other_end }",
     },
     Mutation {
         description: "a follower with a newer leader epoch advances the high watermark of an old leader",
         by: By::Replicas,
         file: "broker/engine/src/partition/in_sync.rs",
-        place: "«self.leader()?.check_epoch(wanted.leader_epoch)?;»",
+        place: "«self.leader()?.check_epoch(request.leader_epoch)?;»",
         wrong: "",
     },
 ];

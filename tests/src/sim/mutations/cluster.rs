@@ -21,14 +21,14 @@ pub(super) const MUTATIONS: &[Mutation] = &[
         description: "a leader commits records alone although other replicas are eligible (KIP-966)",
         by: By::Cluster,
         file: "broker/engine/src/partition/leader.rs",
-        place: "(self.original_replica_count, self.eligible) = (original_replica_count, «eligible»);",
+        place: "self.eligible = «eligible»;",
         wrong: "Vec::new()",
     },
     Mutation {
         description: "a leader trusts the position of a follower that has to truncate its log",
         by: By::Cluster,
         file: "broker/engine/src/partition/in_sync.rs",
-        place: "if «self.follower_divergence(follower, wanted).is_some()» {",
+        place: "if «self.follower_divergence(follower, request).is_some()» {",
         wrong: "false",
     },
     Mutation {

@@ -28,7 +28,7 @@ pub(super) const MUTATIONS: &[Mutation] = &[
         description: "records are deleted although the disk stays under pressure (was a real bug)",
         by: By::Losses,
         file: "broker/engine/src/partition/budget.rs",
-        place: "&& «least - self.free <= expendable»",
+        place: "&& «threshold - self.free <= expendable»",
         wrong: "true",
     },
     Mutation {
@@ -42,8 +42,8 @@ pub(super) const MUTATIONS: &[Mutation] = &[
         description: "a budget deletes records that are younger than retention.min.ms (was a real bug)",
         by: By::Losses,
         file: "broker/engine/src/partition/retention.rs",
-        place: "budget_bytes.is_some() => {\n            «keeping_young(wanted.min(last_stable))»",
-        wrong: "Some(wanted.min(last_stable))",
+        place: "budget_bytes.is_some() => {\n            «limit_by_min_age(wanted.min(offsets.last_stable), inputs, segments)»",
+        wrong: "Some(wanted.min(offsets.last_stable))",
     },
     Mutation {
         description: "an early deletion is not reported",

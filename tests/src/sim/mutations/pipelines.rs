@@ -7,8 +7,8 @@ pub(super) const MUTATIONS: &[Mutation] = &[
         description: "a disk under pressure deletes records that are younger than retention.min.ms",
         by: By::Budgets,
         file: "broker/engine/src/partition/retention.rs",
-        place: "&& lacks_headroom => {\n            «keeping_young(wanted.min(last_stable))»",
-        wrong: "Some(wanted.min(last_stable))",
+        place: "&& lacks_headroom => {\n            «limit_by_min_age(wanted.min(offsets.last_stable), inputs, segments)»",
+        wrong: "Some(wanted.min(offsets.last_stable))",
     },
     Mutation {
         description: "a disk under pressure relies on a clock that is unverified",

@@ -22,7 +22,7 @@ pub(super) const MUTATIONS: &[Mutation] = &[
         by: By::Tiers,
         file: "broker/engine/src/partition/deletion.rs",
         place: "self.local_start_within(wanted, «covered.min(confirmed)»)",
-        wrong: "self.tier().map_or(local_start, |tier| tier.potential_end())",
+        wrong: "self.tier().map_or(old_start, |tier| tier.potential_end())",
     },
     Mutation {
         description: "the garbage collection deletes remote segments that the current leader may still commit",

@@ -171,8 +171,8 @@ impl<T> ActiveController<T> {
         Some(Proposal { entries, may_use_headroom })
     }
 
-    /// Notes that [`Self::propose`] has run from `since` until `now`. Clients choose that work, so
-    /// it must not make a broker look dead.
+    /// Records that [`Self::propose`] has run from `since` until `now`. Clients choose that work,
+    /// so it must not make a broker look dead.
     pub fn was_busy(&mut self, since: Instant, now: Instant) {
         self.controller.sessions.extend_after_pause(since, now);
     }

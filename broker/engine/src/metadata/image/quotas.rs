@@ -143,7 +143,7 @@ impl Quotas {
         self.partitions.of(entity)
     }
 
-    /// Notes that a topic has gained or lost partitions.
+    /// Records that a topic has gained or lost partitions.
     pub(super) fn count_partitions(&mut self, topic: &TopicName, change: isize) {
         if !topic.is_internal() {
             for entity in Vec::from_iter(self.prefixes_of(topic).cloned()) {
