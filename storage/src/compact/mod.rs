@@ -45,5 +45,5 @@ mod transactions;
 pub use self::offset_map::OffsetMap;
 pub use self::retain::LastRecord;
 pub use self::rewrite::{CompactError, CompactionLimits, CompactionPass, Stats, ThrottleFn};
-pub use self::schedule::Segment;
+pub use self::schedule::SegmentSummary;
 pub use self::swap::Swap;

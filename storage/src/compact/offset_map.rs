@@ -24,7 +24,7 @@ pub struct OffsetMap {
 
 /// The map has no room for another key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Full;
+pub struct MapFull;
 
 #[derive(Clone, Copy, Debug)]
 struct Slot {
@@ -51,15 +51,15 @@ impl OffsetMap {
     /// Stores `offset` as the last offset of `key`. Call this in offset order.
     ///
     /// # Errors
-    /// [`Full`]: the round must end before this record.
-    pub fn put(&mut self, key: &[u8], offset: Offset) -> Result<(), Full> {
+    /// [`MapFull`]: the round must end before this record.
+    pub fn put(&mut self, key: &[u8], offset: Offset) -> Result<(), MapFull> {
         let hash = hash(key);
         let at = self.find(hash);
-        let has_room = (self.len + 1) * 100 <= self.slots.len() * LOAD_PERCENT;
+        let has_capacity = (self.len + 1) * 100 <= self.slots.len() * LOAD_PERCENT;
         let slot = self.slots.get_mut(at).expect("find stays within the table");
         if slot.offset < 0 {
-            if !has_room {
-                return Err(Full);
+            if !has_capacity {
+                return Err(MapFull);
             }
             self.len += 1;
         }
@@ -102,11 +102,11 @@ impl OffsetMap {
         // Multiplying and taking the high bits maps the hash evenly onto any number of slots.
         let start = usize::try_from((u128::from(first) * slots as u128) >> 64);
         let start = start.expect("below the number of slots");
-        let good = |at: &usize| {
+        let is_match = |at: &usize| {
             let slot = self.slots.get(*at).expect("below the number of slots");
             slot.offset < 0 || slot.hash == hash
         };
-        (start..slots).chain(0..start).find(good).expect("the table is never full")
+        (start..slots).chain(0..start).find(is_match).expect("the table is never full")
     }
 }
 

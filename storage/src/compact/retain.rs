@@ -30,7 +30,7 @@ pub struct LastRecord {
 
 /// Decides which batches and records to keep, for one pass through the log.
 #[derive(Debug)]
-pub(super) struct Retain<'a> {
+pub(super) struct BatchFilter<'a> {
     pub(super) map: &'a OffsetMap,
     pub(super) producers: &'a BTreeMap<ProducerId, LastRecord>,
     pub(super) transactions: Transactions,
@@ -56,7 +56,7 @@ struct Decision {
     discard: bool,
     /// True if the batch is a marker whose transaction has no records left. The marker is dropped
     /// after `delete.retention.ms`.
-    spent: bool,
+    is_obsolete_marker: bool,
     /// True if the batch's header is kept even if all of its records are dropped.
     header: bool,
 }
@@ -72,7 +72,7 @@ struct Selection {
     has_null_value: bool,
 }
 
-impl Retain<'_> {
+impl BatchFilter<'_> {
     /// Decides what to keep of the log's next batch. `group_end` is the end offset of its group of
     /// segments.
     pub(super) fn batch(
@@ -82,7 +82,8 @@ impl Retain<'_> {
     ) -> Result<Kept, BatchError> {
         let header = batch.header();
         let decision = self.decide(batch, group_end)?;
-        let records = if decision.discard { Bytes::new() } else { self.unpack(batch)? };
+        let records =
+            if decision.discard { Bytes::new() } else { self.decompressed_records(batch)? };
         let kept =
             if decision.discard { Selection::default() } else { self.select(header, &records)? };
         if kept.count == 0 {
@@ -93,11 +94,12 @@ impl Retain<'_> {
             };
         }
         let has_tombstone = !header.is_control() && kept.has_null_value;
-        let starts_clock = (has_tombstone || decision.spent) && delete_horizon(header).is_none();
-        if !starts_clock && kept.count == header.record_count {
+        let needs_horizon =
+            (has_tombstone || decision.is_obsolete_marker) && delete_horizon(header).is_none();
+        if !needs_horizon && kept.count == header.record_count {
             return Ok(Kept::Original);
         }
-        let horizon = starts_clock
+        let horizon = needs_horizon
             .then(|| TimestampMs(self.now.get().saturating_add(self.delete_retention_ms)));
         Ok(Kept::Rewritten(rewritten(header, records, &kept, horizon)?))
     }
@@ -107,13 +109,13 @@ impl Retain<'_> {
         let is_producers_last = self.is_producers_last(header);
         let mut decision = Decision {
             discard: false,
-            spent: false,
+            is_obsolete_marker: false,
             header: is_producers_last || header.next_offset() == group_end,
         };
         if header.is_control() {
             match self.marker_use(batch)? {
-                Some(MarkerUse::Spent) => {
-                    decision.spent = true;
+                Some(MarkerUse::Obsolete) => {
+                    decision.is_obsolete_marker = true;
                     decision.discard = self.has_expired(header) && !is_producers_last;
                 }
                 Some(MarkerUse::NeededForAbort(transaction)) => self.aborted.push(transaction),
@@ -142,7 +144,7 @@ impl Retain<'_> {
     }
 
     /// Returns the uncompressed records. Those that are stored that way take no further memory.
-    fn unpack(&self, batch: &RecordBatch) -> Result<Bytes, BatchError> {
+    fn decompressed_records(&self, batch: &RecordBatch) -> Result<Bytes, BatchError> {
         match batch.header().compression() {
             Compression::None => Ok(batch.stored_records()),
             codec => Ok(decompress(codec, &batch.stored_records(), self.decompressed_bytes_max)?),
@@ -192,37 +194,37 @@ fn delete_horizon(header: &BatchHeader) -> Option<TimestampMs> {
 /// Returns a batch without records that keeps the offsets and sequence numbers of the original.
 fn empty(header: &BatchHeader) -> Vec<u8> {
     let attributes = header.attributes.with_compression(Compression::None);
-    sealed(BatchHeader { attributes, record_count: 0, ..*header }, &[])
+    serialize(BatchHeader { attributes, record_count: 0, ..*header }, &[])
 }
 
 /// Returns the batch with only these records, and sets its delete horizon if `horizon` is given.
 fn rewritten(
     header: &BatchHeader,
-    unpacked: Bytes,
+    decompressed: Bytes,
     kept: &Selection,
     horizon: Option<TimestampMs>,
 ) -> Result<Vec<u8>, BatchError> {
     let base_timestamp = horizon.unwrap_or(header.base_timestamp);
-    let moved = header.base_timestamp.get().wrapping_sub(base_timestamp.get());
+    let timestamp_shift = header.base_timestamp.get().wrapping_sub(base_timestamp.get());
     let mut records = Vec::with_capacity(kept.len);
     let mut largest = None;
-    let mut rest: &[u8] = &unpacked;
+    let mut rest: &[u8] = &decompressed;
     for (at, stays) in (0..).zip(&kept.flags) {
         let record = RawRecord::take(&mut rest);
         let record = record.map_err(|problem| BatchError::Record { at, problem })?;
         if *stays {
-            write(&mut records, &record, record.timestamp_delta.wrapping_add(moved));
+            write(&mut records, &record, record.timestamp_delta.wrapping_add(timestamp_shift));
             let timestamp = header.base_timestamp.get().wrapping_add(record.timestamp_delta);
             largest = largest.max(Some(TimestampMs(timestamp)));
         }
     }
-    drop(unpacked);
+    drop(decompressed);
     let largest = match header.timestamp_type() {
         TimestampType::CreateTime => largest,
         TimestampType::LogAppendTime => None,
     };
     let codec = header.compression();
-    let packed = match codec {
+    let compressed = match codec {
         Compression::None => records,
         codec => compress(codec, None, &records)?,
     };
@@ -235,11 +237,11 @@ fn rewritten(
         record_count: kept.count,
         ..*header
     };
-    Ok(sealed(header, &packed))
+    Ok(serialize(header, &compressed))
 }
 
 /// Serializes a batch, and sets its length and CRC.
-fn sealed(mut header: BatchHeader, records: &[u8]) -> Vec<u8> {
+fn serialize(mut header: BatchHeader, records: &[u8]) -> Vec<u8> {
     let length = records.len() + HEADER_LEN - LOG_OVERHEAD;
     header.batch_length = i32::try_from(length).expect("a batch that fit still fits");
     let mut bytes = header.to_bytes().to_vec();

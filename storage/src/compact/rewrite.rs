@@ -23,9 +23,9 @@ use protocol::batch::BatchError;
 use protocol::control::EndTransactionMarker;
 use protocol::ids::{Offset, ProducerId, TimestampMs};
 
-use super::offset_map::{Full, OffsetMap};
-use super::retain::{Kept, LastRecord, Retain};
-use super::schedule::{DirtyRange, Segment, groups};
+use super::offset_map::{MapFull, OffsetMap};
+use super::retain::{BatchFilter, Kept, LastRecord};
+use super::schedule::{DirtyRange, SegmentSummary, groups};
 use super::swap::{self, Swap, cleaned_path, live_path};
 use super::transactions::Transactions;
 use crate::disk::{AnyDisk, AnyFile, Disk, DiskFile, OpenMode};
@@ -89,7 +89,7 @@ pub struct CompactionPass<'a> {
     /// The partition's directory.
     pub dir: &'a Path,
     /// All sealed segments, in order.
-    pub segments: &'a [Segment],
+    pub segments: &'a [SegmentSummary],
     /// The dirty part of the log.
     pub dirty_range: DirtyRange,
     /// The aborted transactions with records below `dirty_range.up_to`, from the log's start on.
@@ -100,7 +100,7 @@ pub struct CompactionPass<'a> {
     /// The current time, for tombstones.
     pub now: TimestampMs,
     /// The limits.
-    pub rules: CompactionLimits,
+    pub limits: CompactionLimits,
     /// The throttle.
     pub throttle: ThrottleFn<'a>,
 }
@@ -155,14 +155,15 @@ impl<'a> CompactionPass<'a> {
     /// read only in part.
     pub fn read(&self) -> Result<OffsetMap, CompactError> {
         let dirty = || {
-            let is_dirty =
-                |s: &&Segment| s.end > self.dirty_range.from && s.base < self.dirty_range.up_to;
+            let is_dirty = |s: &&SegmentSummary| {
+                s.end > self.dirty_range.from && s.base < self.dirty_range.up_to
+            };
             self.segments.iter().filter(is_dirty)
         };
         let records =
             dirty().map(|s| usize::try_from(s.end.get() - s.base.get()).unwrap_or(usize::MAX));
         let records = records.fold(0usize, usize::saturating_add);
-        let mut map = OffsetMap::new(records, self.rules.map_bytes_max);
+        let mut map = OffsetMap::new(records, self.limits.map_bytes_max);
         map.advance_end(self.dirty_range.from);
         // Leave out transactions whose markers precede the dirty segments: this pass would never
         // read those markers.
@@ -180,10 +181,10 @@ impl<'a> CompactionPass<'a> {
 
     fn read_segment(
         &self,
-        segment: &Segment,
+        segment: &SegmentSummary,
         map: &mut OffsetMap,
         transactions: &mut Transactions,
-    ) -> Result<Result<(), Full>, CompactError> {
+    ) -> Result<Result<(), MapFull>, CompactError> {
         let file = self.disk.open(&live_path(self.dir, segment.base), OpenMode::Read)?;
         let mut batches = Batches::new(Arc::new(file), 0, segment.bytes);
         while let Some(batch) = batches.next_intact()? {
@@ -200,7 +201,7 @@ impl<'a> CompactionPass<'a> {
                     let _ = transactions.end(id, marker.outcome, at);
                 }
             } else if !aborted && !is_read {
-                let records = batch.records_within(self.rules.decompressed_bytes_max)?;
+                let records = batch.records_within(self.limits.decompressed_bytes_max)?;
                 for record in records.with_headers_max(0) {
                     let record = record?;
                     let Some(key) = record.key else { continue };
@@ -208,7 +209,7 @@ impl<'a> CompactionPass<'a> {
                         && map.put(&key, record.offset).is_err()
                     {
                         map.advance_end(record.offset);
-                        return Ok(Err(Full));
+                        return Ok(Err(MapFull));
                     }
                 }
             }
@@ -219,16 +220,16 @@ impl<'a> CompactionPass<'a> {
     /// Prepares to rewrite the segments, keeping the latest records according to `map`.
     pub fn rewriter(&self, map: &'a OffsetMap) -> Rewriter<'a> {
         Rewriter {
-            round: self.clone(),
-            groups: groups(self.segments, map.end(), self.rules.segment_bytes).into_iter(),
-            retain: Retain {
+            pass: self.clone(),
+            groups: groups(self.segments, map.end(), self.limits.segment_bytes).into_iter(),
+            filter: BatchFilter {
                 map,
                 producers: self.producers,
                 transactions: Transactions::new(self.aborted.iter().copied()),
                 now: self.now,
-                delete_retention_ms: self.rules.delete_retention_ms,
-                keeps_expired_from: self.rules.keeps_expired_from,
-                decompressed_bytes_max: self.rules.decompressed_bytes_max,
+                delete_retention_ms: self.limits.delete_retention_ms,
+                keeps_expired_from: self.limits.keeps_expired_from,
+                decompressed_bytes_max: self.limits.decompressed_bytes_max,
                 aborted: Vec::new(),
             },
         }
@@ -238,9 +239,9 @@ impl<'a> CompactionPass<'a> {
 /// Rewrites the groups of segments one by one.
 #[derive(Debug)]
 pub struct Rewriter<'a> {
-    round: CompactionPass<'a>,
+    pass: CompactionPass<'a>,
     groups: std::vec::IntoIter<Range<usize>>,
-    retain: Retain<'a>,
+    filter: BatchFilter<'a>,
 }
 
 impl Rewriter<'_> {
@@ -251,19 +252,19 @@ impl Rewriter<'_> {
     /// call this again after an error.
     pub fn next_group(&mut self) -> Result<Option<Step>, CompactError> {
         let Some(group) = self.groups.next() else { return Ok(None) };
-        let segments = self.round.segments.get(group).expect("groups are made of these segments");
+        let segments = self.pass.segments.get(group).expect("groups are made of these segments");
         let written = self.write_group(segments);
         if written.is_err() {
             let base = segments.first().expect("a group is not empty").base;
             // A file that cannot be removed now is removed at the next start.
-            let _ = swap::remove_cleaned(self.round.disk, self.round.dir, base);
+            let _ = swap::remove_cleaned(self.pass.disk, self.pass.dir, base);
         }
         written.map(Some)
     }
 
-    fn write_group(&mut self, segments: &[Segment]) -> Result<Step, CompactError> {
-        let disk = self.round.disk;
-        let dir = self.round.dir;
+    fn write_group(&mut self, segments: &[SegmentSummary]) -> Result<Step, CompactError> {
+        let disk = self.pass.disk;
+        let dir = self.pass.dir;
         let first = segments.first().expect("a group is not empty");
         let end = segments.last().expect("a group is not empty").end;
         let path = cleaned_path(dir, first.base);
@@ -273,9 +274,9 @@ impl Rewriter<'_> {
             let file = disk.open(&live_path(dir, segment.base), OpenMode::Read)?;
             let mut batches = Batches::new(Arc::new(file), 0, segment.bytes);
             while let Some(batch) = batches.next_intact()? {
-                self.round.throttle.check(batch.size_in_bytes())?;
+                self.pass.throttle.check(batch.size_in_bytes())?;
                 stats.batches += 1;
-                match self.retain.batch(&batch, end)? {
+                match self.filter.batch(&batch, end)? {
                     Kept::Nothing => output.changed = true,
                     Kept::Original => output.write(batch.bytes())?,
                     Kept::Rewritten(bytes) => {
@@ -286,7 +287,7 @@ impl Rewriter<'_> {
             }
             stats.bytes_before += segment.bytes;
         }
-        let aborted = std::mem::take(&mut self.retain.aborted);
+        let aborted = std::mem::take(&mut self.filter.aborted);
         if segments.len() == 1 && !output.changed {
             drop(output);
             disk.remove_file(&path)?;

@@ -11,7 +11,7 @@ use protocol::ids::{Offset, TimestampMs};
 
 /// The properties of a sealed segment that the schedule needs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Segment {
+pub struct SegmentSummary {
     /// The segment's base offset.
     pub base: Offset,
     /// The base offset of the next segment.
@@ -38,7 +38,7 @@ pub struct Policy {
 
 impl Policy {
     /// Returns the times at which a segment becomes old enough, and overdue.
-    fn turns(&self, segment: &Segment) -> impl Iterator<Item = TimestampMs> + use<> {
+    fn turns(&self, segment: &SegmentSummary) -> impl Iterator<Item = TimestampMs> + use<> {
         let after = |time: TimestampMs, ms: i64| TimestampMs(time.get().saturating_add(ms));
         let old = (self.lag_ms_min > 0).then(|| after(segment.largest_timestamp, self.lag_ms_min));
         let overdue = self.lag_ms_max.checked_add(1).map(|ms| after(segment.first_timestamp, ms));
@@ -70,7 +70,7 @@ impl DirtyRange {
     /// case the log's start is used. Records at or after `last_stable` (the last stable offset)
     /// belong to open transactions or are not fully replicated yet.
     pub fn of(
-        segments: &[Segment],
+        segments: &[SegmentSummary],
         cleaner_point: Offset,
         last_stable: Offset,
         now: TimestampMs,
@@ -80,7 +80,7 @@ impl DirtyRange {
         let end = segments.last().map_or(start, |segment| segment.end);
         let from = if (start..=end).contains(&cleaner_point) { cleaner_point } else { start };
         let waited = |timestamp: TimestampMs| now.get().saturating_sub(timestamp.get());
-        let is_young = |segment: &&Segment| {
+        let is_young = |segment: &&SegmentSummary| {
             policy.lag_ms_min > 0
                 && segment.end > from
                 && waited(segment.largest_timestamp) < policy.lag_ms_min
@@ -90,7 +90,7 @@ impl DirtyRange {
         // it is.
         let stable = segments.iter().find(|s| s.end > last_stable).map_or(end, |s| s.base);
         let up_to = young.min(stable).max(from);
-        let dirty = |segment: &&Segment| segment.end > from && segment.base < up_to;
+        let dirty = |segment: &&SegmentSummary| segment.end > from && segment.base < up_to;
         let turns = segments.iter().filter(|s| s.end > from).flat_map(|s| policy.turns(s));
         Self {
             from,
@@ -134,7 +134,7 @@ pub fn choose(logs: &[DirtyRange]) -> Option<usize> {
 /// Divides the segments below `up_to` into groups, each of which is rewritten into one segment. A
 /// group takes consecutive segments as long as their size before compaction fits into
 /// `segment_bytes`, and their offsets fit into the relative offsets of an index.
-pub fn groups(segments: &[Segment], up_to: Offset, segment_bytes: u64) -> Vec<Range<usize>> {
+pub fn groups(segments: &[SegmentSummary], up_to: Offset, segment_bytes: u64) -> Vec<Range<usize>> {
     let mut groups: Vec<Range<usize>> = Vec::new();
     let mut bytes = 0u64;
     for (at, segment) in segments.iter().enumerate().take_while(|(_, s)| s.base < up_to) {
@@ -164,8 +164,8 @@ mod tests {
     const POLICY: Policy = Policy { dirty_ratio_min: 0.5, lag_ms_min: 0, lag_ms_max: i64::MAX };
 
     /// Segments of ten offsets with these sizes, each a second newer than the previous one.
-    fn segments(bytes: &[u64]) -> Vec<Segment> {
-        let one = |(at, bytes): (i64, &u64)| Segment {
+    fn segments(bytes: &[u64]) -> Vec<SegmentSummary> {
+        let one = |(at, bytes): (i64, &u64)| SegmentSummary {
             base: Offset(at * 10),
             end: Offset(at * 10 + 10),
             bytes: *bytes,

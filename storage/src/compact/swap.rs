@@ -48,7 +48,7 @@ pub struct Swap {
 
 /// The action to take on the old segments' files.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Old {
+pub enum OldFiles {
     /// Rename them to `.deleted`, since readers may still open them by name. They are removed
     /// later.
     Retire,
@@ -88,7 +88,7 @@ impl Swap {
     /// Puts the rewritten segment in place. Call this under the log's lock, and replace the
     /// segments in memory before you release it. This takes only a few file operations, but each
     /// waits for the device.
-    pub fn install(&self, disk: &AnyDisk, sync_dir: &DirSync, old: Old) -> io::Result<()> {
+    pub fn install(&self, disk: &AnyDisk, sync_dir: &DirSync, old: OldFiles) -> io::Result<()> {
         if exists(disk, &self.path(TransactionIndex, FileState::Swap))? {
             self.clear(disk, old)?;
             sync_dir()?;
@@ -107,8 +107,8 @@ impl Swap {
         remove_cleaned(disk, &self.dir, self.base())
     }
 
-    /// Returns the paths of the old segments' files after [`Old::Retire`]. Some of the files may
-    /// not exist.
+    /// Returns the paths of the old segments' files after [`OldFiles::Retire`]. Some of the files
+    /// may not exist.
     pub fn retired_paths(&self) -> Vec<PathBuf> {
         let of = |base: &Offset| KINDS.map(|kind| path(&self.dir, *base, kind, Deleted));
         self.replaced.iter().flat_map(of).collect()
@@ -136,14 +136,14 @@ impl Swap {
 
     /// Removes or renames the files of the old segments, and removes the producer snapshots at the
     /// boundaries between those segments.
-    fn clear(&self, disk: &AnyDisk, old: Old) -> io::Result<()> {
+    fn clear(&self, disk: &AnyDisk, old: OldFiles) -> io::Result<()> {
         for base in &self.replaced {
             for kind in KINDS {
                 let path = path(&self.dir, *base, kind, Live);
                 match old {
                     _ if !exists(disk, &path)? => {}
-                    Old::Remove => disk.remove_file(&path)?,
-                    Old::Retire => {
+                    OldFiles::Remove => disk.remove_file(&path)?,
+                    OldFiles::Retire => {
                         disk.rename(&path, &self::path(&self.dir, *base, kind, Deleted))?
                     }
                 }
@@ -173,7 +173,7 @@ pub fn finish(disk: &AnyDisk, dir: &Path) -> Result<(), CompactError> {
         let between = live.iter().filter(|old| (base.next()..end).contains(*old));
         let replaced = std::iter::once(base).chain(between.copied()).collect();
         let swap = Swap { dir: dir.into(), replaced, end, stats: Stats::default() };
-        swap.install(disk, &disk.open_dir(dir)?, Old::Remove)?;
+        swap.install(disk, &disk.open_dir(dir)?, OldFiles::Remove)?;
     }
     let mut has_leftovers = false;
     for entry in disk.list(dir)? {

@@ -13,7 +13,7 @@ use protocol::ids::{Offset, ProducerEpoch, ProducerId, Sequence, TimestampMs};
 
 use super::rewrite::Step;
 use super::schedule::{DirtyRange, Policy};
-use super::swap::{Old, finish, live_path};
+use super::swap::{OldFiles, finish, live_path};
 use super::*;
 use crate::disk::{Disk, DiskFile, Fault, MemDisk, OpenMode};
 use crate::producer::{Kind, ProducedBatch, Producers};
@@ -30,7 +30,7 @@ fn dir() -> &'static Path {
 
 /// One step in building a test log, usually a batch.
 #[derive(Clone, Debug)]
-enum Piece {
+enum LogItem {
     /// A batch of records. Each record is given as its key, and a flag that is true if it has a
     /// value.
     Data {
@@ -45,8 +45,8 @@ enum Piece {
     Roll,
 }
 
-fn keys(records: &[(u8, bool)]) -> Piece {
-    Piece::Data {
+fn keys(records: &[(u8, bool)]) -> LogItem {
+    LogItem::Data {
         producer: None,
         transactional: false,
         codec: Compression::None,
@@ -54,22 +54,22 @@ fn keys(records: &[(u8, bool)]) -> Piece {
     }
 }
 
-fn sent(producer: i64, transactional: bool, keys: &[u8]) -> Piece {
+fn sent(producer: i64, transactional: bool, keys: &[u8]) -> LogItem {
     let records = keys.iter().map(|key| (*key, true)).collect();
-    Piece::Data { producer: Some(producer), transactional, codec: Compression::None, records }
+    LogItem::Data { producer: Some(producer), transactional, codec: Compression::None, records }
 }
 
 /// A log as the broker sees it: the files of its sealed segments, and the state of its producers.
 struct World {
     disk: MemDisk,
-    segments: Vec<Segment>,
+    segments: Vec<SegmentSummary>,
     producers: Producers,
     aborted: Vec<AbortedTransaction>,
     end: Offset,
 }
 
 impl World {
-    fn new(pieces: &[Piece]) -> Self {
+    fn new(items: &[LogItem]) -> Self {
         let disk = MemDisk::new();
         disk.create_dir(dir()).expect("room");
         disk.sync_dir(Path::new("/data")).expect("no fault");
@@ -79,8 +79,8 @@ impl World {
         let aborted = Vec::new();
         let mut world = Self { disk, segments, producers, aborted, end: Offset::ZERO };
         let mut content = Vec::new();
-        for piece in pieces {
-            match world.batch(piece) {
+        for item in items {
+            match world.batch(item) {
                 Some(batch) => content.extend_from_slice(batch.bytes()),
                 None => world.roll(&mut content),
             }
@@ -89,11 +89,11 @@ impl World {
         world
     }
 
-    /// Builds the batch of a piece at the log's end. Returns `None` for [`Piece::Roll`].
-    fn batch(&mut self, piece: &Piece) -> Option<RecordBatch> {
-        let (batch, kind) = match piece {
-            Piece::Roll => return None,
-            Piece::Data { producer, transactional, codec, records } => {
+    /// Builds the batch of a piece at the log's end. Returns `None` for [`LogItem::Roll`].
+    fn batch(&mut self, item: &LogItem) -> Option<RecordBatch> {
+        let (batch, kind) = match item {
+            LogItem::Roll => return None,
+            LogItem::Data { producer, transactional, codec, records } => {
                 let id = ProducerId(producer.unwrap_or(-1));
                 let state = self.producers.get(id);
                 let next = state.map_or(Sequence(0), |state| state.last_sequence().plus(1));
@@ -120,7 +120,7 @@ impl World {
                 }
                 (builder.build(self.end), Kind::Data { transactional: *transactional })
             }
-            Piece::End { producer, commit } => {
+            LogItem::End { producer, commit } => {
                 let mut builder = BatchBuilder::new(BatchOptions {
                     producer_id: ProducerId(*producer),
                     producer_epoch: ProducerEpoch(0),
@@ -176,14 +176,14 @@ impl World {
 
     /// Runs one round starting at `from`, and returns where the next round would start. Fails on a
     /// disk error.
-    fn round(
+    fn pass(
         &mut self,
         from: Offset,
         now: TimestampMs,
         map_bytes: usize,
     ) -> Result<Offset, CompactError> {
         let producers = self.last_records();
-        let rules = CompactionLimits {
+        let limits = CompactionLimits {
             delete_retention_ms: RETENTION_MS,
             keeps_expired_from: Offset(i64::MAX),
             segment_bytes: 2000,
@@ -192,7 +192,7 @@ impl World {
         };
         let segments = self.segments.clone();
         let disk = self.disk.clone();
-        let round = CompactionPass {
+        let pass = CompactionPass {
             disk: &disk.any(),
             dir: dir(),
             segments: &segments,
@@ -200,16 +200,16 @@ impl World {
             aborted: &self.aborted,
             producers: &producers,
             now,
-            rules,
+            limits,
             throttle: ThrottleFn::unlimited(),
         };
-        let map = round.read()?;
-        let mut rewriter = round.rewriter(&map);
+        let map = pass.read()?;
+        let mut rewriter = pass.rewriter(&map);
         while let Some(step) = rewriter.next_group()? {
             let Step::Swap(swap) = step else { continue };
             let sync_dir = disk.open_dir(dir())?;
             swap.commit(&disk.any(), &sync_dir)?;
-            swap.install(&disk.any(), &sync_dir, Old::Retire)?;
+            swap.install(&disk.any(), &sync_dir, OldFiles::Retire)?;
             self.segments.retain(|segment| !swap.replaced().contains(&segment.base));
             self.segments.push(segment(swap.base(), swap.end(), swap.stats().bytes_after));
             self.segments.sort_unstable_by_key(|segment| segment.base);
@@ -263,8 +263,14 @@ impl World {
     }
 }
 
-fn segment(base: Offset, end: Offset, bytes: u64) -> Segment {
-    Segment { base, end, bytes, first_timestamp: TimestampMs(0), largest_timestamp: TimestampMs(0) }
+fn segment(base: Offset, end: Offset, bytes: u64) -> SegmentSummary {
+    SegmentSummary {
+        base,
+        end,
+        bytes,
+        first_timestamp: TimestampMs(0),
+        largest_timestamp: TimestampMs(0),
+    }
 }
 
 fn produced(batch: &RecordBatch, kind: Kind) -> ProducedBatch {
@@ -297,12 +303,12 @@ const AMPLE: usize = 1 << 16;
 fn the_last_record_of_each_key_keeps_its_offset() {
     let mut world = World::new(&[
         keys(&[(1, true), (2, true), (1, true)]),
-        Piece::Roll,
+        LogItem::Roll,
         keys(&[(2, true)]),
         keys(&[(3, true), (3, true)]),
     ]);
     let before = world.committed();
-    assert_eq!(world.round(Offset(0), NOW, AMPLE).expect("no fault"), Offset(6));
+    assert_eq!(world.pass(Offset(0), NOW, AMPLE).expect("no fault"), Offset(6));
     let after = world.committed();
     assert_eq!(offsets(&after), [2, 3, 5]);
     assert!(
@@ -315,13 +321,13 @@ fn the_last_record_of_each_key_keeps_its_offset() {
 #[test]
 fn a_tombstone_is_removed_after_its_retention_time() {
     let mut world = World::new(&[keys(&[(1, true)]), keys(&[(1, false)]), keys(&[(2, true)])]);
-    world.round(Offset(0), NOW, AMPLE).expect("no fault");
+    world.pass(Offset(0), NOW, AMPLE).expect("no fault");
     assert_eq!(offsets(&world.committed()), [1, 2], "the clock starts");
-    world.round(Offset(0), TimestampMs(NOW.get() + RETENTION_MS - 1), AMPLE).expect("no fault");
+    world.pass(Offset(0), TimestampMs(NOW.get() + RETENTION_MS - 1), AMPLE).expect("no fault");
     assert_eq!(offsets(&world.committed()), [1, 2]);
     let kept = world.committed().get(&Offset(1)).map(|record| record.timestamp);
     assert_eq!(kept, Some(TimestampMs(7)), "the clock is not the record's time");
-    world.round(Offset(0), TimestampMs(NOW.get() + RETENTION_MS), AMPLE).expect("no fault");
+    world.pass(Offset(0), TimestampMs(NOW.get() + RETENTION_MS), AMPLE).expect("no fault");
     assert_eq!(offsets(&world.committed()), [2]);
 }
 
@@ -329,7 +335,7 @@ fn a_tombstone_is_removed_after_its_retention_time() {
 fn the_header_of_a_producers_last_batch_outlives_its_records() {
     let mut world =
         World::new(&[sent(7, false, &[1]), sent(7, false, &[1, 2]), keys(&[(1, true), (2, true)])]);
-    world.round(Offset(0), NOW, AMPLE).expect("no fault");
+    world.pass(Offset(0), NOW, AMPLE).expect("no fault");
     let batches = world.batches();
     let last =
         batches.iter().find(|b| b.header().producer_id == ProducerId(7)).expect("its last batch");
@@ -345,11 +351,11 @@ fn the_header_of_a_producers_last_batch_outlives_its_records() {
 fn aborted_records_are_removed_at_once_and_markers_later() {
     let mut world = World::new(&[
         sent(1, true, &[1]),
-        Piece::End { producer: 1, commit: true },
+        LogItem::End { producer: 1, commit: true },
         sent(1, true, &[1, 2]),
-        Piece::End { producer: 1, commit: false },
+        LogItem::End { producer: 1, commit: false },
         sent(1, true, &[3]),
-        Piece::End { producer: 1, commit: true },
+        LogItem::End { producer: 1, commit: true },
         keys(&[(3, true)]),
     ]);
     let controls = |world: &World| {
@@ -357,7 +363,7 @@ fn aborted_records_are_removed_at_once_and_markers_later() {
         let controls = batches.iter().filter(|batch| batch.header().is_control());
         controls.map(|batch| batch.header().base_offset.get()).collect::<Vec<_>>()
     };
-    world.round(Offset(0), NOW, AMPLE).expect("no fault");
+    world.pass(Offset(0), NOW, AMPLE).expect("no fault");
     assert_eq!(
         offsets(&world.committed()),
         [0, 7],
@@ -366,8 +372,8 @@ fn aborted_records_are_removed_at_once_and_markers_later() {
     assert_eq!(controls(&world), [1, 4, 6], "their records existed when the round began");
     let index = world.disk.open(&dir().join("00000000000000000000.txnindex"), OpenMode::Read);
     assert_eq!(index.and_then(|file| file.size()).expect("there"), AbortedTransaction::LEN as u64);
-    world.round(Offset(0), NOW, AMPLE).expect("no fault");
-    world.round(Offset(0), TimestampMs(NOW.get() + RETENTION_MS), AMPLE).expect("no fault");
+    world.pass(Offset(0), NOW, AMPLE).expect("no fault");
+    world.pass(Offset(0), TimestampMs(NOW.get() + RETENTION_MS), AMPLE).expect("no fault");
     assert_eq!(
         controls(&world),
         [1, 6],
@@ -379,25 +385,25 @@ fn aborted_records_are_removed_at_once_and_markers_later() {
 fn open_transactions_and_records_beyond_the_map_are_not_compacted() {
     let mut world = World::new(&[
         keys(&[(1, true), (1, true)]),
-        Piece::Roll,
+        LogItem::Roll,
         sent(1, true, &[1]),
-        Piece::Roll,
+        LogItem::Roll,
         keys(&[(1, true), (1, true)]),
     ]);
-    assert_eq!(world.round(Offset(0), NOW, AMPLE).expect("no fault"), Offset(2));
+    assert_eq!(world.pass(Offset(0), NOW, AMPLE).expect("no fault"), Offset(2));
     assert_eq!(offsets(&world.committed()), [1, 2, 3, 4]);
 }
 
 #[test]
 fn a_small_map_needs_more_rounds_for_the_same_result() {
-    let pieces: Vec<_> = (0..40u8).map(|n| keys(&[(n % 20, true), (n % 7, true)])).collect();
-    let mut small = World::new(&pieces);
-    let mut ample = World::new(&pieces);
-    ample.round(Offset(0), NOW, AMPLE).expect("no fault");
+    let items: Vec<_> = (0..40u8).map(|n| keys(&[(n % 20, true), (n % 7, true)])).collect();
+    let mut small = World::new(&items);
+    let mut ample = World::new(&items);
+    ample.pass(Offset(0), NOW, AMPLE).expect("no fault");
     let mut from = Offset(0);
     let mut rounds = 0;
     while from < small.end {
-        from = small.round(from, NOW, 6 * OffsetMap::SLOT_LEN).expect("no fault");
+        from = small.pass(from, NOW, 6 * OffsetMap::SLOT_LEN).expect("no fault");
         rounds += 1;
     }
     assert!(rounds > 3, "{rounds} rounds");
@@ -409,7 +415,7 @@ fn a_damaged_batch_stops_the_round_without_changes() {
     let mut world = World::new(&[keys(&[(1, true)]), keys(&[(1, true)])]);
     let before = world.committed();
     world.disk.corrupt(&live_path(dir(), Offset(0)), 70).expect("within");
-    let refused = world.round(Offset(0), NOW, AMPLE).expect_err("damaged");
+    let refused = world.pass(Offset(0), NOW, AMPLE).expect_err("damaged");
     assert!(matches!(refused, CompactError::Batch(_)), "{refused}");
     world.disk.corrupt(&live_path(dir(), Offset(0)), 70).expect("within");
     assert_eq!(world.committed(), before);
@@ -422,35 +428,35 @@ fn a_failed_round_removes_its_files() {
         let mut world = World::new(&[keys(&[(1, true)]), keys(&[(1, true)])]);
         let before = world.disk.list(dir()).expect("readable");
         world.disk.inject(fault, 1);
-        world.round(Offset(0), NOW, AMPLE).expect_err("it fails");
+        world.pass(Offset(0), NOW, AMPLE).expect_err("it fails");
         assert_eq!(world.disk.list(dir()).expect("readable"), before, "{fault:?}");
     }
 }
 
 #[test]
 fn a_power_cut_loses_no_records_and_the_next_round_continues() {
-    let pieces = [
+    let items = [
         keys(&[(1, true), (2, true)]),
         sent(1, true, &[1]),
-        Piece::End { producer: 1, commit: false },
-        Piece::Roll,
+        LogItem::End { producer: 1, commit: false },
+        LogItem::Roll,
         keys(&[(1, true), (3, false)]),
-        Piece::Roll,
+        LogItem::Roll,
         keys(&[(2, true), (1, true)]),
     ];
     let steps = {
-        let mut world = World::new(&pieces);
+        let mut world = World::new(&items);
         let before = world.disk.changes();
-        world.round(Offset(0), NOW, AMPLE).expect("no fault");
+        world.pass(Offset(0), NOW, AMPLE).expect("no fault");
         world.disk.changes() - before
     };
     assert!(steps > 10);
     for cut in 0..=steps {
         for seed in 0..8 {
-            let mut world = World::new(&pieces);
+            let mut world = World::new(&items);
             let before = latest(&world.committed());
             world.disk.cut_power_after(cut);
-            let _ = world.round(Offset(0), NOW, AMPLE);
+            let _ = world.pass(Offset(0), NOW, AMPLE);
             world.disk.crash(seed);
             // The next start may crash too.
             world.disk.cut_power_after(seed);
@@ -487,42 +493,42 @@ fn assert_index_lists_aborted_transactions(world: &World) {
     assert_eq!(index.entries(), world.aborted, "the marker is still there");
 }
 
-fn piece() -> impl Strategy<Value = Piece> {
+fn item() -> impl Strategy<Value = LogItem> {
     let records = prop::collection::vec((0..6u8, prop::bool::weighted(0.8)), 1..5);
     let codec =
         prop_oneof![Just(Compression::None), Just(Compression::Lz4), Just(Compression::Zstd)];
     prop_oneof![
         6 => (prop::option::of(0..3i64), codec, records).prop_map(|(producer, codec, records)| {
-            Piece::Data { producer, transactional: false, codec, records }
+            LogItem::Data { producer, transactional: false, codec, records }
         }),
         3 => (0..3i64, prop::collection::vec((0..6u8, prop::bool::weighted(0.8)), 1..3)).prop_map(|(producer, records)| {
-            Piece::Data { producer: Some(producer), transactional: true, codec: Compression::None, records }
+            LogItem::Data { producer: Some(producer), transactional: true, codec: Compression::None, records }
         }),
-        2 => (0..3i64, any::<bool>()).prop_map(|(producer, commit)| Piece::End { producer, commit }),
-        2 => Just(Piece::Roll),
+        2 => (0..3i64, any::<bool>()).prop_map(|(producer, commit)| LogItem::End { producer, commit }),
+        2 => Just(LogItem::Roll),
     ]
 }
 
 /// Drops the pieces that a broker would reject: plain records within a transaction, and markers
 /// outside a transaction.
-fn legal(pieces: Vec<Piece>) -> Vec<Piece> {
+fn legal(items: Vec<LogItem>) -> Vec<LogItem> {
     let mut open = [false; 3];
-    let is_legal = |piece: &Piece| {
-        let (Piece::Data { producer: Some(producer), .. } | Piece::End { producer, .. }) = piece
+    let is_legal = |item: &LogItem| {
+        let (LogItem::Data { producer: Some(producer), .. } | LogItem::End { producer, .. }) = item
         else {
             return true;
         };
         let open = open.get_mut(usize::try_from(*producer).expect("small")).expect("one of three");
-        match piece {
-            Piece::Data { transactional: true, .. } => {
+        match item {
+            LogItem::Data { transactional: true, .. } => {
                 *open = true;
                 true
             }
-            Piece::End { .. } => std::mem::replace(open, false),
-            Piece::Data { .. } | Piece::Roll => !*open,
+            LogItem::End { .. } => std::mem::replace(open, false),
+            LogItem::Data { .. } | LogItem::Roll => !*open,
         }
     };
-    pieces.into_iter().filter(is_legal).collect()
+    items.into_iter().filter(is_legal).collect()
 }
 
 proptest! {
@@ -530,11 +536,11 @@ proptest! {
 
     #[test]
     fn the_compacted_log_has_the_same_latest_values_as_the_whole_log(
-        pieces in prop::collection::vec(piece(), 1..40),
+        items in prop::collection::vec(item(), 1..40),
         map_slots in 5..40usize,
         waits in prop::collection::vec(0..2 * RETENTION_MS, 1..4),
     ) {
-        let mut world = World::new(&legal(pieces));
+        let mut world = World::new(&legal(items));
         prop_assume!(!world.segments.is_empty());
         let original = world.committed();
         let is_put = |(_, record): &(&Vec<u8>, &Record)| record.value.is_some();
@@ -542,7 +548,7 @@ proptest! {
         let mut from = Offset(0);
         let mut now = NOW;
         for wait in waits {
-            from = world.round(from, now, map_slots * OffsetMap::SLOT_LEN).expect("no fault");
+            from = world.pass(from, now, map_slots * OffsetMap::SLOT_LEN).expect("no fault");
             now = TimestampMs(now.get() + wait);
             let after = world.committed();
             for (offset, record) in &after {

@@ -13,7 +13,7 @@ use crate::segment::txn_index::AbortedTransaction;
 #[derive(Clone, Debug, Default)]
 pub(super) struct Transactions {
     /// The aborted transactions that have not begun yet, by first offset.
-    ahead: VecDeque<AbortedTransaction>,
+    upcoming: VecDeque<AbortedTransaction>,
     /// The aborted transactions whose marker has not been read yet, and whether the log still has
     /// any of their batches.
     aborted: BTreeMap<ProducerId, (AbortedTransaction, bool)>,
@@ -31,16 +31,16 @@ pub(super) enum MarkerUse {
     NeededForAbort(AbortedTransaction),
     /// No record of its transaction is left. The marker is retained for `delete.retention.ms`, like
     /// a tombstone.
-    Spent,
+    Obsolete,
 }
 
 impl Transactions {
     /// Creates the state for a pass. `aborted` holds all aborted transactions that overlap the part
     /// to be read.
     pub(super) fn new(aborted: impl Iterator<Item = AbortedTransaction>) -> Self {
-        let mut ahead: Vec<_> = aborted.collect();
-        ahead.sort_unstable_by_key(|transaction| transaction.first_offset);
-        Self { ahead: ahead.into(), ..Self::default() }
+        let mut upcoming: Vec<_> = aborted.collect();
+        upcoming.sort_unstable_by_key(|transaction| transaction.first_offset);
+        Self { upcoming: upcoming.into(), ..Self::default() }
     }
 
     /// Processes a transactional data batch. Returns whether its transaction was aborted.
@@ -68,17 +68,17 @@ impl Transactions {
         self.advance(offset);
         match outcome {
             Outcome::Commit if self.committed.remove(&producer) => MarkerUse::Needed,
-            Outcome::Commit => MarkerUse::Spent,
+            Outcome::Commit => MarkerUse::Obsolete,
             Outcome::Abort => match self.aborted.remove(&producer) {
                 Some((transaction, true)) => MarkerUse::NeededForAbort(transaction),
-                _ => MarkerUse::Spent,
+                _ => MarkerUse::Obsolete,
             },
         }
     }
 
     /// Starts tracking the aborted transactions whose first offset is at most `offset`.
     fn advance(&mut self, offset: Offset) {
-        while let Some(next) = self.ahead.pop_front_if(|next| next.first_offset <= offset) {
+        while let Some(next) = self.upcoming.pop_front_if(|next| next.first_offset <= offset) {
             self.aborted.entry(next.producer_id).or_insert((next, false));
         }
     }

@@ -130,8 +130,8 @@ impl Log {
             return Ok(known);
         }
         self.write(&stamped, append.now)?;
-        self.note(&stamped, &produced, append.now);
-        let (first, last) = ends(&stamped);
+        self.update_state(&stamped, &produced, append.now);
+        let (first, last) = first_and_last_offset(&stamped);
         Ok(Appended {
             base_offset: first,
             last_offset: last,
@@ -176,7 +176,7 @@ impl Log {
         if !stamped.is_empty() {
             let produced = produced_by(&originals, &stamped)?;
             self.write(&stamped, now)?;
-            self.note(&stamped, &produced, now);
+            self.update_state(&stamped, &produced, now);
         }
         Ok(FollowerAppended { end_offset: self.offsets.end, bytes })
     }
@@ -256,16 +256,16 @@ impl Log {
 
     fn write(&mut self, batches: &[StampedBatch], now: TimestampMs) -> Result<(), AppendError> {
         let bytes = batches.iter().map(|batch| batch.size_in_bytes() as u64).sum();
-        let (first, last) = ends(batches);
+        let (first, last) = first_and_last_offset(batches);
         if self.active.size() > 0 && self.must_roll(bytes, last, batches, now) {
             self.roll(self.offsets.end)?;
         }
-        if self.active.size() == 0 && !self.active.reaches(first, last) {
+        if self.active.size() == 0 && !self.active.can_index(first, last) {
             // Count this as a truncation, or a flush in progress would mistake the new segment for
             // a synced one.
             let replaced = self.begin_truncation().and_then(|()| self.replace_newest(first));
             replaced.map_err(|error| self.space_error(error))?;
-            self.unsynced.names();
+            self.unsynced.record_name_change();
             if self.sealed.is_empty() {
                 self.offsets.start = self.offsets.start.max(first);
             }
@@ -281,7 +281,7 @@ impl Log {
         batches: &[StampedBatch],
         now: TimestampMs,
     ) -> bool {
-        if !self.active.has_room(bytes, last) {
+        if !self.active.has_space_for(bytes, last) {
             return true;
         }
         // A segment's age is based on the timestamps of its records, so that records replayed in
@@ -306,7 +306,7 @@ impl Log {
         let file = full.seal();
         let segment = full.segment().clone();
         self.unsynced.sealed.push((segment.clone(), file));
-        self.unsynced.names();
+        self.unsynced.record_name_change();
         self.unsynced.snapshot = self.producers.snapshot().or(self.unsynced.snapshot.take());
         if let Some(snapshot) = &self.unsynced.snapshot {
             self.active.segment().set_snapshot_bytes(snapshot.bytes.len() as u64);
@@ -333,7 +333,12 @@ impl Log {
     }
 
     /// Updates the log's state after batches were written.
-    fn note(&mut self, batches: &[StampedBatch], produced: &[ProducedBatch], now: TimestampMs) {
+    fn update_state(
+        &mut self,
+        batches: &[StampedBatch],
+        produced: &[ProducedBatch],
+        now: TimestampMs,
+    ) {
         for batch in batches {
             let header = &batch.header;
             // A follower's log may start within its first batch.
@@ -341,7 +346,7 @@ impl Log {
             if header.partition_leader_epoch.get() >= 0
                 && self.epochs.assign(header.partition_leader_epoch, began)
             {
-                self.unsynced.epochs();
+                self.unsynced.record_epoch_change();
             }
         }
         for batch in produced.iter().filter(|batch| batch.producer_id != ProducerId::NONE) {
@@ -350,7 +355,7 @@ impl Log {
                 self.active.segment().record_aborted(aborted);
             }
         }
-        self.offsets.end = ends(batches).1.next();
+        self.offsets.end = first_and_last_offset(batches).1.next();
         self.offsets.check();
         self.producers.advance_end(self.offsets.end);
         self.active_since.get_or_insert(now);
@@ -359,7 +364,7 @@ impl Log {
 }
 
 /// Returns the first and the last offset of the batches. There must be at least one batch.
-fn ends(batches: &[StampedBatch]) -> (Offset, Offset) {
+fn first_and_last_offset(batches: &[StampedBatch]) -> (Offset, Offset) {
     let first = batches.first().map(|batch| batch.header.base_offset);
     let last = batches.last().map(|batch| batch.header.last_offset());
     first.zip(last).expect("an append has a batch")

@@ -19,9 +19,9 @@ use super::append::AppendError;
 use super::{Log, Removal, Sealed};
 use crate::compact::rewrite::Step;
 use crate::compact::schedule::{DirtyRange, Policy};
-use crate::compact::swap::Old;
+use crate::compact::swap::OldFiles;
 use crate::compact::{
-    CompactError, CompactionLimits, CompactionPass, LastRecord, Segment as Facts, Swap, ThrottleFn,
+    CompactError, CompactionLimits, CompactionPass, LastRecord, SegmentSummary, Swap, ThrottleFn,
 };
 use crate::disk::{AnyDisk, Disk, is_resource_exhausted};
 use crate::segment::txn_index::AbortedTransaction;
@@ -82,11 +82,11 @@ impl Log {
         let disk = self.disk().clone();
         let swapped = swap
             .commit(&disk, &sync_dir)
-            .and_then(|()| swap.install(&disk, &sync_dir, Old::Retire));
+            .and_then(|()| swap.install(&disk, &sync_dir, OldFiles::Retire));
         swapped.map_err(|error| self.disk_error(error))?;
         let size = swap.stats().bytes_after;
         let segment = Segment::existing(&self.files, &self.dir, swap.base(), size, 0, 0);
-        segment.sealed(size);
+        segment.mark_trimmed(size);
         segment.save_aborted_checksum();
         segment.set_snapshot_bytes(
             self.sealed.get(first).map_or(0, |old| old.segment.snapshot_bytes()),
@@ -120,8 +120,8 @@ impl Compaction {
         now: TimestampMs,
         policy: &Policy,
     ) -> io::Result<DirtyRange> {
-        let facts = self.facts(policy.lag_ms_min > 0 || policy.lag_ms_max < i64::MAX)?;
-        Ok(DirtyRange::of(&facts, cleaner_point, self.up_to, now, policy))
+        let summaries = self.summaries(policy.lag_ms_min > 0 || policy.lag_ms_max < i64::MAX)?;
+        Ok(DirtyRange::of(&summaries, cleaner_point, self.up_to, now, policy))
     }
 
     /// Runs one round. This blocks for a long time. `swap_in` is called for each rewritten group,
@@ -132,11 +132,11 @@ impl Compaction {
         &self,
         dirty_range: DirtyRange,
         now: TimestampMs,
-        rules: CompactionLimits,
+        limits: CompactionLimits,
         throttle: ThrottleFn<'_>,
         swap_in: impl FnMut(&Swap) -> ControlFlow<()>,
     ) -> Result<Option<Offset>, CompactError> {
-        match self.run_to_end(dirty_range, now, rules, throttle, swap_in) {
+        match self.run_to_end(dirty_range, now, limits, throttle, swap_in) {
             Err(CompactError::Stopped) => Ok(None),
             result => result,
         }
@@ -146,13 +146,13 @@ impl Compaction {
         &self,
         dirty_range: DirtyRange,
         now: TimestampMs,
-        rules: CompactionLimits,
+        limits: CompactionLimits,
         throttle: ThrottleFn<'_>,
         mut swap_in: impl FnMut(&Swap) -> ControlFlow<()>,
     ) -> Result<Option<Offset>, CompactError> {
-        let segments = self.facts(false)?;
+        let segments = self.summaries(false)?;
         let aborted = self.aborted()?;
-        let round = CompactionPass {
+        let pass = CompactionPass {
             disk: &self.disk,
             dir: &self.dir,
             segments: &segments,
@@ -160,11 +160,11 @@ impl Compaction {
             aborted: &aborted,
             producers: &self.producers,
             now,
-            rules,
+            limits,
             throttle,
         };
-        let map = round.read()?;
-        let mut rewriter = round.rewriter(&map);
+        let map = pass.read()?;
+        let mut rewriter = pass.rewriter(&map);
         while let Some(step) = rewriter.next_group()? {
             let Step::Swap(swap) = step else { continue };
             if swap_in(&swap).is_break() {
@@ -176,17 +176,17 @@ impl Compaction {
     }
 
     /// Returns the segments' properties for the schedule, with timestamps only if they are needed.
-    fn facts(&self, with_timestamps: bool) -> io::Result<Vec<Facts>> {
-        let facts = |source: &View| {
+    fn summaries(&self, with_timestamps: bool) -> io::Result<Vec<SegmentSummary>> {
+        let summaries = |source: &View| {
             let timestamps =
                 if with_timestamps { Self::timestamps(source)? } else { Default::default() };
             let (first_timestamp, largest_timestamp) = timestamps;
             let base = source.segment.base();
             let end = source.end;
             let bytes = source.size;
-            Ok(Facts { base, end, bytes, first_timestamp, largest_timestamp })
+            Ok(SegmentSummary { base, end, bytes, first_timestamp, largest_timestamp })
         };
-        self.sealed.iter().map(facts).collect()
+        self.sealed.iter().map(summaries).collect()
     }
 
     fn timestamps(source: &View) -> io::Result<(TimestampMs, TimestampMs)> {

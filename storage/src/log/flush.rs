@@ -100,7 +100,7 @@ impl Log {
             dir: self.dir.clone(),
             sealed: unsynced.sealed.clone(),
             active: (self.active.segment().clone(), self.active.file()),
-            ahead: self.active.ahead(),
+            ahead: self.active.prefault_task(),
             names: unsynced.names,
             epochs: unsynced.epochs.then(|| self.epochs.to_text()),
             snapshot: unsynced.snapshot.clone(),

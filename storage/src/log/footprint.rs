@@ -34,7 +34,7 @@ impl Log {
         let sealed = self.sealed.space(|sealed| self.space_of(sealed));
         Footprint {
             needed_bytes: sealed + self.with_indexes(self.active.size()),
-            preallocated_bytes: self.active.surplus(),
+            preallocated_bytes: self.active.preallocated_bytes(),
             has_deleted_records: self
                 .segments()
                 .next()

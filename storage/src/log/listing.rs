@@ -38,7 +38,7 @@ pub(super) struct Listing {
     swaps: Vec<FileKind>,
     /// Files that are no longer needed.
     pub(super) leftovers: Vec<String>,
-    pub(super) identity: bool,
+    pub(super) has_partition_metadata: bool,
     pub(super) topic_id: Option<TopicId>,
     pub(super) epochs: bool,
     pub(super) id: Option<LogId>,
@@ -59,7 +59,7 @@ impl Listing {
         let mut listing = Self::default();
         for entry in disk.list(dir)?.into_iter().filter(|entry| !entry.is_dir) {
             let Some(name) = FileName::parse(&entry.name) else {
-                listing.identity |= entry.name == partition_metadata::FILE_NAME;
+                listing.has_partition_metadata |= entry.name == partition_metadata::FILE_NAME;
                 listing.suspects.extend(suspect::parse(&entry.name));
                 listing.epochs |= entry.name == epoch::FILE_NAME;
                 // Later ids sort last.
@@ -129,14 +129,14 @@ impl Listing {
 }
 
 impl FoundSegment {
-    pub(super) fn sealed(self) -> Sealed {
-        self.segment.sealed(self.len);
+    pub(super) fn into_sealed(self) -> Sealed {
+        self.segment.mark_trimmed(self.len);
         Sealed { segment: self.segment, size: self.len }
     }
 }
 
 /// Creates the directory durably.
-fn make(disk: &AnyDisk, dir: &Path) -> io::Result<Listing> {
+fn create_dir(disk: &AnyDisk, dir: &Path) -> io::Result<Listing> {
     disk.create_dir(dir)?;
     if let Some(parent) = dir.parent() {
         disk.sync_dir(parent)?;
@@ -149,7 +149,7 @@ fn make(disk: &AnyDisk, dir: &Path) -> io::Result<Listing> {
 pub(super) fn prepare(
     disk: &AnyDisk,
     dir: &Path,
-    opening: &OpenContext,
+    context: &OpenContext,
     fresh: Option<LogId>,
 ) -> Result<Listing, OpenError> {
     let found = match Listing::read(disk, dir) {
@@ -158,9 +158,9 @@ pub(super) fn prepare(
     };
     // A log that had records always has a segment, even after deletions and truncations. If a new
     // one were created here, the log would seem to have always been empty.
-    let had_records = opening.recovery_point > opening.log_start_offset;
+    let had_records = context.recovery_point > context.log_start_offset;
     if had_records && !found.as_ref().is_some_and(Listing::has_segment) {
-        return Err(OpenError::Gone { up_to: opening.recovery_point });
+        return Err(OpenError::Gone { up_to: context.recovery_point });
     }
     let mut listing = match found {
         Some(listing) if listing.swaps.is_empty() => listing,
@@ -170,26 +170,27 @@ pub(super) fn prepare(
             compact::swap::finish(disk, dir)?;
             Listing::read(disk, dir)?
         }
-        None => make(disk, dir)?,
+        None => create_dir(disk, dir)?,
     };
     for name in &listing.leftovers {
         disk.remove_file(&dir.join(name))?;
     }
-    let found = if listing.identity { partition_metadata::read(disk, dir)? } else { None };
-    if let (Some(expected), Some(found)) = (opening.topic_id, found)
+    let found =
+        if listing.has_partition_metadata { partition_metadata::read(disk, dir)? } else { None };
+    if let (Some(expected), Some(found)) = (context.topic_id, found)
         && expected != found
     {
         return Err(OpenError::TopicId { expected, found });
     }
-    listing.topic_id = found.or(opening.topic_id);
+    listing.topic_id = found.or(context.topic_id);
     listing.fresh = listing.logs.is_empty();
     if listing.fresh {
-        let base = opening.log_start_offset;
+        let base = context.log_start_offset;
         disk.open(&FileKind::Log.path(dir, base), OpenMode::Create)?;
         listing.logs.insert(base, 0);
         listing.id = listing.id.or_else(|| fresh.filter(|id| id.create(disk, dir).is_ok()));
     }
-    match (opening.topic_id, found) {
+    match (context.topic_id, found) {
         // This also syncs the directory.
         (Some(id), None) => partition_metadata::write(disk, dir, id)?,
         _ if listing.fresh => disk.sync_dir(dir)?,

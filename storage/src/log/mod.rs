@@ -130,12 +130,12 @@ pub struct Log {
     /// The offset from which records may be missing or wrong.
     suspect: Option<Offset>,
     /// The index of the sealed segment that [`Log::evict_idle`] visited last.
-    idle_evicted: usize,
+    eviction_cursor: usize,
     /// True if a segment was handed to a reader since the last call of [`Log::evict_idle`].
     was_read: AtomicBool,
     /// The number of further calls of [`Log::evict_idle`] after which a quiet log has released
     /// everything.
-    coolings_left: usize,
+    evictions_left: usize,
     /// Set when a sync or a write fails; never cleared.
     failed: Arc<AtomicBool>,
 }
@@ -237,7 +237,7 @@ impl Log {
     /// Changes the configuration. This affects the next append.
     pub fn set_config(&mut self, config: LogConfig) {
         self.config = config;
-        self.sealed.forget_sums();
+        self.sealed.invalidate_sums();
         self.active.set_limits(config.limits());
     }
 
@@ -285,14 +285,16 @@ impl Log {
         let synced = self.offsets.flushed == self.offsets.end;
         let is_cold = self.active.evict_idle(synced);
         // A reader may open its indexes after this call, so another full turn must follow.
-        self.coolings_left = if std::mem::take(self.was_read.get_mut()) || !is_cold {
+        self.evictions_left = if std::mem::take(self.was_read.get_mut()) || !is_cold {
             self.sealed.len() / EVICTED_AT_ONCE + 1
         } else {
-            self.coolings_left.saturating_sub(1)
+            self.evictions_left.saturating_sub(1)
         };
         for _ in 0..self.sealed.len().min(EVICTED_AT_ONCE) {
-            self.idle_evicted = (self.idle_evicted + 1) % self.sealed.len();
-            let Some(Sealed { segment, .. }) = self.sealed.get(self.idle_evicted) else { continue };
+            self.eviction_cursor = (self.eviction_cursor + 1) % self.sealed.len();
+            let Some(Sealed { segment, .. }) = self.sealed.get(self.eviction_cursor) else {
+                continue;
+            };
             if segment.evict_idle_indexes() > 0 {
                 self.unsynced.save_indexes(segment);
             }
@@ -301,7 +303,7 @@ impl Log {
 
     /// Returns whether a log that has not changed since [`Log::evict_idle`] needs another call.
     pub fn is_warm(&self) -> bool {
-        self.coolings_left > 0 || self.was_read.load(Ordering::Relaxed)
+        self.evictions_left > 0 || self.was_read.load(Ordering::Relaxed)
     }
 
     /// Releases preallocated space, for use when the disk or a quota is nearly full. This blocks,

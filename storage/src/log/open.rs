@@ -58,13 +58,13 @@ impl Log {
         files: &OpenFiles,
         dir: &Path,
         config: LogConfig,
-        opening: OpenContext,
+        context: OpenContext,
     ) -> Result<(Self, Recovery), OpenError> {
         let dir = &dir.into();
         let config = &config;
-        let opening = &opening;
+        let context = &context;
         let replayed = Replayed::default();
-        Loader { files, dir, config, opening, fresh: None, replayed, scans_all: false }.open()
+        Loader { files, dir, config, context, fresh: None, replayed, scans_all: false }.open()
     }
 
     /// Like [`Log::open`], for a log that uses the journal of its log dir. It first replays the
@@ -73,16 +73,16 @@ impl Log {
         files: &OpenFiles,
         dir: &Path,
         config: LogConfig,
-        opening: OpenContext,
+        context: OpenContext,
         (journal, fresh): (&Journal<T>, LogId),
     ) -> Result<(Self, Recovery), OpenError> {
-        let times = (!opening.clean_shutdown).then(|| times_after(files.disk(), dir, opening.now));
+        let times = (!context.clean_shutdown).then(|| times_after(files.disk(), dir, context.now));
         let replayed = journal.replay(files, dir)?;
         let dir = &dir.into();
         let config = &config;
-        let opening = &opening;
+        let context = &context;
         let loader =
-            Loader { files, dir, config, opening, fresh: Some(fresh), replayed, scans_all: false };
+            Loader { files, dir, config, context, fresh: Some(fresh), replayed, scans_all: false };
         loader.open().inspect(|(log, _)| log.keep_write_times(&times.unwrap_or_default()))
     }
 
@@ -94,7 +94,7 @@ impl Log {
             // the epochs from the batches.
             Err(WriteFileError::Write(error)) if is_resource_exhausted(&error) => {
                 if_exists(self.disk().remove_file(&path))?;
-                self.unsynced.epochs();
+                self.unsynced.record_epoch_change();
             }
             written => written?,
         }
@@ -107,7 +107,7 @@ pub(super) struct Loader<'a> {
     pub(super) files: &'a OpenFiles,
     pub(super) dir: &'a Arc<Path>,
     pub(super) config: &'a LogConfig,
-    pub(super) opening: &'a OpenContext,
+    pub(super) context: &'a OpenContext,
     /// An unused id, if the log has a journal.
     fresh: Option<LogId>,
     replayed: Replayed,
@@ -126,15 +126,15 @@ impl Loader<'_> {
 
     /// Returns the offset below which all records are known to have been durable.
     pub(super) fn durable(&self) -> Offset {
-        self.opening.recovery_point.max(self.replayed.durable)
+        self.context.recovery_point.max(self.replayed.durable)
     }
 
     fn load(&self) -> Result<(Log, Recovery), OpenError> {
-        let listing = prepare(self.files.disk(), self.dir, self.opening, self.fresh)?;
+        let listing = prepare(self.files.disk(), self.dir, self.context, self.fresh)?;
         let epochs = load_epochs(self.files.disk(), self.dir, listing.epochs)?;
         let stored = epochs.clone();
         let segments = listing.segments(self.files, self.dir);
-        let loaded = if (self.opening.clean_shutdown || listing.fresh) && !self.scans_all {
+        let loaded = if (self.context.clean_shutdown || listing.fresh) && !self.scans_all {
             self.load_clean(segments, epochs)?
         } else {
             self.recover(segments, epochs)?
@@ -157,11 +157,11 @@ impl Loader<'_> {
             Ok((_, Some(last))) if epochs.contradicts(&last) => self.recover(segments, None),
             Ok((found, batch)) => {
                 let end = batch.map_or(last.segment.base(), |batch| batch.next_offset());
-                if ![Offset::ZERO, end].contains(&self.opening.recovery_point) {
+                if ![Offset::ZERO, end].contains(&self.context.recovery_point) {
                     return self.recover(segments, Some(epochs));
                 }
                 let active = segments.pop().expect("there is a last one");
-                let sealed = segments.into_iter().map(FoundSegment::sealed).collect();
+                let sealed = segments.into_iter().map(FoundSegment::into_sealed).collect();
                 let active = Writer::new(active.segment, self.config.limits(), found);
                 Ok(Recovered { sealed, active, end, epochs, report: Recovery::default() })
             }
@@ -180,8 +180,8 @@ impl Loader<'_> {
     ) -> Result<(Log, Recovery), OpenError> {
         let Recovered { sealed, active, end, epochs, mut report } = loaded;
         let first = sealed.front().map_or(active.base(), |first| first.segment.base());
-        let start = self.opening.log_start_offset.max(first);
-        let active_since = active.began(self.opening.now);
+        let start = self.context.log_start_offset.max(first);
+        let active_since = active.first_append_time(self.context.now);
         let mut log = Log {
             files: self.files.clone(),
             dir: self.dir.clone(),
@@ -202,9 +202,9 @@ impl Loader<'_> {
             lost: None,
             beyond_repair: Vec::new(),
             suspect: listing.suspects.iter().copied().chain(report.suspect).min(),
-            idle_evicted: 0,
+            eviction_cursor: 0,
             was_read: true.into(),
-            coolings_left: 0,
+            evictions_left: 0,
             failed: Arc::default(),
         };
         log.epochs.truncate_from_end(end);
@@ -212,7 +212,7 @@ impl Loader<'_> {
         if log.epochs != stored.cloned().unwrap_or_default() {
             log.save_recovered_epochs()?;
         }
-        log.load_producers(&listing.snapshots, self.opening.clean_shutdown, self.opening.now)?;
+        log.load_producers(&listing.snapshots, self.context.clean_shutdown, self.context.now)?;
         log.check_segments(&listing.orphaned_txn_files)?;
         if start > end {
             // The log start offset lies beyond the end, so no record is left. No checkpoint has to
@@ -232,7 +232,7 @@ impl Loader<'_> {
     /// Returns the range of records that the checkpoints cover but the files lack. The files begin
     /// at `first` and end at `end`.
     fn lost(&self, first: Offset, end: Offset) -> Option<Lost> {
-        let OpenContext { clean_shutdown, log_start_offset: start, .. } = *self.opening;
+        let OpenContext { clean_shutdown, log_start_offset: start, .. } = *self.context;
         let behind = Lost { from: end.max(start), up_to: self.durable() };
         // The checkpointed start offset is reliable only after a clean shutdown, since retention
         // may have advanced it after the last checkpoint. A start offset of 0 means that the

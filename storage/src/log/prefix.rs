@@ -66,7 +66,7 @@ impl SharedSegment {
         let view = &self.view;
         let access = Access::Blocking;
         let Some(first) = view.first_from(0, access, |_| true)? else { return Ok(view.end) };
-        let near = view.cut(&first, position, access)?;
+        let near = view.last_batch_end(&first, position, access)?;
         let found = view.first_from(near, access, |batch| batch.position >= position)?;
         Ok(found.map_or(view.end, |batch| batch.header.base_offset))
     }

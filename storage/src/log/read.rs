@@ -140,8 +140,8 @@ impl ReadPlan {
             Plan::Nothing => 0,
             Plan::Located(located) => located.range.end - located.range.start,
             Plan::Search(search) => {
-                let there = search.views.iter().map(|view| view.size).sum::<u64>();
-                search.tail_len.unwrap_or(there).min(search.limits.max_bytes as u64)
+                let total_bytes = search.views.iter().map(|view| view.size).sum::<u64>();
+                search.tail_len.unwrap_or(total_bytes).min(search.limits.max_bytes as u64)
             }
         };
         usize::try_from(bytes).unwrap_or(usize::MAX)
@@ -230,7 +230,7 @@ fn end(
     } else if limit <= wanted {
         Ok(Some(limit))
     } else {
-        view.cut(first, wanted, access).map(|end| Some(end.min(limit)))
+        view.last_batch_end(first, wanted, access).map(|end| Some(end.min(limit)))
     }
 }
 
@@ -271,14 +271,14 @@ impl Located {
         let mut bytes = vec![0; usize::try_from(end - start).map_err(io::Error::other)?];
         let file = self.segment.log().file()?;
         crate::disk::read_exact_at(&file, &mut bytes, start)?;
-        self.make_room(&file);
+        self.evict_behind(&file);
         Ok(bytes.into())
     }
 
     /// Drops the data behind this reader from the page cache if memory is short. Data that had to
     /// be loaded is old and unlikely to be read again. Keeping it would evict recent records that
     /// other clients need.
-    fn make_room(&self, file: &AnyFile) {
+    fn evict_behind(&self, file: &AnyFile) {
         let end = self.range.start.saturating_sub(KEPT_BEHIND);
         if end == 0 || !self.segment.disk().is_memory_short() {
             return;

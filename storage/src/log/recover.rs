@@ -27,7 +27,7 @@ use super::epoch::{EpochCache, EpochStart};
 use super::listing::FoundSegment;
 use super::open::Loader;
 use super::open_error::OpenError;
-use super::scan::{End, Rules, Scan};
+use super::scan::{BatchBounds, Scan, ScanEnd};
 use super::{Sealed, salvage, suspect};
 use crate::disk::{Disk, DiskFile};
 use crate::segment::index::OffsetEntry;
@@ -97,14 +97,14 @@ struct Scanned {
     /// The end of the data.
     size: u64,
     /// The rules for the next batch.
-    next: Rules,
-    end: End,
+    next: BatchBounds,
+    end: ScanEnd,
     /// The position and the rules of the invalid batch, if the end is broken.
-    culprit: (u64, Rules),
+    culprit: (u64, BatchBounds),
     /// The start of the first unexplained gap.
     gap: Option<Offset>,
     /// The position and the rules of the last batch, if it follows any gap.
-    last_gap: Option<(u64, Rules)>,
+    last_gap: Option<(u64, BatchBounds)>,
     first_timestamp: Option<TimestampMs>,
     indexer: Indexer,
 }
@@ -115,23 +115,24 @@ impl Loader<'_> {
         mut segments: Vec<FoundSegment>,
         epochs: Option<EpochCache>,
     ) -> Result<Recovered, OpenError> {
-        let point = match self.opening.clean_shutdown {
+        let recovery_point = match self.context.clean_shutdown {
             _ if self.scans_all => Offset::ZERO,
             // The shutdown was clean, but the last segment turned out to be suspect.
             true => segments.last().map_or(Offset::ZERO, |last| last.segment.base()),
-            false => self.opening.recovery_point,
+            false => self.context.recovery_point,
         };
-        let before = segments.partition_point(|found| found.segment.base() < point);
+        let before = segments.partition_point(|found| found.segment.base() < recovery_point);
         let first = before.saturating_sub(1);
         let stored = self.known_epochs(&segments, first, epochs)?;
         let mut epochs = Epochs { found: stored.clone(), stored };
         let mut report = Recovery::default();
-        let (found, end) = self.scan(&mut segments, first, point, &mut epochs, &mut report)?;
+        let (found, end) =
+            self.scan(&mut segments, first, recovery_point, &mut epochs, &mut report)?;
         // The process may have ended between the creation of a segment and the sync of its name.
         self.files.disk().sync_dir(self.dir)?;
         let active = segments.pop().expect("the one that was scanned last").segment;
         let active = Writer::new(active, self.config.limits(), found);
-        let sealed = segments.into_iter().map(FoundSegment::sealed).collect();
+        let sealed = segments.into_iter().map(FoundSegment::into_sealed).collect();
         Ok(Recovered { sealed, active, end, epochs: epochs.found, report })
     }
 
@@ -141,7 +142,7 @@ impl Loader<'_> {
         &self,
         segments: &mut Vec<FoundSegment>,
         mut at: usize,
-        point: Offset,
+        recovery_point: Offset,
         epochs: &mut Epochs,
         report: &mut Recovery,
     ) -> Result<(WriterState, Offset), OpenError> {
@@ -150,8 +151,8 @@ impl Loader<'_> {
         loop {
             let next = segments.get(at + 1);
             let segment = segments.get(at).expect("the last one ends the loop");
-            let from = Rules::new(segment.segment.base(), epoch);
-            let scanned = self.scan_segment(segment, point, from, epochs)?;
+            let from = BatchBounds::new(segment.segment.base(), epoch);
+            let scanned = self.scan_segment(segment, recovery_point, from, epochs)?;
             report.scanned_bytes += scanned.size - scanned.from;
             let is_newest = next.is_none();
             let continues = next.is_some_and(|next| scanned.is_followed_by(next, segment.len));
@@ -159,7 +160,7 @@ impl Loader<'_> {
             let gap = scanned.gap.or_else(|| self.gap(scanned.next.expected, next_base?));
             // Even in a compacted log, only a later batch or the checkpoint confirms the offset of
             // a batch after a gap.
-            let is_confirmed = continues || scanned.next.expected == self.opening.recovery_point;
+            let is_confirmed = continues || scanned.next.expected == self.context.recovery_point;
             let unconfirmed = scanned.last_gap.filter(|_| !is_confirmed);
             if let Some(gap) = gap.or(unconfirmed.map(|(_, rules)| rules.expected)) {
                 self.mark_suspect(gap, report)?;
@@ -167,8 +168,8 @@ impl Loader<'_> {
             let overlaps =
                 |next: &FoundSegment| next.len > 0 && next.segment.base() < scanned.next.expected;
             let culprit = match scanned.end {
-                End::Broken => Some(scanned.culprit),
-                End::Clean => unconfirmed.filter(|_| next.is_some_and(overlaps)),
+                ScanEnd::Broken => Some(scanned.culprit),
+                ScanEnd::Clean => unconfirmed.filter(|_| next.is_some_and(overlaps)),
             };
             if let Some(culprit) = culprit
                 && self.salvage(segments, at, culprit, report)?
@@ -180,10 +181,10 @@ impl Loader<'_> {
                 self.files.disk().sync_dir(self.dir)?;
             }
             let segment = segments.get_mut(at).expect("it was scanned");
-            if scanned.end == End::Broken {
+            if scanned.end == ScanEnd::Broken {
                 removed_bytes += segment.len - scanned.size;
             }
-            let Rules { expected: end, epoch: latest, .. } = scanned.next;
+            let BatchBounds { expected: end, epoch: latest, .. } = scanned.next;
             let found = update_files(segment, scanned, is_newest)?;
             if !continues {
                 report.truncated =
@@ -200,7 +201,7 @@ impl Loader<'_> {
         &self,
         segments: &mut Vec<FoundSegment>,
         at: usize,
-        (position, rules): (u64, Rules),
+        (position, rules): (u64, BatchBounds),
         report: &mut Recovery,
     ) -> Result<bool, OpenError> {
         let next_base = segments.get(at + 1).map(|next| next.segment.base());
@@ -218,20 +219,20 @@ impl Loader<'_> {
         if found.len == 0 {
             segments.remove(at).segment.remove()?;
         }
-        let from = from.max(self.opening.log_start_offset);
+        let from = from.max(self.context.log_start_offset);
         report.lost = report.lost.or((from < up_to).then_some(Lost { from, up_to }));
         Ok(true)
     }
 
     fn mark_suspect(&self, from: Offset, report: &mut Recovery) -> std::io::Result<()> {
-        let from = from.max(self.opening.log_start_offset);
+        let from = from.max(self.context.log_start_offset);
         suspect::mark(self.files.disk(), self.dir, &mut report.suspect, from)
     }
 
     /// Returns the start of the gap between two offsets, unless compaction or a deletion explains
     /// it.
     fn gap(&self, from: Offset, to: Offset) -> Option<Offset> {
-        (!self.config.compact && from.max(self.opening.log_start_offset) < to).then_some(from)
+        (!self.config.compact && from.max(self.context.log_start_offset) < to).then_some(from)
     }
 
     /// Returns the epochs that are known before the scan. Without the checkpoint file, they are
@@ -260,32 +261,32 @@ impl Loader<'_> {
     fn scan_segment(
         &self,
         found: &FoundSegment,
-        point: Offset,
-        from: Rules,
+        recovery_point: Offset,
+        from: BatchBounds,
         epochs: &mut Epochs,
     ) -> Result<Scanned, OpenError> {
         let interval = u64::from(self.config.index_interval_bytes);
         let FoundSegment { segment, len } = found;
         let file = segment.log().file()?;
         file.forget_cached(0..u64::MAX)?;
-        let (mut indexer, position, from) = begin(segment, *len, point, from, interval)?;
+        let (mut indexer, position, from) = begin(segment, *len, recovery_point, from, interval)?;
         epochs.found.truncate_from_end(from.expected);
-        let mut behind = from.expected;
+        let mut previous_end = from.expected;
         let mut scan = Scan::new(file, position, from)?;
         let mut first = None;
         let mut gap = None;
         let mut last_gap = None;
         while let Some(batch) = scan.next()? {
             first.get_or_insert(batch);
-            gap = gap.or_else(|| self.gap(behind, batch.header.base_offset));
-            let before = (batch.position, Rules { expected: behind, ..from });
-            last_gap = (behind < batch.header.base_offset).then_some(before);
+            gap = gap.or_else(|| self.gap(previous_end, batch.header.base_offset));
+            let before = (batch.position, BatchBounds { expected: previous_end, ..from });
+            last_gap = (previous_end < batch.header.base_offset).then_some(before);
             indexer.add(&batch);
-            epochs.note(&batch, behind);
-            behind = batch.header.next_offset();
+            epochs.record_batch(&batch, previous_end);
+            previous_end = batch.header.next_offset();
         }
         let size = scan.position();
-        let next = scan.rules();
+        let next = scan.bounds();
         let end = scan.end();
         if position > 0 {
             first = Walk::new(segment, 0, size, Access::Blocking).next()?;
@@ -297,7 +298,7 @@ impl Loader<'_> {
             size,
             next,
             end,
-            culprit: scan.culprit(),
+            culprit: scan.invalid_batch(),
             gap,
             last_gap,
             first_timestamp,
@@ -311,8 +312,8 @@ impl Scanned {
     fn is_followed_by(&self, next: &FoundSegment, len: u64) -> bool {
         let base = next.segment.base();
         let expected = self.next.expected;
-        if self.end == End::Broken || base <= expected {
-            return self.end == End::Clean && base == expected;
+        if self.end == ScanEnd::Broken || base <= expected {
+            return self.end == ScanEnd::Clean && base == expected;
         }
         let is_whole = self.size == len && self.size > 0;
         // If the next segment is damaged, its own scan handles that.
@@ -332,7 +333,7 @@ fn update_files(
     let FoundSegment { segment, len } = found;
     let Scanned { size, end, first_timestamp, indexer, .. } = scanned;
     let file = segment.log().file()?;
-    if size < *len && !(is_newest && end == End::Clean) {
+    if size < *len && !(is_newest && end == ScanEnd::Clean) {
         file.set_len(size)?;
         *len = size;
     }
@@ -356,10 +357,10 @@ fn update_files(
 fn begin(
     segment: &std::sync::Arc<Segment>,
     len: u64,
-    point: Offset,
-    from: Rules,
+    recovery_point: Offset,
+    from: BatchBounds,
     interval: u64,
-) -> Result<(Indexer, u64, Rules), OpenError> {
+) -> Result<(Indexer, u64, BatchBounds), OpenError> {
     let mut indexer = Indexer::new(interval);
     let path = segment.path(FileKind::TimeIndex);
     let mut times: Vec<TimeEntry> =
@@ -367,7 +368,7 @@ fn begin(
     let Some(reach) = times.last().map(|time| time.offset) else { return Ok((indexer, 0, from)) };
     let path = segment.path(FileKind::OffsetIndex);
     let below = |entry: &OffsetEntry| {
-        entry.last_offset < point && entry.last_offset <= reach && entry.position < len
+        entry.last_offset < recovery_point && entry.last_offset <= reach && entry.position < len
     };
     let offsets = read_entries(segment.disk(), &path, segment.base(), usize::MAX, below)?;
     let Some(entry) = offsets.last().copied() else { return Ok((indexer, 0, from)) };
@@ -377,17 +378,17 @@ fn begin(
     };
     times.retain(|time| time.offset <= entry.last_offset);
     indexer.resume(offsets, times);
-    Ok((indexer, entry.position, Rules { expected: header.base_offset, ..from }))
+    Ok((indexer, entry.position, BatchBounds { expected: header.base_offset, ..from }))
 }
 
 impl Epochs {
-    /// Notes the epoch of a batch. `behind` is the end offset of the previous batch.
-    fn note(&mut self, batch: &PositionedHeader, behind: Offset) {
+    /// Notes the epoch of a batch. `previous_end` is the end offset of the previous batch.
+    fn record_batch(&mut self, batch: &PositionedHeader, previous_end: Offset) {
         let at = batch.header.base_offset;
         // If the first records of an epoch were compacted away, only the checkpoint file still
         // records its start.
         let is_between = |start: &&EpochStart| {
-            (behind..at).contains(&start.start_offset)
+            (previous_end..at).contains(&start.start_offset)
                 && start.epoch <= batch.header.partition_leader_epoch
         };
         for start in self.stored.starts().iter().filter(is_between) {

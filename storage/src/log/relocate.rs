@@ -126,7 +126,7 @@ impl Log {
         self.journaling.id = None;
         for sealed in self.sealed.iter_mut() {
             sealed.segment = sealed.segment.relocated(&self.dir);
-            sealed.segment.sealed(sealed.size);
+            sealed.segment.mark_trimmed(sealed.size);
         }
         self.active = self.active.relocated(&self.dir);
         Ok(())

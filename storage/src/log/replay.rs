@@ -71,7 +71,7 @@ impl Log {
     /// Rebuilds the transaction index of the segment with this base offset from the batches. This
     /// blocks.
     pub fn rebuild_aborted(&mut self, base: Offset) -> Result<(), OpenError> {
-        self.sealed.drop_catalog();
+        self.sealed.invalidate_catalog();
         let now = TimestampMs::default();
         let mut producers = self.load_snapshot(&self.snapshots()?, base, now)?;
         let from = producers.end();
@@ -122,7 +122,7 @@ impl Log {
     /// transactions. Index entries before that point are already correct, since the snapshot was
     /// written after them.
     fn replay_producers(&mut self, now: TimestampMs) -> Result<(), OpenError> {
-        self.sealed.drop_catalog();
+        self.sealed.invalidate_catalog();
         let from = self.producers.end();
         let views: Vec<_> = self.views_from(from).collect();
         let mut has_changed = false;

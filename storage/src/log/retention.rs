@@ -74,7 +74,7 @@ impl Log {
             space += self.space_of(&oldest);
         }
         if segments > 0 {
-            self.unsynced.names();
+            self.unsynced.record_name_change();
         }
         let removal =
             Removal::new(self.disk().clone(), paths, space, self.config.file_delete_delay());

@@ -16,7 +16,7 @@ use protocol::crc32c::crc32c;
 use protocol::ids::Offset;
 
 use super::listing::FoundSegment;
-use super::scan::Rules;
+use super::scan::BatchBounds;
 use crate::disk::{AnyFile, Disk, DiskFile, OpenMode, read_exact_at};
 use crate::files::OpenFiles;
 use crate::segment::name::FileKind;
@@ -30,7 +30,7 @@ const TRAILING_ZEROS: u64 = 8;
 
 /// Damaged bytes in a segment.
 #[derive(Debug)]
-pub(super) struct Damaged {
+pub(super) struct DamagedRange {
     pub(super) bytes: Range<u64>,
     /// The base offset of the intact batch that follows them, if there is one.
     pub(super) resumes_at: Option<Offset>,
@@ -41,14 +41,14 @@ pub(super) struct Damaged {
 pub(super) fn find_damage(
     file: &Arc<AnyFile>,
     at: u64,
-    rules: Rules,
+    bounds: BatchBounds,
     was_durable: bool,
-) -> io::Result<Option<Damaged>> {
+) -> io::Result<Option<DamagedRange>> {
     let len = file.size()?;
-    let hole = first_hole(file, at..len, rules.expected)?;
+    let hole = first_hole(file, at..len, bounds.expected)?;
     let searched = at + 1..if was_durable { len } else { hole };
-    if let Some((position, offset)) = next_batch(file, searched, len, rules)? {
-        return Ok(Some(Damaged { bytes: at..position, resumes_at: Some(offset) }));
+    if let Some((position, offset)) = next_batch(file, searched, len, bounds)? {
+        return Ok(Some(DamagedRange { bytes: at..position, resumes_at: Some(offset) }));
     }
     let header = BatchHeader::read(&read(file, at..len.min(at + HEADER_LEN as u64))?);
     let end = at + header.map_or(HEADER_LEN, |header| header.size_in_bytes()) as u64;
@@ -58,7 +58,7 @@ pub(super) fn find_damage(
     let is_damage = !is_torn
         || (was_durable && hole > at)
         || (has_length && has_flipped_length(file, at..len.min(hole + SECTOR))?);
-    Ok(is_damage.then_some(Damaged { bytes: at..hole, resumes_at: None }))
+    Ok(is_damage.then_some(DamagedRange { bytes: at..hole, resumes_at: None }))
 }
 
 /// Returns whether the range begins with an intact batch that only looks torn, because a bit of its
@@ -96,13 +96,13 @@ fn next_batch(
     file: &Arc<AnyFile>,
     range: Range<u64>,
     len: u64,
-    rules: Rules,
+    bounds: BatchBounds,
 ) -> io::Result<Option<(u64, Offset)>> {
     for start in range.clone().step_by(CHUNK as usize) {
         let end = range.end.min(start + CHUNK);
         let chunk = read(file, start..len.min(end + HEADER_LEN as u64))?;
         for (position, header) in (start..end).zip(chunk.windows(HEADER_LEN)) {
-            if let Some(header) = BatchHeader::read(header).ok().filter(|it| rules.allow(it))
+            if let Some(header) = BatchHeader::read(header).ok().filter(|it| bounds.allow(it))
                 && Batches::new(Arc::clone(file), position, len).next_intact().is_ok()
             {
                 return Ok(Some((position, header.base_offset)));
@@ -112,7 +112,7 @@ fn next_batch(
     Ok(None)
 }
 
-impl Damaged {
+impl DamagedRange {
     /// Keeps the bytes for the operator, in `<offset>.damaged`.
     pub(super) fn set_aside(&self, segment: &Segment, offset: Offset) -> io::Result<()> {
         let name = format!("{:020}.damaged", offset.get());

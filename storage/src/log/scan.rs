@@ -17,7 +17,7 @@ use crate::segment::{Batches, PositionedHeader, ScanItem};
 
 /// The rules for the next batch.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Rules {
+pub(super) struct BatchBounds {
     /// The lowest valid base offset.
     pub(super) expected: Offset,
     /// The highest offset that the indexes of the segment can hold.
@@ -28,7 +28,7 @@ pub(super) struct Rules {
 
 /// The reason why a segment's data ends.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum End {
+pub(super) enum ScanEnd {
     /// The file ends, or only zeros follow.
     Clean,
     /// The following data is not a valid next batch.
@@ -41,19 +41,30 @@ pub(super) struct Scan {
     batches: Batches,
     /// The end of the last valid batch.
     position: u64,
-    rules: Rules,
-    end: End,
+    bounds: BatchBounds,
+    end: ScanEnd,
     /// The position and the rules of the last batch, if it skipped offsets or raised the epoch.
-    leap: Option<(u64, Rules)>,
+    last_jump: Option<(u64, BatchBounds)>,
     /// The same, once the next batch has contradicted that leap.
-    false_leap: Option<(u64, Rules)>,
+    contradicted_jump: Option<(u64, BatchBounds)>,
 }
 
 impl Scan {
-    pub(super) fn new(file: Arc<AnyFile>, position: u64, rules: Rules) -> std::io::Result<Self> {
+    pub(super) fn new(
+        file: Arc<AnyFile>,
+        position: u64,
+        bounds: BatchBounds,
+    ) -> std::io::Result<Self> {
         let len = file.size()?;
         let batches = Batches::new(file, position, len);
-        Ok(Self { batches, position, rules, end: End::Clean, leap: None, false_leap: None })
+        Ok(Self {
+            batches,
+            position,
+            bounds,
+            end: ScanEnd::Clean,
+            last_jump: None,
+            contradicted_jump: None,
+        })
     }
 
     /// Returns the position of the next batch, or the end of the data.
@@ -61,18 +72,18 @@ impl Scan {
         self.position
     }
 
-    pub(super) fn rules(&self) -> Rules {
-        self.rules
+    pub(super) fn bounds(&self) -> BatchBounds {
+        self.bounds
     }
 
     /// Returns the position and the rules of the batch that has broken the scan. No checksum covers
     /// the offset and the epoch of a batch, so one that is too high shows only in the next batch.
-    pub(super) fn culprit(&self) -> (u64, Rules) {
-        self.false_leap.unwrap_or((self.position, self.rules))
+    pub(super) fn invalid_batch(&self) -> (u64, BatchBounds) {
+        self.contradicted_jump.unwrap_or((self.position, self.bounds))
     }
 
     /// Returns the reason why there is no next batch.
-    pub(super) fn end(&self) -> End {
+    pub(super) fn end(&self) -> ScanEnd {
         self.end
     }
 
@@ -89,7 +100,7 @@ impl Scan {
             Some(ScanItem::Damage { problem: BatchError::Magic(magic), position, .. })
                 if is_later(magic) =>
             {
-                let offsets = self.rules.expected..=self.rules.limit;
+                let offsets = self.bounds.expected..=self.bounds.limit;
                 if self.batches.offset_at(position)?.is_some_and(|it| offsets.contains(&it)) {
                     let what = "a record batch".to_owned();
                     return Err(OpenError::Newer { what, version: magic.to_string() });
@@ -104,7 +115,7 @@ impl Scan {
                 ..
             }) => {
                 if self.batches.has_message_at(position)? {
-                    return Err(OpenError::OldFormat { format, from: self.rules.expected });
+                    return Err(OpenError::OldFormat { format, from: self.bounds.expected });
                 }
                 None
             }
@@ -112,28 +123,28 @@ impl Scan {
             Some(_) => None,
         };
         let header = batch.map(|batch| *batch.header());
-        let Some(header) = header.filter(|header| self.rules.allow(header)) else {
-            self.false_leap =
-                self.leap.filter(|(_, rules)| header.is_some_and(|it| rules.allow(&it)));
-            self.end = End::Broken;
+        let Some(header) = header.filter(|header| self.bounds.allow(header)) else {
+            self.contradicted_jump =
+                self.last_jump.filter(|(_, bounds)| header.is_some_and(|it| bounds.allow(&it)));
+            self.end = ScanEnd::Broken;
             return Ok(None);
         };
-        self.leap = self.rules.is_leap(&header).then_some((self.position, self.rules));
-        let placed = PositionedHeader { position: self.position, header };
-        self.position = placed.end();
-        self.rules.expected = header.next_offset();
-        self.rules.epoch = header.partition_leader_epoch;
-        Ok(Some(placed))
+        self.last_jump = self.bounds.is_jump(&header).then_some((self.position, self.bounds));
+        let batch = PositionedHeader { position: self.position, header };
+        self.position = batch.end();
+        self.bounds.expected = header.next_offset();
+        self.bounds.epoch = header.partition_leader_epoch;
+        Ok(Some(batch))
     }
 }
 
-impl Rules {
+impl BatchBounds {
     /// Returns the rules for the first batch of a segment.
     pub(super) fn new(base: Offset, epoch: LeaderEpoch) -> Self {
         Self { expected: base, limit: Offset(base.get().saturating_add(i32::MAX.into())), epoch }
     }
 
-    fn is_leap(&self, header: &BatchHeader) -> bool {
+    fn is_jump(&self, header: &BatchHeader) -> bool {
         header.base_offset > self.expected || header.partition_leader_epoch > self.epoch
     }
 

@@ -27,7 +27,8 @@ impl SealedList {
         *self.bytes.get_or_init(|| self.segments.iter().map(|sealed| sealed.size).sum())
     }
 
-    /// Returns the space that their files take. Call [`Self::forget_sums`] when `space_of` changes.
+    /// Returns the space that their files take. Call [`Self::invalidate_sums`] when `space_of`
+    /// changes.
     pub(super) fn space(&self, space_of: impl Fn(&Sealed) -> u64) -> u64 {
         *self.space.get_or_init(|| self.segments.iter().map(space_of).sum())
     }
@@ -37,11 +38,11 @@ impl SealedList {
     }
 
     /// Drops the catalog. Call this before the transaction index of a sealed segment is replaced.
-    pub(super) fn drop_catalog(&mut self) {
+    pub(super) fn invalidate_catalog(&mut self) {
         self.catalog.take();
     }
 
-    pub(super) fn forget_sums(&mut self) {
+    pub(super) fn invalidate_sums(&mut self) {
         (self.bytes, self.space) = (OnceLock::new(), OnceLock::new());
     }
 }
@@ -56,8 +57,8 @@ impl Deref for SealedList {
 
 impl DerefMut for SealedList {
     fn deref_mut(&mut self) -> &mut VecDeque<Sealed> {
-        self.forget_sums();
-        self.drop_catalog();
+        self.invalidate_sums();
+        self.invalidate_catalog();
         &mut self.segments
     }
 }

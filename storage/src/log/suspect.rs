@@ -79,7 +79,7 @@ impl Log {
         file.sync()?;
         self.epochs.truncate_from_end(wrong.start_offset);
         self.epochs.assign(previous, wrong.start_offset);
-        self.unsynced.epochs();
+        self.unsynced.record_epoch_change();
         Ok(true)
     }
 
@@ -122,12 +122,12 @@ impl Log {
         self.begin_truncation()?;
         self.active.segment().remove()?;
         while let Some(newest) = self.sealed.pop_back_if(|sealed| sealed.segment.base() >= base) {
-            self.unsynced.forget(&newest.segment);
+            self.unsynced.remove_sealed(&newest.segment);
             newest.segment.remove()?;
         }
         let segment = Segment::new(&self.files, &self.dir, base, 0, 0);
         segment.create()?;
         (self.active, self.active_since) = (self.active.successor(segment), None);
-        self.forget_from(base)
+        self.truncate_state_to(base)
     }
 }

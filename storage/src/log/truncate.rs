@@ -83,7 +83,7 @@ impl Log {
         if offset >= self.offsets.end {
             // The cache keeps the last epoch even if all its records were deleted.
             if self.epochs.truncate_from_end(offset) {
-                self.unsynced.epochs();
+                self.unsynced.record_epoch_change();
             }
             return Ok(self.offsets.end);
         }
@@ -92,9 +92,9 @@ impl Log {
             self.truncate_fully_and_start_at(offset, lower_checkpoints)?;
             return Ok(offset);
         }
-        let at = self.find_cut(offset)?;
+        let at = self.find_truncation_point(offset)?;
         lower_checkpoints(at.end).map_err(TruncateError::Checkpoints)?;
-        self.cut(at).inspect_err(|_| self.fence())?;
+        self.truncate_at(at).inspect_err(|_| self.fence())?;
         Ok(at.end)
     }
 
@@ -115,7 +115,7 @@ impl Log {
             return Err(TruncateError::Fenced);
         }
         lower_checkpoints(offset).map_err(TruncateError::Checkpoints)?;
-        self.start_over(offset).inspect_err(|_| self.fence())
+        self.restart_at(offset).inspect_err(|_| self.fence())
     }
 
     /// Deletes the records below `offset`: they can no longer be read, and retention removes their
@@ -135,13 +135,13 @@ impl Log {
         self.offsets.start = offset;
         self.offsets.check();
         if self.epochs.truncate_from_start(offset) {
-            self.unsynced.epochs();
+            self.unsynced.record_epoch_change();
         }
         self.producers.advance_start(offset);
     }
 
     /// Finds the place at which to truncate the log to remove `offset` and everything after it.
-    fn find_cut(&self, offset: Offset) -> Result<TruncationPoint, TruncateError> {
+    fn find_truncation_point(&self, offset: Offset) -> Result<TruncationPoint, TruncateError> {
         let view = self.views_from(offset).next().expect("a log has a segment");
         let segment = view.segment.base();
         Ok(match view.locate(offset, Access::Blocking)? {
@@ -154,11 +154,11 @@ impl Log {
         })
     }
 
-    fn cut(&mut self, at: TruncationPoint) -> Result<(), TruncateError> {
+    fn truncate_at(&mut self, at: TruncationPoint) -> Result<(), TruncateError> {
         self.begin_truncation()?;
         if self.active.base() > at.segment {
             while self.active.base() > at.segment {
-                self.drop_newest()?;
+                self.remove_active()?;
             }
             // Without this sync, the removed segments could reappear, and a recovery that starts in
             // them would miss the gap.
@@ -172,17 +172,17 @@ impl Log {
         // segment would have the same name.
         self.active_since =
             self.active_since.or(self.active.first_timestamp()).filter(|_| at.position > 0);
-        self.forget_from(at.end)
+        self.truncate_state_to(at.end)
     }
 
     /// Removes the active segment, and makes the previous one active.
-    fn drop_newest(&mut self) -> Result<(), TruncateError> {
+    fn remove_active(&mut self) -> Result<(), TruncateError> {
         let Sealed { segment, size } =
             self.sealed.pop_back().expect("an older segment holds the offset");
         segment.unseal();
         let allocated = crate::disk::DiskFile::size(&*segment.log().file()?)?;
         let found = WriterState { size, allocated, ..WriterState::default() };
-        let file = self.unsynced.forget(&segment);
+        let file = self.unsynced.remove_sealed(&segment);
         let mut writer = Writer::new(segment, self.config.limits(), found);
         writer.pin(file);
         let gone = std::mem::replace(&mut self.active, writer);
@@ -191,7 +191,7 @@ impl Log {
     }
 
     /// Updates all derived state to match a log that ends at `end`.
-    pub(super) fn forget_from(&mut self, end: Offset) -> Result<(), TruncateError> {
+    pub(super) fn truncate_state_to(&mut self, end: Offset) -> Result<(), TruncateError> {
         self.offsets.end = end;
         self.offsets.start = self.offsets.start.min(end);
         self.offsets.flushed = self.offsets.flushed.min(end);
@@ -199,7 +199,7 @@ impl Log {
         self.offsets.check();
         self.beyond_repair.retain(|range| range.start < end);
         self.epochs.truncate_from_end(end);
-        self.unsynced.epochs();
+        self.unsynced.record_epoch_change();
         self.unsynced.snapshot.take_if(|snapshot| snapshot.end > end);
         let snapshots = self.snapshots()?;
         for snapshot in snapshots.iter().filter(|snapshot| **snapshot > end) {
@@ -225,7 +225,7 @@ impl Log {
         Ok(snapshots.map(|name| name.base).collect())
     }
 
-    fn start_over(&mut self, offset: Offset) -> Result<(), TruncateError> {
+    fn restart_at(&mut self, offset: Offset) -> Result<(), TruncateError> {
         self.begin_truncation()?;
         // A crash must leave a log without a hole, and with an end that the checkpoints do not
         // exceed. Segments below the offset therefore go oldest first, and the others newest first.
@@ -234,7 +234,7 @@ impl Log {
             segment.remove()?;
         }
         while !self.sealed.is_empty() {
-            self.drop_newest()?;
+            self.remove_active()?;
         }
         self.disk().sync_dir(&self.dir)?;
         self.empty_last_segment(offset)?;
@@ -244,7 +244,7 @@ impl Log {
         self.offsets =
             super::LogOffsets { start: offset, end: offset, durable: offset, flushed: offset };
         self.epochs.clear();
-        self.forget_from(offset)
+        self.truncate_state_to(offset)
     }
 
     /// Replaces the only segment with an empty one at `base`.
@@ -269,7 +269,7 @@ impl Log {
 
 impl Unsynced {
     /// Removes a segment from the sealed ones. Returns its file if it is unsynced.
-    pub(super) fn forget(
+    pub(super) fn remove_sealed(
         &mut self,
         segment: &std::sync::Arc<Segment>,
     ) -> Option<std::sync::Arc<AnyFile>> {

@@ -15,7 +15,7 @@ use super::name::FileKind;
 use super::txn_blocks::TxnBlocks;
 use super::txn_checksum::TxnChecksum;
 use super::txn_index::{AbortedTransaction, Search, TxnIndex};
-use super::{Access, Segment, UnusedSpace};
+use super::{Access, Segment, SegmentState};
 use crate::checkpoint::read_if_exists;
 use crate::disk::{Disk, DiskFile, OpenMode, WriteFileError, if_exists, write_file};
 use crate::lock;
@@ -26,12 +26,12 @@ pub(super) struct Aborted {
     /// The valid length of the file; `None` until it has been determined.
     saved: Option<u64>,
     unsaved: Vec<AbortedTransaction>,
-    known: Known,
+    cached: CachedEntries,
 }
 
 /// The entries of the index, saved or not, as far as readers know them.
 #[derive(Clone, Debug, Default)]
-enum Known {
+enum CachedEntries {
     /// The next reader must read and verify the file.
     #[default]
     Unread,
@@ -50,21 +50,21 @@ impl Segment {
     /// Notes that the segment has neither an index nor its checksum, which saves readers the look
     /// for them.
     pub(crate) fn record_nothing_aborted(&self) {
-        lock(&self.aborted).known = Known::Nothing;
+        lock(&self.aborted).cached = CachedEntries::Nothing;
     }
 
     /// Returns `false` if the segment is known to have no abort marker.
     pub(crate) fn may_have_aborts(&self) -> bool {
-        !matches!(lock(&self.aborted).known, Known::Nothing)
+        !matches!(lock(&self.aborted).cached, CachedEntries::Nothing)
     }
 
     /// Adds a transaction whose marker was appended to this segment.
     pub(crate) fn record_aborted(&self, transaction: AbortedTransaction) {
         let mut aborted = lock(&self.aborted);
         aborted.unsaved.push(transaction);
-        match &mut aborted.known {
-            Known::Whole(index) => Arc::make_mut(index).push(transaction),
-            other => *other = Known::Unread,
+        match &mut aborted.cached {
+            CachedEntries::Whole(index) => Arc::make_mut(index).push(transaction),
+            other => *other = CachedEntries::Unread,
         }
     }
 
@@ -81,12 +81,12 @@ impl Segment {
         access: Access,
         into: &mut Vec<AbortedTransaction>,
     ) -> io::Result<Search> {
-        let known = lock(&self.aborted).known.clone();
-        let searched = match known {
-            Known::Unread => None,
-            Known::Nothing => Some(Search::Continue),
-            Known::Whole(index) => Some(index.collect(offsets.start, offsets.end, into)),
-            Known::Blocks(blocks) => blocks.collect(offsets, access, into),
+        let cached = lock(&self.aborted).cached.clone();
+        let searched = match cached {
+            CachedEntries::Unread => None,
+            CachedEntries::Nothing => Some(Search::Continue),
+            CachedEntries::Whole(index) => Some(index.collect(offsets.start, offsets.end, into)),
+            CachedEntries::Blocks(blocks) => blocks.collect(offsets, access, into),
         };
         match (searched, access) {
             (Some(search), _) => Ok(search),
@@ -99,8 +99,8 @@ impl Segment {
 
     /// Reads and verifies the whole file. This blocks.
     fn load_aborted(&self) -> io::Result<Arc<TxnIndex>> {
-        let surplus = lock(&self.surplus);
-        let content = self.aborted_file(*surplus)?;
+        let state = lock(&self.state);
+        let content = self.aborted_file(*state)?;
         let (mut index, _) = TxnIndex::read(self.base, &content);
         let mut aborted = lock(&self.aborted);
         let last = index.entries().last().map(|last| last.marker_offset);
@@ -109,12 +109,12 @@ impl Segment {
             index.push(*one);
         }
         let index = Arc::new(index);
-        aborted.known = match index.entries() {
-            [] => Known::Nothing,
-            _ => Known::Whole(Arc::clone(&index)),
+        aborted.cached = match index.entries() {
+            [] => CachedEntries::Nothing,
+            _ => CachedEntries::Whole(Arc::clone(&index)),
         };
         drop(aborted);
-        if !matches!(*surplus, UnusedSpace::Growing) {
+        if !matches!(*state, SegmentState::Active) {
             self.evict_idle_aborted();
         }
         Ok(index)
@@ -124,8 +124,8 @@ impl Segment {
     pub(super) fn evict_idle_aborted(&self) {
         let mut aborted = lock(&self.aborted);
         aborted.unsaved.shrink_to_fit();
-        let blocks = match &aborted.known {
-            Known::Whole(index)
+        let blocks = match &aborted.cached {
+            CachedEntries::Whole(index)
                 if index.entries().len() > ENTRIES_KEPT && aborted.unsaved.is_empty() =>
             {
                 let file = self.files.slot(&self.path(FileKind::TransactionIndex));
@@ -133,19 +133,19 @@ impl Segment {
             }
             _ => return,
         };
-        aborted.known = Known::Blocks(Arc::new(blocks));
+        aborted.cached = CachedEntries::Blocks(Arc::new(blocks));
     }
 
     /// Writes and syncs the entries that the file lacks. Returns whether there were any; if so, the
     /// caller must sync the directory. This blocks.
     pub(crate) fn save_aborted(&self) -> Result<bool, WriteFileError> {
-        let surplus = lock(&self.surplus);
+        let state = lock(&self.state);
         let (saved, count, bytes) = {
             let aborted = lock(&self.aborted);
             let unsaved = &aborted.unsaved;
             (aborted.saved, unsaved.len(), AbortedTransaction::to_bytes(unsaved))
         };
-        if count == 0 || matches!(*surplus, UnusedSpace::Gone) {
+        if count == 0 || matches!(*state, SegmentState::Retired) {
             return Ok(false);
         }
         let path = self.path(FileKind::TransactionIndex);
@@ -170,7 +170,7 @@ impl Segment {
         from: Offset,
         found: &[AbortedTransaction],
     ) -> io::Result<bool> {
-        let _writing = lock(&self.surplus);
+        let _writing = lock(&self.state);
         let path = self.path(FileKind::TransactionIndex);
         if let Some(file) = if_exists(self.disk().open(&path, OpenMode::Write))? {
             // The last process may have been killed before its sync, or the sync may have failed.
@@ -207,8 +207,8 @@ impl Segment {
     /// Returns all entries. It blocks, reads the file again, and fails if it is damaged: a
     /// rewritten segment must keep all entries.
     pub(crate) fn read_aborted(&self) -> io::Result<TxnIndex> {
-        let surplus = lock(&self.surplus);
-        let mut content = self.aborted_file(*surplus)?;
+        let state = lock(&self.state);
+        let mut content = self.aborted_file(*state)?;
         let aborted = lock(&self.aborted);
         // Data beyond this length was left behind by a failed write.
         if let Some(saved) = aborted.saved.and_then(|saved| usize::try_from(saved).ok()) {
@@ -221,8 +221,8 @@ impl Segment {
 
     /// Returns the file's content. A missing file counts as empty only while the segment is part of
     /// the log.
-    fn aborted_file(&self, surplus: UnusedSpace) -> io::Result<Vec<u8>> {
-        if matches!(surplus, UnusedSpace::Gone) {
+    fn aborted_file(&self, state: SegmentState) -> io::Result<Vec<u8>> {
+        if matches!(state, SegmentState::Retired) {
             return Err(io::ErrorKind::NotFound.into());
         }
         let content = read_if_exists(self.disk(), &self.path(FileKind::TransactionIndex))?;

@@ -76,20 +76,20 @@ pub(crate) struct Segment {
     /// The size of the producer snapshot at its base offset.
     snapshot_bytes: AtomicU64,
     /// Held while the lengths of the segment's files are changed, or its indexes are written.
-    surplus: Mutex<UnusedSpace>,
+    state: Mutex<SegmentState>,
 }
 
 /// The space after the data in a segment's file.
 #[derive(Clone, Copy, Debug)]
-enum UnusedSpace {
+enum SegmentState {
     /// The space is for further appends.
-    Growing,
+    Active,
     /// The segment is sealed with this size, and the file may be longer.
-    Uncut(u64),
+    Untrimmed(u64),
     /// The segment is sealed with this size, and the file has the same length.
-    Cut(u64),
+    Trimmed(u64),
     /// The segment was deleted, replaced or moved.
-    Gone,
+    Retired,
 }
 
 /// The number of index entries to collect before they are written: a page of the offset index,
@@ -118,7 +118,7 @@ impl Segment {
             aborted: Mutex::default(),
             written: WriteTime::default(),
             snapshot_bytes: AtomicU64::new(0),
-            surplus: Mutex::new(UnusedSpace::Growing),
+            state: Mutex::new(SegmentState::Active),
         })
     }
 
@@ -196,16 +196,16 @@ impl Segment {
 
     /// Returns the size of a sealed segment's data.
     pub(crate) fn sealed_size(&self) -> Option<u64> {
-        match *lock(&self.surplus) {
-            UnusedSpace::Growing | UnusedSpace::Gone => None,
-            UnusedSpace::Uncut(size) | UnusedSpace::Cut(size) => Some(size),
+        match *lock(&self.state) {
+            SegmentState::Active | SegmentState::Retired => None,
+            SegmentState::Untrimmed(size) | SegmentState::Trimmed(size) => Some(size),
         }
     }
 
     /// Seals the segment with this size. The unused space can then be released with
     /// [`Segment::trim`].
     pub(crate) fn seal(&self, size: u64, largest: Option<TimeEntry>) {
-        *lock(&self.surplus) = UnusedSpace::Uncut(size);
+        *lock(&self.state) = SegmentState::Untrimmed(size);
         *lock(&self.largest) = largest;
     }
 
@@ -216,25 +216,25 @@ impl Segment {
     }
 
     /// Marks the segment as sealed, with a file as long as its data.
-    pub(crate) fn sealed(&self, size: u64) {
-        *lock(&self.surplus) = UnusedSpace::Cut(size);
+    pub(crate) fn mark_trimmed(&self, size: u64) {
+        *lock(&self.state) = SegmentState::Trimmed(size);
     }
 
     /// Marks the segment as no longer part of the log. Its files may vanish at any time.
     pub(crate) fn retire(&self) {
-        *lock(&self.surplus) = UnusedSpace::Gone;
+        *lock(&self.state) = SegmentState::Retired;
         self.log.set_retired(true);
     }
 
     /// Undoes [`Segment::retire`] while the files still exist. `sealed_size` is `None` for the
     /// active segment.
     pub(crate) fn reinstate(&self, sealed_size: Option<u64>) {
-        *lock(&self.surplus) = sealed_size.map_or(UnusedSpace::Growing, UnusedSpace::Cut);
+        *lock(&self.state) = sealed_size.map_or(SegmentState::Active, SegmentState::Trimmed);
         self.log.set_retired(false);
     }
 
     pub(crate) fn is_retired(&self) -> bool {
-        matches!(*lock(&self.surplus), UnusedSpace::Gone)
+        matches!(*lock(&self.state), SegmentState::Retired)
     }
 
     /// Removes the segment's files. This blocks.
@@ -253,14 +253,14 @@ impl Segment {
 
     /// Opens the segment for appends again.
     pub(crate) fn unseal(&self) {
-        *lock(&self.surplus) = UnusedSpace::Growing;
+        *lock(&self.state) = SegmentState::Active;
     }
 
     /// Truncates a sealed segment's file to its data. Returns the file if it must be synced
     /// afterwards. This blocks.
     pub(crate) fn trim(&self) -> io::Result<Option<Arc<AnyFile>>> {
-        let mut surplus = lock(&self.surplus);
-        if let UnusedSpace::Uncut(size) = *surplus {
+        let mut state = lock(&self.state);
+        if let SegmentState::Untrimmed(size) = *state {
             let file = self.log.file()?;
             let written = self.write_time()?;
             if file.size()? > size {
@@ -269,7 +269,7 @@ impl Segment {
             // Only the file's owner may set the time. Otherwise the file keeps the time of the cut,
             // which is later.
             drop(file.set_modified(written));
-            *surplus = UnusedSpace::Cut(size);
+            *state = SegmentState::Trimmed(size);
             return Ok(Some(file));
         }
         Ok(None)
@@ -278,9 +278,9 @@ impl Segment {
     /// Writes the entries of both indexes that are only in memory, since recovery can only skip the
     /// batches that both cover. Unless `all` is set, does so only if they fill a page. This blocks.
     pub(crate) fn save_indexes(&self, all: bool) -> io::Result<()> {
-        let surplus = lock(&self.surplus);
+        let state = lock(&self.state);
         let is_due = all || self.offsets().unsaved() >= ENTRIES_SAVED_TOGETHER;
-        if !is_due || matches!(*surplus, UnusedSpace::Gone) {
+        if !is_due || matches!(*state, SegmentState::Retired) {
             return Ok(());
         }
         save(self.disk(), &self.path(FileKind::OffsetIndex), &self.offsets)?;
@@ -334,7 +334,7 @@ impl Segment {
 
     /// Replaces both indexes in memory and in their files. This blocks.
     pub(crate) fn install_and_save(&self, built: Indexer) -> io::Result<()> {
-        let _writing = lock(&self.surplus);
+        let _writing = lock(&self.state);
         self.install(built);
         rewrite_or_remove(self.disk(), &self.path(FileKind::OffsetIndex), &self.offsets)?;
         rewrite_or_remove(self.disk(), &self.path(FileKind::TimeIndex), &self.times)
@@ -343,7 +343,7 @@ impl Segment {
     /// Removes the index entries of batches at or after `offset` or `position`, from memory and
     /// durably from the files. This blocks.
     pub(crate) fn truncate_indexes(&self, offset: Offset, position: u64) -> io::Result<()> {
-        let _writing = lock(&self.surplus);
+        let _writing = lock(&self.state);
         let index = self.path(FileKind::OffsetIndex);
         let time_index = self.path(FileKind::TimeIndex);
         let kept = |entry: &OffsetEntry| entry.position < position && entry.last_offset < offset;

@@ -125,7 +125,7 @@ impl View {
 
     /// Returns the end of the last whole batch that ends at or before `limit`, for a read that
     /// begins with the batch `first`. If `first` ends after `limit`, returns the end of `first`.
-    pub(crate) fn cut(
+    pub(crate) fn last_batch_end(
         &self,
         first: &PositionedHeader,
         limit: u64,

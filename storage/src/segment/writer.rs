@@ -31,7 +31,7 @@ pub(crate) struct Limits {
     /// True if small appends are copied into the map. This is cheapest if pages stay dirty for a
     /// long time. If a sync follows every append, each append finds its page clean again, and
     /// causes a page fault.
-    pub(crate) copied: bool,
+    pub(crate) appends_through_map: bool,
 }
 
 /// The end of a log, to which batches are appended.
@@ -144,7 +144,7 @@ impl Writer {
     }
 
     /// Returns the allocated space that is not used yet.
-    pub(crate) fn surplus(&self) -> u64 {
+    pub(crate) fn preallocated_bytes(&self) -> u64 {
         self.allocated - self.size
     }
 
@@ -158,7 +158,7 @@ impl Writer {
 
     /// Estimates the time of the first append from its timestamp, for a segment that was found on
     /// disk. `None` if it is empty.
-    pub(crate) fn began(&self, now: TimestampMs) -> Option<TimestampMs> {
+    pub(crate) fn first_append_time(&self, now: TimestampMs) -> Option<TimestampMs> {
         self.first_timestamp.map(|first| if first.get() < 0 { now } else { first.min(now) })
     }
 
@@ -180,7 +180,7 @@ impl Writer {
 
     /// Returns whether `bytes` more bytes, ending at `last_offset`, fit into the segment. The
     /// segment must not be empty.
-    pub(crate) fn has_room(&self, bytes: u64, last_offset: Offset) -> bool {
+    pub(crate) fn has_space_for(&self, bytes: u64, last_offset: Offset) -> bool {
         let entries = self.segment.offsets().len().max(self.segment.times().len()) as u64;
         let index_full = (entries + 1) * TimeEntry::LEN as u64 > self.limits.index_bytes;
         let fits = self.size + bytes <= self.limits.segment_bytes;
@@ -189,7 +189,7 @@ impl Writer {
 
     /// Returns whether the segment's indexes can hold offsets from `first` to `last`, since they
     /// store them relative to its base.
-    pub(crate) fn reaches(&self, first: Offset, last: Offset) -> bool {
+    pub(crate) fn can_index(&self, first: Offset, last: Offset) -> bool {
         first >= self.base() && relative(self.base(), last).is_some()
     }
 
@@ -235,7 +235,9 @@ impl Writer {
         assert!(end <= self.allocated, "space is reserved before it is written");
         self.appends = self.appends.saturating_add(1);
         match self.map_for(end)? {
-            Some(map) if bytes < LARGE && self.limits.copied => map.append(self.size, &parts),
+            Some(map) if bytes < LARGE && self.limits.appends_through_map => {
+                map.append(self.size, &parts)
+            }
             map => {
                 self.pinned()?.write_at(&parts, self.size)?;
                 if let Some(map) = map {
@@ -299,8 +301,8 @@ impl Writer {
 
     /// Returns a task that prefaults the pages for the next appends. It runs without the log's
     /// lock.
-    pub(crate) fn ahead(&self) -> Option<Prefault> {
-        let map = self.map.clone().filter(|_| self.limits.copied)?;
+    pub(crate) fn prefault_task(&self) -> Option<Prefault> {
+        let map = self.map.clone().filter(|_| self.limits.appends_through_map)?;
         Some(Prefault { map, from: self.size })
     }
 
@@ -351,7 +353,7 @@ impl Writer {
     /// index entries to save. This blocks.
     pub(crate) fn finish(&mut self) -> io::Result<bool> {
         self.push_largest();
-        if self.surplus() > 0 {
+        if self.preallocated_bytes() > 0 {
             self.trim()?;
             self.pinned()?.sync()?;
         }

@@ -28,7 +28,7 @@ pub(super) const MUTATIONS: &[Mutation] = &[
         description: "the journal replays an entry into a recreated topic",
         by: By::Journal,
         file: "storage/src/log/open.rs",
-        place: "self.opening, «self.fresh»)?;",
+        place: "self.context, «self.fresh»)?;",
         wrong: "self.fresh.map(|_| LogId(crc32fast::hash(self.dir.as_os_str().as_encoded_bytes()).into()))",
     },
     Mutation {
