@@ -165,7 +165,7 @@ pub(super) const MUTATIONS_OF_DAMAGE: &[Mutation] = &[
         description: "records leave the disk before their remote segment is read back (was a real bug)",
         by: By::DamagedObjects,
         file: "broker/server/src/logs/remote/upload/offloads.rs",
-        place: "partition.offload(reason, context, «confirmed»)",
+        place: "Ok(leader) => «hosted.upload.confirmed_end(leader.epoch())»,",
         wrong: "Offset(i64::MAX)",
     },
     Mutation {

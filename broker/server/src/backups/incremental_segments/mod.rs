@@ -27,11 +27,11 @@ use crate::logs::hosted::Key;
 use crate::logs::remote::log_snapshot::LogSnapshot;
 use crate::logs::remote::upload::Uploader;
 
-/// The time after which the unfinished partitions are behind. The backup coordinator waits longer,
-/// so that it hears of the others.
+/// The time limit for writing. The backup omits the unfinished partitions. The backup coordinator
+/// waits longer, so that it still gets the result for the others.
 const WRITE_LIMIT: Duration = Duration::from_secs(240);
 
-/// The number of partitions from which their plan takes too long for a network thread.
+/// The number of partitions from which planning takes too long for a network thread.
 const LONG_PLAN: usize = 1_000;
 
 /// The incremental segments that this process has written for the current incremental series.
@@ -61,7 +61,9 @@ impl IncrementalSegments {
         let is_long = snapshots.len() >= LONG_PLAN;
         let (mut logs, unsent) =
             workers.block_in_place_if(is_long, || self.plan(partitions, snapshots));
-        if let Some(uploader) = Uploader::of(partitions).filter(|_| !unsent.is_empty()) {
+        if let Some(uploader) = Uploader::of(partitions)
+            && !unsent.is_empty()
+        {
             let written = Box::pin(timeout(WRITE_LIMIT, writer::run(&uploader, self, unsent)));
             tokio::select! {
                 biased;
@@ -69,12 +71,13 @@ impl IncrementalSegments {
                 _ = written => {}
             }
         }
+        // A backup must not name records that the store lacks.
         logs.retain(|log| self.sent.get(&log.partition).is_none_or(|sent| sent.end >= log.end));
         (logs, self.names.clone())
     }
 
     /// Gives each partition its slice sequence, and forgets all others. Returns the partitions, and
-    /// the batches that their slice sequence lack.
+    /// the batches that their slice sequences lack.
     fn plan(
         &mut self,
         partitions: &Partitions,
@@ -89,9 +92,10 @@ impl IncrementalSegments {
             if let Some((hosted, excerpt)) = incremental_segment {
                 let origin = (log.leader_epoch, excerpt.truncations());
                 let start = log.incremental_start;
-                let sent = earlier.remove(&log.partition).filter(|it| it.continues(origin, start));
-                let begin = || Sent::new(node.platform.random.seed(), origin, start);
-                let sent = sent.unwrap_or_else(begin);
+                let sent = match earlier.remove(&log.partition) {
+                    Some(sent) if sent.continues(origin, start) => sent,
+                    _ => Sent::new(node.platform.random.seed(), origin, start),
+                };
                 log.slice_sequence =
                     Some(SliceSequence { series, node: node.id, number: sent.number });
                 if sent.end < log.end {
@@ -110,7 +114,7 @@ impl IncrementalSegments {
         (logs, unsent)
     }
 
-    /// Notes that the store has an incremental segment.
+    /// Records that the store has an incremental segment.
     fn add(&mut self, name: IncrementalSegmentName, directory: &IncrementalSegmentDirectory) {
         self.names.push(name);
         for slice in &directory.0 {

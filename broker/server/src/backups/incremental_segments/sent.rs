@@ -32,7 +32,7 @@ impl Sent {
         self.origin == origin && (self.first..=self.end).contains(&incremental_start)
     }
 
-    /// Notes that the store has a slice.
+    /// Records that the store has a slice.
     pub(super) fn add(&mut self, slice: Range<Offset>) {
         self.ahead.insert(slice.start, slice.end);
         while let Some(next) = self.ahead.first_entry().filter(|next| *next.key() <= self.end) {

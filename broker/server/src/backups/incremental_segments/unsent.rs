@@ -54,7 +54,7 @@ impl Unsent {
         self.excerpt.bytes_left()
     }
 
-    /// Estimates the part of that size which remote segments can take. The rest waits for an open
+    /// Estimates the part of that size that can go into remote segments. The rest waits for an open
     /// transaction, and only incremental segments can have it.
     pub(super) fn stable_bytes(&self) -> u64 {
         part_before(self.last_stable, &self.offsets, self.bytes())

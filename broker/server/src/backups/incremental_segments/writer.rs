@@ -1,7 +1,7 @@
 //! The writer of incremental segments: it reads one object at a time, and puts a few at once.
 //!
-//! An object takes its memory from the budget of the uploads in one step, and waits in their line.
-//! Neither side can thus block the other for good.
+//! Each object reserves all its memory at once, in the same FIFO queue as the remote segments. So
+//! the two kinds of uploads can neither deadlock nor starve each other.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -24,7 +24,7 @@ use crate::scheduling::Tenant;
 /// The number of objects that are put at once.
 const PUTS_MAX: usize = 4;
 
-/// The number of partitions that one turn at a disk serves.
+/// The number of partitions that one job in the read queue of a disk serves.
 const GROUP_MAX: usize = 64;
 
 /// The state that the workers share.
@@ -43,7 +43,7 @@ struct Content {
     bytes: u64,
 }
 
-/// The batches that one turn at a disk has read.
+/// The batches that one such job has read.
 struct Chunk {
     slices: Vec<IncrementalSlice>,
     batches: Bytes,
@@ -129,7 +129,8 @@ impl Content {
         for slice in slices {
             match self.directory.0.last_mut() {
                 Some(last) if last.partition == slice.partition && last.end == slice.first => {
-                    (last.end, last.bytes) = (slice.end, last.bytes + slice.bytes);
+                    last.end = slice.end;
+                    last.bytes += slice.bytes;
                 }
                 _ => self.directory.0.push(IncrementalSlice { position: self.bytes, ..slice }),
             }
@@ -169,7 +170,8 @@ fn take_group(waiting: &mut VecDeque<Unsent>) -> Option<(LogDirId, VecDeque<Unse
     Some((log_dir, waiting.drain(..count).collect()))
 }
 
-/// Runs reads in the turn of the uploads. Returns `None` if the disk does not respond.
+/// Runs reads in the queue of a disk, as the tenant of the uploads. Returns `None` if the disk does
+/// not respond.
 async fn await_sequentially<T: Send + 'static>(
     partitions: &Arc<Partitions>,
     log_dir: LogDirId,

@@ -49,7 +49,7 @@ impl Bucket {
         self.is_confirmed.load(Ordering::Relaxed)
     }
 
-    /// Notes the result of a check for a backup of this cluster.
+    /// Records the result of a check for a backup of this cluster.
     pub(crate) fn set_confirmed(&self, is_confirmed: bool) {
         self.is_confirmed.store(is_confirmed, Ordering::Relaxed);
     }

@@ -2,18 +2,18 @@
 //! allocated on use.
 //!
 //! A reader never waits for a request of its own. It asks for a chunk of a remote segment, the
-//! loader gets that from the store, and the reader looks again when it has
-//! [arrived](LoadCompletion). So a load completes even if its reader has left, and all readers
+//! loader gets that from the store, and the reader looks again when the load has
+//! [completed](LoadCompletion). So a load completes even if its reader has left, and all readers
 //! share it.
 //!
-//! Readers get copies, for which their memory pools pay. A response that is never read thus keeps
-//! no chunk alive.
+//! Readers get copies, which count against their memory pools. A response that is never read thus
+//! keeps no chunk alive.
 //!
 //! | module | subject |
 //! |---|---|
 //! | `streams` | the size of a reader's chunks, and its read-ahead |
 //! | `lookup` | the chunks and indexes that a read needs |
-//! | `inventory` | the order of the loads, and the items that make room for them |
+//! | `inventory` | the order of the loads, and the eviction of items |
 //! | `loader` | the requests to the store |
 //! | `chunk` | the batches of a chunk |
 
@@ -186,8 +186,8 @@ impl Cache {
         found
     }
 
-    /// Divides the cache among the tenants that read. An eighth stays for the next one, who should
-    /// not have to wait for room.
+    /// Divides the cache among the tenants that read. An eighth stays free, so that a new tenant
+    /// need not wait for an eviction.
     fn limits(&self, state: &State) -> Limits {
         let capacity = self.settings.load().broker().remote.cache_bytes;
         Limits { capacity, share: (capacity - capacity / 8) / state.streams.tenants().max(1) }

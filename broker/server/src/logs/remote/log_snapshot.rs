@@ -1,4 +1,4 @@
-//! The snapshot through the logs. Commits wait for it, so it reads no file.
+//! The logs' part of a consistent snapshot. Commits wait for it, so it reads no file.
 
 use std::sync::Arc;
 
@@ -35,7 +35,7 @@ impl LogSnapshot {
 
 impl Partitions {
     /// Returns whether the start or the end of any log has moved since the last call. It visits
-    /// only the partitions that were changed or reviewed. Blocks.
+    /// only the partitions on the dirty set. Blocks.
     pub(crate) fn take_changes(&self) -> bool {
         let mut has_moved = false;
         for work_item in self.take_all_work_items(MaintenanceTask::Backup) {
@@ -43,21 +43,28 @@ impl Partitions {
                 continue;
             };
             let bounds = (offsets.start, offsets.end);
-            has_moved |= std::mem::replace(&mut *work_item.hosted.probed.lock(), bounds) != bounds;
+            let previous = std::mem::replace(&mut *work_item.hosted.probed.lock(), bounds);
+            has_moved |= previous != bounds;
             work_item.end(None);
         }
         has_moved
     }
 
-    /// Notes the logs that this broker leads in the selected topics, except the coordinators'. It
-    /// omits those that cannot be read or trusted. Blocks.
+    /// Takes a snapshot of the logs that this broker leads in the selected topics, except the
+    /// coordinators'. It omits those that cannot be read or trusted. Blocks.
     pub(crate) fn snapshot_logs(&self, select: impl Fn(&TopicName) -> bool) -> Vec<LogSnapshot> {
         let topics = self.registry.topics();
         let mut snapshots = Vec::new();
-        for topic in topics.all().filter(|it| !it.name.is_internal() && select(&it.name)) {
+        for topic in topics.all() {
+            if topic.name.is_internal() || !select(&topic.name) {
+                continue;
+            }
             let is_backed_up = is_uploaded(&topic.name, &topic.config());
-            let hosted = topic.partitions.iter().flatten();
-            snapshots.extend(hosted.filter_map(|hosted| self.snapshot_log(hosted, is_backed_up)));
+            for hosted in topic.partitions.iter().flatten() {
+                if let Some(snapshot) = self.snapshot_log(hosted, is_backed_up) {
+                    snapshots.push(snapshot);
+                }
+            }
         }
         snapshots
     }

@@ -1,11 +1,26 @@
-//! The part of the logs that is in an object store (docs/decisions/tiered-storage.md).
+//! Tiered storage (KIP-405): the part of the logs that is in an object store
+//! (docs/decisions/tiered-storage.md). No produce request, election or heartbeat waits for it.
 //!
-//! No produce, election or heartbeat waits for anything here.
+//! # The life of a remote segment
+//!
+//! 1. **Upload** ([`upload`]). The leader writes committed batches to a new object.
+//! 2. **Commit** ([`proposals`]). The leader asks the controller to extend its epoch range in the
+//!    metadata. Only then is the object part of the log.
+//! 3. **Offload**, in a tiered topic. The leader reads the object back to *confirm* that it is
+//!    intact, and advances its local start. The local segments before that are deleted, so the
+//!    store has the only copy.
+//! 4. **Expiry.** Retention, a budget, disk pressure or DeleteRecords chooses a new log start
+//!    (`space::deletion`). The leader proposes it like an upload, and serves the records until the
+//!    metadata has that start. No object is deleted yet.
+//! 5. **Deletion.** The garbage collection of the backup coordinator deletes the object once
+//!    neither the metadata nor any backup refers to it. It also deletes the objects that were never
+//!    committed.
+//!
+//! This module therefore never deletes an object. If one is lost or damaged, a replica that still
+//! has its records uploads them again.
 
 pub(crate) mod bucket;
-
 pub(crate) mod cache;
-
 pub(crate) mod damage;
 pub(crate) mod log_snapshot;
 pub(super) mod proposals;
@@ -43,7 +58,7 @@ impl Remote {
 }
 
 impl Partitions {
-    /// Returns whether the store is read-only. Such a broker takes no records, since it could not
+    /// Returns whether the store is read-only. Such a broker refuses records, since it could not
     /// back them up.
     pub(crate) fn is_rehearsal(&self) -> bool {
         self.remote.as_ref().is_some_and(|remote| remote.bucket.is_read_only())
@@ -54,7 +69,6 @@ impl Partitions {
 pub(super) fn start(partitions: &Arc<Partitions>, tasks: &Tasks) {
     if let Some(remote) = &partitions.remote {
         upload::start(partitions, remote, tasks);
-
         cache::start(partitions, remote, tasks);
     }
 }

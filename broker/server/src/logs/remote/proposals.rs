@@ -1,5 +1,8 @@
-//! Proposals: a leader asks the controller to count its new remote segments and log starts, and
-//! follows the outcome in its image.
+//! Proposals: a leader asks the controller to commit its new remote segments and its new log start,
+//! and applies the result when its image shows it.
+//!
+//! A response is not enough, and a lost one does no harm: the leader repeats a proposal until the
+//! metadata has it.
 //!
 //! This never waits for the store, and writes to no log dir. A broker without a store needs it too,
 //! or the start of a log that another broker has uploaded could never move.
@@ -20,10 +23,10 @@ use tracing::warn;
 use crate::logs::Partitions;
 use crate::logs::hosted::{HostedPartition, Key, Partition};
 
-/// The pause between two rounds.
+/// The pause between two requests.
 const PAUSE: Duration = Duration::from_secs(1);
 
-/// The pause between two rounds while a client waits.
+/// The pause between two requests while a client waits.
 const SHORT_PAUSE: Duration = Duration::from_millis(50);
 
 /// The maximum number of partitions in one request.
@@ -42,13 +45,13 @@ pub(in crate::logs) struct Proposals {
 }
 
 impl Proposals {
-    /// Adds a partition to the next round.
+    /// Adds a partition to the next request.
     pub(in crate::logs) fn enqueue(&self, key: Key) {
         self.waiting.lock().insert(key);
         self.added.notify_one();
     }
 
-    /// Begins the next round early, because a client waits for it.
+    /// Sends the next request early, because a client waits for it.
     pub(in crate::logs) fn expedite(&self) {
         self.expedited.notify_one();
     }
@@ -66,7 +69,8 @@ pub(in crate::logs) fn current_epoch(
     partition: &Partition,
 ) -> Option<LeaderEpoch> {
     let known = image.topics().by_id(hosted.topic_id)?.partition(hosted.id.partition)?;
-    Some(partition.leader().ok()?.epoch()).filter(|epoch| *epoch == known.leader_epoch)
+    let epoch = partition.leader().ok()?.epoch();
+    (epoch == known.leader_epoch).then_some(epoch)
 }
 
 /// Runs until it is aborted.
@@ -83,11 +87,14 @@ pub(in crate::logs) async fn run(partitions: Arc<Partitions>) {
             continue;
         }
         let submitted = submit(&partitions, &proposals).await;
-        if let Some(why) = submitted.as_ref().err().filter(|_| !is_failing) {
+        if let Err(why) = &submitted
+            && !is_failing
+        {
             warn!(%why, "cannot commit uploaded remote segments and log starts; trying again every second");
         }
         is_failing = submitted.is_err();
-        partitions.run_pass(|it| drop(it.collect_proposals())).await;
+        // Apply what has just been committed, so that a waiting client gets its response now.
+        partitions.run_pass(|partitions| drop(partitions.collect_proposals())).await;
         sleep_until(began + SHORT_PAUSE).await;
         _ = timeout_at(began + PAUSE, queue.expedited.notified()).await;
     }
@@ -110,7 +117,7 @@ impl Partitions {
         }
     }
 
-    /// Adds a locked partition to the next round, if it has something to propose.
+    /// Adds a locked partition to the next request, if it has something to propose.
     pub(in crate::logs) fn record_proposal(
         &self,
         hosted: &HostedPartition,
@@ -122,7 +129,8 @@ impl Partitions {
         }
     }
 
-    /// Returns the change that a leader wants in the metadata.
+    /// Returns the change that a leader needs in the metadata. A proposal without an update removes
+    /// the whole remote log, whose objects then become garbage.
     fn proposal(
         &self,
         hosted: &HostedPartition,
@@ -132,28 +140,38 @@ impl Partitions {
         let is_compacted = partition.tier()?.log().is_compacted;
         let leader_epoch = partition.leader().ok()?.epoch();
         let offsets = partition.offsets();
-        let gives_up = if is_compacted {
-            // Without further uploads, these remote segments would make the cleaner keep tombstones
-            // forever.
+        let removes_remote_log = if is_compacted {
+            // A compacted log is never offloaded. Without further uploads, its remote segments
+            // would only make the cleaner keep tombstones forever.
             !config.cleanup_policy.compact || !self.backs_up(hosted, config)
         } else {
-            let is_unfit = !config.remote_backup_enable || config.cleanup_policy.compact;
-            is_unfit && !config.remote_storage_enable && offsets.start == offsets.local_start
+            // A topic that has become compacted needs the other kind of remote log.
+            let serves_backups = config.remote_backup_enable && !config.cleanup_policy.compact;
+            // Offloaded records have no other copy, so they keep the remote log until they expire.
+            let is_all_local = offsets.start == offsets.local_start;
+            !serves_backups && !config.remote_storage_enable && is_all_local
         };
-        let update = if gives_up { None } else { Some(partition.remote_update()?) };
+        let update = if removes_remote_log { None } else { Some(partition.remote_update()?) };
         Some(RemoteProposal { partition: hosted.key(), leader_epoch, update })
     }
 
-    /// Lets the waiting partitions follow the image, and returns their remaining proposals. Those
-    /// partitions keep waiting. Blocks.
+    /// Applies the image to the queued partitions, and returns the proposals that it still lacks.
+    /// Their partitions stay in the queue. Blocks.
     fn collect_proposals(&self) -> Vec<RemoteProposal> {
         let waiting = std::mem::take(&mut *self.proposals.waiting.lock());
-        waiting.into_iter().filter_map(|key| self.collect_proposal(key)).collect()
+        let mut proposals = Vec::new();
+        for key in waiting {
+            if let Some(proposal) = self.collect_proposal(key) {
+                proposals.push(proposal);
+            }
+        }
+        proposals
     }
 
     fn collect_proposal(&self, key: Key) -> Option<RemoteProposal> {
         let (hosted, config) = self.hosted_with_config(key)?;
         let Ok(mut partition) = hosted.lock_briefly() else {
+            // A slow disk may recover, but a poisoned partition stays out of service.
             if !hosted.is_poisoned() {
                 self.proposals.enqueue(key);
             }
@@ -164,14 +182,20 @@ impl Partitions {
         let image = self.image();
         let epoch = current_epoch(&image, &hosted, &partition)?;
         let is_awaited = partition.tier()?.is_awaited();
-        if image.remote().log(key).is_some_and(|log| partition.follow_remote(epoch, log)) {
+        // This is where a committed log start takes effect on the leader.
+        if let Some(remote_log) = image.remote().log(key)
+            && partition.follow_remote(epoch, remote_log)
+        {
             if partition.has_unwritten_start() {
                 self.dirs[hosted.log_dir()].want_checkpoints();
             }
+            // An offload has waited for these remote segments, and retention repeats it.
             if is_awaited {
                 self.want_retention();
             }
         }
-        self.proposal(&hosted, &partition, &config).inspect(|_| self.proposals.enqueue(key))
+        let proposal = self.proposal(&hosted, &partition, &config)?;
+        self.proposals.enqueue(key);
+        Some(proposal)
     }
 }

@@ -2,7 +2,6 @@
 //! store.
 
 use engine::metadata::Image;
-use engine::partition::TruncationError;
 use protocol::ErrorCode;
 use storage::remote::RemoteLog;
 use tracing::warn;
@@ -30,12 +29,15 @@ impl Partitions {
             partition = %hosted.id, local_end = %partition.offsets().end, remote_end = %remote.end(),
             "this replica lacks records that the store has; it discards its log, and leads from the end of the uploaded records"
         );
-        // It may still lead in an old epoch, if it has missed those in which another broker has
-        // led.
+        // The replica may still lead in an old epoch, if it has missed the epochs of other leaders.
         partition.go_offline(ErrorCode::LeaderNotAvailable);
         let continued = partition.continue_remote(remote, |end| guard.lower(&hosted.id, end));
-        drop((partition, guard));
-        if let Some(failure) = continued.as_ref().err().and_then(TruncationError::disk_failure) {
+        // `fail_log_dir` locks the partitions of the dir.
+        drop(partition);
+        drop(guard);
+        if let Err(error) = &continued
+            && let Some(failure) = error.disk_failure()
+        {
             self.fail_log_dir(hosted.log_dir(), "truncate", failure);
         }
         continued.map_err(|error| error.to_string())

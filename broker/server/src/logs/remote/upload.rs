@@ -1,11 +1,11 @@
-//! Uploads: a leader copies its records to the store, one run at a time.
+//! Uploads: a leader copies its records to the store, one remote segment at a time.
 //!
-//! ```text
-//! the dirty set ─► is a remote segment due? ─► queue ─► read, check, PUT ─► proposals ─► the metadata
-//!            └► are the remote segments of earlier leaders unknown? ─► queue ─► LIST
-//! an offload ─► queue ─► GET ─► is the remote segment intact? ─► the offload
-//! damage in the metadata ─► are its records local? ─► queue ─► read, check, PUT, GET ─► the metadata
-//! ```
+//! | trigger | queue and workers | result |
+//! |---|---|---|
+//! | a remote segment is [due](progress) | [`transfer`]: read, check, PUT | a proposal for the metadata |
+//! | the remote segments of earlier leaders are unknown | [`listings`]: LIST | the leader knows their names |
+//! | an [offload](offloads) | [`confirmations`]: GET, check | the local copy may be deleted |
+//! | damage in the metadata | [`repairs`]: read, check, PUT, GET | the damage is cleared |
 //!
 //! The queues only choose the partitions. Each step decides from the partition's own state.
 
@@ -85,7 +85,7 @@ impl Uploads {
         }
     }
 
-    /// Notes that a leader has found no intact remote segment with these offsets. It reports that
+    /// Records that a leader has found no intact remote segment with these offsets. It reports that
     /// within a second.
     pub(crate) fn record_damage(&self, range: RemoteOffsetRange) {
         self.repairs.found.lock().insert(range);
@@ -97,8 +97,8 @@ impl Uploads {
     }
 }
 
-/// Starts the tasks. Each log dir has its own visits, so that a hung disk does not delay the
-/// others.
+/// Starts the tasks. Each log dir has its own task for the dirty set, so that a hung disk does not
+/// delay the others.
 pub(super) fn start(partitions: &Arc<Partitions>, remote: &Arc<Remote>, tasks: &Tasks) {
     let uploader = Uploader { partitions: Arc::clone(partitions), remote: Arc::clone(remote) };
     for log_dir in partitions.dirs.ids() {
@@ -124,8 +124,8 @@ impl Partitions {
             && is_uploaded(&hosted.id.topic, config)
     }
 
-    /// Returns whether a leader can expect to offload its records soon. A start or a short failure
-    /// of the store does not end that hope.
+    /// Returns whether a leader can expect to offload its records soon. That remains true while the
+    /// broker starts, and during a short failure of the store.
     pub(in crate::logs) fn expects_offloads(
         &self,
         (hosted, partition): (&HostedPartition, &Partition),
@@ -139,8 +139,9 @@ impl Partitions {
         };
         let has_failed =
             backoff.has_failed_long() || remote.uploads.confirmations.backoff.has_failed_long();
-        let works = (remote.is_starting(self) || remote.bucket.accepts_uploads()) && !has_failed;
-        works && config.remote_storage_enable && is_uploaded(&hosted.id.topic, config)
+        let is_available =
+            (remote.is_starting(self) || remote.bucket.accepts_uploads()) && !has_failed;
+        is_available && config.remote_storage_enable && is_uploaded(&hosted.id.topic, config)
     }
 }
 
@@ -196,7 +197,7 @@ impl Uploader {
         }
     }
 
-    /// Waits until the bucket takes no uploads, or failures have paused them for long.
+    /// Waits until the bucket accepts no uploads, or failures have paused them for long.
     pub(crate) async fn await_outage(&self) {
         let bucket = &self.remote.bucket;
         let backoff = &self.remote.uploads.backoff;
@@ -212,9 +213,13 @@ impl Uploader {
             let work_items = self.partitions.take_work_items(MaintenanceTask::Upload, log_dir);
             if !work_items.is_empty() {
                 let uploader = self.clone();
-                let round =
-                    move |_: &Partitions| work_items.iter().for_each(|it| uploader.examine(it));
-                self.partitions.run_pass(round).await;
+                self.partitions
+                    .run_pass(move |_| {
+                        for work_item in &work_items {
+                            uploader.examine(work_item);
+                        }
+                    })
+                    .await;
             }
         }
     }
@@ -245,7 +250,8 @@ impl Uploader {
                 None
             }
         };
-        let after = |wait: Duration| partitions.dirty_set_date().get() + wait.as_millis() as i64;
-        work_item.end(wait.map(after).map(TimestampMs));
+        let deadline = wait
+            .map(|wait| TimestampMs(partitions.dirty_set_date().get() + wait.as_millis() as i64));
+        work_item.end(deadline);
     }
 }

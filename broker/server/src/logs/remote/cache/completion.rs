@@ -1,4 +1,4 @@
-//! An arrival: tells a reader when to look at the cache again.
+//! The completion of a load, which tells a reader when to try the cache again.
 
 use std::time::Duration;
 
@@ -18,18 +18,18 @@ const WAIT_MAX: Duration = Duration::from_secs(1);
 pub(crate) struct LoadCompletion(Option<Shared<Receiver<()>>>);
 
 impl LoadCompletion {
-    /// Returns an arrival that happens when the sender is dropped.
+    /// Returns a completion that fires when the sender is dropped.
     pub(super) fn new_pending() -> (Sender<()>, Self) {
         let (sender, receiver) = oneshot::channel();
         (sender, Self(Some(receiver.shared())))
     }
 
-    /// Waits until another look may find more.
+    /// Waits until another attempt may find more.
     pub(crate) async fn wait(self) {
         Self::first_of(vec![self]).await;
     }
 
-    /// Waits for one of these arrivals, or forever if there is none.
+    /// Waits for one of these completions, or forever if there is none.
     pub(crate) async fn first_of(all: Vec<Self>) {
         if all.is_empty() {
             return pending().await;

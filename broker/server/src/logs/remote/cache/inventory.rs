@@ -1,12 +1,13 @@
-//! The inventory of the cache: decides which load starts next, and which items make room for it. It
-//! does no I/O.
+//! The inventory of the cache: decides which load starts next, and which items are evicted for it.
+//! It does no I/O.
 //!
 //! - An item counts from the start of its load. All fit into the capacity, unless a single one is
 //!   larger.
-//! - Passed items go once half is in use. The allocator keeps freed memory for a second, and that
-//!   needs room too.
-//! - Tenants take turns. A tenant's loads for waiting readers come before its read-ahead.
-//! - A tenant loads only within its share, in which the items that it has passed do not count.
+//! - Consumed items are evicted once half of the capacity is in use. The allocator keeps freed
+//!   memory for a second, and that needs headroom too.
+//! - Tenants are served round-robin. A tenant's loads for waiting readers come before its
+//!   read-ahead.
+//! - A tenant loads only within its share, in which the items that it has consumed do not count.
 //! - An item that a reader waits for stays until it is read, or for [`HOLD`]. So a small cache is
 //!   slow, but makes progress.
 
@@ -19,7 +20,7 @@ use engine::machine::Instant;
 
 use crate::scheduling::Tenant;
 
-/// The time for which a priority protects an item, or keeps its load in the queue.
+/// The time for which a reader's access protects an item, or keeps its load in the queue.
 const HOLD: Duration = Duration::from_secs(5);
 /// The time after which an unused item is freed.
 const IDLE_MAX: Duration = Duration::from_secs(60);
@@ -37,11 +38,11 @@ pub(super) struct Inventory<K, V> {
     used: usize,
     queued: usize,
     loading: usize,
-    /// Numbers the requests and the turns.
+    /// A logical clock that orders the requests and the starts of loads.
     steps: u64,
 }
 
-/// The interest of readers in an item. Items with a lesser one are evicted first.
+/// The priority of an item. Items with a lower one are evicted first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Priority {
     /// Its last reader has gone beyond it.
@@ -93,12 +94,12 @@ struct TenantItems<K> {
     last_load_step: u64,
 }
 
-/// The outcome of making room for a load.
+/// The outcome of the eviction for a load.
 enum EvictionOutcome {
     Fits,
     /// The load must wait, and others may pass it.
     Refused,
-    /// The load gets the next free memory.
+    /// The load must wait, and blocks all others so that it gets the next free memory.
     Blocking,
 }
 
@@ -153,10 +154,10 @@ impl<K: Copy + Ord, V> Inventory<K, V> {
         }
     }
 
-    /// Notes a tenant's interest in an item.
+    /// Records a tenant's access to an item, and updates the item's priority.
     pub(super) fn touch(&mut self, key: K, tenant: &Tenant, priority: Priority, now: Instant) {
         let Some(item) = self.items.get(&key) else { return };
-        // Read-ahead must not prolong the protection of an item that nobody collects.
+        // Read-ahead must not prolong the protection of an item whose reader has left.
         if priority == Priority::Ahead && item.priority == Priority::Awaited {
             return;
         }
@@ -178,7 +179,7 @@ impl<K: Copy + Ord, V> Inventory<K, V> {
         });
     }
 
-    /// Starts the next load, if there is room for it. Returns its key and its bytes.
+    /// Starts the next load, if it fits. Returns its key and its bytes.
     pub(super) fn start_next(&mut self, limits: Limits, now: Instant) -> Option<(K, usize)> {
         if self.queued == 0 || self.loading >= LOADS_MAX {
             return None;
@@ -207,7 +208,9 @@ impl<K: Copy + Ord, V> Inventory<K, V> {
     /// Ends a load, whose item takes this many bytes from now on.
     pub(super) fn finish(&mut self, key: K, bytes: usize, now: Instant, fill: impl FnOnce(&mut V)) {
         self.change(key, |item| {
-            (item.stage, item.bytes, item.touched_at) = (Stage::Ready, bytes, now);
+            item.stage = Stage::Ready;
+            item.bytes = bytes;
+            item.touched_at = now;
             fill(&mut item.value);
         });
     }
@@ -350,7 +353,7 @@ impl<K: Copy + Ord> TenantItems<K> {
         self.ready[priority as usize].first().copied()
     }
 
-    /// Returns the oldest item whose priority has lapsed.
+    /// Returns the oldest item that has not been accessed for [`HOLD`].
     fn stale(&self, now: Instant) -> Option<(Instant, K)> {
         let priorities = [Priority::Ahead, Priority::Read, Priority::Awaited].into_iter();
         priorities
@@ -371,7 +374,7 @@ mod tests {
 
     const START: Instant = Instant(Duration::ZERO);
 
-    /// An inventory with room for four items of ten bytes.
+    /// An inventory with a capacity of four items of ten bytes.
     #[derive(Default)]
     struct Small(Inventory<u32, ()>);
 
@@ -414,7 +417,7 @@ mod tests {
     }
 
     #[test]
-    fn passed_items_go_first_and_read_ahead_evicts_no_others() {
+    fn consumed_items_are_evicted_first_and_read_ahead_evicts_no_others() {
         let mut cache = Small::default();
         cache.request("ada", Priority::Ahead, 0..6);
         assert_eq!(cache.load(40, START), [0, 1, 2, 3]);
@@ -426,7 +429,7 @@ mod tests {
     }
 
     #[test]
-    fn passed_items_leave_half_of_the_cache_free() {
+    fn consumed_items_leave_half_of_the_cache_free() {
         let mut cache = Small::default();
         for key in 0..10 {
             cache.request("ada", Priority::Awaited, [key]);
@@ -437,7 +440,7 @@ mod tests {
     }
 
     #[test]
-    fn tenants_take_turns_within_their_shares() {
+    fn tenants_alternate_within_their_shares() {
         let mut cache = Small::default();
         cache.request("eve", Priority::Awaited, 0..100);
         cache.request("ada", Priority::Awaited, [100]);

@@ -1,7 +1,7 @@
 //! A lookup: finds the items of the cache that a read needs, and asks for those that are absent.
 //!
-//! A chunk of a large remote segment can be located only with the remote segment's index. Once it
-//! is loaded, it needs that no more. Chunks have different sizes, but never overlap.
+//! A chunk of a large remote segment can be located only with the remote segment's index. A loaded
+//! chunk no longer needs the index. Chunks have different sizes, but never overlap.
 
 use std::sync::Arc;
 

@@ -1,6 +1,6 @@
-//! Streams: the places at which tenants read the history of partitions.
+//! Streams: detects sequential readers of remote segments, for adaptive read-ahead.
 //!
-//! A stream earns larger chunks and read-ahead with the bytes that it takes in sequence, so a
+//! The chunks and the read-ahead of a stream grow with the bytes that it has read in sequence, so a
 //! reader that jumps around causes little more traffic than it receives. The streams of a tenant
 //! divide its share of the cache, so that they do not evict each other.
 
@@ -38,13 +38,13 @@ struct Stream {
     /// The start of its last read. The next one may repeat a part of it, as those of share groups
     /// do.
     from: Offset,
-    /// The bytes that it has taken in sequence.
+    /// The bytes that it has read in sequence.
     sequential_bytes: usize,
     is_sequential: bool,
     used_at: Instant,
 }
 
-/// The standing of a stream.
+/// The figures from which the window of a stream is calculated.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct StreamActivity {
     sequential_bytes: usize,
@@ -66,7 +66,7 @@ impl Streams {
         self.0.len()
     }
 
-    /// Notes an attempt to read, which continues a stream or begins one.
+    /// Records an attempt to read, which continues a stream or begins one.
     pub(super) fn record_read(
         &mut self,
         tenant: &Tenant,
@@ -83,7 +83,7 @@ impl Streams {
         StreamActivity { sequential_bytes: stream.sequential_bytes, streams: streams.len() }
     }
 
-    /// Notes that a stream has got these offsets. Only new ones earn anything.
+    /// Records that a stream has read these offsets. Only new ones enlarge its window.
     pub(super) fn advance(&mut self, tenant: &Tenant, of: Key, read: Range<Offset>, bytes: usize) {
         let Some(streams) = self.0.get_mut(tenant) else { return };
         let Some((next, mut stream)) = take(streams, of, read.start) else { return };

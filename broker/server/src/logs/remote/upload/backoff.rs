@@ -1,13 +1,16 @@
-//! A backoff that several workers share, so that a store in trouble gets few requests, however many
-//! partitions wait.
+//! Exponential backoff with jitter, which several workers share, so that a store in trouble gets
+//! few requests, however many partitions wait.
 
 use std::time::Duration;
 
 use parking_lot::Mutex;
 use tokio::time::{Instant, sleep_until};
 
-/// The upper bounds of the first pause and of all later ones.
-const PAUSES: (Duration, Duration) = (Duration::from_millis(200), Duration::from_secs(30));
+/// The upper bound of the first pause.
+const FIRST_PAUSE: Duration = Duration::from_millis(200);
+
+/// The upper bound of all pauses.
+const PAUSE_MAX: Duration = Duration::from_secs(30);
 
 /// The pause after the last failure, unless a request has succeeded since.
 #[derive(Debug, Default)]
@@ -25,7 +28,7 @@ impl Backoff {
     pub(super) fn fail(&self, now: Instant, random: u64) {
         let mut last = self.0.lock();
         if last.is_none_or(|last| last.end <= now) {
-            let bound = last.map_or(PAUSES.0, |last| PAUSES.1.min(last.bound * 2));
+            let bound = last.map_or(FIRST_PAUSE, |last| PAUSE_MAX.min(last.bound * 2));
             let jitter = bound / 2_000 * (random % 1_000) as u32;
             *last = Some(Pause { bound, end: now + (bound - jitter) });
         }
@@ -42,7 +45,7 @@ impl Backoff {
 
     /// Returns whether all requests have failed until the pause has reached its maximum.
     pub(super) fn has_failed_long(&self) -> bool {
-        self.0.lock().is_some_and(|pause| pause.bound == PAUSES.1)
+        self.0.lock().is_some_and(|pause| pause.bound == PAUSE_MAX)
     }
 
     /// Returns the remainder of the pause.

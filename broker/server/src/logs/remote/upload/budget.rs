@@ -1,5 +1,5 @@
-//! The budget of memory and bandwidth that remote segments and incremental segments share. No
-//! client's memory pool pays it.
+//! The budget of memory and bandwidth that remote segments and incremental segments share. It does
+//! not count against any tenant's memory pool.
 
 use tokio::sync::{Mutex, Semaphore, SemaphorePermit};
 use tokio::time::sleep;
@@ -8,14 +8,14 @@ use super::TICK;
 use crate::logs::Partitions;
 use crate::scheduling::throttle::Throttle;
 
-/// The size of the objects in memory. A larger object takes all of it.
+/// The size of the objects in memory. A larger object reserves all of it.
 const BUDGET_BYTES: u32 = 64 << 20;
 
-/// Serves its users in the order of their arrival.
+/// A memory limit and a rate limit, both first come, first served.
 #[derive(Debug)]
 pub(super) struct Budget {
     memory: Semaphore,
-    /// Locked by the user that is next.
+    /// Locked by the upload at the head of the queue.
     throttle: Mutex<Throttle>,
 }
 

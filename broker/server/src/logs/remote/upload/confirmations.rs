@@ -48,38 +48,46 @@ async fn work(uploader: &Uploader) {
     }
 }
 
-/// Reads all remote segments that an offload waits for. A confirmation soon expires, so the
-/// partition keeps its turn.
+/// Reads back all remote segments that an offload waits for, in ascending order. The worker does
+/// not switch to another partition in between, because a confirmation expires quickly.
 async fn confirm(uploader: &Uploader, hosted: &HostedPartition) -> Result<(), StoreError> {
     let Uploader { partitions, remote } = uploader;
     while let Some((epoch, name)) = next_remote_segment(partitions, hosted) {
         let integrity = remote.verify(partitions, ObjectName::RemoteSegment(name)).await?;
+        // The store has responded, even if the object is damaged.
         remote.uploads.confirmations.backoff.succeed();
         if let Integrity::Damaged(problem) = integrity {
             warn!(partition = %hosted.id, remote_segment = %name.key(), %problem, "a remote segment is damaged, so its records stay on the disks");
             remote.uploads.record_damage(RemoteOffsetRange::of_remote_segment(&name));
+            // A confirmation covers all offsets before its end, so it cannot skip this object.
             break;
         }
         hosted.upload.record_confirmed(epoch, name.remote_segment.end);
+        // Retention repeats the offload.
         partitions.want_retention();
     }
     Ok(())
 }
 
+/// Returns the leader epoch and the first unconfirmed remote segment that an offload waits for.
 fn next_remote_segment(
     partitions: &Partitions,
     hosted: &HostedPartition,
 ) -> Option<(LeaderEpoch, RemoteSegmentName)> {
     let partition = hosted.lock_briefly().ok()?;
     let epoch = partition.leader().ok()?.epoch();
+    // If the last confirmation has expired, this starts again at the local start.
     let from = partition.offsets().local_start.max(hosted.upload.confirmed_end(epoch));
-    let remote_segment =
-        partition.tier()?.find(from).filter(|_| from < hosted.upload.confirmation_target())?;
+    let remote_segment = partition.tier()?.find(from)?;
+    if from >= hosted.upload.confirmation_target() {
+        return None;
+    }
+
+    // Damage that the metadata already has must be repaired first.
     let name = RemoteSegmentName { partition: hosted.key(), remote_segment };
-    // Its repair comes first.
-    let is_damaged =
-        partitions.image().remote().damage().remote_segments().overlaps(
-            RemoteOffsetRange::of_remote_segment(&name).between(from, remote_segment.end),
-        );
-    (!is_damaged).then_some((epoch, name))
+    let unconfirmed = RemoteOffsetRange::of_remote_segment(&name).between(from, remote_segment.end);
+    if partitions.image().remote().damage().remote_segments().overlaps(unconfirmed) {
+        return None;
+    }
+    Some((epoch, name))
 }

@@ -28,9 +28,9 @@ const WORKERS: usize = 8;
 /// The partitions that wait for a listing.
 #[derive(Debug, Default)]
 pub(super) struct Listings {
-    /// Those that need all pages.
+    /// The partitions that need a complete listing.
     pub(super) wanted: Queue,
-    /// Those whose readers wait for a seek.
+    /// The partitions whose readers wait for a seek.
     pub(super) seeks: Queue,
     pub(super) backoff: Backoff,
 }
@@ -84,6 +84,7 @@ async fn list_all(uploader: &Uploader, hosted: &Arc<HostedPartition>) -> Result<
         next = list_page(uploader, hosted, epoch, &cursor, Retries::MANY).await?;
     }
     let Ok(mut partition) = hosted.lock_briefly() else { return Ok(()) };
+    // If the bucket has lost its confirmation meanwhile, the pages may have been empty.
     if uploader.remote.bucket.is_confirmed() {
         partition.finish_listing(epoch, as_of);
     }
@@ -98,7 +99,8 @@ fn epoch_and_end(hosted: &HostedPartition) -> Option<(LeaderEpoch, Offset)> {
     Some((partition.leader().ok()?.epoch(), partition.tier()?.log().end()))
 }
 
-/// Gives the leader the remote segments in one page. Returns the beginning of the next one.
+/// Lists one page, and records its remote segments in the leader. Returns the cursor of the next
+/// page.
 async fn list_page(
     uploader: &Uploader,
     hosted: &Arc<HostedPartition>,
@@ -110,23 +112,31 @@ async fn list_page(
     let backoff = &remote.uploads.listings.backoff;
     let prefix = RemoteSegmentName::prefix(hosted.key());
     let listed = retries.run(|| remote.bucket.list(&prefix, cursor)).await;
-    let page = listed
-        .inspect_err(|_| backoff.fail(Instant::now(), partitions.node.platform.random.seed()))?;
+    let page = match listed {
+        Ok(page) => page,
+        Err(error) => {
+            backoff.fail(Instant::now(), partitions.node.platform.random.seed());
+            return Err(error);
+        }
+    };
     backoff.succeed();
     let hosted = Arc::clone(hosted);
-    let note = move |_: &Partitions| {
-        let names = page.objects.iter().filter_map(|object| RemoteSegmentName::parse(&object.key));
-        let remote_segments = names
-            .filter(|name| name.partition == hosted.key())
-            .map(|name| name.remote_segment)
-            .collect();
+    let record_page = move |_: &Partitions| {
+        let mut remote_segments = Vec::new();
+        for object in &page.objects {
+            if let Some(name) = RemoteSegmentName::parse(&object.key)
+                && name.partition == hosted.key()
+            {
+                remote_segments.push(name.remote_segment);
+            }
+        }
         // A page that is dropped would look like missing remote segments, so this waits for the
         // lock.
         if let Ok(mut partition) = hosted.lock() {
             partition.untracked_mut().record_remote_segments(epoch, remote_segments);
         }
     };
-    partitions.run_pass(note).await;
+    partitions.run_pass(record_page).await;
     Ok(page.next)
 }
 
@@ -155,7 +165,8 @@ async fn seek(
     let mut previous = None;
     let mut has_tried_start = false;
     while let Some(range) = search_range(hosted, wanted) {
-        let is_stuck = previous.replace(range.clone()).is_some_and(|before| before == range);
+        let is_stuck = previous.as_ref() == Some(&range);
+        previous = Some(range.clone());
         if is_stuck && has_tried_start {
             give_up(uploader, hosted, wanted);
             break;
@@ -164,10 +175,8 @@ async fn seek(
         // half.
         has_tried_start = is_stuck;
         let cursor = if !is_stuck {
-            Cursor::After(RemoteSegmentName::key_before(
-                hosted.key(),
-                Offset(range.start.get().midpoint(range.end.get() - 1)),
-            ))
+            let middle = Offset(range.start.get().midpoint(range.end.get() - 1));
+            Cursor::After(RemoteSegmentName::key_before(hosted.key(), middle))
         } else if is_log_start(hosted, range.start) {
             // The log may start within its first remote segment.
             Cursor::Start
@@ -187,17 +196,15 @@ fn is_log_start(hosted: &HostedPartition, offset: Offset) -> bool {
     hosted.lock_briefly().is_ok_and(|partition| partition.offsets().start == offset)
 }
 
-/// Ends a seek without a result. A store that cannot seek ends it so too; only a whole listing
-/// proves that a remote segment is missing.
+/// Ends a seek without a result. That also happens if the store ignores cursors, so only a complete
+/// listing proves that a remote segment is missing.
 fn give_up(uploader: &Uploader, hosted: &HostedPartition, wanted: Seek) {
     hosted.upload.record_failed_seek();
     let Seek::Offset(offset) = wanted else { return };
     let Ok(partition) = hosted.lock_briefly() else { return };
     let Some(tier) = partition.tier().filter(|tier| tier.is_listed()) else { return };
     if let Some(epoch_range) = tier.gap_at(offset) {
-        uploader
-            .remote
-            .uploads
-            .record_damage(RemoteOffsetRange { partition: hosted.key(), epoch_range });
+        let missing = RemoteOffsetRange { partition: hosted.key(), epoch_range };
+        uploader.remote.uploads.record_damage(missing);
     }
 }

@@ -1,4 +1,8 @@
-//! The conditions of the store for an offload, after which it has the only copy of some records.
+//! Offloads: a leader removes the local copies of uploaded records.
+//!
+//! The store has the only copy afterwards, so an offload takes two attempts. The first one queues
+//! the remote segments for a [confirmation](super::confirmations), which reads them back. The next
+//! one advances the local start as far as they were intact.
 
 use std::ops::Range;
 
@@ -11,18 +15,30 @@ use crate::logs::Partitions;
 use crate::logs::hosted::{HostedPartition, Partition};
 
 impl Partitions {
-    /// Offloads the records of a leader as far as their remote segments are confirmed, and asks for
-    /// the confirmation of the others. Returns the offsets that have left the disk. Blocks.
+    /// Advances the local start of a locked leader as far as its remote segments are confirmed, and
+    /// queues the confirmation of the others. Returns the offloaded offsets. Retention deletes
+    /// their segments later. Blocks.
     pub(in crate::logs) fn offload_confirmed(
         &self,
         (hosted, partition): (&HostedPartition, &mut Partition),
         reason: OffloadReason,
         context: &RetentionContext,
     ) -> Range<Offset> {
-        let epoch = partition.leader().map(|leader| leader.epoch());
-        let confirmed = epoch.map_or(Offset::ZERO, |epoch| hosted.upload.confirmed_end(epoch));
-        let offloaded = partition.offload(reason, context, confirmed);
-        if let Some(remote) = self.remote.as_ref().filter(|_| !offloaded.unconfirmed.is_empty()) {
+        let confirmed_end = match partition.leader() {
+            Ok(leader) => hosted.upload.confirmed_end(leader.epoch()),
+            Err(_) => Offset::ZERO,
+        };
+        let offloaded = partition.offload(reason, context, confirmed_end);
+        assert!(
+            offloaded.removed.is_empty() || offloaded.removed.end <= confirmed_end,
+            "{} has offloaded {:?}, but is confirmed only up to {confirmed_end}",
+            hosted.id,
+            offloaded.removed
+        );
+
+        if let Some(remote) = &self.remote
+            && !offloaded.unconfirmed.is_empty()
+        {
             hosted.upload.set_confirmation_target(offloaded.unconfirmed.end);
             remote.uploads.confirmations.wanted.push(hosted.key());
         }
@@ -39,11 +55,13 @@ impl Partitions {
     ) -> Offset {
         let local_start = partition.offsets().local_start;
         let Some(remote) = &self.remote else { return local_start };
+        // Nothing is offloaded without a confirmation.
         if remote.uploads.confirmations.backoff.is_failing() {
             return local_start;
         }
         let mut covered = partition.offloadable();
         if let Some(tier) = partition.tier() {
+            // The local copy of a damaged remote segment is needed for its repair.
             let image = self.image();
             let mut damaged = image.remote().damage().in_log(hosted.key(), tier.log());
             if let Some(range) = damaged.find(|range| range.epoch_range.end > local_start) {

@@ -27,12 +27,12 @@ const AWAITED_PAUSE: Duration = Duration::from_secs(30);
 /// without end.
 const SEEK_PAUSE: Duration = Duration::from_secs(10);
 
-/// The time for which a confirmation allows offloads. It must last until the next round of
-/// retention or of disk pressure.
+/// The time for which a confirmation allows offloads. It must last until the next pass of retention
+/// or of disk pressure.
 const CONFIRMATION_VALIDITY: Duration = Duration::from_secs(30);
 
-/// The facts that a leader remembers between two examinations. A follower has them only for a
-/// repair. No other lock is taken under its own.
+/// The state that a leader keeps between two examinations. A follower has it only during a repair.
+/// No other lock is taken under this one.
 #[derive(Debug, Default)]
 pub(in crate::logs) struct UploadProgress(Mutex<Option<Box<ProgressState>>>);
 
@@ -45,7 +45,7 @@ struct ProgressState {
     lag_bytes: u64,
     /// The last failure to read records.
     failed_at: Option<Instant>,
-    /// The last small remote segment that a deletion has waited for.
+    /// The time of the last small upload that a deletion has waited for.
     expedited_at: Option<Instant>,
     /// The remote segments that a reader has last waited for.
     seek: Option<Seek>,
@@ -92,7 +92,7 @@ pub(super) enum UploadDecision {
 }
 
 impl UploadProgress {
-    /// Drops the notes of a replica that uploads nothing, unless it waits for a repair.
+    /// Drops the state of a replica that uploads nothing, unless it waits for a repair.
     pub(super) fn forget(&self) {
         self.0.lock().take_if(|state| state.follower_repair.is_none());
     }
@@ -105,7 +105,7 @@ impl UploadProgress {
         self.with(|state| state.expedited_at = Some(Instant::now()));
     }
 
-    /// Notes the remote segments that a reader needs. Returns false if a seek has just failed.
+    /// Records the remote segments that a reader needs. Returns false if a seek has just failed.
     pub(super) fn want_seek(&self, seek: Seek) -> bool {
         self.with(|state| {
             state.seek = Some(seek);
@@ -135,12 +135,17 @@ impl UploadProgress {
         });
     }
 
-    /// Returns the offset up to which this leader has just read its remote segments back, or 0.
+    /// Returns the offset up to which the leader of `epoch` has recently read its remote segments
+    /// back. Returns 0 if the confirmation has expired, because an object may have been lost since.
     pub(super) fn confirmed_end(&self, epoch: LeaderEpoch) -> Offset {
         let confirmation = self.0.lock().as_ref().and_then(|state| state.confirmation);
-        let valid =
-            confirmation.filter(|it| it.epoch == epoch && it.at.elapsed() < CONFIRMATION_VALIDITY);
-        valid.map_or(Offset::ZERO, |it| it.end)
+        if let Some(confirmation) = confirmation
+            && confirmation.epoch == epoch
+            && confirmation.at.elapsed() < CONFIRMATION_VALIDITY
+        {
+            return confirmation.end;
+        }
+        Offset::ZERO
     }
 
     pub(super) fn follower_repair(&self) -> Option<FollowerRepair> {
@@ -148,7 +153,7 @@ impl UploadProgress {
     }
 
     pub(super) fn set_follower_repair(&self, progress: Option<FollowerRepair>) {
-        // Most followers never need notes.
+        // Most followers never need to allocate the state.
         if self.follower_repair() != progress {
             self.with(|state| state.follower_repair = progress);
         }
@@ -190,13 +195,15 @@ impl Partitions {
         }
         let decision =
             self.decide_upload(hosted, config).unwrap_or(UploadDecision::Wait(READ_PAUSE));
-        match (decision, self.purge_obsolete_values(hosted, config)) {
-            (_, Some(Duration::ZERO)) => UploadDecision::Wait(Duration::ZERO),
-            (UploadDecision::Nothing, Some(copy)) => UploadDecision::Wait(copy),
-            (UploadDecision::Wait(remote_segment), Some(copy)) => {
-                UploadDecision::Wait(remote_segment.min(copy))
-            }
-            _ => decision,
+        let Some(until_full_copy) = self.purge_obsolete_values(hosted, config) else {
+            return decision;
+        };
+        match decision {
+            // A full copy has just begun, which makes the decision outdated.
+            _ if until_full_copy.is_zero() => UploadDecision::Wait(Duration::ZERO),
+            UploadDecision::Nothing => UploadDecision::Wait(until_full_copy),
+            UploadDecision::Wait(until_due) => UploadDecision::Wait(until_due.min(until_full_copy)),
+            UploadDecision::Due { .. } => decision,
         }
     }
 
@@ -227,7 +234,7 @@ impl Partitions {
             partition.replace_remote_segments();
             hosted.upload.with(|state| state.copied_at = Some(Instant::now()));
         }
-        // The dirty set adds it to a date.
+        // The limit prevents an overflow when the wait is added to a date.
         Some(wait.min(PendingRecords::AGE_MAX))
     }
 
@@ -252,8 +259,8 @@ impl Partitions {
         let first_seen = state.first_seen.filter(|it| it.epoch == epoch);
         let log = partition.log();
         let size = log.size_bytes();
-        let first = log.prefix(from);
-        let last = log.prefix(up_to);
+        let uploaded_prefix = log.prefix(from);
+        let uploadable_prefix = log.prefix(up_to);
         // Earlier leaders have seen these records too. Their timestamps count only here, because a
         // producer chooses them.
         let inherited = first_seen.is_none().then(|| log.first_unread(from, up_to));
@@ -263,17 +270,23 @@ impl Partitions {
             // Compaction moves batches.
             Some((place, position)) if place == (epoch, from) && !upload.is_compacted => position,
             // The read meets the same damage, and reports it.
-            _ => first.position().unwrap_or(0),
+            _ => uploaded_prefix.position().unwrap_or(0),
         };
-        let first_seen = first_seen.filter(|it| from < it.up_to).unwrap_or_else(|| {
-            let oldest = inherited.and_then(|search| search.run().ok().flatten());
-            let dates = self.node.peers.trusted_date().zip(oldest);
-            let ms = dates.map_or(0, |(now, it)| now.get().saturating_sub(it.timestamp.get()));
-            let age = Duration::from_millis(ms.max(0).unsigned_abs());
-            FirstSeen { epoch, up_to, at: Instant::now(), age }
-        });
-        let before = first.whole_bytes + position;
-        let lag_bytes = size.saturating_sub(before);
+        let first_seen = match first_seen {
+            Some(first_seen) if from < first_seen.up_to => first_seen,
+            // All records that were pending then are uploaded, or this leader has not seen any yet.
+            _ => {
+                let oldest = inherited.and_then(|search| search.run().ok().flatten());
+                let age_ms = match (self.node.peers.trusted_date(), oldest) {
+                    (Some(now), Some(oldest)) => now.get().saturating_sub(oldest.timestamp.get()),
+                    _ => 0,
+                };
+                let age = Duration::from_millis(age_ms.max(0).unsigned_abs());
+                FirstSeen { epoch, up_to, at: Instant::now(), age }
+            }
+        };
+        let start_position = uploaded_prefix.whole_bytes + position;
+        let lag_bytes = size.saturating_sub(start_position);
         hosted.upload.with(|state| {
             state.first_seen = Some(first_seen);
             state.position = Some(((epoch, from), position));
@@ -294,12 +307,14 @@ impl Partitions {
             return Ok(UploadDecision::Wait(wait_for(lag_bytes)));
         }
         // An open transaction or a slow follower may hold back most of the lag.
-        let bytes = last.position().map_or(size, |it| last.whole_bytes + it).saturating_sub(before);
+        let end_position = uploadable_prefix
+            .position()
+            .map_or(size, |position| uploadable_prefix.whole_bytes + position);
+        let bytes = end_position.saturating_sub(start_position);
         let wait = wait_for(bytes);
-        Ok(if wait.is_zero() {
-            UploadDecision::Due { upload, bytes }
-        } else {
-            UploadDecision::Wait(wait)
-        })
+        if !wait.is_zero() {
+            return Ok(UploadDecision::Wait(wait));
+        }
+        Ok(UploadDecision::Due { upload, bytes })
     }
 }

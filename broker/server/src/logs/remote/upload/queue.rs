@@ -83,7 +83,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn partitions_take_turns_and_have_one_worker_each() {
+    fn partitions_are_served_in_order_and_have_one_worker_each() {
         let queue = Queue::default();
         let [busy, quiet] = [0, 1].map(|index| (TopicId::ZERO, PartitionIndex(index)));
         queue.push(busy);

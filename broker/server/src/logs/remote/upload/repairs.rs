@@ -1,8 +1,8 @@
-//! Repairs: a leader uploads the records of a missing or damaged run again, while it still has
-//! them.
+//! Repairs: a leader uploads the records of a missing or damaged remote segment again, while it
+//! still has them.
 //!
 //! The new remote segment belongs to the same epoch range, so the metadata and the earlier backups
-//! count it without a change. It also has the same name, unless the old one is unknown or begins
+//! refer to it without a change. It also has the same name, unless the old one is unknown or begins
 //! before the local start. A compacted log is copied as a whole instead. A [follower] repairs the
 //! remote segments that its leader has already offloaded.
 
@@ -37,7 +37,7 @@ const WORKERS: usize = 4;
 /// The interval at which the leaders look at damage again, after a failure or an election.
 const RETRY_INTERVAL: Duration = Duration::from_secs(5);
 
-/// The damage that this broker deals with.
+/// The damage that waits for its report or its repair.
 #[derive(Debug, Default)]
 pub(super) struct Repairs {
     /// The offsets that it has yet to report.
@@ -73,31 +73,41 @@ async fn schedule(uploader: &Uploader) {
     let mut queued_at = Instant::now();
     loop {
         partitions.ticks.wait(TICK).await;
-        let found = std::mem::take(&mut *repairs.found.lock());
-        if !found.is_empty() {
-            // A slow reader may have asked for a remote segment that was deleted and collected
-            // garbage meanwhile.
-            let image = partitions.image();
-            let needed = image.remote().offset_ranges().flat_map(|needed| found.within(needed));
-            let report = ReportDamage {
-                found: needed.map(DamagedItem::RemoteSegments).collect(),
-                cleared: Vec::new(),
-            };
-            if Box::pin(partitions.report_damage(report)).await.is_err() {
-                repairs.found.lock().extend(found.iter());
-            }
-        }
+        report_found_damage(partitions, repairs).await;
+
         let image = partitions.image();
-        if *image.remote().damage() != queued || queued_at.elapsed() >= RETRY_INTERVAL {
-            let repaired =
-                queued.remote_segments().without(image.remote().damage().remote_segments());
-            forget_replaced_remote_segments(partitions, &repaired);
-            queued = image.remote().damage().clone();
-            queued_at = Instant::now();
-            for key in image.remote().damaged_partitions() {
-                repairs.wanted.push(key);
-            }
+        let damage = image.remote().damage();
+        if *damage == queued && queued_at.elapsed() < RETRY_INTERVAL {
+            continue;
         }
+        let repaired = queued.remote_segments().without(damage.remote_segments());
+        forget_replaced_remote_segments(partitions, &repaired);
+        queued = damage.clone();
+        queued_at = Instant::now();
+        for key in image.remote().damaged_partitions() {
+            repairs.wanted.push(key);
+        }
+    }
+}
+
+/// Commits the damage that readers and confirmations have found. After a failure, it stays for the
+/// next call.
+async fn report_found_damage(partitions: &Partitions, repairs: &Repairs) {
+    let found = std::mem::take(&mut *repairs.found.lock());
+    if found.is_empty() {
+        return;
+    }
+    // Only offsets that the metadata still has can be damaged. A slow reader may have asked for a
+    // remote segment that has since expired and been deleted.
+    let image = partitions.image();
+    let mut report = ReportDamage { found: Vec::new(), cleared: Vec::new() };
+    for needed in image.remote().offset_ranges() {
+        for range in found.within(needed) {
+            report.found.push(DamagedItem::RemoteSegments(range));
+        }
+    }
+    if Box::pin(partitions.report_damage(report)).await.is_err() {
+        repairs.found.lock().extend(found.iter());
     }
 }
 
@@ -124,6 +134,7 @@ async fn work(uploader: &Uploader) {
         if let Some(progress) = hosted.upload.follower_repair() {
             follower::attempt(uploader, &hosted, progress).await;
         }
+        // After any failure below, `schedule` queues the partition again.
         let Some((epoch, repair)) = plan(uploader, &hosted) else { continue };
         let Ok(Some(name)) = Box::pin(restore_remote_segment(uploader, &hosted, &repair)).await
         else {
@@ -133,6 +144,7 @@ async fn work(uploader: &Uploader) {
             partition.record_remote_segments(epoch, vec![name.remote_segment]);
         }
         match Box::pin(report_repair(partitions, &name)).await {
+            // The partition may have more damage.
             Ok(()) => claim.requeue(),
             Err(error) => debug!(%error, "cannot report a repaired remote segment; trying again"),
         }
@@ -149,31 +161,45 @@ async fn report_repair(partitions: &Partitions, name: &RemoteSegmentName) -> Res
 /// records on its disk.
 fn plan(uploader: &Uploader, hosted: &HostedPartition) -> Option<(LeaderEpoch, Repair)> {
     let Uploader { partitions, remote } = uploader;
-    let mut partition = hosted.lock_briefly().ok().filter(|_| remote.bucket.accepts_uploads())?;
+    let mut partition = hosted.lock_briefly().ok()?;
+    if !remote.bucket.accepts_uploads() {
+        return None;
+    }
     let image = partitions.image();
     let epoch = current_epoch(&image, hosted, &partition)?;
     let log = image.remote().log(hosted.key())?;
     let mut damaged = image.remote().damage().in_log(hosted.key(), log);
     if log.is_compacted {
         damaged.next()?;
+        // The cleaner may have rewritten these offsets, so the log is uploaded anew as a whole.
         partition.replace_remote_segments();
         hosted.force_dirty_for(MaintenanceTask::Upload);
         return None;
     }
+    // The leader can repair only the records that it still has on its disk.
     let local_start = partition.offsets().local_start;
     let epoch_range = damaged.find(|range| range.epoch_range.end > local_start)?.epoch_range;
-    let tier = partition.tier().filter(|_| partition.log().suspect_from().is_none())?;
+    let tier = partition.tier()?;
+    if partition.log().suspect_from().is_some() {
+        // The local records may be damaged too.
+        return None;
+    }
     if !tier.is_listed() {
+        // Only a complete listing tells a missing remote segment from an unknown one.
         remote.uploads.listings.wanted.push(hosted.key());
         return None;
     }
+
     let from = epoch_range.first.max(local_start);
     let old = tier.find(from);
-    let offsets = match old {
+    let replaced = match old {
         Some(remote_segment) => remote_segment.first..remote_segment.end,
-        None => tier.gap_at(from).map(|gap| gap.first..gap.end)?,
+        None => {
+            let gap = tier.gap_at(from)?;
+            gap.first..gap.end
+        }
     };
-    let offsets = offsets.start.max(local_start)..offsets.end;
+    let offsets = replaced.start.max(local_start)..replaced.end;
     let truncations = partition.log().truncations();
     Some((epoch, Repair { truncations, epoch_range: epoch_range.id, offsets, old }))
 }
@@ -194,11 +220,12 @@ async fn restore_remote_segment(
         }
     }
     let Some(name) = upload_again(uploader, hosted, repair).await? else { return Ok(None) };
+    // The caller clears the damage, which allows the deletion of the local copy.
     if remote.verify(partitions, ObjectName::RemoteSegment(name)).await? != Integrity::Intact {
         return Ok(None);
     }
     partitions.node.metrics.totals.remote_repaired_segments.increment();
-    info!(partition = %hosted.id, from = %name.remote_segment.first, to = %name.remote_segment.end, "uploaded the records of a missing or damaged run again");
+    info!(partition = %hosted.id, from = %name.remote_segment.first, to = %name.remote_segment.end, "uploaded the records of a missing or damaged remote segment again");
     Ok(Some(name))
 }
 
@@ -211,9 +238,12 @@ async fn upload_again(
     let Repair { truncations, epoch_range, old, .. } = *repair;
     let Range { start: first, end: end_max } = repair.offsets;
     let object_bytes = partitions.config().remote.object_bytes as u64;
-    let _reserved =
-        uploader.reserve(old.map_or(object_bytes, |remote_segment| remote_segment.bytes)).await;
-    let bytes_max = if old.is_some() { u64::MAX } else { object_bytes };
+    let (expected_bytes, bytes_max) = match old {
+        // A known remote segment is replaced as a whole, whatever `object_bytes` is now.
+        Some(remote_segment) => (remote_segment.bytes, u64::MAX),
+        None => (object_bytes, object_bytes),
+    };
+    let _reserved = uploader.reserve(expected_bytes).await;
     let mut records = transfer::read(partitions, hosted, first..end_max, false, bytes_max).await;
     // This gives the same name even to records without timestamps.
     records.youngest = old.map(|remote_segment| remote_segment.youngest);
@@ -223,11 +253,11 @@ async fn upload_again(
         let fits = if old.is_some() { end == end_max } else { first < end && end <= end_max };
         (is_unchanged && fits).then_some(epoch_range)
     };
-    let held = Arc::clone(hosted);
-    let packed = partitions
-        .blocking(move |it| transfer::build_object(it, &held, first, records, choose_epoch_range))
-        .await;
-    let Ok(Some((name, parts))) = packed else { return Ok(None) };
+    let hosted = Arc::clone(hosted);
+    let built = partitions.blocking(move |partitions| {
+        transfer::build_object(partitions, &hosted, first, records, choose_epoch_range)
+    });
+    let Ok(Some((name, parts))) = built.await else { return Ok(None) };
     uploader.put(&name.key(), parts).await?;
     Ok(Some(name))
 }

@@ -58,8 +58,8 @@ impl Partitions {
         let remote_bytes = match tier {
             None => Some(0),
             Some(tier) if tier.is_listed() || tier.log().is_compacted => tier.stored_bytes(),
-            // A leader never lists the remote segments of a log that is all local. They have about
-            // the records that do not wait.
+            // A leader never lists the remote segments of a log that is all local. Their size is
+            // about that of the local records which are already uploaded.
             Some(_) if is_backed_up && !partition.has_remote_only_records() => {
                 Some(local_bytes.saturating_sub(lag_bytes))
             }

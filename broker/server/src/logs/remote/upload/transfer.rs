@@ -29,10 +29,10 @@ use crate::scheduling::Tenant;
 /// The number of partitions that are uploaded at once.
 const WORKERS: usize = 16;
 
-/// The size of one read. Consumers of old records get their turns in between.
+/// The size of one read. Consumers of old records can use the disk in between.
 pub(crate) const CHUNK_BYTES: u64 = 1 << 20;
 
-/// The tenant as which uploads take turns at a disk.
+/// The tenant under which uploads are scheduled in the read queue of a disk.
 pub(crate) const TENANT: &str = "(uploads)";
 
 /// Checked batches of a log.
@@ -44,7 +44,7 @@ pub(super) struct Records {
     bytes: u64,
     /// The end of the last batch, or of a gap that follows it.
     end: Option<Offset>,
-    /// The time in the name of their remote segment, if they already had one.
+    /// The timestamp in the name of the remote segment that a repair replaces.
     pub(super) youngest: Option<TimestampMs>,
 }
 
@@ -68,10 +68,14 @@ async fn work(uploader: &Uploader) {
             partitions.ticks.wait(TICK).await;
         }
         let Some((hosted, config)) = partitions.hosted_with_config(claim.key) else { continue };
-        let held = Arc::clone(&hosted);
-        let decision = partitions.blocking(move |it| it.examine_upload(&held, &config)).await;
+        // The partition may have changed while it was queued.
+        let examined = Arc::clone(&hosted);
+        let decision = partitions
+            .blocking(move |partitions| partitions.examine_upload(&examined, &config))
+            .await;
         if let Ok(UploadDecision::Due { upload, bytes }) = decision {
             uploader.transfer(&hosted, &upload, bytes).await;
+            // More may be due, or the attempt may have failed.
             claim.requeue();
         } else {
             drop(claim);
@@ -86,21 +90,26 @@ impl Uploader {
     async fn transfer(&self, hosted: &Arc<HostedPartition>, upload: &Upload, pending_bytes: u64) {
         let partitions = &self.partitions;
         let object_bytes = partitions.config().remote.object_bytes as u64;
+        // A PUT that seemed to fail may have succeeded, so its retry must cover the same offsets.
         let bytes_max = if upload.is_repeated { u64::MAX } else { object_bytes };
         let _reserved = self.reserve(pending_bytes.min(bytes_max)).await;
 
         let records =
             read(partitions, hosted, upload.from..upload.up_to, upload.is_compacted, bytes_max)
                 .await;
-        let held = Arc::clone(hosted);
-        let wanted = *upload;
         let random = partitions.node.platform.random.seed();
-        let choose_epoch_range =
-            move |partition: &mut Partition, end| partition.begin_upload(&wanted, end, random);
-        let packed = partitions
-            .blocking(move |it| build_object(it, &held, wanted.from, records, choose_epoch_range))
-            .await;
-        let Ok(Some((name, parts))) = packed else {
+        let built = partitions.blocking({
+            let hosted = Arc::clone(hosted);
+            let upload = *upload;
+            move |partitions| {
+                // The partition was unlocked during the read. `begin_upload` refuses the records if
+                // its leader epoch has changed or its log was truncated since.
+                let choose_epoch_range =
+                    |partition: &mut Partition, end| partition.begin_upload(&upload, end, random);
+                build_object(partitions, &hosted, upload.from, records, choose_epoch_range)
+            }
+        });
+        let Ok(Some((name, parts))) = built.await else {
             hosted.upload.record_failed_read();
             return;
         };
@@ -130,47 +139,54 @@ pub(super) async fn read(
     let tenant = Tenant::Principal(TENANT.into());
     let mut records = Records::default();
     let mut from = offsets.start;
-    // The remote segment of a history has only one leader epoch, so that the names of the remote
-    // segments tell where each epoch ends.
-    let epoch_end = next_epoch_start(hosted, from).filter(|_| !is_compacted);
-    let up_to = epoch_end.map_or(offsets.end, |end| end.min(offsets.end));
+    // Unless the log is compacted, a remote segment has only one leader epoch, so that the names of
+    // the remote segments tell where each epoch ends.
+    let up_to = match next_epoch_start(hosted, from) {
+        Some(epoch_end) if !is_compacted => epoch_end.min(offsets.end),
+        _ => offsets.end,
+    };
     while from < up_to && records.bytes < bytes_max {
         let max_bytes = CHUNK_BYTES.min(bytes_max - records.bytes) as usize;
         let limits = ReadLimits { max_bytes, up_to, at_least_one: true };
         let Some(plan) = plan(hosted, from, limits) else { break };
         let Ok(loaded) = load_cold(partitions, &tenant, (hosted, from), plan).await else { break };
-        let held = Arc::clone(hosted);
+        let hosted = Arc::clone(hosted);
         if is_compacted && loaded.is_empty() {
-            if partitions.blocking(move |_| is_gap(&held, from, limits)).await.unwrap_or(false) {
+            // The remote segment also covers the offsets that compaction has emptied.
+            if partitions.blocking(move |_| is_gap(&hosted, from, limits)).await.unwrap_or(false) {
                 records.end = Some(up_to);
             }
             break;
         }
-        let checked = partitions.blocking(move |it| {
-            // The segment's map may change.
+
+        let checked = partitions.blocking(move |partitions| {
+            // `loaded` may be a memory map of the segment, which could change after the check.
             let chunk = Bytes::copy_from_slice(&loaded);
-            check_chunk(it, &held, from, &chunk).map(|batches| (chunk, batches))
+            let batches = check_chunk(partitions, &hosted, from, &chunk)?;
+            Some((chunk, batches))
         });
         let Ok(Some((chunk, batches))) = checked.await else { break };
         records.bytes += chunk.len() as u64;
         records.chunks.push(chunk);
         records.batches.extend(batches);
         records.end = records.batches.last().map(|batch| batch.header().next_offset());
-        let Some(end) = records.end.filter(|end| *end > from) else { break };
-        from = end;
+        match records.end {
+            Some(end) if end > from => from = end,
+            // The same read would repeat forever.
+            _ => break,
+        }
     }
     records
 }
 
 fn next_epoch_start(hosted: &HostedPartition, after: Offset) -> Option<Offset> {
     let partition = hosted.lock_briefly().ok()?;
-    partition
-        .log()
-        .epochs()
-        .starts()
-        .iter()
-        .map(|epoch| epoch.start_offset)
-        .find(|start| *start > after)
+    for epoch in partition.log().epochs().starts() {
+        if epoch.start_offset > after {
+            return Some(epoch.start_offset);
+        }
+    }
+    None
 }
 
 fn plan(hosted: &HostedPartition, from: Offset, limits: ReadLimits) -> Option<Box<ReadPlan>> {
@@ -197,23 +213,29 @@ pub(crate) fn check_chunk(
     let allows_gaps = config.cleanup_policy.compact
         || *hosted.verification.lock() == ReadVerification::Off
         || !has_source(partitions, hosted);
-    let batches = verified_batches(chunk.clone()).ok();
-    let batches = batches.filter(|batches| allows_gaps || !has_gap(from, batches));
-    if batches.is_none() {
-        partitions.read_checks.request_inspection(hosted, Some(from));
+    if let Ok(batches) = verified_batches(chunk.clone())
+        && (allows_gaps || !has_gap(from, &batches))
+    {
+        return Some(batches);
     }
-    batches
+    partitions.read_checks.request_inspection(hosted, Some(from));
+    None
 }
 
 fn has_gap(from: Offset, batches: &[RecordBatch]) -> bool {
-    let ends = batches.iter().map(|batch| batch.header().next_offset());
-    let mut expected = std::iter::once(from).chain(ends).zip(batches);
-    expected.any(|(offset, batch)| batch.header().base_offset > offset)
+    let mut expected = from;
+    for batch in batches {
+        if batch.header().base_offset > expected {
+            return true;
+        }
+        expected = batch.header().next_offset();
+    }
+    false
 }
 
 /// Returns the name and the content of the remote segment with these records. `choose_epoch_range`
 /// gets the locked partition and the end of the remote segment, and returns `None` if the remote
-/// segment is outdated. So does this function then, or if the log cannot be read. Blocks.
+/// segment is outdated. The result is `None` in that case, and if the log cannot be read. Blocks.
 pub(super) fn build_object(
     partitions: &Partitions,
     hosted: &Arc<HostedPartition>,
@@ -222,15 +244,25 @@ pub(super) fn build_object(
     choose_epoch_range: impl FnOnce(&mut Partition, Offset) -> Option<EpochRangeId>,
 ) -> Option<(RemoteSegmentName, Vec<Bytes>)> {
     let end = records.end?;
-    let largest = records.batches.iter().map(|batch| batch.header().max_timestamp).max();
-    let youngest = records.youngest.or(largest.filter(|time| time.get() >= 0));
-    let youngest = youngest.unwrap_or_else(|| partitions.node.peers.date());
+    debug_assert_eq!(
+        records.bytes,
+        records.chunks.iter().map(|chunk| chunk.len() as u64).sum::<u64>(),
+        "the name must give the position of the index"
+    );
+    let max_timestamp = records.batches.iter().map(|batch| batch.header().max_timestamp).max();
+    let youngest = match (records.youngest, max_timestamp) {
+        (Some(timestamp), _) => timestamp,
+        (None, Some(timestamp)) if timestamp.get() >= 0 => timestamp,
+        // Retention needs an age, even for records without timestamps.
+        (None, _) => partitions.node.peers.date(),
+    };
     let mut partition = hosted.lock_briefly().ok()?;
     let epoch_range = choose_epoch_range(&mut partition, end)?;
     let last_epoch = partition.log().epochs().epoch_at(end.plus(-1)).unwrap_or(LeaderEpoch::NONE);
     let search = partition.log().aborted_from(first);
     drop(partition);
 
+    // The search may read files, so it runs without the lock.
     let Ok(aborted) = search.run(end) else {
         partitions.read_checks.request_inspection(hosted, Some(first));
         return None;

@@ -85,21 +85,24 @@ impl Partitions {
         // remote segments.
         let known = image.partition(&hosted.id.topic, hosted.id.partition);
         let is_in_sync = known.is_some_and(|known| known.isr.contains(&self.node.id));
-        let history = image.remote().log(hosted.key()).filter(|log| !log.is_compacted);
-        let is_needed = history.is_some_and(|log| {
-            log.start.max(local.local_start) < log.end().min(up_to) && !is_in_sync
+        // A compacted log is never offloaded, and its leader repairs it alone.
+        let has_uploaded_records = image.remote().log(hosted.key()).is_some_and(|log| {
+            !log.is_compacted && log.start.max(local.local_start) < log.end().min(up_to)
         });
-        let next = match hosted.upload.follower_repair() {
-            _ if !is_needed => None,
-            Some(FollowerRepair::Done(end)) if end >= up_to => None,
-            Some(FollowerRepair::Delayed(_)) => Some(FollowerRepair::Delayed(up_to)),
-            _ => Some(FollowerRepair::Wanted(up_to)),
-        };
-        hosted.upload.set_follower_repair(next);
-        if next.is_some() {
-            remote.uploads.repairs.wanted.push(hosted.key());
+        let progress = hosted.upload.follower_repair();
+        let is_done = matches!(progress, Some(FollowerRepair::Done(end)) if end >= up_to);
+        if is_in_sync || !has_uploaded_records || is_done {
+            hosted.upload.set_follower_repair(None);
+            return false;
         }
-        next.is_some()
+
+        let next = match progress {
+            Some(FollowerRepair::Delayed(_)) => FollowerRepair::Delayed(up_to),
+            _ => FollowerRepair::Wanted(up_to),
+        };
+        hosted.upload.set_follower_repair(Some(next));
+        remote.uploads.repairs.wanted.push(hosted.key());
+        true
     }
 }
 
@@ -113,7 +116,9 @@ pub(super) async fn attempt(
     let (FollowerRepair::Wanted(up_to) | FollowerRepair::Delayed(up_to)) = progress else { return };
     match Box::pin(repair(uploader, hosted, up_to)).await {
         Ok(()) => hosted.upload.set_follower_repair(Some(FollowerRepair::Done(up_to))),
+        // The failure has been logged already.
         Err(_) if progress == FollowerRepair::Delayed(up_to) => {}
+        // The bucket may not be confirmed yet.
         Err(_) if uploader.remote.is_starting(&uploader.partitions) => {}
         Err(error) => {
             warn!(partition = %hosted.id, %error, "this replica cannot catch up until it has checked that the object store has its old records");
@@ -133,7 +138,8 @@ async fn repair(
     if !uploader.remote.bucket.accepts_uploads() {
         return Err(RepairError::NoUploads);
     }
-    // A listing that begins later shows every remote segment that this log counts.
+    // A listing that begins later shows every remote segment that belongs to this copy of the
+    // remote log.
     let Some(log) = partitions.image().remote().log(hosted.key()).cloned() else { return Ok(()) };
     let local = hosted.lock_briefly().map_err(RepairError::Partition)?.offsets();
     let listed = list_remote_segments(uploader, hosted, &log, local.local_start..local.end).await?;
@@ -153,18 +159,21 @@ async fn repair(
             warn!(partition = %hosted.id, from = %range.epoch_range.first, "this replica cannot repair the other damaged remote segments: it lacks their end or the outcome of a transaction, or its records may be others");
             break;
         };
-        let mut end = repair.offsets.end;
-        if let Some(name) = restore_with_retries(uploader, hosted, &repair).await? {
-            report_repair(partitions, &name).await.map_err(RepairError::Controller)?;
-            end = name.remote_segment.end;
-        }
+        let end = match restore_with_retries(uploader, hosted, &repair).await? {
+            Some(name) => {
+                report_repair(partitions, &name).await.map_err(RepairError::Controller)?;
+                name.remote_segment.end
+            }
+            // These offsets stay damaged in the metadata, but later ones may still be repaired.
+            None => repair.offsets.end,
+        };
         assert!(end > range.epoch_range.first, "each repair has the first damaged offset");
         damaged.remove(range.between(range.epoch_range.first, end));
     }
     Ok(())
 }
 
-/// Lists the remote segments that count and overlap the local offsets, and at most one page of
+/// Lists the committed remote segments that overlap the local offsets, and at most one page of
 /// later ones.
 async fn list_remote_segments(
     uploader: &Uploader,
@@ -186,9 +195,11 @@ async fn list_remote_segments(
                 }
             }
         }
-        next = page.next.filter(|_| {
-            listed.all.last().is_none_or(|remote_segment| remote_segment.first < local.end)
-        });
+        // Keys sort by their first offset, so later pages have no local records either.
+        if listed.all.last().is_some_and(|remote_segment| remote_segment.first >= local.end) {
+            break;
+        }
+        next = page.next;
     }
     Ok(listed)
 }
@@ -211,17 +222,16 @@ async fn find_damage(
         let EpochRange { first, end, .. } = range.epoch_range;
         needed.insert(range.between(first.max(within.start), end.min(within.end)));
     }
-    let names = Vec::from_iter(
-        listed
-            .plausible
-            .iter()
-            .map(|&remote_segment| RemoteSegmentName { partition, remote_segment }),
-    );
+    let mut names = Vec::new();
+    for &remote_segment in &listed.plausible {
+        names.push(RemoteSegmentName { partition, remote_segment });
+    }
     let missing = needed.without(&names.iter().map(RemoteOffsetRange::of_remote_segment).collect());
     let has_damage = partitions.image().remote().damage().in_log(partition, log).next().is_some();
     if missing.is_empty() && !has_damage {
         return Ok(missing);
     }
+    // The offsets that remain in `needed` have no intact remote segment.
     for name in names {
         let range = RemoteOffsetRange::of_remote_segment(&name);
         let verify = || remote.verify(partitions, ObjectName::RemoteSegment(name)).boxed();
@@ -244,16 +254,18 @@ fn plan(
     let local = partition.offsets();
     // The index of a remote segment names the aborted transactions, so their outcome must be known.
     let usable_end = partition.common_end_with_store(log, listed).min(local.last_stable);
-    let (earlier, later) = listed
-        .split_at(listed.partition_point(|remote_segment| remote_segment.first <= damaged.first));
+    let split = listed.partition_point(|remote_segment| remote_segment.first <= damaged.first);
+    let (earlier, later) = listed.split_at(split);
     let old = earlier.last().copied().filter(|remote_segment| damaged.first < remote_segment.end);
     let offsets = match old {
         // Readers would not prefer a repair that ends before the damaged object does.
         Some(remote_segment) => remote_segment.first.max(local.local_start)..remote_segment.end,
         None => {
-            let gap_end = later
-                .first()
-                .map_or(damaged.end, |remote_segment| remote_segment.first.min(damaged.end));
+            // The object is missing, so the repair fills the gap before the next one.
+            let gap_end = match later.first() {
+                Some(next) => next.first.min(damaged.end),
+                None => damaged.end,
+            };
             damaged.first..gap_end.min(usable_end)
         }
     };
