@@ -133,7 +133,7 @@ async fn work(
             new.bytes += [&delivery.record.key, &delivery.record.value]
                 .into_iter()
                 .flatten()
-                .map(|it| it.len() as u64)
+                .map(|bytes| bytes.len() as u64)
                 .sum::<u64>();
             new.repeated += u64::from(delivery.count > 1);
             consumer.acknowledge(delivery, AcknowledgeType::Accept);

@@ -50,8 +50,9 @@ fn edits_at_least(one: &str, other: &str) -> usize {
             surplus[letter.to_ascii_lowercase() as usize % 128] += step;
         }
     }
-    let missing =
-        |sign: isize| surplus.iter().map(|it| (sign * it).max(0).unsigned_abs()).sum::<usize>();
+    let missing = |sign: isize| {
+        surplus.iter().map(|difference| (sign * difference).max(0).unsigned_abs()).sum::<usize>()
+    };
     missing(1).max(missing(-1))
 }
 

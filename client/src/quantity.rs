@@ -41,7 +41,9 @@ pub(crate) fn milliseconds(mut text: &str) -> Option<u64> {
             "w" => 6.048e8,
             _ => return None,
         };
-        (total, text) = (Some(total.unwrap_or(0.0) + number.parse::<f64>().ok()? * unit_ms), rest);
+        let number: f64 = number.parse().ok()?;
+        total = Some(total.unwrap_or(0.0) + number * unit_ms);
+        text = rest;
     }
     total.filter(|ms| *ms < 1e15).map(|ms: f64| ms.round() as u64)
 }

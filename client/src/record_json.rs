@@ -146,8 +146,8 @@ pub fn parse(line: &[u8], template: &producer::Record) -> Result<producer::Recor
         _ => return Err("\"headers\" must be an array".into()),
     };
     let timestamp = Some(&document["timestamp"])
-        .filter(|it| !it.is_null())
-        .map(|it| it.as_i64().ok_or("\"timestamp\" must be an integer"));
+        .filter(|value| !value.is_null())
+        .map(|value| value.as_i64().ok_or("\"timestamp\" must be an integer"));
     Ok(producer::Record {
         timestamp: timestamp.transpose()?.map(TimestampMs),
         key: field(&document, "key")?.or_else(|| template.key.clone()),

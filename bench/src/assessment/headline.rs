@@ -25,7 +25,7 @@ impl Headline {
 
     /// Returns the verdict on two clusters.
     pub fn of_both(one: &Assessment, other: &Assessment) -> Self {
-        let headline = match [one, other].into_iter().find(|it| !it.is_passed()) {
+        let headline = match [one, other].into_iter().find(|assessment| !assessment.is_passed()) {
             Some(failed) => Self::new(false, format!("{}: {}", failed.cluster, outcome(failed))),
             None => Self::new(true, comparison(one, other)),
         };
@@ -65,8 +65,9 @@ fn outcome(assessment: &Assessment) -> String {
 
 /// Compares the rates. If the test itself held a cluster back, its rate is only a lower bound.
 fn comparison(one: &Assessment, other: &Assessment) -> String {
-    let rate = |it: &Assessment| it.sustainable_rate.unwrap_or_default();
-    let is_held_back = |it: &Assessment| matches!(it.limit.cause, Cause::MaxRate | Cause::Space);
+    let rate = |assessment: &Assessment| assessment.sustainable_rate.unwrap_or_default();
+    let is_held_back =
+        |assessment: &Assessment| matches!(assessment.limit.cause, Cause::MaxRate | Cause::Space);
     let (faster, slower) = if rate(one) >= rate(other) { (one, other) } else { (other, one) };
     if one.limit.cause == Cause::MaxRate && other.limit.cause == Cause::MaxRate {
         return "Both sustained the limit of --max, so the test cannot rank them".to_owned();

@@ -128,7 +128,8 @@ impl AtHalf {
 
     /// Summarizes the latencies of a run.
     pub fn new(rate: f64, acknowledged: &Latencies, end_to_end: &Latencies, load: Load) -> Self {
-        let percentiles = |it: &Latencies| [0.5, 0.99, 0.999, 1.0].map(|at| ms(it.quantile(at)));
+        let percentiles =
+            |latencies: &Latencies| [0.5, 0.99, 0.999, 1.0].map(|at| ms(latencies.quantile(at)));
         let all = end_to_end.count().max(1) as f64;
         let within = |ms: u64| end_to_end.histogram().count_between(0, ms * 1000) as f64 / all;
         let lower_bounds = std::iter::once(0).chain(Self::BOUNDS_MS);

@@ -113,7 +113,9 @@ impl Driver {
             }
             Err(error) => {
                 self.failed(&error);
-                slot.transactions.iter_mut().for_each(Transactions::mark_failed);
+                if let Some(transactions) = &mut slot.transactions {
+                    transactions.mark_failed();
+                }
                 true
             }
         }
@@ -223,7 +225,9 @@ impl ProducerSlot {
     /// Withdraws the last record, which was not accepted.
     fn withdraw(&mut self) {
         self.next -= 1;
-        self.transactions.iter_mut().for_each(Transactions::leave);
+        if let Some(transactions) = &mut self.transactions {
+            transactions.leave();
+        }
     }
 
     /// Sends the remaining records, and waits for them.

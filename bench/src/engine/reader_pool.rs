@@ -37,7 +37,9 @@ impl ReaderPool {
         written: &[(ProducerKey, NumberSet)],
     ) -> (Option<IntegrityReport>, Vec<String>) {
         let is_whole = self.has_read_everything(plan);
-        self.shards.into_iter().for_each(Running::join);
+        for shard in self.shards {
+            shard.join();
+        }
         let mut integrity = None;
         let mut gaps = Vec::new();
         for verifier in &self.verifiers {

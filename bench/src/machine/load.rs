@@ -108,7 +108,7 @@ fn network() -> BTreeMap<String, f64> {
         let path = |file: &str| format!("/sys/class/net/{interface}/{file}");
         let number = |file: &str| whole(&path(file))?.parse::<f64>().ok();
         let is_physical = fs::exists(path("device")).unwrap_or(false);
-        let Some(megabits) = number("speed").filter(|it| is_physical && *it > 0.0) else {
+        let Some(megabits) = number("speed").filter(|speed| is_physical && *speed > 0.0) else {
             continue;
         };
         for counter in ["statistics/rx_bytes", "statistics/tx_bytes"] {

@@ -21,7 +21,7 @@ pub fn html(page: &Page) -> String {
     let title = titles.join(" against ");
     let tone = class(page.headline.tone);
     let headline = escaped(&page.headline.text);
-    let sides: String = page.sides().map(|it| side(it, page.against.is_some())).collect();
+    let sides: String = page.sides().map(|cluster| side(cluster, page.against.is_some())).collect();
     format!(
         "<!DOCTYPE html>\n<html lang=\"en\"><head><meta charset=\"utf-8\">\
          <meta name=\"viewport\" content=\"width=device-width,initial-scale=1\">\
@@ -52,7 +52,7 @@ fn side(page: &Page, is_named: bool) -> String {
     let parts = [
         name + &list("tiles", page.leading.iter().cloned()),
         String::from_iter(notes) + &assessment.map(findings).unwrap_or_default(),
-        assessment.map(|it| steps(&it.steps)).unwrap_or_default(),
+        assessment.map(|assessment| steps(&assessment.steps)).unwrap_or_default(),
         charts(page),
         folded("All figures", &list("facts", figures))
             + &folded("Environment", &list("facts", page.environment.iter().cloned())),
@@ -113,7 +113,7 @@ fn steps(steps: &[Step]) -> String {
 }
 
 fn charts(page: &Page) -> String {
-    let mut out = match page.assessment.as_ref().map(|it| &it.at_half) {
+    let mut out = match page.assessment.as_ref().map(|assessment| &assessment.at_half) {
         Some(Some(half)) => {
             format!("<h2>At half of the rate: {}</h2>", records_per_second(half.rate))
         }

@@ -40,19 +40,24 @@ impl Page {
             Some((metric.name.to_owned(), shown(metric.of(result)?), metric.unit))
         });
         let assessment: Option<Assessment> =
-            result.at("/assessment").and_then(|it| serde_json::from_value(it.clone()).ok());
-        let against = result.at("/against").map(|it| Self::of(&StoredResult::new(it.clone())));
-        let headline = match (&assessment, against.as_ref().and_then(|it| it.assessment.as_ref())) {
-            (Some(one), Some(other)) => Headline::of_both(one, other),
-            (Some(one), None) => Headline::of(one),
-            (None, _) => headline(result),
-        };
+            result.at("/assessment").and_then(|json| serde_json::from_value(json.clone()).ok());
+        let against = result.at("/against").map(|json| Self::of(&StoredResult::new(json.clone())));
+        let headline =
+            match (&assessment, against.as_ref().and_then(|page| page.assessment.as_ref())) {
+                (Some(one), Some(other)) => Headline::of_both(one, other),
+                (Some(one), None) => Headline::of(one),
+                (None, _) => headline(result),
+            };
         Self {
-            title: assessment.as_ref().map_or_else(|| title(result), |it| it.cluster.clone()),
+            title: assessment
+                .as_ref()
+                .map_or_else(|| title(result), |assessment| assessment.cluster.clone()),
             headline,
             leading: leading(result, assessment.as_ref()),
             figures: figures.collect(),
-            notes: assessment.as_ref().map_or_else(|| notes(result), |it| it.notes.clone()),
+            notes: assessment
+                .as_ref()
+                .map_or_else(|| notes(result), |assessment| assessment.notes.clone()),
             charts: Chart::all(result),
             environment: environment(result),
             assessment,
@@ -77,7 +82,10 @@ fn headline(result: &StoredResult) -> Headline {
         None => format!("Read {}", records_per_second(figure(result, "read-rate").unwrap_or(0.0))),
     };
     let is_found = |name: &str| {
-        result.at(&format!("/verified/{name}")).and_then(Value::as_u64).is_some_and(|it| it > 0)
+        result
+            .at(&format!("/verified/{name}"))
+            .and_then(Value::as_u64)
+            .is_some_and(|count| count > 0)
     };
     let is_faulty =
         ["lost", "duplicated", "reordered", "corrupt", "aborted"].into_iter().any(is_found);

@@ -19,10 +19,12 @@ impl Scale {
     pub(super) fn exact(numbers: impl Iterator<Item = f64> + Clone) -> Self {
         let min = numbers.clone().fold(f64::INFINITY, f64::min);
         let max = numbers.fold(f64::NEG_INFINITY, f64::max);
-        match min < max {
-            true => Self { min, max },
-            false if min.is_finite() => Self { min: min.min(0.0), max: max.max(1.0) },
-            false => Self { min: 0.0, max: 1.0 },
+        if min < max {
+            Self { min, max }
+        } else if min.is_finite() {
+            Self { min: min.min(0.0), max: max.max(1.0) }
+        } else {
+            Self { min: 0.0, max: 1.0 }
         }
     }
 

@@ -69,7 +69,8 @@ impl RateProfile {
         let mut least = 0;
         let mut most = 1;
         while self.due(most) < end {
-            (least, most) = (most, most * 2);
+            least = most;
+            most *= 2;
         }
         while least < most {
             let middle = least.midpoint(most);

@@ -65,27 +65,29 @@ impl Screen<'_> {
     }
 
     fn findings(&self) -> Vec<String> {
-        let rate = |it: &Assessment| match it.sustainable_rate {
+        let rate = |assessment: &Assessment| match assessment.sustainable_rate {
             Some(rate) => {
-                let bytes = size((rate * it.setup.record_bytes as f64) as u64);
+                let bytes = size((rate * assessment.setup.record_bytes as f64) as u64);
                 vec![format!("{}, {bytes}/s", paint(Tone::Bold, &records_per_second(rate)))]
             }
             None => self.toned(Tone::Bad, "none"),
         };
-        let records = |it: &Assessment| {
-            let tone = if it.record_counts.is_complete() { Tone::Good } else { Tone::Bad };
-            self.toned(tone, &it.record_counts.to_string())
+        let records = |assessment: &Assessment| {
+            let tone = if assessment.record_counts.is_complete() { Tone::Good } else { Tone::Bad };
+            self.toned(tone, &assessment.record_counts.to_string())
         };
         let criterion = self.assessments.first().map(Assessment::criterion).unwrap_or_default();
         [
-            self.row("Cluster", |it| self.toned(Tone::Bold, &it.cluster)),
-            self.row("", |it| self.listed(&it.setup.to_string())),
+            self.row("Cluster", |assessment| self.toned(Tone::Bold, &assessment.cluster)),
+            self.row("", |assessment| self.listed(&assessment.setup.to_string())),
             self.row("Sustained", rate),
             vec![format!("{:LABEL_WIDTH$}{}", "", paint(Tone::Dim, &criterion))],
             self.row("Records", records),
-            self.row("Limit", |it| self.toned(Tone::Warning, it.limit.cause.name())),
-            self.row("", |it| self.toned(Tone::Dim, &it.limit.evidence)),
-            self.row("Next step", |it| self.wrapped(&it.limit.advice)),
+            self.row("Limit", |assessment| {
+                self.toned(Tone::Warning, assessment.limit.cause.name())
+            }),
+            self.row("", |assessment| self.toned(Tone::Dim, &assessment.limit.evidence)),
+            self.row("Next step", |assessment| self.wrapped(&assessment.limit.advice)),
         ]
         .concat()
     }
@@ -95,14 +97,17 @@ impl Screen<'_> {
             return Vec::new();
         }
         let width = (self.column / 4).min(9);
-        let cells = |cells: [String; 4]| String::from_iter(cells.map(|it| format!("{it:<width$}")));
+        let cells =
+            |cells: [String; 4]| String::from_iter(cells.map(|cell| format!("{cell:<width$}")));
         let headings = paint(Tone::Dim, &cells(["p50", "p99", "p99.9", "max"].map(String::from)));
         [
             vec![String::new()],
-            self.row_at_half("At half", |it| paint(Tone::Bold, &records_per_second(it.rate))),
+            self.row_at_half("At half", |at_half| {
+                paint(Tone::Bold, &records_per_second(at_half.rate))
+            }),
             self.row_at_half("", |_| headings.clone()),
-            self.row_at_half("Acknowledged", |it| cells(it.acknowledged_ms.map(time))),
-            self.row_at_half("End to end", |it| cells(it.end_to_end_ms.map(time))),
+            self.row_at_half("Acknowledged", |at_half| cells(at_half.acknowledged_ms.map(time))),
+            self.row_at_half("End to end", |at_half| cells(at_half.end_to_end_ms.map(time))),
         ]
         .concat()
     }
@@ -111,14 +116,15 @@ impl Screen<'_> {
     fn histogram(&self) -> Vec<String> {
         let share =
             |half: &AtHalf, bucket: usize| half.histogram.get(bucket).copied().unwrap_or(0.0);
-        let is_shown = |bucket: &usize| self.halves().any(|it| share(it, *bucket) >= BUCKET_MIN);
+        let is_shown =
+            |bucket: &usize| self.halves().any(|at_half| share(at_half, *bucket) >= BUCKET_MIN);
         let shown = Vec::from_iter((0..AtHalf::BOUNDS_MS.len()).filter(is_shown));
         let (Some(first), Some(last)) = (shown.first(), shown.last()) else { return Vec::new() };
         let longest = self.column.saturating_sub(5).min(40) as f64;
         let bars = |bucket: usize| {
             let label = format!("≤ {} ms", grouped(AtHalf::BOUNDS_MS[bucket]));
-            self.row_at_half(&format!("{label:>12}"), |it| {
-                let share = share(it, bucket);
+            self.row_at_half(&format!("{label:>12}"), |at_half| {
+                let share = share(at_half, bucket);
                 let bar = "■".repeat((share * longest).round() as usize);
                 format!("{:<4} {}", percentage(share), paint(Tone::Good, &bar))
             })
@@ -127,8 +133,8 @@ impl Screen<'_> {
     }
 
     fn processors(&self) -> Vec<String> {
-        self.row("Processors", |it| {
-            let Some(AtHalf { load, .. }) = &it.at_half else { return Vec::new() };
+        self.row("Processors", |assessment| {
+            let Some(AtHalf { load, .. }) = &assessment.at_half else { return Vec::new() };
             let brokers = match load.brokers.as_slice() {
                 [] => "not measured".to_owned(),
                 each => Vec::from_iter(each.iter().copied().map(percentage)).join(" + "),
@@ -164,7 +170,7 @@ impl Screen<'_> {
     }
 
     fn row_at_half(&self, label: &str, cell: impl Fn(&AtHalf) -> String) -> Vec<String> {
-        self.row(label, |it| it.at_half.iter().map(&cell).collect())
+        self.row(label, |assessment| assessment.at_half.iter().map(&cell).collect())
     }
 
     /// Returns the lines of a row. `cell` returns those of one cluster.

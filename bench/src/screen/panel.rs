@@ -130,7 +130,8 @@ mod tests {
         for _ in 0..2000 {
             interval.stats.wrote(1024, Duration::from_millis(2), Duration::ZERO);
         }
-        (interval.in_flight, interval.backlog) = (7, Some(3));
+        interval.in_flight = 7;
+        interval.backlog = Some(3);
         let history = VecDeque::from([0.0, 500.0, 1000.0]);
         let expected = "01:02  ▁▅█\n\
                         written       1000 records/s      1.0 MB/s  p50 2.00 ms  p99 2.00 ms  max 2.00 ms\n\

@@ -57,7 +57,8 @@ fn readable_lines(outcome: &Outcome) -> Vec<String> {
         format!("{verb} {rate} ({bytes}/s): {records} records in {took}")
     };
     let moved = [("Wrote", stats.written), ("Read ", stats.read)];
-    let mut lines = Vec::from_iter(moved.into_iter().filter(|it| it.1.records > 0).map(rates));
+    let mut lines =
+        Vec::from_iter(moved.into_iter().filter(|entry| entry.1.records > 0).map(rates));
     if stats.error_count() > 0 {
         lines.push(paint(Tone::Bad, &format!("✗ {} errors", grouped(stats.error_count()))));
     }

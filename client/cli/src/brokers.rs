@@ -114,7 +114,10 @@ impl BrokerArgs {
         let flags = [
             ("-b", Some(self.bootstrap()?)),
             ("--profile", self.profile.clone()),
-            ("--command-config", self.command_config.as_ref().map(|it| it.display().to_string())),
+            (
+                "--command-config",
+                self.command_config.as_ref().map(|path| path.display().to_string()),
+            ),
         ];
         let given = flags
             .into_iter()
@@ -168,7 +171,7 @@ impl BrokerArgs {
         let chosen = self.profile.clone().or_else(|| variable("SAPWOOD_PROFILE"));
         let chosen = chosen.map(|name| profiles.named(&name)).transpose()?;
         let profile = chosen.or(profiles.in_use().map(|(_, profile)| profile));
-        let own = profile.and_then(|it| it.brokers.as_deref()).unwrap_or(DEFAULT_BROKERS);
+        let own = profile.and_then(|profile| profile.brokers.as_deref()).unwrap_or(DEFAULT_BROKERS);
         let in_settings = self.gather(chosen)?.get("bootstrap.servers").map(str::to_owned);
         let named = (self.brokers.clone())
             .or_else(|| in_settings.clone())
@@ -205,7 +208,9 @@ impl BrokerArgs {
 /// Returns whether every address in one list is also in the other, by name and port.
 fn are_among(some: &str, all: &str) -> bool {
     let parse = |list: &str| Address::parse_list(&list.to_ascii_lowercase()).ok();
-    parse(some).zip(parse(all)).is_some_and(|(some, all)| some.iter().all(|it| all.contains(it)))
+    parse(some)
+        .zip(parse(all))
+        .is_some_and(|(some, all)| some.iter().all(|address| all.contains(address)))
 }
 
 /// Prints a warning for each key in a file of client settings that no client has.

@@ -39,7 +39,9 @@ pub fn move_leading_flags(
             break;
         };
         to.push(word);
-        to.extend(takes_next.then(|| words.next()).flatten());
+        if takes_next && let Some(value) = words.next() {
+            to.push(value);
+        }
     }
     // A command such as `cluster moves` has subcommands, but also runs without one.
     if !command.has_subcommands() || command.is_args_conflicts_with_subcommands_set() {

@@ -66,7 +66,8 @@ impl Status {
         if let Some(line) = &self.line {
             line.bar.set_message(text);
         } else if self.printed_at.is_none_or(|at| at.elapsed() >= STATUS_INTERVAL) {
-            (self.printed_at, self.withheld) = (Some(Instant::now()), None);
+            self.printed_at = Some(Instant::now());
+            self.withheld = None;
             print_note(text);
         } else {
             self.withheld = Some(text);

@@ -64,7 +64,8 @@ fn check_size(text: &str) -> Result<(), String> {
             }
             Event::Alias(anchor) => {
                 let copy = anchors.get(&anchor).copied().unwrap_or(0);
-                (size, aliased) = (size + copy, aliased + copy);
+                size += copy;
+                aliased += copy;
             }
             _ => {}
         }

@@ -235,7 +235,7 @@ impl Admin {
             let result = response.responses.iter().find(|result| *result.resource_name == *name);
             result.map_or_else(
                 || Err(Error::refused(doing(), ErrorCode::UnknownServerError, None)),
-                |it| Error::check(it.error_code, it.error_message.as_deref(), doing),
+                |result| Error::check(result.error_code, result.error_message.as_deref(), doing),
             )
         };
         Ok(resources.iter().map(outcome).collect())

@@ -158,22 +158,25 @@ pub fn merge_clients(
     topic: Option<&str>,
 ) -> Vec<ClientActivity> {
     let mut by_name = BTreeMap::<_, Vec<ClientActivity>>::new();
-    for it in reports {
+    for report in reports {
         by_name
-            .entry([&it.principal, &it.address, &it.client_id, &it.software].map(String::clone))
+            .entry(
+                [&report.principal, &report.address, &report.client_id, &report.software]
+                    .map(String::clone),
+            )
             .or_default()
-            .push(it);
+            .push(report);
     }
     let mut clients: Vec<_> =
         by_name.into_values().filter_map(|reports| reports.into_iter().reduce(add)).collect();
     clients.retain_mut(|client| {
         let wanted = std::mem::take(&mut client.topics)
             .into_iter()
-            .filter(|it| topic.is_none_or(|topic| it.topic == topic));
+            .filter(|traffic| topic.is_none_or(|topic| traffic.topic == topic));
         client.topics = merge_topics(wanted);
         topic.is_none()
             || !client.topics.is_empty()
-            || client.last_error.as_ref().map(|it| it.topic.as_str()) == topic
+            || client.last_error.as_ref().map(|error| error.topic.as_str()) == topic
     });
     clients.sort_by_key(|client| {
         std::cmp::Reverse((
@@ -188,10 +191,10 @@ pub fn merge_clients(
 /// Adds up the traffic of each topic. The busiest one comes first.
 pub fn merge_topics(all: impl IntoIterator<Item = TopicActivity>) -> Vec<TopicActivity> {
     let mut rates = BTreeMap::<String, (i64, i64)>::new();
-    for it in all {
-        let (written, read) = rates.entry(it.topic).or_default();
-        (*written, *read) =
-            (written.saturating_add(it.bytes_in), read.saturating_add(it.bytes_out));
+    for traffic in all {
+        let (written, read) = rates.entry(traffic.topic).or_default();
+        *written = written.saturating_add(traffic.bytes_in);
+        *read = read.saturating_add(traffic.bytes_out);
     }
     let mut topics: Vec<_> = rates
         .into_iter()

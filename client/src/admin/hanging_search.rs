@@ -32,7 +32,8 @@ impl Admin {
         }
         let copies = if self.may_see_all_ids().await? { self.copied_topics().await } else { None };
         untracked.retain(|one| {
-            is_old(one) || copies.as_ref().is_some_and(|it| !it.contains(&*one.partition.topic))
+            is_old(one)
+                || copies.as_ref().is_some_and(|copies| !copies.contains(&*one.partition.topic))
         });
         // A coordinator stops tracking a partition only after it has written the marker.
         let again =
@@ -65,6 +66,11 @@ impl Admin {
             Err(_) => return None,
         };
         let topics = links.into_iter().flat_map(|link| link.topics);
-        Some(topics.filter(|it| it.state.is_copy()).map(|it| it.name.to_string()).collect())
+        Some(
+            topics
+                .filter(|topic| topic.state.is_copy())
+                .map(|topic| topic.name.to_string())
+                .collect(),
+        )
     }
 }

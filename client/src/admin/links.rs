@@ -71,7 +71,11 @@ impl Admin {
         for (id, response) in view.brokers.keys().zip(responses) {
             has_response |= response.is_ok();
             match response {
-                Ok(response) => response.into_iter().for_each(|link| merge(&mut links, link)),
+                Ok(response) => {
+                    for link in response {
+                        merge(&mut links, link);
+                    }
+                }
                 Err(error) => failures.push((id, error)),
             }
         }

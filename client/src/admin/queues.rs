@@ -40,7 +40,7 @@ impl Admin {
         let is_complete = records.as_ref().is_ok_and(|known| known.error.is_none());
         Queues::new(
             offsets,
-            records.into_iter().flat_map(|known| known.items).map(|(_, it)| it),
+            records.into_iter().flat_map(|known| known.items).map(|(_, record)| record),
             is_complete,
         )
     }
@@ -98,7 +98,7 @@ impl Queues {
             reasons.push((None, "No member has a partition. Their topics do not exist, or are still being initialized.".into()));
         }
         for (of, state) in &self.partitions {
-            let is_fetched = state.records.as_ref().is_some_and(|it| it.sessions > 0);
+            let is_fetched = state.records.as_ref().is_some_and(|records| records.sessions > 0);
             if self.is_complete
                 && !is_fetched
                 && !group.members.is_empty()
@@ -127,8 +127,10 @@ impl Queues {
 fn delays(queue: &Queue, group: &GroupDescription) -> Vec<String> {
     let holder = queue.holder.as_ref().map(|id| {
         let member = group.members.iter().find(|member| member.member_id == *id);
-        let name = member
-            .map_or_else(|| id.clone(), |it| format!("{id} ({} on {})", it.client_id, it.host));
+        let name = member.map_or_else(
+            || id.clone(),
+            |member| format!("{id} ({} on {})", member.client_id, member.host),
+        );
         format!(
             "Member {name} holds the first unfinished record, offset {}, in delivery {}.",
             queue.start, queue.deliveries

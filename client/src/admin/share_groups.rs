@@ -68,21 +68,26 @@ impl Admin {
                 let mut offsets = BTreeMap::new();
                 for topic in &found.topics {
                     let Ok(name) = TopicName::new(&topic.topic_name) else { continue };
-                    for it in &topic.partitions {
-                        Error::check(it.error_code, it.error_message.as_deref(), doing)?;
-                        let start = (it.start_offset >= 0).then_some(Offset(it.start_offset));
+                    for partition in &topic.partitions {
+                        Error::check(
+                            partition.error_code,
+                            partition.error_message.as_deref(),
+                            doing,
+                        )?;
+                        let start =
+                            (partition.start_offset >= 0).then_some(Offset(partition.start_offset));
                         let leader_epoch =
-                            start.map(|_| it.leader_epoch).filter(|epoch| *epoch >= 0);
+                            start.map(|_| partition.leader_epoch).filter(|epoch| *epoch >= 0);
                         let of = TopicPartition {
                             topic: name.clone(),
-                            partition: PartitionIndex(it.partition_index),
+                            partition: PartitionIndex(partition.partition_index),
                         };
                         offsets.insert(
                             of,
                             ShareOffset {
                                 start,
                                 leader_epoch,
-                                lag: (it.lag >= 0).then_some(it.lag),
+                                lag: (partition.lag >= 0).then_some(partition.lag),
                             },
                         );
                     }
@@ -114,12 +119,19 @@ impl Admin {
                 let mut each = ItemResults::new();
                 for topic in &response.responses {
                     let Ok(name) = TopicName::new(&topic.topic_name) else { continue };
-                    each.extend(topic.partitions.iter().map(|it| {
+                    each.extend(topic.partitions.iter().map(|partition| {
                         let of = TopicPartition {
                             topic: name.clone(),
-                            partition: PartitionIndex(it.partition_index),
+                            partition: PartitionIndex(partition.partition_index),
                         };
-                        (of, Error::check(it.error_code, it.error_message.as_deref(), doing))
+                        (
+                            of,
+                            Error::check(
+                                partition.error_code,
+                                partition.error_message.as_deref(),
+                                doing,
+                            ),
+                        )
                     }));
                 }
                 Ok(each)
@@ -144,10 +156,10 @@ impl Admin {
                 Error::check(response.error_code, response.error_message.as_deref(), doing)?;
                 let each = response.responses.iter();
                 Ok(each
-                    .map(|it| {
+                    .map(|topic| {
                         (
-                            it.topic_name.to_string(),
-                            Error::check(it.error_code, it.error_message.as_deref(), doing),
+                            topic.topic_name.to_string(),
+                            Error::check(topic.error_code, topic.error_message.as_deref(), doing),
                         )
                     })
                     .collect())

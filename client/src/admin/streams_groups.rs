@@ -43,7 +43,7 @@ impl GroupDescription {
     pub fn tasks_of(&self, member: &GroupMember) -> Option<(&str, [Vec<String>; 3])> {
         let GroupType::Streams(group) = &self.group_type else { return None };
         let Member { process_id, assignment, .. } =
-            group.members.iter().find(|it| *it.member_id == *member.member_id)?;
+            group.members.iter().find(|known| *known.member_id == *member.member_id)?;
         let names = |tasks: &Vec<TaskIds>| {
             tasks
                 .iter()
@@ -97,7 +97,7 @@ pub(super) async fn describe(
         assignor: found.assignor_name.as_deref().unwrap_or_default().to_owned(),
         coordinator,
         epochs: Some((found.group_epoch, found.assignment_epoch)),
-        members: found.members.iter().map(|it| member(&found, it)).collect(),
+        members: found.members.iter().map(|one| member(&found, one)).collect(),
         group_type: GroupType::Streams(Box::new(found)),
     })
 }

@@ -110,8 +110,8 @@ impl Nodes {
     pub(super) fn identify_bootstrap(&mut self, view: &ClusterView) {
         let Some(connection) = &self.bootstrap else { return };
         let known = view.brokers.values().find(|broker| broker.address == *connection.address());
-        if let (Some(broker), Some(connection)) =
-            (known, self.bootstrap.take_if(|_| known.is_some()))
+        if let Some(broker) = known
+            && let Some(connection) = self.bootstrap.take()
         {
             self.reached.insert(broker.address.clone());
             self.open.entry((broker.id, ConnectionType::Ordinary)).or_insert(connection);

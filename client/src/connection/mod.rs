@@ -404,7 +404,11 @@ impl Shared {
 
     /// Aborts both tasks, which closes the socket.
     fn stop_tasks(&self) {
-        self.tasks.get().into_iter().flatten().for_each(AbortHandle::abort);
+        if let Some(tasks) = self.tasks.get() {
+            for task in tasks {
+                task.abort();
+            }
+        }
     }
 
     fn why_ended(&self) -> Error {

@@ -121,7 +121,8 @@ impl Consumer {
     /// none, the reset policy applies. [`Consumer::seek`] overrides both.
     pub fn assign(&mut self, partitions: impl IntoIterator<Item = TopicPartition>) {
         self.subscribed = Subscribed::Nothing;
-        (self.membership, self.unfinished) = (None, None);
+        self.membership = None;
+        self.unfinished = None;
         self.pending = PendingRequests::default();
         self.positions = Positions::default();
         for partition in partitions {

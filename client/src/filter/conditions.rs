@@ -72,7 +72,8 @@ impl Conditions {
     pub fn marks(&self, name: &str, text: &str) -> Vec<Range<usize>> {
         let is_about = |condition: &&Condition| {
             let parent = condition.name.strip_suffix(name);
-            !condition.is_negated() && parent.is_some_and(|it| it.is_empty() || it.ends_with('.'))
+            !condition.is_negated()
+                && parent.is_some_and(|parent| parent.is_empty() || parent.ends_with('.'))
         };
         let mut marks = Vec::new();
         for condition in self.0.iter().filter(is_about) {
@@ -81,7 +82,9 @@ impl Conditions {
                     marks.extend(part.find_iter(text.as_bytes()).map(|found| found.range()));
                 }
                 _ => {
-                    marks.extend(condition.passes(text.as_bytes(), false).then_some(0..text.len()))
+                    if condition.passes(text.as_bytes(), false) {
+                        marks.push(0..text.len());
+                    }
                 }
             }
         }
@@ -90,8 +93,10 @@ impl Conditions {
     }
 
     pub(super) fn hold_for(&self, record: &Record) -> bool {
-        let is_ruled_out = |it: &Condition| !it.is_negated() && !it.may_pass(record);
-        !self.0.iter().any(is_ruled_out) && self.0.iter().all(|it| it.holds_for(record))
+        let is_ruled_out =
+            |condition: &Condition| !condition.is_negated() && !condition.may_pass(record);
+        !self.0.iter().any(is_ruled_out)
+            && self.0.iter().all(|condition| condition.holds_for(record))
     }
 
     fn push(
@@ -138,7 +143,9 @@ impl FromStr for Conditions {
 
 impl fmt::Display for Conditions {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let written = |it: &Condition| quoted(&it.name) + it.operator + &quoted(&it.operand);
+        let written = |condition: &Condition| {
+            quoted(&condition.name) + condition.operator + &quoted(&condition.operand)
+        };
         f.write_str(&self.0.iter().map(written).collect::<Vec<_>>().join(" "))
     }
 }

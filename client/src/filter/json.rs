@@ -50,7 +50,11 @@ impl<'a> Json<'a> {
                 return true;
             }
             match (items.next(), inner) {
-                (Some(value), Some([])) if value.is_array() => value.items().for_each(&mut *each),
+                (Some(value), Some([])) if value.is_array() => {
+                    for item in value.items() {
+                        each(item);
+                    }
+                }
                 (Some(value), Some([])) => each(value),
                 (Some(_), _) => continue,
                 (None, _) => break,

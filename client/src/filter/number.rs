@@ -19,7 +19,8 @@ impl<'a> Number<'a> {
             [b'-', rest @ ..] => (-1, rest),
             [b'+', rest @ ..] | rest => (1, rest),
         };
-        let count_digits = |text: &[u8]| text.iter().take_while(|it| it.is_ascii_digit()).count();
+        let count_digits =
+            |text: &[u8]| text.iter().take_while(|byte| byte.is_ascii_digit()).count();
         let point = count_digits(unsigned);
         let (mantissa, rest) = unsigned.split_at(match &unsigned[point..] {
             [b'.', fraction @ ..] => point + 1 + count_digits(fraction),

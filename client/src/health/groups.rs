@@ -21,13 +21,14 @@ const CONSOLE_CONSUMER: &str = "console-consumer-";
 /// waited the longest.
 pub(super) fn problems(reports: &[Pipelines]) -> Vec<Problem> {
     let backlogs = reports.iter().flat_map(|report| &report.backlogs);
-    let mut found = Vec::from_iter(backlogs.filter_map(|it| Some((classify(it)?, it))));
-    found.sort_by_key(|((severity, kind), it)| {
-        (Reverse(*severity), *kind, Reverse((it.deleted_unread, it.stalled_ms)))
+    let mut found =
+        Vec::from_iter(backlogs.filter_map(|backlog| Some((classify(backlog)?, backlog))));
+    found.sort_by_key(|((severity, kind), backlog)| {
+        (Reverse(*severity), *kind, Reverse((backlog.deleted_unread, backlog.stalled_ms)))
     });
     let mut seen = BTreeSet::new();
-    found.retain(|&(_, it)| seen.insert(&it.group));
-    found.into_iter().map(|((severity, kind), it)| problem(it, severity, kind)).collect()
+    found.retain(|&(_, backlog)| seen.insert(&backlog.group));
+    found.into_iter().map(|((severity, kind), backlog)| problem(backlog, severity, kind)).collect()
 }
 
 /// Returns the problem of a group whose consumer waits for each commit before it goes on.

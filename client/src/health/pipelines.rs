@@ -29,7 +29,7 @@ impl PipelineFacts {
         let commit_waits = self.reports.iter().flat_map(|report| &report.commit_waits);
         problems.extend(commit_waits.map(groups::slow_commits));
         // A client that waits for a topic or a group can still write to other topics.
-        refused.retain(|it| !refusals::only_waits(it));
+        refused.retain(|refusal| !refusals::only_waits(refusal));
         // The missing broker may get all the writes.
         if self.are_complete {
             problems.extend(silence::problems(&self.reports, &refused));
@@ -47,7 +47,8 @@ impl PipelineFacts {
                 .into();
         }
         let topics = self.reports.iter().flat_map(|report| &report.topics);
-        let busy = topics.filter(|it| !rhythm::has_ended(&it.timing)).map(|it| &it.topic);
+        let busy =
+            topics.filter(|writes| !rhythm::has_ended(&writes.timing)).map(|writes| &writes.topic);
         let mut summary = match BTreeSet::from_iter(busy).len() {
             0 => "No client is writing records at the moment.".to_owned(),
             busy => format!("Clients write to {}, and no group is stuck.", counted(busy, "topic")),
@@ -62,7 +63,8 @@ impl PipelineFacts {
     /// writes since they started.
     pub fn last_write_ms(&self, topic: &str) -> Option<i64> {
         let topics = self.reports.iter().flat_map(|report| &report.topics);
-        let times = topics.filter(|it| it.topic == topic).map(|it| it.timing.idle_ms);
+        let times =
+            topics.filter(|writes| writes.topic == topic).map(|writes| writes.timing.idle_ms);
         times.min().filter(|_| self.are_complete)
     }
 }

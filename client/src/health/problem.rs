@@ -126,9 +126,10 @@ fn merge(alike: &[Problem]) -> Finding {
     if alike.len() == 1 {
         return first.clone();
     }
-    let names = words::listed(&Vec::from_iter(alike.iter().map(|it| it.subject.as_str())));
+    let names =
+        words::listed(&Vec::from_iter(alike.iter().map(|problem| problem.subject.as_str())));
     let others = alike[1..].iter().take(NAMED_MAX - 1);
-    let others = Vec::from_iter(others.map(|it| it.finding.cause.as_str())).join(" ");
+    let others = Vec::from_iter(others.map(|problem| problem.finding.cause.as_str())).join(" ");
     Finding {
         severity: first.severity,
         cause: format!("{} {}: {names}.", grouped(alike.len() as u64), kind.words().1),

@@ -18,7 +18,7 @@ impl HealthReport {
 
     /// Returns the one sentence that a screen begins with: the worst problem, or else the summary.
     pub fn headline(&self) -> &str {
-        let worst = self.findings.first().filter(|it| it.severity > Severity::Notice);
+        let worst = self.findings.first().filter(|finding| finding.severity > Severity::Notice);
         worst.map_or(&self.summary, |finding| &finding.cause)
     }
 }

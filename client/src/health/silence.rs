@@ -22,8 +22,8 @@ const OVERLAP_MS_MAX: i64 = 300_000;
 /// a refusal explains.
 pub(super) fn problems(reports: &[Pipelines], refused: &[&Refusal]) -> Vec<Problem> {
     let mut topics = BTreeMap::<&str, Vec<&TopicWrites>>::new();
-    for it in reports.iter().flat_map(|report| &report.topics) {
-        topics.entry(&it.topic).or_default().push(it);
+    for writes in reports.iter().flat_map(|report| &report.topics) {
+        topics.entry(&writes.topic).or_default().push(writes);
     }
     topics.into_iter().flat_map(|(name, seen)| Topic::of(name, &seen).problems(refused)).collect()
 }
@@ -40,24 +40,28 @@ struct Topic<'a> {
 impl<'a> Topic<'a> {
     fn of(name: &'a str, seen: &[&'a TopicWrites]) -> Self {
         let mut writers = BTreeMap::<_, EventTiming>::new();
-        if seen.iter().all(|it| !it.has_untracked_writers) {
-            for it in seen.iter().flat_map(|it| &it.writers) {
-                let known = writers.entry(&it.client).or_insert(it.timing);
-                *known = combined(*known, it.timing);
+        if seen.iter().all(|writes| !writes.has_untracked_writers) {
+            for writer in seen.iter().flat_map(|writes| &writes.writers) {
+                let known = writers.entry(&writer.client).or_insert(writer.timing);
+                *known = combined(*known, writer.timing);
             }
         }
         Self {
             name,
-            timing: seen.iter().map(|it| it.timing).reduce(combined).unwrap_or_default(),
-            settled_ms: seen.iter().map(|it| it.settled_ms).min().unwrap_or(0),
+            timing: seen.iter().map(|writes| writes.timing).reduce(combined).unwrap_or_default(),
+            settled_ms: seen.iter().map(|writes| writes.settled_ms).min().unwrap_or(0),
             writers: writers.into_iter().collect(),
         }
     }
 
     fn problems(&self, refused: &[&Refusal]) -> Vec<Problem> {
-        let is_refused = |client| refused.iter().any(|it| is_about(it, client));
+        let is_refused = |client| refused.iter().any(|refusal| is_about(refusal, client));
         if self.is_silent(&self.timing) {
-            let last = self.writers.iter().min_by_key(|(_, it)| it.idle_ms).map(|(it, _)| *it);
+            let last = self
+                .writers
+                .iter()
+                .min_by_key(|(_, timing)| timing.idle_ms)
+                .map(|(client, _)| *client);
             let is_explained = last.is_some_and(is_refused);
             return Vec::from_iter((!is_explained).then(|| self.silent_topic(last)));
         }
@@ -126,7 +130,7 @@ impl<'a> Topic<'a> {
 
 /// Combines the views of two brokers: the latest steady timing, with the latest write of either.
 fn combined(one: EventTiming, other: EventTiming) -> EventTiming {
-    let best = std::cmp::min_by_key(one, other, |it| (!is_steady(it), it.idle_ms));
+    let best = std::cmp::min_by_key(one, other, |timing| (!is_steady(timing), timing.idle_ms));
     EventTiming { idle_ms: one.idle_ms.min(other.idle_ms), ..best }
 }
 

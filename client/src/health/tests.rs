@@ -27,7 +27,7 @@ fn check(cases: impl IntoIterator<Item = Case>) {
 
 fn read(reports: Vec<Pipelines>) -> Vec<String> {
     let merged = Problem::merged(&PipelineFacts { reports, are_complete: true }.problems());
-    merged.into_iter().map(|(_, it)| format!("{} {}", it.cause, it.advice)).collect()
+    merged.into_iter().map(|(_, finding)| format!("{} {}", finding.cause, finding.advice)).collect()
 }
 
 /// Returns events that came every `interval` seconds for `span` seconds, and ended `idle` seconds

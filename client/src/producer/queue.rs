@@ -163,8 +163,9 @@ impl Queue {
             return None;
         }
         let closed = self.waiting.len() > 1 || head.sent > 0 || head.bytes >= limits.batch_bytes;
-        let filled = if closed || is_flushing { head.opened } else { head.opened + limits.linger };
-        Some(self.not_before.map_or(filled, |rest| rest.max(filled)))
+        let ready_at =
+            if closed || is_flushing { head.opened } else { head.opened + limits.linger };
+        Some(self.not_before.map_or(ready_at, |not_before| not_before.max(ready_at)))
     }
 
     /// Returns whether a new epoch is needed before any batch can be sent.
@@ -175,15 +176,18 @@ impl Queue {
     /// Takes the first batch, to be sent under the `current` identity if the producer is
     /// idempotent.
     pub(super) fn take(&mut self, current: Option<Identity>) -> Option<Batch> {
+        // Sequence numbers can be reassigned only while no batch is in flight.
         if !self.has_in_flight() {
             self.is_draining = false;
             self.close_gap();
             self.switch_identity(current);
         }
+        // The sender must get a new epoch first.
         if self.broken && self.identity.is_some() {
             return None;
         }
         let mut batch = self.waiting.pop_front()?;
+        // A retried batch keeps its sequence number, so that the broker can detect a duplicate.
         if batch.sequence_info.is_none()
             && let Some(identity) = self.identity
         {
@@ -271,8 +275,11 @@ impl Queue {
     /// Returns the deadline of the first batch, or `None` while batches are in flight: their
     /// responses trigger a new check anyway.
     pub(super) fn expires_at(&self, limits: &Limits) -> Option<Instant> {
-        let head = self.waiting.front().filter(|_| !self.has_in_flight());
-        head.map(|head| head.opened + limits.delivery_timeout)
+        if self.has_in_flight() {
+            return None;
+        }
+        let head = self.waiting.front()?;
+        Some(head.opened + limits.delivery_timeout)
     }
 
     /// Removes all waiting batches, which the caller must fail.
@@ -324,9 +331,10 @@ impl Queue {
     /// Renumbers the batches behind a rejected batch, starting at its unused sequence number.
     fn close_gap(&mut self) {
         if let Some((refused, sequence)) = self.gap.take() {
-            let behind = self.waiting.iter_mut().filter(|batch| batch.number > refused);
-            for batch in behind {
-                batch.set_sequence_info(None);
+            for batch in &mut self.waiting {
+                if batch.number > refused {
+                    batch.set_sequence_info(None);
+                }
             }
             self.next_sequence = sequence;
         }

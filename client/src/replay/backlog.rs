@@ -26,7 +26,8 @@ pub struct Backlog {
 #[boxed]
 pub(super) async fn dead_letter_topic(admin: &Admin, group: &str) -> Result<TopicName, Error> {
     let settings = admin.describe_configs_with_synonyms(&Resource::Group(group.into())).await?;
-    let name = settings.into_iter().find(|it| it.name == TOPIC_KEY).and_then(|it| it.value);
+    let name =
+        settings.into_iter().find(|entry| entry.name == TOPIC_KEY).and_then(|entry| entry.value);
     let none = || format!("group \"{group}\" has no dead letter topic: {TOPIC_KEY} is not set");
     name.and_then(|name| TopicName::new(&name).ok()).ok_or_else(|| Error::Invalid(none()))
 }
@@ -42,14 +43,15 @@ impl Backlog {
 
     /// Returns the number of offsets.
     pub fn offsets(&self) -> i64 {
-        self.unread.values().map(|it| it.end.get() - it.start.get()).sum()
+        self.unread.values().map(|range| range.end.get() - range.start.get()).sum()
     }
 
     /// Returns all offsets of a topic.
     #[boxed]
     pub(super) async fn of(admin: &Admin, topic: &TopicName) -> Result<Self, Error> {
         let view = admin.cluster().require(std::slice::from_ref(topic)).await?;
-        let partitions = view.topics.get(topic).into_iter().flat_map(|it| it.topic_partitions());
+        let partitions =
+            view.topics.get(topic).into_iter().flat_map(|topic| topic.topic_partitions());
         let partitions = Vec::from_iter(partitions);
         let starts = list(admin, &partitions, OffsetAt::Start).await?;
         let ends = list(admin, &partitions, OffsetAt::End).await?;
@@ -57,7 +59,7 @@ impl Backlog {
             let end = ends.get(&of).map_or(start, |end| start.max(*end));
             (of, start..end)
         };
-        let id = view.topics.get(topic).map_or(TopicId::ZERO, |it| it.id);
+        let id = view.topics.get(topic).map_or(TopicId::ZERO, |topic| topic.id);
         Ok(Self { topic: topic.clone(), id, unread: starts.into_iter().map(range).collect() })
     }
 
@@ -67,7 +69,7 @@ impl Backlog {
         let cluster = admin.cluster();
         let topic = &self.topic;
         let view = cluster.retrying(|| cluster.require(std::slice::from_ref(topic))).await?;
-        if view.topics.get(topic).is_some_and(|it| it.id == self.id) {
+        if view.topics.get(topic).is_some_and(|topic| topic.id == self.id) {
             return Ok(());
         }
         Err(Error::Invalid(format!("topic \"{topic}\" was deleted during the replay: repeat it")))
@@ -85,8 +87,11 @@ impl Backlog {
         let mut deleted = 0;
         for (of, stored) in position::load(admin, group, self.id, &partitions, waits).await? {
             self.advance(&of, stored.offset);
-            deleted +=
-                self.unread.get(&of).map_or(0, |it| it.start.get() - stored.offset.get()).max(0);
+            deleted += self
+                .unread
+                .get(&of)
+                .map_or(0, |range| range.start.get() - stored.offset.get())
+                .max(0);
         }
         Ok(deleted)
     }
@@ -104,7 +109,10 @@ impl Backlog {
     }
 
     pub(super) fn position(&self) -> Committed {
-        self.unread.iter().map(|(of, it)| (of.clone(), position::at(self.id, it.start))).collect()
+        self.unread
+            .iter()
+            .map(|(of, range)| (of.clone(), position::at(self.id, range.start)))
+            .collect()
     }
 }
 

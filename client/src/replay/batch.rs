@@ -116,7 +116,10 @@ impl<'a> Source<'a> {
             };
             batch.next = next;
             match &entry {
-                Some((_, Entry::Job(job))) => (replayed, bytes) = (replayed + 1, bytes + size(job)),
+                Some((_, Entry::Job(job))) => {
+                    replayed += 1;
+                    bytes += size(job);
+                }
                 Some((_, Entry::Failed(_))) => failures += 1,
                 Some((_, Entry::Foreign)) | None => {}
             }
@@ -197,8 +200,9 @@ async fn targets(
     group: &str,
     dead_letters: &TopicName,
 ) -> Result<BTreeMap<TopicName, Target>, Error> {
-    let mut names =
-        Vec::from_iter(admin.share_offsets(group).await?.into_keys().map(|it| it.topic));
+    let mut names = Vec::from_iter(
+        admin.share_offsets(group).await?.into_keys().map(|partition| partition.topic),
+    );
     names.dedup();
     names.retain(|name| name != dead_letters && !name.starts_with("__"));
     if names.is_empty() {

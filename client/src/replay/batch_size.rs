@@ -19,7 +19,8 @@ impl BatchSize {
 
     /// Returns the size that follows a round with these bytes, whose transaction took this long.
     pub(super) fn after(bytes: usize, took: Duration) -> Self {
-        Self(if took > TIME_MAX { bytes / 2 } else { 2 * bytes }.clamp(1, BYTES_MAX))
+        let next = if took > TIME_MAX { bytes / 2 } else { 2 * bytes };
+        Self(next.clamp(1, BYTES_MAX))
     }
 
     pub(super) fn is_reached_by(self, bytes: usize) -> bool {

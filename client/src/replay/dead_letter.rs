@@ -84,8 +84,10 @@ impl DeadLetterRecord {
     /// does not keep a whole batch in memory.
     pub(super) fn into_job(self, partitioning: Partitioning, count: usize) -> Record {
         let copy = |bytes: &Bytes| Bytes::copy_from_slice(bytes);
-        let header =
-            |it: &Header| Header { key: copy(&it.key), value: it.value.as_ref().map(copy) };
+        let header = |header: &Header| Header {
+            key: copy(&header.key),
+            value: header.value.as_ref().map(copy),
+        };
         let consumer::Record { key, value, headers, .. } = &self.record;
         Record {
             partition: partitioning.choose(key.as_deref(), self.origin.partition, count),
@@ -120,7 +122,8 @@ impl Partitioning {
 
 /// Removes the last header with this name, and parses its value.
 fn take<T: FromStr>(headers: &mut Vec<Header>, name: &str) -> Option<T> {
-    let is_named = |it: &Header| it.key.strip_prefix(PREFIX.as_bytes()) == Some(name.as_bytes());
+    let is_named =
+        |header: &Header| header.key.strip_prefix(PREFIX.as_bytes()) == Some(name.as_bytes());
     let header = headers.remove(headers.iter().rposition(is_named)?);
     std::str::from_utf8(&header.value?).ok()?.parse().ok()
 }

@@ -168,7 +168,9 @@ impl Run<'_> {
             self.report.is_position_stored = true;
         }
         let mut size = BatchSize::FIRST;
-        while let Some((of, offsets)) = self.backlog.next().filter(|_| !self.is_over()) {
+        while let Some((of, offsets)) = self.backlog.next()
+            && !self.is_over()
+        {
             let batch = self.source.read(&of, offsets, size, self.report).await?;
             self.announce_failures(&of, &batch)?;
             let began = Instant::now();
@@ -221,8 +223,13 @@ impl Run<'_> {
 
     async fn commit(&mut self, of: &TopicPartition, batch: &ReplayBatch) -> Result<(), Error> {
         let mut after = self.backlog.clone();
-        let first_failure = batch.failures(of).next().filter(|_| !self.plan.skips_failures);
-        after.advance(of, first_failure.map_or(batch.next, |it| it.offset));
+        // Unless failures are skipped, the position stops at the first one, so that the next
+        // replay tries it again.
+        let position = match batch.failures(of).next() {
+            Some(failure) if !self.plan.skips_failures => failure.offset,
+            _ => batch.next,
+        };
+        after.advance(of, position);
         if let Some(writer) = &self.writer {
             let jobs = Vec::from_iter(batch.jobs().cloned());
             writer.commit(jobs, &after).await?;
@@ -233,9 +240,12 @@ impl Run<'_> {
     }
 
     fn announce_failures(&self, of: &TopicPartition, batch: &ReplayBatch) -> Result<(), Error> {
-        let announced = batch.failures(of).try_for_each(|it| (self.plan.announce)(&it));
-        announced
-            .map_err(|error| Error::Invalid(format!("cannot report a failed dead letter: {error}")))
+        for failure in batch.failures(of) {
+            (self.plan.announce)(&failure).map_err(|error| {
+                Error::Invalid(format!("cannot report a failed dead letter: {error}"))
+            })?;
+        }
+        Ok(())
     }
 
     fn is_over(&self) -> bool {

@@ -94,8 +94,8 @@ pub(super) async fn store_copy(
         // The exact position must be visible first, and its marker may still be on its way.
         let partitions = Vec::from_iter(position.keys().cloned());
         fetch(admin, &position_group(group), &partitions, Isolation::ReadCommitted).await?;
-        for it in position.values_mut() {
-            it.metadata.push_str(UNFINISHED);
+        for offset in position.values_mut() {
+            offset.metadata.push_str(UNFINISHED);
         }
     }
     let copy = copy_group(group);

@@ -55,7 +55,10 @@ impl Reader {
         if peek.fetched_bytes() > self.batch_bytes_max {
             return Err(self.too_large(of, at));
         }
-        let read = match peek.find(|it| !it.as_ref().is_ok_and(|it| it.offset < at)).transpose()? {
+        let read = match peek
+            .find(|result| !result.as_ref().is_ok_and(|record| record.offset < at))
+            .transpose()?
+        {
             Some(record) => Read::Record(record),
             None if peek.is_paused() => return Err(self.too_large(of, peek.batch_offset())),
             None if peek.end_offset() > at => Read::Gap(peek.end_offset()),

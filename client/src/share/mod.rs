@@ -258,27 +258,26 @@ impl ShareConsumer {
 
     /// Sends a request to each leader that has none in flight, if it has anything to say.
     fn send(&mut self, purpose: Purpose) {
-        let (view, mut wanted) = (
-            self.cluster.view(),
-            BTreeMap::<NodeId, BTreeMap<TopicIdPartition, TopicPartition>>::new(),
-        );
-        for &(id, index) in self.assigned.iter().filter(|_| purpose == Purpose::Fetch) {
-            let partition =
-                view.topic_name("", id).map(|topic| TopicPartition { topic, partition: index });
-            match partition
-                .and_then(|partition| Some((view.partition(&partition)?.leader?, partition)))
-            {
-                Some((leader, partition)) => {
-                    drop(wanted.entry(leader).or_default().insert((id, index), partition))
+        let view = self.cluster.view();
+        let mut wanted = BTreeMap::<NodeId, BTreeMap<TopicIdPartition, TopicPartition>>::new();
+        if purpose == Purpose::Fetch {
+            for &(id, index) in &self.assigned {
+                let partition =
+                    view.topic_name("", id).map(|topic| TopicPartition { topic, partition: index });
+                if let Some(partition) = partition
+                    && let Some(known) = view.partition(&partition)
+                    && let Some(leader) = known.leader
+                {
+                    wanted.entry(leader).or_default().insert((id, index), partition);
+                } else {
+                    // The topic or its leader is unknown, so the metadata is stale.
+                    let backoff = self.cluster.options().backoff.initial;
+                    self.refresh_at.get_or_insert(Instant::now() + backoff);
                 }
-                None => drop(
-                    self.refresh_at
-                        .get_or_insert(Instant::now() + self.cluster.options().backoff.initial),
-                ),
             }
         }
         for leader in wanted.keys() {
-            _ = self.sessions.entry(*leader).or_default();
+            self.sessions.entry(*leader).or_default();
         }
         for (leader, session) in &mut self.sessions {
             let partitions = wanted.remove(leader).unwrap_or_default();
@@ -303,7 +302,9 @@ impl ShareConsumer {
                 self.failure = Some(error);
             }
         }
-        exchange.outcomes.values().for_each(&mut self.listener);
+        for outcome in exchange.outcomes.values() {
+            (self.listener)(outcome);
+        }
         exchange.outcomes.into_values().find_map(|outcome| outcome.result.err())
     }
 }

@@ -34,7 +34,7 @@ pub(super) fn decode(
                 while let Some((passed, _)) =
                     acquired.next_if(|(range, _)| range.end <= offset.get())
                 {
-                    if let Some(gap) = Some(passed).filter(|it| !it.is_empty()) {
+                    if let Some(gap) = Some(passed).filter(|range| !range.is_empty()) {
                         acknowledge(gap, AcknowledgeType::Gap);
                     }
                 }

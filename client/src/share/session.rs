@@ -101,7 +101,7 @@ impl Session {
         let renews = self
             .pending
             .values()
-            .flat_map(|it| &it.acknowledge_types)
+            .flat_map(|outcome| &outcome.acknowledge_types)
             .any(|(_, acknowledge_type)| *acknowledge_type == AcknowledgeType::Renew);
         // The acknowledgements of a session that has ended fail by themselves.
         let fetches = !(wanted.is_empty() || self.is_paused || renews)
@@ -113,12 +113,14 @@ impl Session {
         let mut outcomes = std::mem::take(&mut self.pending);
         self.in_flight = Some(!outcomes.is_empty());
         let mut named = BTreeMap::from_iter(
-            outcomes.iter_mut().map(|(key, it)| (*key, batches(&mut it.acknowledge_types))),
+            outcomes
+                .iter_mut()
+                .map(|(key, outcome)| (*key, batches(&mut outcome.acknowledge_types))),
         );
         let mut forgotten = Vec::new();
         if fetches {
             for key in wanted.keys().filter(|key| !self.partitions.contains_key(key)) {
-                _ = named.entry(*key).or_default();
+                named.entry(*key).or_default();
             }
             let unwanted = self
                 .partitions
@@ -220,7 +222,9 @@ fn batches(
     let mut end = 0;
     acknowledge_types.sort_by_key(|(offsets, _)| offsets.start);
     acknowledge_types.retain_mut(|(offsets, _)| {
-        (offsets.start, end) = (offsets.start.max(end), offsets.end.max(end));
+        // Drop the part of the range that an earlier acknowledgement covers.
+        offsets.start = offsets.start.max(end);
+        end = offsets.end.max(end);
         !offsets.is_empty()
     });
     let batch =
@@ -264,8 +268,8 @@ async fn call(
         Error::check(response.error_code, response.error_message.as_deref(), doing)?;
         let topics = response.responses.into_iter();
         return Ok(topics
-            .flat_map(|it| {
-                it.partitions.into_iter().map(move |result| (TopicId(it.topic_id), result))
+            .flat_map(|topic| {
+                topic.partitions.into_iter().map(move |result| (TopicId(topic.topic_id), result))
             })
             .collect());
     }
@@ -282,16 +286,19 @@ async fn call(
         })
         .await?;
     Error::check(response.error_code, response.error_message.as_deref(), doing)?;
-    let converted = |it: PartitionData| {
-        let result = Fetched::default().with_partition_index(it.partition_index);
+    let converted = |partition: PartitionData| {
+        let result = Fetched::default().with_partition_index(partition.partition_index);
         result
-            .with_acknowledge_error_code(it.error_code)
-            .with_acknowledge_error_message(it.error_message)
+            .with_acknowledge_error_code(partition.error_code)
+            .with_acknowledge_error_message(partition.error_message)
     };
     let topics = response.responses.into_iter();
     Ok(topics
-        .flat_map(|it| {
-            it.partitions.into_iter().map(move |result| (TopicId(it.topic_id), converted(result)))
+        .flat_map(|topic| {
+            topic
+                .partitions
+                .into_iter()
+                .map(move |result| (TopicId(topic.topic_id), converted(result)))
         })
         .collect())
 }

@@ -39,7 +39,8 @@ const EXTENSIONS: Tag = Tag::ContextSpecific { constructed: true, number: TagNum
 
 /// Returns the stand-in of a peer's own certificate, for checking its key and its host name.
 pub(super) fn of_peer(own: &[u8]) -> Result<CertificateDer<'static>, CertificateError> {
-    let normalized = Original::parse(own).and_then(|it| keeping(&it, &[ALTERNATIVE_NAMES]));
+    let normalized =
+        Original::parse(own).and_then(|original| keeping(&original, &[ALTERNATIVE_NAMES]));
     normalized.ok_or(CertificateError::BadEncoding)
 }
 
@@ -59,8 +60,10 @@ pub(super) fn verify_chain(
     let normalized = with_constrained_names(&own).ok_or(CertificateError::BadEncoding)?;
     let issuers = of_issuers(issuers)?;
     let of_originals: Vec<OfOriginal> = algorithms.iter().copied().map(OfOriginal).collect();
-    let algorithms: Vec<&dyn SignatureVerificationAlgorithm> =
-        of_originals.iter().map(|it| it as &dyn SignatureVerificationAlgorithm).collect();
+    let algorithms: Vec<&dyn SignatureVerificationAlgorithm> = of_originals
+        .iter()
+        .map(|algorithm| algorithm as &dyn SignatureVerificationAlgorithm)
+        .collect();
     // Without extended key usages, the rules for servers are also those for clients.
     verify_server_cert_signed_by_trust_anchor(
         &ParsedCertificate::try_from(&normalized)?,
@@ -80,8 +83,8 @@ fn of_issuers(sent: &[CertificateDer<'_>]) -> Result<Vec<CertificateDer<'static>
         return Err(Error::General(why));
     }
     let mut issuers: Vec<Original<'_>> = Vec::new();
-    for issuer in sent.iter().filter_map(|it| Original::parse(it)) {
-        let same_subject = issuers.iter().filter(|it| it.subject == issuer.subject).count();
+    for issuer in sent.iter().filter_map(|der| Original::parse(der)) {
+        let same_subject = issuers.iter().filter(|other| other.subject == issuer.subject).count();
         if same_subject < SAME_SUBJECT_MAX && issuer.may_sign() && issuer.is_supported() {
             issuers.push(issuer);
         }
@@ -93,7 +96,7 @@ fn of_issuers(sent: &[CertificateDer<'_>]) -> Result<Vec<CertificateDer<'static>
 /// Returns a stand-in with only these extensions of the original.
 fn keeping(original: &Original<'_>, ids: &[Id]) -> Option<CertificateDer<'static>> {
     let kept = original.extensions.iter().filter(|extension| ids.contains(&extension.id));
-    let kept: Vec<&[u8]> = kept.map(|it| it.whole).collect();
+    let kept: Vec<&[u8]> = kept.map(|extension| extension.whole).collect();
     with_extensions(original, &kept)
 }
 
@@ -133,7 +136,7 @@ impl SignatureVerificationAlgorithm for OfOriginal {
         original: &[u8],
     ) -> Result<(), InvalidSignature> {
         let original = Original::parse(original).ok_or(InvalidSignature)?;
-        let bits = content(original.signature).and_then(|it| it.strip_prefix(NO_UNUSED_BITS));
+        let bits = content(original.signature).and_then(|bits| bits.strip_prefix(NO_UNUSED_BITS));
         self.0.verify_signature(public_key, original.signed, bits.ok_or(InvalidSignature)?)
     }
 

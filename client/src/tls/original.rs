@@ -97,14 +97,15 @@ impl<'a> Original<'a> {
         for attribute in items(self.subject)?.into_iter().filter_map(items).flatten() {
             if let [COMMON_NAME, value] = items(attribute)?[..] {
                 let name = content(value).and_then(as_alternative_name);
-                names.extend(name.filter(|it| !kinds.contains(&it.first())).unwrap_or_default());
+                names
+                    .extend(name.filter(|name| !kinds.contains(&name.first())).unwrap_or_default());
             }
         }
         Some(names)
     }
 
     fn value(&self, id: Id) -> Option<&'a [u8]> {
-        self.extensions.iter().find(|extension| extension.id == id).map(|it| it.value)
+        self.extensions.iter().find(|extension| extension.id == id).map(|extension| extension.value)
     }
 }
 

@@ -108,9 +108,9 @@ fn may_sign(certificate: &CertificateDer<'_>) -> bool {
     let fields = certificate.tbs_certificate();
     let constraints = fields.get_extension::<BasicConstraints>().ok().flatten();
     let usage = fields.get_extension::<KeyUsage>().ok().flatten();
-    let is_authority = constraints.is_some_and(|(_, it)| it.ca);
+    let is_authority = constraints.is_some_and(|(_, constraints)| constraints.ca);
     fields.version() != Version::V3
-        || is_authority && usage.is_none_or(|(_, it)| it.key_cert_sign())
+        || is_authority && usage.is_none_or(|(_, usage)| usage.key_cert_sign())
 }
 
 /// Checks that neither the key usage nor the Netscape type of a certificate excludes its use by a
@@ -120,12 +120,17 @@ fn check_client_usage(certificate: &CertificateDer<'_>) -> Result<(), Certificat
         Certificate::from_der(certificate).map_err(|_| CertificateError::BadEncoding)?;
     let fields = certificate.tbs_certificate();
     let usage = fields.get_extension::<KeyUsage>().map_err(|_| CertificateError::BadEncoding)?;
-    let netscape = fields.extensions().into_iter().flatten().find(|it| it.extn_id == NETSCAPE_TYPE);
+    let netscape = fields
+        .extensions()
+        .into_iter()
+        .flatten()
+        .find(|extension| extension.extn_id == NETSCAPE_TYPE);
     // The first bit stands for clients. It follows the tag, the length and the number of unused
     // bits.
-    let is_for_clients = netscape
-        .is_none_or(|it| it.extn_value.as_bytes().get(3).is_some_and(|bits| bits & 0x80 != 0));
-    let may_log_in = is_for_clients && usage.is_none_or(|(_, it)| it.digital_signature());
+    let is_for_clients = netscape.is_none_or(|extension| {
+        extension.extn_value.as_bytes().get(3).is_some_and(|bits| bits & 0x80 != 0)
+    });
+    let may_log_in = is_for_clients && usage.is_none_or(|(_, usage)| usage.digital_signature());
     if may_log_in { Ok(()) } else { Err(CertificateError::InvalidPurpose) }
 }
 

@@ -39,7 +39,8 @@ impl Disk {
     }
 
     fn speed_warning(&self) -> Option<Warning> {
-        let percent = Some(self.saturation_percent).filter(|it| *it >= SATURATION_PERCENT_HIGH)?;
+        let percent =
+            Some(self.saturation_percent).filter(|percent| *percent >= SATURATION_PERCENT_HIGH)?;
         let slow = DiskSaturation::SLOW_SYNC.as_millis();
         let detail = format!(
             "the disk limits the producers: {percent} % of the time, records wait more than {slow} ms for a sync"

@@ -255,7 +255,9 @@ impl<'a> Assessor<'a> {
         let Session { cluster, signals, local_brokers, .. } = &mut self.session;
         let view = cluster.view();
         let topics = plan.topics.iter().filter_map(|name| view.topics.get(name));
-        self.leaders.extend(topics.flat_map(|it| &it.partitions).filter_map(|it| it.leader));
+        self.leaders.extend(
+            topics.flat_map(|topic| &topic.partitions).filter_map(|partition| partition.leader),
+        );
         let mut watch = Watch::new(plan, local_brokers, progress);
         let outcome = engine::run(plan, local_brokers, signals, &mut watch).await?;
         Ok(((outcome, watch.load), BrokerSnapshot::of(cluster).await?))

@@ -112,8 +112,10 @@ impl BrokerSnapshot {
         let kept = (-(self.at - before.at).div_duration_f64(SATURATION_WINDOW)).exp();
         let average = |dir: &LogDir| f64::from(dir.saturation.percent) / 100.0;
         let share = |(broker, dir): &(NodeId, LogDir)| {
-            let (_, earlier) =
-                before.dirs.iter().find(|it| it.0 == *broker && it.1.path == dir.path)?;
+            let (_, earlier) = before
+                .dirs
+                .iter()
+                .find(|earlier| earlier.0 == *broker && earlier.1.path == dir.path)?;
             Some((*broker, (average(dir) - average(earlier) * kept) / (1.0 - kept)))
         };
         self.dirs.iter().filter_map(share).max_by(|one, other| one.1.total_cmp(&other.1))

@@ -33,7 +33,8 @@ impl Trial {
         [before, after]: [&BrokerSnapshot; 2],
         p99_limit: Duration,
     ) -> Self {
-        let rate = plan.writing.as_ref().and_then(|it| it.rate.per_second()).unwrap_or_default();
+        let rate =
+            plan.writing.as_ref().and_then(|writing| writing.rate.per_second()).unwrap_or_default();
         // A trial overloads the cluster on purpose. The records that it never sent are not errors:
         // they lower the rate that it reached.
         outcome.total.stats.errors.remove(OMITTED);

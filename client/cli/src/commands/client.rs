@@ -70,7 +70,9 @@ impl Client {
         let mut clients =
             clients(&list.brokers.admin()?, list.topic.as_deref(), &mut outcome).await?;
         if !list.all {
-            clients.iter_mut().for_each(forget_own_error);
+            for client in &mut clients {
+                forget_own_error(client);
+            }
         }
         clients.retain(|client| {
             (list.all || client.is_notable())
@@ -112,30 +114,31 @@ pub(super) fn user_of(client: &ClientActivity) -> &str {
 
 pub(super) fn listing(clients: &[ClientActivity]) -> Listing {
     let mut listing = Listing::new(COLUMNS);
-    for it in clients {
-        let topics: Vec<String> = it.topics.iter().map(|topic| topic.name().to_owned()).collect();
+    for activity in clients {
+        let topics: Vec<String> =
+            activity.topics.iter().map(|topic| topic.name().to_owned()).collect();
         let shown =
             if topics.is_empty() { "-".into() } else { shortened(topics.clone()).join(",") };
-        let error = it.last_error.as_ref().map(|error| {
+        let error = activity.last_error.as_ref().map(|error| {
             Cell::shown(error.to_string(), format!("{error}, {} s ago", error.age_ms / 1000))
         });
         listing.row([
-            it.client_id.as_str().into(),
-            user_of(it).into(),
-            it.address.as_str().into(),
-            Some(it.software.as_str()).filter(|software| !software.is_empty()).into(),
-            Cell::bytes(Some(it.bytes().0)),
-            Cell::bytes(Some(it.bytes().1)),
-            it.requests.into(),
-            it.connections.into(),
-            Cell::span(Some(it.idle_ms)),
-            Cell::span(Some(it.throttled_ms).filter(|ms| *ms > 0)),
-            it.acks.map(acks_name).into(),
+            activity.client_id.as_str().into(),
+            user_of(activity).into(),
+            activity.address.as_str().into(),
+            Some(activity.software.as_str()).filter(|software| !software.is_empty()).into(),
+            Cell::bytes(Some(activity.bytes().0)),
+            Cell::bytes(Some(activity.bytes().1)),
+            activity.requests.into(),
+            activity.connections.into(),
+            Cell::span(Some(activity.idle_ms)),
+            Cell::span(Some(activity.throttled_ms).filter(|ms| *ms > 0)),
+            activity.acks.map(acks_name).into(),
             Cell::shown(topics, shown),
             error.into(),
-            Cell::span(it.last_write_ms),
-            Cell::bytes(Some(it.held_bytes())),
-            memory_usage(it),
+            Cell::span(activity.last_write_ms),
+            Cell::bytes(Some(activity.held_bytes())),
+            memory_usage(activity),
         ]);
     }
     listing

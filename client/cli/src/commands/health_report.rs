@@ -39,7 +39,9 @@ pub(super) async fn health_report(admin: &Admin) -> HealthReport {
     let (of_cluster, pipelines) = tokio::join!(of_cluster(admin, &snapshot), pipelines);
     let pipelines = pipelines.within(&snapshot);
     let mut findings = Vec::from_iter(of_cluster.into_iter().chain(pipelines.silent_broker()));
-    findings.extend(Problem::merged(&pipelines.facts.problems()).into_iter().map(|(_, it)| it));
+    findings.extend(
+        Problem::merged(&pipelines.facts.problems()).into_iter().map(|(_, finding)| finding),
+    );
     findings.sort_by_key(|finding| Reverse(finding.severity));
     let cluster = match snapshot.controller {
         Ok(_) => "The cluster is healthy.",

@@ -109,7 +109,7 @@ mod tests {
         ) {
             let names = BTreeSet::from_iter(names.iter().map(String::as_str));
             let short = abbreviations(&names, width);
-            prop_assert!(short.values().all(|it| text_width(it) <= width));
+            prop_assert!(short.values().all(|text| text_width(text) <= width));
             let shown = names.iter().map(|name| short.get(name).map_or(*name, String::as_str));
             prop_assert_eq!(BTreeSet::from_iter(shown).len(), names.len());
         }

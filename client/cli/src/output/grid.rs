@@ -27,7 +27,8 @@ pub(super) struct Grid {
 impl Grid {
     /// Reads a listing, with or without the columns of `--output wide`.
     pub(super) fn of(listing: &Listing, is_wide: bool) -> Self {
-        let shown = listing.columns.iter().enumerate().filter(|(_, it)| is_wide || !it.is_wide);
+        let shown =
+            listing.columns.iter().enumerate().filter(|(_, column)| is_wide || !column.is_wide);
         let columns = shown.map(|(at, column)| {
             let column_cells =
                 listing.rows.iter().map(|row| TerminalCell::of(column.key, &row[at]));
@@ -69,7 +70,8 @@ impl Grid {
 
     /// Prints the headings of the columns that have a width.
     pub(super) fn print_headings(&self, out: &mut dyn Write, widths: &[usize]) -> io::Result<()> {
-        let headings = self.columns.iter().map(|(it, _)| vec![paint(Tone::Bold, &it.heading())]);
+        let headings =
+            self.columns.iter().map(|(column, _)| vec![paint(Tone::Bold, &column.heading())]);
         self.print_lines(out, widths, &Vec::from_iter(headings))
     }
 

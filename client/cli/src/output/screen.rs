@@ -107,7 +107,7 @@ impl Screen {
                 grid.columns.iter().filter(|(_, column_cells)| !column_cells[row].is_blank());
             self.print_block(
                 out,
-                cells.map(|(it, column_cells)| (it.label(), column_cells[row].clone())),
+                cells.map(|(column, column_cells)| (column.label(), column_cells[row].clone())),
             )?;
         }
         Ok(())

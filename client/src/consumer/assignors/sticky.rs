@@ -157,8 +157,10 @@ mod tests {
         let mut old = member("a", &["t"]);
         let mut new = member("b", &["t"]);
         let of = partitions(&TopicName::new("t").expect("legal"), 1).collect::<Vec<_>>();
-        (old.owned, old.generation) = (of.clone(), 3);
-        (new.owned, new.generation) = (of, 4);
+        old.owned = of.clone();
+        old.generation = 3;
+        new.owned = of;
+        new.generation = 4;
         let members = [&old, &new];
         let all = new.owned.iter().cloned().collect();
         assert_eq!(owners(&members, &all).into_values().collect::<Vec<_>>(), [1]);

@@ -318,7 +318,7 @@ impl Sender {
         if !is_over && (sequence_error || error.is_retriable()) {
             let sequence = batch.sequence_info.map(|info| info.sequence);
             tracing::debug!(partition = %batch.partition, ?sequence, %error, "retrying a batch");
-            for listener in self.shared.listener.iter() {
+            if let Some(listener) = &self.shared.listener {
                 listener.on_retry(&error);
             }
             queue.requeue(now, batch, error, is_state_lost, &limits);

@@ -202,7 +202,8 @@ impl Cancel {
 }
 
 async fn cancel(admin: &Admin, moves: &[Moving]) -> Result<(), Failure> {
-    let (mut reassignments, mut origins) = (Vec::new(), BTreeMap::<_, BTreeMap<_, _>>::new());
+    let mut reassignments = Vec::new();
+    let mut origins = BTreeMap::<_, BTreeMap<_, _>>::new();
     for Moving { partition, route, .. } in moves {
         match route {
             Route::Brokers { .. } => reassignments.push((partition.clone(), None)),

@@ -80,7 +80,10 @@ impl ClusterSnapshot {
             view,
             unreachable,
             fenced,
-            peer_failures: peer_failures.into_iter().map(|(broker, it)| (broker.id, it)).collect(),
+            peer_failures: peer_failures
+                .into_iter()
+                .map(|(broker, failures)| (broker.id, failures))
+                .collect(),
             broker_count: brokers.len(),
             controller: Ok(None),
             voters,

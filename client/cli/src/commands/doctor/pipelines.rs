@@ -16,9 +16,10 @@ pub(super) async fn all(admin: &Admin, snapshot: &ClusterSnapshot) -> Vec<Findin
     let collected = Collected::ask(admin, brokers).await.within(snapshot);
     let problems = Problem::merged(&collected.facts.problems()).into_iter();
     let mut findings =
-        Vec::from_iter(collected.silent_broker().map(|it| Finding::of_rule(CHECK, it)));
-    findings
-        .extend(problems.map(|(kind, it)| Finding::of_rule(&kind.name().replace('_', " "), it)));
+        Vec::from_iter(collected.silent_broker().map(|finding| Finding::of_rule(CHECK, finding)));
+    findings.extend(
+        problems.map(|(kind, finding)| Finding::of_rule(&kind.name().replace('_', " "), finding)),
+    );
     if findings.iter().all(|finding| finding.status == CheckStatus::Ok) {
         let summary = if collected.lacks_report() {
             Finding::warning(CHECK, collected.summary(), SEE_HEALTH)

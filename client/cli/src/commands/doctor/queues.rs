@@ -27,7 +27,7 @@ pub(super) async fn all(admin: &Admin) -> Vec<Finding> {
             .partitions
             .values()
             .flat_map(|partition| &partition.records)
-            .flat_map(|it| &it.blockers);
+            .flat_map(|records| &records.blockers);
         let advice =
             format!("`{}` shows the partitions", command_line("sapwood group describe", group, ""));
         findings.extend(
@@ -48,7 +48,12 @@ pub(super) async fn all(admin: &Admin) -> Vec<Finding> {
 }
 
 fn value<'a>(settings: &'a [ConfigEntry], key: &str) -> Option<&'a str> {
-    settings.iter().find(|it| it.name == key)?.value.as_deref().filter(|value| !value.is_empty())
+    settings
+        .iter()
+        .find(|entry| entry.name == key)?
+        .value
+        .as_deref()
+        .filter(|value| !value.is_empty())
 }
 
 /// Checks the dead letter topic before a record needs it.

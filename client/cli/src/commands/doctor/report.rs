@@ -34,8 +34,8 @@ fn headline(findings: &[Finding]) -> String {
     let (tone, headline, rest) =
         match (count(CheckStatus::Error), findings.iter().find(|finding| is_summary(finding))) {
             (0, summary) if findings.iter().any(|finding| finding.check == PERMISSIONS) => {
-                let rest =
-                    summary.map_or_else(|| format!("Found {warnings}."), |it| it.detail.clone());
+                let rest = summary
+                    .map_or_else(|| format!("Found {warnings}."), |finding| finding.detail.clone());
                 (Tone::Warning, "You may check only a part of the cluster.", rest)
             }
             (0, Some(summary)) => (Tone::Good, "The cluster is healthy.", summary.detail.clone()),
@@ -84,13 +84,15 @@ fn with_commands(text: &str) -> String {
 
 /// Returns a line for each check that has measured something, and one list of the others.
 fn passed_checks(passed: &[&Finding]) -> Option<String> {
-    let (plain, measured): (Vec<&Finding>, Vec<_>) =
-        passed.iter().filter(|it| !is_summary(it)).partition(|it| it.detail == PASSED);
-    let mut lines = Vec::from_iter(measured.iter().map(|it| {
-        format!("{}: {}", printable(&it.check), paint(Tone::Dim, &printable(&it.detail)))
+    let (plain, measured): (Vec<&Finding>, Vec<_>) = passed
+        .iter()
+        .filter(|finding| !is_summary(finding))
+        .partition(|finding| finding.detail == PASSED);
+    let mut lines = Vec::from_iter(measured.iter().map(|finding| {
+        format!("{}: {}", printable(&finding.check), paint(Tone::Dim, &printable(&finding.detail)))
     }));
     if !plain.is_empty() {
-        lines.push(Vec::from_iter(plain.iter().map(|it| it.check.as_str())).join(", "));
+        lines.push(Vec::from_iter(plain.iter().map(|finding| finding.check.as_str())).join(", "));
     }
     (!lines.is_empty()).then(|| label(Tone::Good, CheckStatus::Ok.word()) + &lines.join("\n"))
 }

@@ -27,7 +27,7 @@ pub(super) async fn backlogs(admin: &Admin, groups: &[String]) -> Vec<Backlog> {
         Some(Vec::from_iter(known.items.into_iter().map(|(_, backlog)| backlog)))
     };
     let Some(known) = ask().await else { return Vec::new() };
-    if groups.iter().all(|group| known.iter().any(|it| it.group == *group)) {
+    if groups.iter().all(|group| known.iter().any(|backlog| backlog.group == *group)) {
         return known;
     }
     tokio::time::sleep(REUSED_FOR).await;
@@ -37,11 +37,11 @@ pub(super) async fn backlogs(admin: &Admin, groups: &[String]) -> Vec<Backlog> {
 pub(crate) fn backlog_cells(backlog: Option<&Backlog>) -> [Cell; 6] {
     let time = |get: fn(&Backlog) -> Option<i64>| Cell::span(backlog.and_then(get));
     [
-        backlog.map(|it| it.trend().name()).into(),
-        time(|it| it.age_ms),
-        time(|it| it.age_ms.map(|_| it.stalled_ms)),
-        time(|it| it.catch_up_ms),
-        time(|it| it.expires_ms),
-        backlog.map(|it| it.deleted_unread).into(),
+        backlog.map(|backlog| backlog.trend().name()).into(),
+        time(|backlog| backlog.age_ms),
+        time(|backlog| backlog.age_ms.map(|_| backlog.stalled_ms)),
+        time(|backlog| backlog.catch_up_ms),
+        time(|backlog| backlog.expires_ms),
+        backlog.map(|backlog| backlog.deleted_unread).into(),
     ]
 }

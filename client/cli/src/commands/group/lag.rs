@@ -119,7 +119,8 @@ impl Sum {
     /// Returns the cells for the partitions, the lag and the worst lag. Only the coordinator knows
     /// the lag where offsets are missing.
     fn cells(&self, backlog: Option<&Backlog>) -> [Cell; 3] {
-        let measured = backlog.filter(|it| it.uncommitted_lag > 0).map(|it| it.lag);
+        let measured =
+            backlog.filter(|backlog| backlog.uncommitted_lag > 0).map(|backlog| backlog.lag);
         let lag = self.of_all(self.lag).or(measured);
         [self.partitions.into(), lag.into(), self.of_all(self.worst).into()]
     }
@@ -205,7 +206,7 @@ impl Lag {
             let worst = Backlog::worst(own.iter().copied());
             if self.topics {
                 for (topic, sum) in topics {
-                    let backlog = own.iter().copied().find(|it| it.topic == *topic);
+                    let backlog = own.iter().copied().find(|backlog| backlog.topic == *topic);
                     listing.row(
                         [Cell::from(name.as_str()), (&topic).into()]
                             .into_iter()

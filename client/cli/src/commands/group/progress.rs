@@ -64,7 +64,11 @@ impl<'a> Progress<'a> {
 
     /// Returns the lag in records, if it is known.
     pub(crate) fn lag(&self) -> Option<i64> {
-        health::lag(self.committed.as_ref().map(|it| it.offset), self.unfinished, self.bounds)
+        health::lag(
+            self.committed.as_ref().map(|committed| committed.offset),
+            self.unfinished,
+            self.bounds,
+        )
     }
 
     /// The metadata of the committed offset.

@@ -30,10 +30,10 @@ pub(super) fn add(page: Page, group: &GroupDescription, queues: &Queues) -> Page
             state.offset.start.into(),
             state.offset.lag.into(),
             group.members.iter().filter(|member| member.assignment.contains(of)).count().into(),
-            count(|it| it.held),
-            count(|it| it.waiting),
-            count(|it| it.blocked),
-            count(|it| it.archiving),
+            count(|records| records.held),
+            count(|records| records.waiting),
+            count(|records| records.blocked),
+            count(|records| records.archiving),
         ]);
     }
     for (of, reason) in queues.reasons(group) {

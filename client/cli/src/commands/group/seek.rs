@@ -120,7 +120,8 @@ impl Seek {
 
     async fn target(&self, admin: &Admin) -> Result<Target, Failure> {
         if let Some(group) = &self.to_group {
-            let is_share = admin.describe_any_group(group).await.is_ok_and(|it| it.is_share());
+            let is_share =
+                admin.describe_any_group(group).await.is_ok_and(|group| group.is_share());
             let theirs = offsets(&admin.positions(group, is_share).await?);
             if theirs.is_empty() {
                 return Err(Failure::missing(format!("group \"{group}\" has no offsets")));

@@ -219,8 +219,9 @@ impl Create {
             Err(error) if error.code() == Some(ErrorCode::GroupIdNotFound) => BTreeMap::new(),
             known => known?,
         };
-        let partitions = view.topics.get(topic).into_iter().flat_map(|it| it.topic_partitions());
-        let new = partitions.filter(|of| known.get(of).is_none_or(|it| it.start.is_none()));
+        let partitions =
+            view.topics.get(topic).into_iter().flat_map(|topic| topic.topic_partitions());
+        let new = partitions.filter(|of| known.get(of).is_none_or(|offset| offset.start.is_none()));
         let wanted: BTreeMap<_, _> = new.map(|of| (of, OffsetAt::Start)).collect();
         if wanted.is_empty() {
             return Ok(());

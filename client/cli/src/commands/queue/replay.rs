@@ -149,10 +149,15 @@ impl Replay {
             topics.row([topic.into(), (*count).into()]);
         }
         let mut failures = Listing::new(FAILURES).whole();
-        for it in &report.failures {
-            let topic = &it.partition.topic;
-            let index = it.partition.partition;
-            failures.row([topic.into(), index.into(), it.offset.into(), it.why.as_str().into()]);
+        for failure in &report.failures {
+            let topic = &failure.partition.topic;
+            let index = failure.partition.partition;
+            failures.row([
+                topic.into(),
+                index.into(),
+                failure.offset.into(),
+                failure.why.as_str().into(),
+            ]);
         }
         Page::new("group", self.group.as_str())
             .fact("replayed", report.total())

@@ -27,10 +27,10 @@ impl Settings {
 
     /// Returns the value that a user has set for a group.
     pub(super) fn own(&self, key: &str) -> Option<&str> {
-        self.entry(key).filter(|it| it.source == ConfigSource::Group)?.value.as_deref()
+        self.entry(key).filter(|entry| entry.source == ConfigSource::Group)?.value.as_deref()
     }
 
     fn entry(&self, key: &str) -> Option<&ConfigEntry> {
-        self.0.iter().find(|it| it.name == key)
+        self.0.iter().find(|entry| entry.name == key)
     }
 }

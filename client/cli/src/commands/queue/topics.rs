@@ -99,7 +99,7 @@ impl QueueTopic {
         let Some(existing) = &self.existing else { return };
         let unlimited = |value: i64| if value < 0 { i64::MAX } else { value };
         for (key, wanted) in
-            self.wanted.configs.iter().filter(|it| [BYTES, RETENTION].contains(&&*it.0))
+            self.wanted.configs.iter().filter(|config| [BYTES, RETENTION].contains(&&*config.0))
         {
             let Some((has, needs)) = existing.number(key).zip(wanted.parse().ok()) else {
                 continue;
@@ -138,7 +138,12 @@ impl QueueTopic {
     fn value(&self, key: &str) -> Option<&str> {
         match &self.existing {
             Some(settings) => settings.value(key),
-            None => self.wanted.configs.iter().rfind(|it| it.0 == key).map(|it| it.1.as_str()),
+            None => self
+                .wanted
+                .configs
+                .iter()
+                .rfind(|config| config.0 == key)
+                .map(|config| config.1.as_str()),
         }
     }
 }

@@ -92,11 +92,11 @@ impl List {
                 .ask_all(&DescribeQuotaUsage {}, "describe the use of quotas")
                 .await?,
         );
-        all.sort_by_cached_key(|(broker, it)| (it.entity(), it.key.clone(), *broker));
-        for (broker, it) in all {
-            let (limit, used) = it.limit_and_use();
+        all.sort_by_cached_key(|(broker, usage)| (usage.entity(), usage.key.clone(), *broker));
+        for (broker, usage) in all {
+            let (limit, used) = usage.limit_and_use();
             let amount = |value: f64| {
-                if it.key.contains("byte") {
+                if usage.key.contains("byte") {
                     Cell::bytes(Some(value as i64))
                 } else {
                     Cell::shown(value, value.to_string())
@@ -104,14 +104,14 @@ impl List {
             };
             let percent = (100.0 * used / limit).round() as i64;
             listing.row([
-                it.entity().into(),
-                it.key.as_str().into(),
+                usage.entity().into(),
+                usage.key.as_str().into(),
                 broker.into(),
                 amount(limit),
                 amount(used),
                 Cell::from(percent)
                     .toned((percent >= NEARLY_USED_PERCENT).then_some(Tone::Warning)),
-                Cell::span(Some(it.throttled_ms)),
+                Cell::span(Some(usage.throttled_ms)),
             ]);
         }
         self.output.print(out, &listing)?;

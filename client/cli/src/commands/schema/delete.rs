@@ -52,7 +52,7 @@ impl Delete {
         }
         let manner = if self.permanent { " permanently" } else { "" };
         if !self.confirm.dry_run && !all.is_empty() {
-            let names = Vec::from_iter(all.iter().map(|it| it.name.as_str())).join(", ");
+            let names = Vec::from_iter(all.iter().map(|target| target.name.as_str())).join(", ");
             self.confirm.ask_about(&endpoint.name, &format!("delete {names}{manner}?"))?;
         }
         for DeletionTarget { path, name } in all {

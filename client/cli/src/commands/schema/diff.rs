@@ -84,7 +84,8 @@ impl Side {
 
     /// Returns the references and the text, because a version may differ in either.
     fn text(&self) -> String {
-        let references = self.stored.references().iter().map(|it| format!("reference {it}\n"));
+        let references =
+            self.stored.references().iter().map(|reference| format!("reference {reference}\n"));
         references.chain([self.stored.readable()]).collect()
     }
 }

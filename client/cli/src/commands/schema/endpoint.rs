@@ -96,7 +96,8 @@ impl Endpoint {
         prefix: Option<&str>,
         with_deleted: bool,
     ) -> Result<BTreeSet<String>, RegistryError> {
-        let prefix = prefix.map(|it| format!("&subjectPrefix={}", escape(it))).unwrap_or_default();
+        let prefix =
+            prefix.map(|prefix| format!("&subjectPrefix={}", escape(prefix))).unwrap_or_default();
         let mut subjects = BTreeSet::new();
         // Some registries limit the length of a list. Others ignore the offset, and repeat the
         // list.

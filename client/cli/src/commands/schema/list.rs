@@ -49,7 +49,9 @@ impl List {
     pub(super) async fn run(self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
         let endpoint = self.registry.endpoint()?;
         let mut subjects = endpoint.subjects(None, self.deleted).await?;
-        subjects.retain(|subject| self.pattern.as_ref().is_none_or(|it| it.is_match(subject)));
+        subjects.retain(|subject| {
+            self.pattern.as_ref().is_none_or(|pattern| pattern.is_match(subject))
+        });
         if self.output.is_names() {
             let mut listing = Listing::new(NAMES);
             for subject in subjects {

@@ -54,7 +54,7 @@ impl Setting {
     ) -> Result<Option<Fields>, RegistryError> {
         let target = format!("{}?defaultToGlobal={inherits}", self.path(scope));
         let fields: Option<Fields> = found(endpoint.get(&target).await)?;
-        Ok(fields.map(|fields| fields.into_iter().filter(|(_, it)| !it.is_null()).collect()))
+        Ok(fields.map(|fields| fields.into_iter().filter(|(_, value)| !value.is_null()).collect()))
     }
 
     /// Sets the value of a scope. `force` allows the mode IMPORT for a scope that has schemas.

@@ -82,33 +82,35 @@ impl Top {
             admin.ask_all(&DescribeBacklogs::default(), "describe the lag of groups").await?,
         );
         let mut by_group = BTreeMap::<&str, Vec<&Backlog>>::new();
-        for (_, it) in backlogs.iter() {
-            by_group.entry(&it.group).or_default().push(it);
+        for (_, backlog) in backlogs.iter() {
+            by_group.entry(&backlog.group).or_default().push(backlog);
         }
         let mut worst: Vec<_> = by_group.into_values().filter_map(Backlog::worst).collect();
-        worst.sort_by_key(|it| std::cmp::Reverse((it.trend(), it.age_ms)));
+        worst.sort_by_key(|backlog| std::cmp::Reverse((backlog.trend(), backlog.age_ms)));
 
         let traffic = merge_topics(clients.iter().flat_map(|client| client.topics.clone()));
         let mut topics = Listing::new(TOPICS);
         let mut groups = Listing::new(GROUPS);
-        for it in traffic.iter().take(self.rows) {
+        for topic in traffic.iter().take(self.rows) {
             let users = clients
                 .iter()
-                .filter(|client| client.topics.iter().any(|its| its.topic == it.topic))
+                .filter(|client| client.topics.iter().any(|used| used.topic == topic.topic))
                 .count();
             topics.row([
-                it.name().into(),
-                Cell::bytes(Some(it.bytes_in)),
-                Cell::bytes(Some(it.bytes_out)),
+                topic.name().into(),
+                Cell::bytes(Some(topic.bytes_in)),
+                Cell::bytes(Some(topic.bytes_out)),
                 users.into(),
             ]);
         }
-        for it in worst.iter().take(self.rows) {
-            groups.row([it.group.as_str().into()].into_iter().chain(backlog_cells(Some(it))));
+        for backlog in worst.iter().take(self.rows) {
+            groups.row(
+                [backlog.group.as_str().into()].into_iter().chain(backlog_cells(Some(backlog))),
+            );
         }
         let [written, read] = [
-            traffic.iter().map(|it| it.bytes_in).sum::<i64>(),
-            traffic.iter().map(|it| it.bytes_out).sum(),
+            traffic.iter().map(|topic| topic.bytes_in).sum::<i64>(),
+            traffic.iter().map(|topic| topic.bytes_out).sum(),
         ]
         .map(|rate| size(rate.unsigned_abs()));
         let throttled = clients.iter().filter(|client| client.is_throttled).count();

@@ -61,7 +61,9 @@ impl Decoding {
             let was_working = decoder.failure().is_none();
             let guessed = decoder.guesses().clone();
             Box::pin(decoder.prepare(records)).await;
-            for (id, subject) in decoder.guesses().iter().filter(|it| !guessed.contains_key(it.0)) {
+            for (id, subject) in
+                decoder.guesses().iter().filter(|guess| !guessed.contains_key(guess.0))
+            {
                 print_note(format!(
                     "warning: id {id} has different schemas in several contexts, and the records \
                      are decoded with that of \"{subject}\". Use --raw to keep their bytes"

@@ -107,8 +107,9 @@ async fn explain_trash(
 /// dry run.
 pub(crate) async fn check_unprotected(admin: &Admin, topics: &[TopicName]) -> Result<(), Failure> {
     let settings = facts::TopicConfigs::of(admin, topics.iter()).await.unwrap_or_default();
-    let is_set =
-        |it: &ConfigEntry| it.name == "deletion.protection" && it.value.as_deref() == Some("true");
+    let is_set = |entry: &ConfigEntry| {
+        entry.name == "deletion.protection" && entry.value.as_deref() == Some("true")
+    };
     match topics.iter().find(|topic| settings.configs(topic).iter().any(is_set)) {
         None => Ok(()),
         Some(topic) => Err(Failure::failed(format!("cannot delete topic \"{topic}\""))

@@ -62,16 +62,16 @@ const COLUMNS: &[Column] = &[
 /// Lists deleted topics.
 pub(super) fn listing(topics: impl IntoIterator<Item = DeletedTopic>) -> Listing {
     let mut listing = Listing::new(COLUMNS);
-    for it in topics {
+    for topic in topics {
         let [deleted, purged] =
-            [it.deleted_at, it.purged_at].map(|at| Cell::time(Some(TimestampMs(at))));
+            [topic.deleted_at, topic.purged_at].map(|at| Cell::time(Some(TimestampMs(at))));
         listing.row([
-            it.name.into(),
-            it.partitions.into(),
-            Cell::bytes(Some(it.bytes)),
+            topic.name.into(),
+            topic.partitions.into(),
+            Cell::bytes(Some(topic.bytes)),
             deleted,
             purged,
-            TopicId(it.id).to_string().into(),
+            TopicId(topic.id).to_string().into(),
         ]);
     }
     listing
@@ -83,9 +83,9 @@ fn find<'a>(
     name: Option<&str>,
     id: Option<&str>,
 ) -> Result<Vec<&'a DeletedTopic>, Failure> {
-    let matches = |it: &&DeletedTopic| {
-        name.is_none_or(|name| it.name == name)
-            && id.is_none_or(|id| TopicId(it.id).to_string() == id)
+    let matches = |deleted: &&DeletedTopic| {
+        name.is_none_or(|name| deleted.name == name)
+            && id.is_none_or(|id| TopicId(deleted.id).to_string() == id)
     };
     let found: Vec<_> = all.iter().filter(matches).collect();
     if found.is_empty() {
@@ -196,8 +196,12 @@ impl Purge {
 async fn await_leaders(admin: &Admin, name: &TopicName) -> Result<(), client::Error> {
     let cluster = admin.cluster();
     let view = cluster.retrying(|| cluster.require(std::slice::from_ref(name))).await?;
-    let partitions = view.topics.get(name).into_iter().flat_map(|it| it.topic_partitions());
-    admin.describe_producers(partitions).await?.into_iter().try_for_each(|(_, it)| it.map(drop))
+    let partitions = view.topics.get(name).into_iter().flat_map(|topic| topic.topic_partitions());
+    admin
+        .describe_producers(partitions)
+        .await?
+        .into_iter()
+        .try_for_each(|(_, result)| result.map(drop))
 }
 
 /// Warns of the deleted topics that have records on a broker that is being drained.
@@ -207,8 +211,12 @@ pub(crate) async fn warn_of_trash(
     out: &mut (dyn Write + Send),
 ) -> Result<(), Failure> {
     let listed = admin.ask(id, &ListDeletedTopics {}, "list the deleted topics").await;
-    let names: Vec<_> =
-        listed.into_iter().flatten().filter(|it| it.bytes > 0).map(|it| it.name).collect();
+    let names: Vec<_> = listed
+        .into_iter()
+        .flatten()
+        .filter(|topic| topic.bytes > 0)
+        .map(|topic| topic.name)
+        .collect();
     if !names.is_empty() {
         writeln!(
             out,

@@ -92,7 +92,7 @@ impl Describe {
             }
             pages.push(with_last_write(
                 page,
-                pipelines.as_ref().and_then(|it| it.last_write_ms(&name)),
+                pipelines.as_ref().and_then(|facts| facts.last_write_ms(&name)),
             ));
         }
         self.output.print_pages(out, &pages)?;
@@ -170,7 +170,7 @@ impl Describe {
             tokio::join!(facts::offset_bounds(admin, &topics), facts::on_leaders(admin, measured));
         let offset_bounds = offset_bounds?;
         let is_unknown =
-            |of: &TopicPartition| offset_bounds.get(of).is_none_or(|it| it.end.is_none());
+            |of: &TopicPartition| offset_bounds.get(of).is_none_or(|bounds| bounds.end.is_none());
         if let Some(of) = topic.topic_partitions().find(is_unknown) {
             outcome.failed(Failure::unknown_end(&of));
         }
@@ -184,9 +184,9 @@ impl Describe {
             let of = TopicPartition { topic: topic.name.clone(), partition: partition.index };
             let OffsetBounds { start, end } = offset_bounds.get(&of).copied().unwrap_or_default();
             let on_leader = on_leaders.get(&of);
-            let traffic = on_leader.and_then(|it| it.traffic);
-            let is_hot =
-                traffic.is_some_and(|it| is_hot(it.bytes_in, written, topic.partitions.len()));
+            let traffic = on_leader.and_then(|replica| replica.traffic);
+            let is_hot = traffic
+                .is_some_and(|traffic| is_hot(traffic.bytes_in, written, topic.partitions.len()));
             let is_behind = !Replicas::of(partition).are_all_in_sync();
             let row = [
                 partition.index.into(),
@@ -198,10 +198,10 @@ impl Describe {
                 start.into(),
                 stable.get(&of).copied().into(),
                 end.into(),
-                Cell::bytes(on_leader.map(|it| it.size_bytes)),
-                Cell::bytes(traffic.map(|it| it.bytes_in as i64))
+                Cell::bytes(on_leader.map(|replica| replica.size_bytes)),
+                Cell::bytes(traffic.map(|traffic| traffic.bytes_in as i64))
                     .toned(is_hot.then_some(Tone::Warning)),
-                Cell::bytes(traffic.map(|it| it.bytes_out as i64)),
+                Cell::bytes(traffic.map(|traffic| traffic.bytes_out as i64)),
             ];
             listing.row(row.into_iter().take(columns.len()));
         }

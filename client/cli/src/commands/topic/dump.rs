@@ -118,7 +118,9 @@ impl Dump {
         };
         self.brokers.settings()?.apply_to_consumer(&mut options);
         // If retention overtakes the dump, it fails instead of skipping records.
-        (options.group, options.reset, options.isolation) = (None, None, Isolation::ReadCommitted);
+        options.group = None;
+        options.reset = None;
+        options.isolation = Isolation::ReadCommitted;
         let mut consumer = Consumer::new(admin.cluster().clone(), options);
         consumer.assign(starts.keys().cloned());
         for (of, start) in starts.iter() {
@@ -190,7 +192,11 @@ impl Dump {
         }
         match self.offset.and_then(|range| range.stop) {
             None | Some(RangeEnd::End) => {}
-            Some(RangeEnd::At(stop)) => ends.values_mut().for_each(|end| *end = stop.min(*end)),
+            Some(RangeEnd::At(stop)) => {
+                for end in ends.values_mut() {
+                    *end = stop.min(*end);
+                }
+            }
             Some(RangeEnd::Time(stop)) => {
                 ends = first_from(admin, stop.timestamp(clock::now()), &ends).await?;
             }

@@ -90,7 +90,10 @@ pub(crate) async fn on_leaders(
     let asking = led.iter().map(|(leader, partitions)| admin.log_dirs_with(*leader, partitions));
     let dirs = join_all(asking).await.into_iter().filter_map(Result::ok).flatten();
     let replicas = dirs.filter_map(|(_, dir)| dir.ok()).flat_map(|dir| dir.partitions);
-    replicas.filter(|it| !it.is_future).map(|it| (it.partition.clone(), it)).collect()
+    replicas
+        .filter(|replica| !replica.is_future)
+        .map(|replica| (replica.partition.clone(), replica))
+        .collect()
 }
 
 /// Returns the size of each partition on its leader, as far as it is known.
@@ -98,7 +101,11 @@ pub(crate) async fn sizes_on_leaders(
     admin: &Admin,
     topics: &[&Topic],
 ) -> BTreeMap<TopicPartition, i64> {
-    on_leaders(admin, topics).await.into_iter().map(|(of, it)| (of, it.size_bytes)).collect()
+    on_leaders(admin, topics)
+        .await
+        .into_iter()
+        .map(|(of, replica)| (of, replica.size_bytes))
+        .collect()
 }
 
 /// Like [`sizes_on_leaders`], including the records that only the object store has.
@@ -129,7 +136,11 @@ pub(super) async fn committed(admin: &Admin) -> Vec<(String, TopicPartition, Off
                 .await;
         for (listed, offsets) in groups.iter().zip(fetched) {
             let offsets = offsets.unwrap_or_default().into_iter();
-            all.extend(offsets.filter_map(|(of, it)| Some((listed.group.clone(), of, it?.offset))));
+            all.extend(
+                offsets.filter_map(|(of, committed)| {
+                    Some((listed.group.clone(), of, committed?.offset))
+                }),
+            );
         }
     }
     all

@@ -111,7 +111,7 @@ fn amount(freed: u64, effects: &Effects) -> String {
 
 /// Returns a clause that says why no more is freed, and which offsets would free more.
 fn remainder(freed: u64, effects: &Effects) -> String {
-    let kept = |it: &TrimEffect| it.deleted_bytes.saturating_sub(it.freed_bytes);
+    let kept = |effect: &TrimEffect| effect.deleted_bytes.saturating_sub(effect.freed_bytes);
     let mut better = BTreeMap::new();
     for ((of, _), effect) in effects {
         if effect.better_start >= 0 && (freed == 0 || kept(effect) > 0) {

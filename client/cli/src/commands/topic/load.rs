@@ -123,14 +123,15 @@ impl Load {
             return Err(refused(why).advise("`sapwood topic add-partitions` adds the others"));
         }
         let configs = TopicConfigs::of(admin, [topic].into_iter()).await?;
-        let value =
-            |key: &str| configs.configs(topic).iter().find(|it| it.name == key)?.value.as_deref();
+        let value = |key: &str| {
+            configs.configs(topic).iter().find(|entry| entry.name == key)?.value.as_deref()
+        };
         if value("message.timestamp.type") == Some("LogAppendTime") {
             let why = "with message.timestamp.type=LogAppendTime, the brokers would replace the timestamps";
             return Err(refused(why.into()).advise("set it to CreateTime while you load"));
         }
         let limit =
-            value("max.message.bytes").and_then(|it| it.parse().ok()).unwrap_or(BATCH_BYTES);
+            value("max.message.bytes").and_then(|text| text.parse().ok()).unwrap_or(BATCH_BYTES);
         let mut options = ProducerOptions {
             batch_bytes: limit.min(BATCH_BYTES),
             request_bytes: 16 << 20,
@@ -139,7 +140,9 @@ impl Load {
             ..ProducerOptions::default()
         };
         self.brokers.settings()?.apply_to_producer(&mut options);
-        (options.acks, options.idempotent, options.transactional_id) = (Acks::All, true, None);
+        options.acks = Acks::All;
+        options.idempotent = true;
+        options.transactional_id = None;
         options.compression = self.compression.map_or(options.compression, Into::into);
         Ok(options)
     }

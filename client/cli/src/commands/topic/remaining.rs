@@ -122,7 +122,11 @@ pub(super) async fn ends(
     };
     match stop {
         RangeEnd::End => {}
-        RangeEnd::At(offset) => ends.values_mut().for_each(|end| *end = offset.min(*end)),
+        RangeEnd::At(offset) => {
+            for end in ends.values_mut() {
+                *end = offset.min(*end);
+            }
+        }
         // If no record has this timestamp or a later one, read to the end.
         RangeEnd::Time(time) => {
             for (of, found) in list(OffsetAt::Timestamp(time.timestamp(clock::now()))).await? {

@@ -102,7 +102,9 @@ async fn loss(
                 && entry.is_none_or(|entry| entry.source == ConfigSource::Topic);
             let new = match change_of(changed, keys, changes) {
                 Some(ConfigChange::Set(value)) if !overrides_default => Some(value.clone()),
-                Some(ConfigChange::Delete) if entry.is_some_and(|it| is_set_on(changed, it)) => {
+                Some(ConfigChange::Delete)
+                    if entry.is_some_and(|entry| is_set_on(changed, entry)) =>
+                {
                     let entries = admin.describe_configs_with_synonyms(&resource).await?;
                     entries.iter().find(|entry| entry.name == key).and_then(default_of)
                 }

@@ -32,7 +32,8 @@ impl Stall {
             (of, position)
         }));
         if behind != self.behind {
-            (self.behind, self.changed_at) = (behind, Instant::now());
+            self.behind = behind;
+            self.changed_at = Instant::now();
         }
         if self.changed_at.elapsed() <= self.timeout {
             return None;

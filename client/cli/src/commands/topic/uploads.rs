@@ -48,8 +48,8 @@ pub(super) async fn of_topics(admin: &Admin, topics: &[&Topic]) -> Vec<Partition
 /// Returns the partitions of a topic whose leaders respond, in order.
 pub(super) async fn of_topic(admin: &Admin, topic: &Topic) -> Vec<PartitionUploads> {
     let mut all = of_topics(admin, &[topic]).await;
-    all.sort_by_key(|it| it.partition);
-    all.dedup_by_key(|it| it.partition);
+    all.sort_by_key(|uploads| uploads.partition);
+    all.dedup_by_key(|uploads| uploads.partition);
     all
 }
 
@@ -58,11 +58,13 @@ pub(super) async fn of_topic(admin: &Admin, topic: &Topic) -> Vec<PartitionUploa
 pub(super) fn totals(partitions: &[PartitionUploads]) -> [Cell; 3] {
     let known = Some(partitions).filter(|all| !all.is_empty());
     [
-        known.map(|all| all.iter().all(|it| it.is_backed_up)).into(),
+        known.map(|all| all.iter().all(|uploads| uploads.is_backed_up)).into(),
         Cell::bytes(
-            known.and_then(|all| all.iter().map(|it| it.remote_bytes).sum::<Option<i64>>()),
+            known.and_then(|all| {
+                all.iter().map(|uploads| uploads.remote_bytes).sum::<Option<i64>>()
+            }),
         ),
-        Cell::bytes(known.map(|all| all.iter().map(|it| it.lag_bytes).sum::<i64>())),
+        Cell::bytes(known.map(|all| all.iter().map(|uploads| uploads.lag_bytes).sum::<i64>())),
     ]
 }
 
@@ -72,14 +74,14 @@ pub(super) fn add_to(page: Page, topic: &Topic, partitions: &[PartitionUploads])
         return page;
     }
     let mut listing = Listing::new(PARTITIONS);
-    for it in partitions {
+    for uploads in partitions {
         listing.row([
-            it.partition.into(),
-            it.local_start.into(),
-            it.remote_end.into(),
-            Cell::bytes(Some(it.local_bytes)),
-            Cell::bytes(it.remote_bytes),
-            Cell::bytes(Some(it.lag_bytes)),
+            uploads.partition.into(),
+            uploads.local_start.into(),
+            uploads.remote_end.into(),
+            Cell::bytes(Some(uploads.local_bytes)),
+            Cell::bytes(uploads.remote_bytes),
+            Cell::bytes(Some(uploads.lag_bytes)),
         ]);
     }
     let are_all = partitions.len() == topic.partitions.len();

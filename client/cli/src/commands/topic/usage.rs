@@ -81,8 +81,8 @@ fn columns(all: &'static [Column], has_store: bool) -> &'static [Column] {
 fn by_partition(replicas: &[Replica], uploaded: &[(NodeId, PartitionUploads)]) -> Listing {
     let columns = columns(PARTITIONS, !uploaded.is_empty());
     let mut led = BTreeMap::new();
-    for (leader, it) in uploaded {
-        led.insert((it.topic.as_str(), it.partition, *leader), std::slice::from_ref(it));
+    for (leader, state) in uploaded {
+        led.insert((state.topic.as_str(), state.partition, *leader), std::slice::from_ref(state));
     }
     let mut listing = Listing::new(columns);
     for Replica { broker, dir, on_disk } in replicas {
@@ -120,8 +120,8 @@ fn by_topic(replicas: &[Replica], uploaded: Vec<(NodeId, PartitionUploads)>) -> 
     sums.sort_by_key(|(name, sum)| (std::cmp::Reverse(sum.bytes), *name));
     let columns = columns(TOPICS, !uploaded.is_empty());
     let mut partitions: BTreeMap<String, Vec<PartitionUploads>> = BTreeMap::new();
-    for (_, it) in uploaded {
-        partitions.entry(it.topic.clone()).or_default().push(it);
+    for (_, state) in uploaded {
+        partitions.entry(state.topic.clone()).or_default().push(state);
     }
     let mut listing = Listing::new(columns);
     for (name, sum) in sums {

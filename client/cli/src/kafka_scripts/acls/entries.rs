@@ -136,10 +136,12 @@ pub(super) fn targets_with_entries(parsed: &Parsed) -> Result<Vec<(AclFilter, Ve
     let mut wanted = Vec::new();
     for target in targets {
         let Some(resource) = target.resource else { continue };
-        let operations = match has_role {
-            true => of_role(parsed, resource),
-            false if grantees.is_empty() => Vec::new(),
-            false => operations(parsed, resource)?,
+        let operations = if has_role {
+            of_role(parsed, resource)
+        } else if grantees.is_empty() {
+            Vec::new()
+        } else {
+            operations(parsed, resource)?
         };
         if has_role && operations.is_empty() {
             continue;

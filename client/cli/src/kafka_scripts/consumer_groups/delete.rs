@@ -33,8 +33,8 @@ impl Call<'_> {
         let mut failed = Vec::new();
         let label = if self.family == Family::Share { "Share" } else { "Streams" };
         for group in BTreeSet::from_iter(self.groups(output).await?) {
-            let exception = match listed.iter().find(|it| it.group == group) {
-                Some(it) if it.state.as_deref() == Some("Empty") => {
+            let exception = match listed.iter().find(|known| known.group == group) {
+                Some(known) if known.state.as_deref() == Some("Empty") => {
                     empty.push(group);
                     continue;
                 }

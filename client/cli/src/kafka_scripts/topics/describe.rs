@@ -189,7 +189,10 @@ impl TopicPrinter<'_> {
 
     fn replicas<'a>(&'a self, partition: &'a PartitionDescription) -> Replicas<'a> {
         let moving = self.reassignments.of(&self.topic.name, partition.index);
-        Replicas { adding: moving.map_or(&[], |it| &it.adding), ..replicas(partition) }
+        Replicas {
+            adding: moving.map_or(&[], |reassignment| &reassignment.adding),
+            ..replicas(partition)
+        }
     }
 
     /// Kafka's script does not cap this value at the replication factor, although brokers do.

@@ -197,7 +197,7 @@ fn new_topic(topic: &NewTopic) -> Vec<Row> {
 impl Edit {
     fn deletes_remote_records(&self) -> bool {
         let is = |value: Option<&str>, word: &str| {
-            value.is_some_and(|it| it.trim().eq_ignore_ascii_case(word))
+            value.is_some_and(|text| text.trim().eq_ignore_ascii_case(word))
         };
         let before = self.before.as_ref().and_then(Option::as_deref);
         let after = self.after.as_deref();

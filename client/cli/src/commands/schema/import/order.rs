@@ -48,7 +48,7 @@ mod tests {
         };
         let versions = versions.iter().map(entry).collect();
         let order = references_first(&versions).into_iter();
-        Vec::from_iter(order.map(|it| format!("{}{}", it.subject, it.version))).join(" ")
+        Vec::from_iter(order.map(|key| format!("{}{}", key.subject, key.version))).join(" ")
     }
 
     #[test]

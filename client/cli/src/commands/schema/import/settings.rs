@@ -67,7 +67,9 @@ impl Settings {
         let keys = wanted.keys().chain(self.agreed.keys());
         keys.filter(|key| key.0 == setting && wanted.get(key) != self.agreed.get(key))
             .map(|(_, scope)| scope.clone())
-            .filter(|scope| scope.as_ref().is_none_or(|it| !findings.diverged.contains(it)))
+            .filter(|scope| {
+                scope.as_ref().is_none_or(|subject| !findings.diverged.contains(subject))
+            })
             .collect()
     }
 }
@@ -76,7 +78,9 @@ impl Settings {
 /// are `false`.
 fn holds(present: Option<&Fields>, value: Option<&Fields>) -> bool {
     let (Some(present), Some(value)) = (present, value) else { return present == value };
-    value.iter().all(|(key, field)| present.get(key).map_or(*field == false, |it| it == field))
+    value
+        .iter()
+        .all(|(key, field)| present.get(key).map_or(*field == false, |other| other == field))
 }
 
 fn describe(setting: Setting, scope: Option<&str>) -> String {

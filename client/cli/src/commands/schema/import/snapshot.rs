@@ -56,7 +56,7 @@ impl Snapshot {
         let initial = Setting::Mode.initial();
         let global = self.settings.get(&(Setting::Mode, None)).unwrap_or(&initial);
         let live = self.versions.keys().filter(|key| !self.deleted.contains(key));
-        let keys = BTreeSet::from_iter(live.map(|it| (Setting::Mode, Some(it.subject.clone()))));
+        let keys = BTreeSet::from_iter(live.map(|key| (Setting::Mode, Some(key.subject.clone()))));
         if keys.iter().all(|key| self.settings.get(key) == Some(global)) {
             self.settings.retain(|key, _| !keys.contains(key));
         }
@@ -67,7 +67,9 @@ impl Snapshot {
         let mut part = Self::default();
         for setting in [Setting::Compatibility, Setting::Mode] {
             let fields = setting.read(endpoint, scope, false).await?;
-            if let Some(fields) = fields.filter(|it| scope.is_some() || !is_initial(setting, it)) {
+            if let Some(fields) =
+                fields.filter(|fields| scope.is_some() || !is_initial(setting, fields))
+            {
                 part.settings.insert((setting, scope.map(str::to_owned)), fields);
             }
         }

@@ -113,7 +113,7 @@ impl Target {
             return Ok(None);
         }
         // The config of a read-only subject cannot change.
-        if let Some(subject) = scope.filter(|it| is_subject(it) && setting != Setting::Mode) {
+        if let Some(subject) = scope.filter(|scope| is_subject(scope) && setting != Setting::Mode) {
             self.open(subject).await?;
         }
         self.write(setting, scope, fields).await.map_or_else(refusal, |()| Ok(None))

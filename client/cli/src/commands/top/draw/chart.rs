@@ -44,9 +44,12 @@ pub(super) fn draw_both(frame: &mut Frame<'_>, area: Rect, app: &App) {
 
 fn draw(frame: &mut Frame<'_>, area: Rect, app: &App, index: usize) {
     let Measure { title, value, unit } = measures(&app.page.subject)[index];
-    let show = |figure: Option<i64>| figure.map_or("-".into(), |it| format!("{}{unit}", value(it)));
+    let show = |figure: Option<i64>| {
+        figure.map_or("-".into(), |figure| format!("{}{unit}", value(figure)))
+    };
     let inner = panel().inner(area);
-    let figures = last(app.history.of(&app.page.subject).map(|it| it[index]), inner.width.into());
+    let figures =
+        last(app.history.of(&app.page.subject).map(|point| point[index]), inner.width.into());
     let current = format!("{} ", show(figures.last().copied().flatten()));
     let title = Line::from_iter([
         Span::styled(format!(" {title} "), BOLD.fg(COLORS[index])),

@@ -40,7 +40,8 @@ fn counts(app: &App) -> Vec<Span<'static>> {
     }
     let clients = &app.facts.clients;
     let brokers = counted(clients.brokers, "broker");
-    let connected = clients.all.values().filter(|it| it.is_notable() && it.connections > 0);
+    let connected =
+        clients.all.values().filter(|client| client.is_notable() && client.connections > 0);
     let mut counts = vec![
         match clients.lost.len() {
             0 => Span::raw(brokers),
@@ -50,7 +51,7 @@ fn counts(app: &App) -> Vec<Span<'static>> {
         },
         Span::raw(counted(connected.count(), "client")),
     ];
-    let throttled = clients.all.values().filter(|it| it.is_throttled).count();
+    let throttled = clients.all.values().filter(|client| client.is_throttled).count();
     if throttled > 0 {
         counts.push(Span::styled(format!("{throttled} throttled"), style(Tone::Warning)));
     }
@@ -76,13 +77,15 @@ pub(super) fn health_report(app: &App, width: usize) -> Vec<Line<'static>> {
             DIM,
         )];
     };
-    let problem = health_report.findings.first().filter(|it| it.severity > Severity::Notice);
+    let problem =
+        health_report.findings.first().filter(|finding| finding.severity > Severity::Notice);
     let is_current =
-        [Source::Clients, Source::HealthReport].map(|it| app.facts.is_current(it, app.now));
+        [Source::Clients, Source::HealthReport].map(|source| app.facts.is_current(source, app.now));
     let (tone, headline) = match is_current {
-        [true, true] => {
-            (problem.map_or(Tone::Good, |it| tone(it.severity)), health_report.headline().into())
-        }
+        [true, true] => (
+            problem.map_or(Tone::Good, |finding| tone(finding.severity)),
+            health_report.headline().into(),
+        ),
         _ => (Tone::Quiet, format!("Last health report: {}", health_report.headline())),
     };
     let emphasis = if tone == Tone::Quiet { DIM } else { style(tone).patch(BOLD) };

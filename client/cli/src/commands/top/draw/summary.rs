@@ -19,8 +19,12 @@ pub(super) fn lines(app: &App, width: usize) -> Vec<Line<'static>> {
         lines.push(Line::styled("The brokers do not list it any more.", DIM));
         return lines;
     };
-    let known =
-        kind.columns().iter().zip(&row.values).skip(1).filter(|(_, it)| **it != Value::Unknown);
+    let known = kind
+        .columns()
+        .iter()
+        .zip(&row.values)
+        .skip(1)
+        .filter(|(_, value)| **value != Value::Unknown);
     let figures = known.map(|(column, value)| {
         Line::from_iter([
             Span::styled(format!("{} ", column.title.to_lowercase()), DIM),

@@ -43,7 +43,7 @@ pub(super) fn draw(frame: &mut Frame<'_>, area: Rect, app: &mut App) {
         lines.push(Line::styled(emptiness(app), DIM));
     }
     let is_current =
-        [Source::Clients, list.kind.source()].map(|it| app.facts.is_current(it, app.now));
+        [Source::Clients, list.kind.source()].map(|source| app.facts.is_current(source, app.now));
     let age = if is_current == [true, true] { Style::new() } else { DIM };
     frame.render_widget(frame_of(app, area.width), area);
     frame.render_widget(Paragraph::new(lines).style(age), inner);
@@ -70,10 +70,10 @@ fn slots(list: &List, available_width: usize, has_history: bool) -> Vec<Slot> {
         others.insert(HISTORY_AT - 1, None);
     }
     for column in others {
-        let wanted = column.map_or(HISTORY_WIDTH_MIN.max(available_width / 8), |it| {
-            natural_width(list, it).min(TEXT_WIDTH_MAX)
+        let wanted = column.map_or(HISTORY_WIDTH_MIN.max(available_width / 8), |index| {
+            natural_width(list, index).min(TEXT_WIDTH_MAX)
         });
-        let is_text = column.is_some_and(|it| columns[it].format == Format::Text);
+        let is_text = column.is_some_and(|index| columns[index].format == Format::Text);
         let width = wanted.min(left.saturating_sub(GAP.len()));
         if width < wanted && !(is_text && width >= TEXT_WIDTH_MIN) {
             break;
@@ -84,7 +84,7 @@ fn slots(list: &List, available_width: usize, has_history: bool) -> Vec<Slot> {
     let extra = left.min(name - slots[0].width);
     slots[0].width += extra;
     let widened = slots.iter().position(|slot| slot.column.is_none()).unwrap_or(slots.len() - 1);
-    if slots[widened].column.is_none_or(|it| columns[it].format == Format::Text) {
+    if slots[widened].column.is_none_or(|index| columns[index].format == Format::Text) {
         slots[widened].width += left - extra;
     }
     slots
@@ -163,10 +163,12 @@ fn frame_of(app: &App, width: u16) -> Block<'static> {
     for (index, other) in app.page.lists.iter().enumerate() {
         let number = Span::styled(format!(" {} ", index + 1), DIM);
         let title = format!("{} ", other.kind.title());
-        match index == app.page.tab {
-            true => tabs.push_span(Span::styled(format!("{number}{title}"), BOLD.reversed())),
-            false if width < 52 => tabs.push_span(number),
-            false => tabs.extend([number, Span::raw(title)]),
+        if index == app.page.tab {
+            tabs.push_span(Span::styled(format!("{number}{title}"), BOLD.reversed()));
+        } else if width < 52 {
+            tabs.push_span(number);
+        } else {
+            tabs.extend([number, Span::raw(title)]);
         }
     }
     let count = |rows: usize| Value::Count(rows as i64);

@@ -27,7 +27,7 @@ pub(super) fn words(text: &str, style: Style) -> Vec<Line<'static>> {
     for (index, part) in printable(text).split('`').enumerate() {
         let spans = match index % 2 {
             0 => Vec::from_iter(
-                part.split_inclusive(' ').map(|it| Span::styled(it.to_owned(), style)),
+                part.split_inclusive(' ').map(|word| Span::styled(word.to_owned(), style)),
             ),
             _ => vec![Span::styled(format!("`{part}`"), ACCENT)],
         };

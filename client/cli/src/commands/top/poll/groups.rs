@@ -85,7 +85,7 @@ impl Group {
     }
 
     pub(crate) fn member_count(&self) -> Option<i64> {
-        let reported = self.backlogs.first().map(|it| i64::from(it.members));
+        let reported = self.backlogs.first().map(|backlog| i64::from(backlog.members));
         reported.or_else(|| Some(self.members()?.len() as i64))
     }
 
@@ -167,19 +167,20 @@ async fn count(admin: &Admin, name: &str) -> Result<(Count, Vec<Position>), Erro
     let progress = Progress::of(admin, &group).await?;
     let topics = progress.chunk_by(|one, other| one.partition.topic == other.partition.topic);
     let members = group.members.iter();
-    let members = members.map(|it| (it.client_id.clone(), it.host.trim_start_matches('/').into()));
+    let members = members
+        .map(|member| (member.client_id.clone(), member.host.trim_start_matches('/').into()));
     let count = Count {
         poll_number: 0,
         lag: total_lag(&progress),
         lags: topics.map(|all| (all[0].partition.topic.clone(), total_lag(all))).collect(),
         members: Some(members.collect()),
     };
-    let positions = progress.iter().map(|it| Position {
-        partition: it.partition.clone(),
-        committed: it.committed.as_ref().map(|committed| committed.offset.get()),
-        end: it.bounds.end.map(|end| end.get()),
-        lag: it.lag(),
-        member: it.member.map(|member| member.client_id.clone()),
+    let positions = progress.iter().map(|line| Position {
+        partition: line.partition.clone(),
+        committed: line.committed.as_ref().map(|committed| committed.offset.get()),
+        end: line.bounds.end.map(|end| end.get()),
+        lag: line.lag(),
+        member: line.member.map(|member| member.client_id.clone()),
     });
     Ok((count, positions.collect()))
 }

@@ -39,12 +39,13 @@ pub(crate) struct Partition {
 
 impl Partitions {
     pub(crate) fn get(&self, id: &TopicPartition) -> Option<&Partition> {
-        self.all.get(self.all.binary_search_by(|it| it.id.cmp(id)).ok()?)
+        self.all.get(self.all.binary_search_by(|partition| partition.id.cmp(id)).ok()?)
     }
 
     pub(crate) fn of_topic(&self, topic: &str) -> &[Partition] {
-        let rest = &self.all[self.all.partition_point(|it| it.id.topic.as_str() < topic)..];
-        &rest[..rest.partition_point(|it| it.id.topic.as_str() == topic)]
+        let rest =
+            &self.all[self.all.partition_point(|partition| partition.id.topic.as_str() < topic)..];
+        &rest[..rest.partition_point(|partition| partition.id.topic.as_str() == topic)]
     }
 }
 
@@ -62,14 +63,15 @@ impl Sampler {
         let seconds = self.asked_at.replace(now).map(|then| (now - then).as_secs_f64());
         let mut all = listed(&view);
         for (broker, replica) in self.replicas(admin, &view).await {
-            let found = all.binary_search_by(|it| it.id.cmp(&replica.partition));
+            let found = all.binary_search_by(|partition| partition.id.cmp(&replica.partition));
             if let Some(partition) = found.ok().map(|at| &mut all[at])
                 && partition.leader == Some(broker)
             {
                 partition.size_bytes = Some(replica.size_bytes);
                 partition.high_watermark = replica.end.map(|end| end.high_watermark.get());
                 partition.traffic = replica.traffic;
-                partition.records_per_second = seconds.and_then(|it| self.rate(partition, it));
+                partition.records_per_second =
+                    seconds.and_then(|seconds| self.rate(partition, seconds));
             }
         }
         self.last.all = all.into();
@@ -101,7 +103,8 @@ impl Sampler {
     /// Any growth counts as at least 1.
     fn rate(&self, partition: &Partition, seconds: f64) -> Option<i64> {
         let before = self.last.get(&partition.id)?.high_watermark?;
-        let records = partition.high_watermark?.checked_sub(before).filter(|it| *it >= 0)?;
+        let records =
+            partition.high_watermark?.checked_sub(before).filter(|growth| *growth >= 0)?;
         Some(((records as f64 / seconds).round() as i64).max(records.min(1)))
     }
 }
@@ -110,18 +113,20 @@ fn listed(view: &ClusterView) -> Vec<Partition> {
     let is_down = |id| !view.brokers.contains_key(&id);
     let mut all = Vec::new();
     for topic in view.topics.values() {
-        all.extend(topic.topic_partitions().zip(&topic.partitions).map(|(id, it)| Partition {
-            id,
-            leader: it.leader,
-            replicas: it.replicas.len(),
-            in_sync: it.in_sync.len(),
-            // The metadata lacks `min.insync.replicas`. The health report names the partitions that
-            // are below it.
-            condition: Replicas::of(it).condition(|| 1, is_down),
-            size_bytes: None,
-            high_watermark: None,
-            records_per_second: None,
-            traffic: None,
+        all.extend(topic.topic_partitions().zip(&topic.partitions).map(|(id, partition)| {
+            Partition {
+                id,
+                leader: partition.leader,
+                replicas: partition.replicas.len(),
+                in_sync: partition.in_sync.len(),
+                // The metadata lacks `min.insync.replicas`. The health report names the partitions that
+                // are below it.
+                condition: Replicas::of(partition).condition(|| 1, is_down),
+                size_bytes: None,
+                high_watermark: None,
+                records_per_second: None,
+                traffic: None,
+            }
         }));
     }
     all

@@ -75,7 +75,7 @@ impl App {
         Interest {
             is_paused: self.is_paused,
             sources: kinds
-                .map(|it| it.source())
+                .map(|kind| kind.source())
                 .chain([Source::Clients, Source::HealthReport])
                 .collect(),
             open_group: self.page.subject.group(),

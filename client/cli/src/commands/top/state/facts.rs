@@ -119,27 +119,28 @@ impl Facts {
             }
             Item::Group(name) => {
                 let group = self.groups.all.get(name)?;
-                [group.lag(None), group.backlog(None).map(|it| it.age_ms.unwrap_or(0))]
+                [group.lag(None), group.backlog(None).map(|backlog| backlog.age_ms.unwrap_or(0))]
             }
         })
     }
 
     /// Returns the items with traffic or lag.
     pub(super) fn active(&self) -> impl Iterator<Item = Item> {
-        let topics = self.clients.topics.iter().filter(|(_, it)| traffic([*it]) != [0, 0]);
-        let groups = self.groups.all.iter().filter(|(_, it)| it.lag(None) > Some(0));
-        let clients = self.clients.all.iter().filter(|(_, it)| it.bytes() != (0, 0));
-        let partitions = self.partitions.all.iter().filter(|it| it.records_per_second > Some(0));
+        let topics = self.clients.topics.iter().filter(|(_, topic)| traffic([*topic]) != [0, 0]);
+        let groups = self.groups.all.iter().filter(|(_, group)| group.lag(None) > Some(0));
+        let clients = self.clients.all.iter().filter(|(_, client)| client.bytes() != (0, 0));
+        let partitions =
+            self.partitions.all.iter().filter(|partition| partition.records_per_second > Some(0));
         (topics.map(|(name, _)| Item::Topic(name.clone())))
             .chain(groups.map(|(name, _)| Item::Group(name.clone())))
             .chain(clients.map(|(name, _)| Item::Client(name.clone())))
-            .chain(partitions.map(|it| Item::Partition(it.id.clone())))
+            .chain(partitions.map(|partition| Item::Partition(partition.id.clone())))
     }
 }
 
 /// Returns the total rates of bytes that are written and read.
 pub(super) fn traffic<'a>(topics: impl IntoIterator<Item = &'a TopicActivity>) -> [i64; 2] {
-    topics.into_iter().fold([0, 0], |[written, read]: [i64; 2], it| {
-        [written.saturating_add(it.bytes_in), read.saturating_add(it.bytes_out)]
+    topics.into_iter().fold([0, 0], |[written, read]: [i64; 2], topic| {
+        [written.saturating_add(topic.bytes_in), read.saturating_add(topic.bytes_out)]
     })
 }

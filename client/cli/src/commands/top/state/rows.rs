@@ -47,12 +47,12 @@ pub(super) fn rows(facts: &Facts, kind: Kind, subject: &Item) -> Vec<Row> {
 fn topics(facts: &Facts, subject: &Item) -> Vec<Row> {
     let mut names: BTreeSet<&str> = match subject {
         Item::Client(name) => {
-            let topics = facts.clients.all.get(name).into_iter().flat_map(|it| &it.topics);
-            return topics.map(|it| topic(facts, it.name(), Some(it))).collect();
+            let topics = facts.clients.all.get(name).into_iter().flat_map(|client| &client.topics);
+            return topics.map(|traffic| topic(facts, traffic.name(), Some(traffic))).collect();
         }
         Item::Group(name) => facts.groups.all.get(name).map(Group::topics).unwrap_or_default(),
         _ => {
-            let listed = facts.partitions.all.iter().map(|it| it.id.topic.as_str());
+            let listed = facts.partitions.all.iter().map(|partition| partition.id.topic.as_str());
             // Brokers remember the traffic of a deleted topic for a while.
             let busy = facts.clients.topics.values().filter(|topic| traffic([*topic]) != [0, 0]);
             listed.chain(busy.map(TopicActivity::name)).collect()
@@ -73,11 +73,11 @@ fn topic(facts: &Facts, name: &str, activity: Option<&TopicActivity>) -> Row {
         if partitions.is_empty() { Value::Unknown } else { condition(worst) },
         written,
         read,
-        bytes(total(|it| it.size_bytes)),
-        count(total(|it| it.records_per_second)),
+        bytes(total(|partition| partition.size_bytes)),
+        count(total(|partition| partition.records_per_second)),
         count(total(|_| Some(1))),
     ];
-    let is_internal = partitions.first().is_some_and(|it| it.id.topic.is_internal());
+    let is_internal = partitions.first().is_some_and(|partition| partition.id.topic.is_internal());
     Row::new(Item::Topic(name.to_owned()), figures, is_internal)
 }
 
@@ -89,18 +89,18 @@ fn partitions(facts: &Facts, subject: &Item) -> Vec<Row> {
     }
 }
 
-fn partition(it: &Partition) -> Row {
+fn partition(partition: &Partition) -> Row {
     let figures = [
-        condition(it.condition),
-        count(it.leader.map(|id| id.get().into())),
-        count(it.records_per_second),
-        bytes(it.size_bytes),
-        Value::Text(format!("{}/{}", it.in_sync, it.replicas)),
-        bytes(it.traffic.and_then(|traffic| traffic.bytes_in.try_into().ok())),
-        bytes(it.traffic.and_then(|traffic| traffic.bytes_out.try_into().ok())),
-        count(it.high_watermark),
+        condition(partition.condition),
+        count(partition.leader.map(|id| id.get().into())),
+        count(partition.records_per_second),
+        bytes(partition.size_bytes),
+        Value::Text(format!("{}/{}", partition.in_sync, partition.replicas)),
+        bytes(partition.traffic.and_then(|traffic| traffic.bytes_in.try_into().ok())),
+        bytes(partition.traffic.and_then(|traffic| traffic.bytes_out.try_into().ok())),
+        count(partition.high_watermark),
     ];
-    Row::new(Item::Partition(it.id.clone()), figures, it.id.topic.is_internal())
+    Row::new(Item::Partition(partition.id.clone()), figures, partition.id.topic.is_internal())
 }
 
 fn condition(condition: Option<Condition>) -> Value {
@@ -113,86 +113,93 @@ fn condition(condition: Option<Condition>) -> Value {
 }
 
 fn clients(facts: &Facts, subject: &Item) -> Vec<Row> {
-    let related = facts.clients.all.iter().filter(|(name, it)| match subject {
+    let related = facts.clients.all.iter().filter(|(name, activity)| match subject {
         Item::Cluster => true,
         Item::Client(wanted) => wanted == *name,
-        Item::Group(group) => facts.groups.all.get(group).is_some_and(|group| group.has_member(it)),
+        Item::Group(group) => {
+            facts.groups.all.get(group).is_some_and(|group| group.has_member(activity))
+        }
         Item::Topic(_) | Item::Partition(_) => {
-            let refused = it.last_error.iter().map(|error| error.topic.as_str());
-            let mut topics = it.topics.iter().map(TopicActivity::name).chain(refused);
+            let refused = activity.last_error.iter().map(|error| error.topic.as_str());
+            let mut topics = activity.topics.iter().map(TopicActivity::name).chain(refused);
             topics.any(|topic| Some(topic) == subject.topic())
         }
     });
-    related.map(|(name, it)| client(Item::Client(name.clone()), it, subject.topic())).collect()
+    related
+        .map(|(name, activity)| client(Item::Client(name.clone()), activity, subject.topic()))
+        .collect()
 }
 
 /// Returns the row of a client, with its traffic in one topic or in all.
-fn client(item: Item, it: &ClientActivity, topic: Option<&str>) -> Row {
-    let topics = it.topics.iter().filter(|its| topic.is_none_or(|topic| its.name() == topic));
+fn client(item: Item, activity: &ClientActivity, topic: Option<&str>) -> Row {
+    let topics =
+        activity.topics.iter().filter(|traffic| topic.is_none_or(|topic| traffic.name() == topic));
     let [written, read] = traffic(topics).map(Value::Bytes);
-    let error = it.last_error.as_ref();
+    let error = activity.last_error.as_ref();
     let error = error.map(|error| format!("{error}, {} ago", Value::Millis(error.age_ms)));
     let figures = [
-        client_state(it),
+        client_state(activity),
         written,
         read,
-        Value::text(user_of(it)),
-        Value::text(&it.address),
-        names(it.topics.iter().map(TopicActivity::name)),
+        Value::text(user_of(activity)),
+        Value::text(&activity.address),
+        names(activity.topics.iter().map(TopicActivity::name)),
         Value::text(&error.unwrap_or_default()),
-        Value::Count(it.requests),
-        Value::Count(it.connections.into()),
-        Value::text(&it.software),
+        Value::Count(activity.requests),
+        Value::Count(activity.connections.into()),
+        Value::text(&activity.software),
     ];
-    Row::new(item, figures, !it.is_notable())
+    Row::new(item, figures, !activity.is_notable())
 }
 
-fn client_state(it: &ClientActivity) -> Value {
-    let recent = it.last_error.as_ref().filter(|error| error.age_ms < RECENT_ERROR_MS);
+fn client_state(activity: &ClientActivity) -> Value {
+    let recent = activity.last_error.as_ref().filter(|error| error.age_ms < RECENT_ERROR_MS);
     // Healthy clients get retriable errors too, for example when a leader changes.
     let is_fatal = |code| !ErrorCode::from_code(code).is_some_and(|code| code.is_retriable());
     if recent.is_some_and(|error| is_fatal(error.code)) {
         Value::State(Tone::Bad, "error")
-    } else if it.is_throttled {
+    } else if activity.is_throttled {
         Value::State(Tone::Warning, "throttled")
-    } else if it.bytes() != (0, 0) {
+    } else if activity.bytes() != (0, 0) {
         Value::State(Tone::Good, "active")
-    } else if recent.is_some() && it.connections > 0 {
+    } else if recent.is_some() && activity.connections > 0 {
         Value::State(Tone::Warning, "retrying")
     } else {
-        Value::State(Tone::Quiet, if it.connections > 0 { "idle" } else { "gone" })
+        Value::State(Tone::Quiet, if activity.connections > 0 { "idle" } else { "gone" })
     }
 }
 
 fn groups(facts: &Facts, subject: &Item) -> Vec<Row> {
-    let related = facts.groups.all.iter().filter(|(name, it)| match subject {
+    let related = facts.groups.all.iter().filter(|(name, listed)| match subject {
         Item::Cluster => true,
         Item::Group(wanted) => wanted == *name,
-        Item::Client(client) => facts.clients.all.get(client).is_some_and(|one| it.has_member(one)),
+        Item::Client(client) => {
+            facts.clients.all.get(client).is_some_and(|one| listed.has_member(one))
+        }
         Item::Topic(_) | Item::Partition(_) => {
-            subject.topic().is_some_and(|topic| it.topics().contains(topic))
+            subject.topic().is_some_and(|topic| listed.topics().contains(topic))
         }
     });
-    related.map(|(name, it)| group(name, it, subject.topic())).collect()
+    related.map(|(name, listed)| group(name, listed, subject.topic())).collect()
 }
 
 /// Returns the row of a group, with its lag in one topic or in all.
-fn group(name: &str, it: &Group, topic: Option<&str>) -> Row {
-    let backlog = it.backlog(topic);
+fn group(name: &str, group: &Group, topic: Option<&str>) -> Row {
+    let backlog = group.backlog(topic);
     let time = |get: fn(&Backlog) -> Option<i64>| {
         backlog.as_ref().and_then(get).map_or(Value::Unknown, Value::Millis)
     };
     let figures = [
-        backlog.as_ref().map_or(Value::Unknown, |it| trend(it.trend())),
-        count(it.lag(topic)),
-        time(|it| it.age_ms),
-        count(it.member_count()),
-        count(backlog.as_ref().map(|it| it.deleted_unread)),
-        Value::text(it.state.as_deref().unwrap_or_default()),
-        time(|it| it.age_ms.map(|_| it.stalled_ms)),
-        time(|it| it.catch_up_ms),
-        time(|it| it.expires_ms),
-        names(it.topics().into_iter()),
+        backlog.as_ref().map_or(Value::Unknown, |backlog| trend(backlog.trend())),
+        count(group.lag(topic)),
+        time(|backlog| backlog.age_ms),
+        count(group.member_count()),
+        count(backlog.as_ref().map(|backlog| backlog.deleted_unread)),
+        Value::text(group.state.as_deref().unwrap_or_default()),
+        time(|backlog| backlog.age_ms.map(|_| backlog.stalled_ms)),
+        time(|backlog| backlog.catch_up_ms),
+        time(|backlog| backlog.expires_ms),
+        names(group.topics().into_iter()),
     ];
     Row::new(Item::Group(name.to_owned()), figures, false)
 }
@@ -209,10 +216,10 @@ fn trend(trend: LagTrend) -> Value {
 
 fn offsets(facts: &Facts, subject: &Item) -> Vec<Row> {
     let positions = facts.groups.positions.get(&subject.name()).into_iter().flatten();
-    let rows = positions.map(|it| {
-        let member = Value::text(it.member.as_deref().unwrap_or_default());
-        let figures = [count(it.lag), count(it.committed), count(it.end), member];
-        Row::new(Item::Partition(it.partition.clone()), figures, false)
+    let rows = positions.map(|position| {
+        let member = Value::text(position.member.as_deref().unwrap_or_default());
+        let figures = [count(position.lag), count(position.committed), count(position.end), member];
+        Row::new(Item::Partition(position.partition.clone()), figures, false)
     });
     rows.collect()
 }

@@ -47,7 +47,7 @@ pub(super) async fn print(call: &Call<'_>, output: &mut Output) -> Result<(), St
         let (layout, rows) = if is_about_offsets {
             (OFFSET_COLUMNS, offsets(call, &group.group).await?)
         } else if call.parsed.has(MEMBERS) {
-            (MEMBER_COLUMNS, group.members.iter().map(|it| member(&group.group, it)).collect())
+            (MEMBER_COLUMNS, group.members.iter().map(|one| member(&group.group, one)).collect())
         } else {
             (STATE_COLUMNS, vec![state(call, &group)])
         };
@@ -64,16 +64,16 @@ pub(super) async fn print(call: &Call<'_>, output: &mut Output) -> Result<(), St
 }
 
 async fn offsets(call: &Call<'_>, group: &str) -> Result<Vec<Vec<String>>, Stop> {
-    let rows = call.client.admin.share_offsets(group).await?.into_iter().map(|(of, it)| {
+    let rows = call.client.admin.share_offsets(group).await?.into_iter().map(|(of, offset)| {
         let topic = of.topic.to_string();
         let partition = of.partition.to_string();
         vec![
             group.into(),
             topic,
             partition,
-            or_missing(it.leader_epoch),
-            or_missing(it.start),
-            or_missing(it.lag),
+            or_missing(offset.leader_epoch),
+            or_missing(offset.start),
+            or_missing(offset.lag),
         ]
     });
     Ok(rows.collect())

@@ -62,7 +62,7 @@ async fn reset(call: &Call<'_>, group: &str, output: &mut Output) -> Result<Plan
     let refusal = match call.descriptions(&[group.to_owned()], output).await {
         Ok(found) => found
             .iter()
-            .any(|it| it.state != "Empty")
+            .any(|description| description.state != "Empty")
             .then(|| format!("Share group '{group}' is not empty.")),
         Err(exception) if exception.is_a("GroupIdNotFoundException") => None,
         Err(exception) => Some(exception.message().to_owned()),

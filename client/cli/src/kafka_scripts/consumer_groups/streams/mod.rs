@@ -81,7 +81,9 @@ async fn reset_group(call: &Call<'_>, group: &str, output: &mut Output) -> Resul
         Err(exception) if exception.is_a("GroupIdNotFoundException") => None,
         found => found.map_err(|exception| exception.in_execution().in_runtime())?.pop(),
     };
-    if let Some(state) = found.as_ref().map(|it| &it.state).filter(|state| *state != "Empty") {
+    if let Some(state) =
+        found.as_ref().map(|description| &description.state).filter(|state| *state != "Empty")
+    {
         print_error(
             output,
             &format!(
@@ -140,7 +142,9 @@ impl Call<'_> {
         let found = self.descriptions(&[group.to_owned()], output).await;
         let found =
             found.map_err(|exception| JavaException::in_execution(exception).in_runtime())?;
-        let sources = BTreeSet::from_iter(found.iter().flat_map(|it| it.topology()[0].clone()));
+        let sources = BTreeSet::from_iter(
+            found.iter().flat_map(|description| description.topology()[0].clone()),
+        );
         Ok(self
             .committed(group)
             .await?
