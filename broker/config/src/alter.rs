@@ -267,7 +267,9 @@ pub(crate) fn valid_overrides(
     for key in layer.keys() {
         let value = layer.value(key).unwrap_or_default();
         match check(Target::Broker, key, value) {
-            Ok(()) => drop(valid.insert(key.to_owned(), value.to_owned())),
+            Ok(()) => {
+                valid.insert(key.to_owned(), value.to_owned());
+            }
             Err(error) => problems.push(
                 Problem::error(
                     format!("the dynamic value of {key}"),

@@ -43,11 +43,8 @@ fn iso_duration(text: &str) -> Option<Duration> {
     {
         for (unit, factor) in units {
             if let Some((number, after)) = rest.split_once(*unit) {
-                (seconds, rest) = (
-                    seconds
-                        + factor * number.parse::<f64>().ok().filter(|amount| *amount >= 0.0)?,
-                    after,
-                );
+                seconds += factor * number.parse::<f64>().ok().filter(|amount| *amount >= 0.0)?;
+                rest = after;
             }
         }
         rest.is_empty().then_some(())?;

@@ -80,7 +80,8 @@ pub(crate) async fn record(broker: &Broker, events: &Mutex<Events>) {
         if current != controller {
             changes.general.insert(0, Change::Controller(current.map(NodeId::get)));
         }
-        (old, controller) = (new, current);
+        old = new;
+        controller = current;
         events.lock().add(broker.date(), changes);
     }
 }
@@ -123,7 +124,8 @@ impl Events {
         });
         let own =
             std::mem::take(&mut self.list).into_iter().filter(|event| event.at >= requested_at);
-        (self.complete_since, self.copied_from) = (TimestampMs(copy.complete_since), Some(from));
+        self.complete_since = TimestampMs(copy.complete_since);
+        self.copied_from = Some(from);
         for event in copied.chain(own) {
             self.push(event);
         }

@@ -191,7 +191,8 @@ impl History {
         if self.samples == SAMPLES_PER_POINT {
             self.all.draw(self.since_drawn);
             self.draw_topics(self.since_drawn);
-            (self.samples, self.since_drawn) = (0, 0.0);
+            self.samples = 0;
+            self.since_drawn = 0.0;
         }
     }
 

@@ -58,7 +58,8 @@ pub(crate) fn indent(json: &str, chars_max: usize) -> String {
             break;
         }
         if is_quoted {
-            (is_quoted, is_escaped) = (is_escaped || c != '"', !is_escaped && c == '\\');
+            is_quoted = is_escaped || c != '"';
+            is_escaped = !is_escaped && c == '\\';
             text.push(c);
             continue;
         }
@@ -75,7 +76,8 @@ pub(crate) fn indent(json: &str, chars_max: usize) -> String {
         if c == ':' {
             text.push(' ');
         }
-        (is_quoted, last) = (c == '"', c);
+        is_quoted = c == '"';
+        last = c;
     }
     text
 }

@@ -166,7 +166,9 @@ async fn supervise(members: &mut [Member]) -> io::Result<()> {
 /// Asks the brokers to stop, and waits for them. Those that take too long are killed when they are
 /// dropped.
 async fn stop_all(members: &mut [Member]) {
-    members.iter_mut().for_each(Member::request_stop);
+    for member in members.iter_mut() {
+        member.request_stop();
+    }
     let until = Instant::now() + STOP_MAX;
     while members.iter_mut().any(Member::is_running) && Instant::now() < until {
         sleep(POLL_INTERVAL / 4).await;

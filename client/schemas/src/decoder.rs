@@ -114,7 +114,8 @@ impl Decoder {
         if self.cache.len() >= IDS_MAX || self.bytes >= BYTES_MAX {
             (self.cache, self.guesses, self.bytes) = Default::default();
         }
-        (self.paused_until, self.failure) = (None, None);
+        self.paused_until = None;
+        self.failure = None;
         let mut misses = 0;
         for lookup in self.missing(records) {
             let (id, topic, part) = &lookup;

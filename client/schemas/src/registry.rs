@@ -170,7 +170,9 @@ impl Registry {
         let mut path = vec![(None, version.qualified_references())];
         while let Some((_, pending)) = path.last_mut() {
             let Some(Reference { name, subject, version }) = pending.pop() else {
-                source.imports.extend(path.pop().and_then(|(import, _)| import));
+                if let Some((Some(import), _)) = path.pop() {
+                    source.imports.push(import);
+                }
                 continue;
             };
             if !names.insert(name.clone()) {

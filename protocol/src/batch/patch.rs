@@ -75,7 +75,9 @@ impl RecordBatch {
     /// the records.
     pub fn by_producer(&self, id: ProducerId, epoch: ProducerEpoch, first: Sequence) -> Self {
         let mut header = self.header;
-        (header.producer_id, header.producer_epoch, header.base_sequence) = (id, epoch, first);
+        header.producer_id = id;
+        header.producer_epoch = epoch;
+        header.base_sequence = first;
         with_header(self, header)
     }
 }

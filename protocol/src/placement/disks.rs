@@ -73,7 +73,8 @@ pub fn balance_disks(disks: &[Disk]) -> Vec<DiskMove> {
             levels[*at].excess -= i128::from(*bytes);
             levels[to].excess += i128::from(*bytes);
             levels[to].headroom -= bytes;
-            (*at, has_changed) = (to, true);
+            *at = to;
+            has_changed = true;
         }
         has_changed
     };
@@ -105,7 +106,8 @@ pub fn drain_disks(leaving: &[Disk], others: &[Disk]) -> Result<Vec<DiskMove>, T
             (u128::from(used + size) << 64) / u128::from(disk.capacity.max(1))
         });
         let (to, used, headroom) = emptiest.ok_or_else(|| partition.clone())?;
-        (*used, *headroom) = (*used + size, *headroom - size);
+        *used += size;
+        *headroom -= size;
         Ok(DiskMove {
             partition: partition.clone(),
             bytes: *bytes,

@@ -64,7 +64,8 @@ impl<'a> Owners<'a> {
             let Record::Offset { topic, value: Some(commit), .. } = record else { return true };
             let Some(owner) = self.of(topic, commit) else { return false };
             // The layout with an expiry time has no topic id.
-            (commit.topic_id, commit.expires) = (owner, TimestampMs::NONE);
+            commit.topic_id = owner;
+            commit.expires = TimestampMs::NONE;
             true
         });
         records

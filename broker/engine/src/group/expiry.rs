@@ -59,9 +59,9 @@ impl Coordinator {
             self.track_empty_groups(date);
         }
         let due =
-            self.stored.groups().flat_map(|(id, group)| self.due_in_group((now, date), id, group));
+            self.stored.groups().flat_map(|(id, group)| self.cleanup_records(now, date, id, group));
         let is_complete = self.record_batch(due, out);
-        let wait = if is_complete { self.config.expiry_interval() } else { Default::default() };
+        let wait = if is_complete { self.config.expiry_interval() } else { Duration::ZERO };
         self.timers.set(Timer::Expiry, now.instant.after(wait));
     }
 
@@ -71,7 +71,7 @@ impl Coordinator {
         let ids =
             BTreeSet::from_iter(self.moves.topics().flat_map(|topic| self.stored.readers(topic)));
         let groups = ids.into_iter().filter_map(|id| Some((id, self.stored.group(id)?)));
-        let due = groups.flat_map(|(id, group)| self.due_in_group((now, None), id, group));
+        let due = groups.flat_map(|(id, group)| self.cleanup_records(now, None, id, group));
         let is_written = self.record_batch(due.chain(self.staged_in_deleted_topics()), out);
         if !(is_written && self.moves.finish_scan()) {
             self.timers.set(Timer::Moves, now.instant);
@@ -106,9 +106,12 @@ impl Coordinator {
         self.empty_since = empty_since.map(|(id, _)| (id.clone(), since(id))).collect();
     }
 
-    fn due_in_group(
+    /// Returns the records that expire, move or date the offsets of a group, followed by the
+    /// group's own tombstones if no offset remains. If `date` is `None`, no offset expires.
+    fn cleanup_records(
         &self,
-        (now, date): (Now, Option<TimestampMs>),
+        now: Now,
+        date: Option<TimestampMs>,
         id: &GroupId,
         group: &StoredGroup,
     ) -> Vec<Record> {
@@ -121,17 +124,26 @@ impl Coordinator {
         let subscribed = group.subscribed_topics();
         for (topic, partitions) in &group.offsets {
             for (partition, commit) in partitions {
-                let since = unneeded_since(group, live, empty_since, topic, commit);
-                let since = since.filter(|_| !subscribed.contains(&**topic));
-                let since = since.filter(|_| !is_staged && !topic.starts_with(Trash::PREFIX));
-                let is_expired = since
-                    .zip(date)
-                    .is_some_and(|(since, date)| self.is_expired(date, since, commit));
-                let place = self
-                    .moves
-                    .place_of(topic, commit)
-                    .filter(|place| *place != topic || !is_expired);
-                is_empty &= place.is_none();
+                // The offsets of a topic in the trash are kept for its undeletion.
+                let is_in_trash = topic.starts_with(Trash::PREFIX);
+                let mut is_expired = false;
+                if let Some(date) = date
+                    && let Some(since) = unneeded_since(group, live, empty_since, topic, commit)
+                    && !subscribed.contains(&**topic)
+                    && !is_staged
+                    && !is_in_trash
+                {
+                    is_expired = self.is_expired(date, since, commit);
+                }
+                // The name under which the offset is kept, or `None` if it is deleted. An offset
+                // that has to move does not expire in the same scan.
+                let mut place = self.moves.place_of(topic, commit);
+                if is_expired && place == Some(topic) {
+                    place = None;
+                }
+                if place.is_some() {
+                    is_empty = false;
+                }
                 let dated = |topic: &TopicName, committed| Record::Offset {
                     group: id.clone(),
                     topic: topic.clone(),
@@ -145,16 +157,16 @@ impl Coordinator {
                     }
                     continue;
                 }
-                let is_returning = topic.starts_with(Trash::PREFIX);
-                // A consumer may have committed under the new name already.
-                if let Some(place) =
-                    place.filter(|place| !is_returning || group.offset(place, *partition).is_none())
+                // After an undeletion, a consumer may have committed under the new name already.
+                if let Some(place) = place
+                    && (!is_in_trash || group.offset(place, *partition).is_none())
                 {
                     // The new time tells the offset apart from those of earlier topics with this
                     // name.
-                    let committed = if is_returning { now.wall } else { commit.committed };
+                    let committed = if is_in_trash { now.wall } else { commit.committed };
                     due.push(dated(place, committed));
                 }
+                // The tombstone follows the copy, so a scan that ends between them loses nothing.
                 due.push(offset_tombstone(id, topic, *partition));
             }
         }
@@ -169,10 +181,9 @@ impl Coordinator {
             due.extend(group.roster_tombstones(id));
         }
         if is_empty && !group.has_consumers() {
-            let entries = group.consumer.as_deref().into_iter().flat_map(ConsumerGroup::tombstones);
-            due.extend(
-                entries.map(|entry| Record::Consumer { group: id.clone(), entry: entry.into() }),
-            );
+            for entry in group.consumer.as_deref().into_iter().flat_map(ConsumerGroup::tombstones) {
+                due.push(Record::Consumer { group: id.clone(), entry: entry.into() });
+            }
         }
         due
     }

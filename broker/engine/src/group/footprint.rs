@@ -92,7 +92,9 @@ impl Coordinator {
             | Record::Consumer { group, .. }
             | Record::Share(group, _)
             | Record::Streams(group, _)
-            | Record::Staged { group, .. } => drop(self.resized.insert(group.clone())),
+            | Record::Staged { group, .. } => {
+                self.resized.insert(group.clone());
+            }
             Record::Ended { producer, .. } => {
                 self.resized.extend(self.stored.staged_groups(producer.id).cloned());
             }

@@ -57,7 +57,11 @@ impl<V> Index<&MemberId> for Overlay<'_, V> {
 /// Sets the value of a key in a stored map, or removes it.
 pub(super) fn put<K: Ord + Clone, V>(map: &mut BTreeMap<K, V>, key: &K, value: Option<V>) {
     match value {
-        Some(value) => drop(map.insert(key.clone(), value)),
-        None => drop(map.remove(key)),
+        Some(value) => {
+            map.insert(key.clone(), value);
+        }
+        None => {
+            map.remove(key);
+        }
     }
 }

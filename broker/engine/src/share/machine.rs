@@ -61,9 +61,11 @@ impl Machine for Coordinator {
     fn apply(&mut self, record: &Record) {
         match record {
             Record::Snapshot(key, Some(snapshot)) => {
-                drop(self.states.insert(key.clone(), State::of(snapshot)))
+                self.states.insert(key.clone(), State::of(snapshot));
             }
-            Record::Snapshot(key, None) => drop(self.states.remove(key)),
+            Record::Snapshot(key, None) => {
+                self.states.remove(key);
+            }
             // If its snapshot was pruned, a later one follows.
             Record::Update(key, update) => {
                 if let Some(state) = self.states.get_mut(key) {
@@ -97,7 +99,7 @@ impl Coordinator {
         let states = self.states.iter();
         states
             .filter(move |(_, state)| state.batches().iter().any(is_archiving))
-            .map(|entry| entry.0)
+            .map(|(key, _)| key)
     }
 
     /// Returns the records for a backup: the start offsets alone, with epochs that fence no leader
@@ -185,7 +187,9 @@ impl Coordinator {
         // recreated and has the same epoch.
         if state_epoch < known.state_epoch || known.leader_epoch < 0 {
             return Err(ErrorCode::FencedStateEpoch);
-        } else if known.updates < self.config.updates_max
+        }
+        // Each batch can add two ranges. Beyond either limit, a snapshot replaces the updates.
+        if known.updates < self.config.updates_max
             && known.ranges.len() + 2 * state_batches.len() <= RANGES_MAX
         {
             let snapshot_epoch = known.snapshot_epoch;
@@ -215,14 +219,14 @@ impl Coordinator {
         out: &mut Out<Self>,
     ) -> Reply {
         let mut bytes = 0;
-        for (key, state) in
-            self.states.range((after.map_or(Bound::Unbounded, Bound::Excluded), Bound::Unbounded))
-        {
-            out.record(if image.partition_count(key.topic).is_some() {
-                state.snapshot(key.clone(), now)
+        let start = after.map_or(Bound::Unbounded, Bound::Excluded);
+        for (key, state) in self.states.range((start, Bound::Unbounded)) {
+            let topic_exists = image.partition_count(key.topic).is_some();
+            if topic_exists {
+                out.record(state.snapshot(key.clone(), now));
             } else {
-                Record::Snapshot(key.clone(), None)
-            });
+                out.record(Record::Snapshot(key.clone(), None));
+            }
             bytes += 128 + key.group.len() + 20 * state.ranges.len();
             if bytes >= CHECKPOINT_BYTES {
                 return Reply::Continue(key.clone());

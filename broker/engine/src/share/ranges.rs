@@ -110,7 +110,9 @@ impl<V: Clone + Eq> RangeMap<V> {
         }
         match self.0.range_mut(..start).next_back() {
             Some((_, (last_end, last))) if *last_end == start && *last == value => *last_end = end,
-            _ => drop(self.0.insert(start, (end, value))),
+            _ => {
+                self.0.insert(start, (end, value));
+            }
         }
     }
 }

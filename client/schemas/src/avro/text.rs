@@ -185,10 +185,14 @@ impl<'a> Writer<'a> {
                 self.normalize_numbers(&branches[0], default)
             }
             (Kind::Array(of), Value::Array(items)) => {
-                items.iter_mut().for_each(|item| self.normalize_numbers(of, item))
+                for item in items {
+                    self.normalize_numbers(of, item);
+                }
             }
             (Kind::Map(of), Value::Object(entries)) => {
-                entries.values_mut().for_each(|item| self.normalize_numbers(of, item))
+                for value in entries.values_mut() {
+                    self.normalize_numbers(of, value);
+                }
             }
             (Kind::Named(id), Value::Object(entries)) => {
                 let Body::Record(record) = &self.types[*id].body else { return };
@@ -217,7 +221,9 @@ impl<'a> Writer<'a> {
             return properties;
         }
         properties.sort_keys();
-        properties.values_mut().for_each(Value::sort_all_objects);
+        for value in properties.values_mut() {
+            value.sort_all_objects();
+        }
         let leading: &[&str] = match logical {
             Some(Logical::Decimal { scale: 0, .. }) => &["logicalType", "precision"],
             Some(Logical::Decimal { .. }) => &["logicalType", "precision", "scale"],

@@ -177,11 +177,13 @@ proptest! {
         let before = created(&brokers("---"), factor, &topics);
         let mut brokers = brokers(&drawn.iter().map(|(rack, ..)| *rack).collect::<String>());
         for (broker, (_, state, headroom)) in brokers.iter_mut().zip(drawn) {
-            (broker.state, broker.headroom) = (state, headroom);
+            broker.state = state;
+            broker.headroom = headroom;
         }
         let broker = |id: &NodeId| &brokers[id.get() as usize - 1];
         let racks = |ids: &[NodeId]| ids.iter().map(|id| &broker(id).rack).collect::<BTreeSet<_>>().len();
-        let (mut after, mut incoming) = (before.clone(), BTreeMap::<NodeId, u64>::new());
+        let mut after = before.clone();
+        let mut incoming = BTreeMap::<NodeId, u64>::new();
         for one in balanced(brokers.clone(), before).moves() {
             prop_assert_eq!(one.replicas.iter().collect::<BTreeSet<_>>().len(), factor);
             prop_assert!(racks(&one.replicas) >= racks(&one.partition.replicas));

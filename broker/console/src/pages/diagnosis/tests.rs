@@ -119,7 +119,8 @@ fn a_silent_broker_that_is_not_fenced_may_only_be_unreachable() {
 #[test]
 fn a_node_that_is_cut_off_does_not_blame_the_others() {
     let mut snapshot = cluster();
-    (snapshot.controller, snapshot.is_isolated) = (None, true);
+    snapshot.controller = None;
+    snapshot.is_isolated = true;
     snapshot.members[2].status = Status::Down;
     let causes = |snapshot: &ClusterSnapshot| -> Vec<String> {
         diagnose(snapshot, &|_| true).into_iter().map(|finding| finding.cause).collect()

@@ -34,13 +34,15 @@ impl ConsumerGroup {
         });
         let is_owned =
             |partition| current.assigned.get(&partition).is_some_and(|since| *since <= epoch);
-        match epoch == current.epoch || epoch < current.epoch && partitions.all(is_owned) {
-            true => Ok(()),
-            // Java's producer treats STALE_MEMBER_EPOCH as fatal. After ILLEGAL_GENERATION, it
-            // aborts its transaction and continues.
-            false if is_classic || is_staged => Err(ErrorCode::IllegalGeneration),
-            false => Err(ErrorCode::StaleMemberEpoch),
+        if epoch == current.epoch || (epoch < current.epoch && partitions.all(is_owned)) {
+            return Ok(());
         }
+        // Java's producer treats STALE_MEMBER_EPOCH as fatal. After ILLEGAL_GENERATION, it aborts
+        // its transaction and continues.
+        if is_classic || is_staged {
+            return Err(ErrorCode::IllegalGeneration);
+        }
+        Err(ErrorCode::StaleMemberEpoch)
     }
 
     /// Checks that the member exists, and that it knows its current epoch.

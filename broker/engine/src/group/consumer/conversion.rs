@@ -116,10 +116,12 @@ impl ConsumerGroup {
         wall: TimestampMs,
         request: &JoinGroup,
     ) -> Option<GroupMetadata> {
-        let protocol = match self.members.is_empty() {
-            true => None,
-            false if *request.protocol_type != *CONSUMER => return None,
-            false => Some(self.common_protocol(config)?),
+        let protocol = if self.members.is_empty() {
+            None
+        } else if *request.protocol_type == *CONSUMER {
+            Some(self.common_protocol(config)?)
+        } else {
+            return None;
         };
         let member = |(id, member): (&MemberId, &Subscription)| {
             let classic = member.classic.as_ref().expect("all members use the classic protocol");

@@ -61,6 +61,7 @@ impl Coordinator {
             return Err(ApiError::new(ErrorCode::InvalidGroupId, message));
         }
         self.check_subscription_size(request)?;
+        // Decide on a draft, so that a refused heartbeat leaves the group's state as it was.
         let (tombstone, conversion) = self.convert_to_consumer(request)?;
         let empty = ConsumerGroup::default();
         let group = match self.stored.consumer_group(id) {
@@ -78,15 +79,18 @@ impl Coordinator {
             check_assignment_steps(&group.subscriptions, &draft.subscriptions)?;
         }
         let soft_state = self.soft_state.get(id);
-        if has_changed || !soft_state.is_some_and(|state| Arc::ptr_eq(&state.image, &request.image))
-        {
+        // Hashing the subscribed topics is costly, so it is skipped while the metadata is the same.
+        let has_seen_image =
+            soft_state.is_some_and(|state| Arc::ptr_eq(&state.image, &request.image));
+        if has_changed || !has_seen_image {
             let bumped = draft.bump_epoch(has_changed, Some(&request.image));
             self.generations += u64::from(bumped);
         }
-        let assignment_interval = soft_state
-            .filter(|_| !is_urgent)
-            .map(|state| state.assignment_interval)
-            .unwrap_or_default();
+        let assignment_interval = match soft_state {
+            Some(state) if !is_urgent => state.assignment_interval,
+            // Without an earlier assignment to count from, there is no wait.
+            _ => Default::default(),
+        };
         let wait =
             assignment_interval.wait(now.instant, draft.members.len(), request.assignment_interval);
         let has_assigned =
@@ -98,6 +102,7 @@ impl Coordinator {
         let current = draft.current(&request.member_id);
         let stale_pattern = stale_pattern(&draft, request, soft_state);
         let rebalance_timeout = draft.members[&request.member_id].rebalance_timeout;
+        // Nothing fails from here on: write the records, and update the soft state and the timers.
         if let Some(record) = tombstone {
             out.record(record);
         }
@@ -115,6 +120,7 @@ impl Coordinator {
         let sends_assignment = self.record_heartbeat(now, request, &before, &current);
         let revoke = Timer::Revoke(id.clone(), request.member_id.clone());
         match current.state {
+            // A heartbeat must not extend the deadline of a revocation that is in progress.
             MemberState::Revoking if before.revoking == current.revoking => {}
             MemberState::Revoking => {
                 self.timers.set(revoke, now.instant.after(rebalance_timeout));

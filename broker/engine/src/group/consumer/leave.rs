@@ -54,8 +54,9 @@ impl Coordinator {
             // Its partitions are reserved until its session ends.
             let mut draft = Draft::of(group);
             let mut away = draft.current(member);
-            (away.epoch, away.state, away.revoking) =
-                (STATIC_LEAVE_EPOCH, MemberState::Stable, PartitionSet::new());
+            away.epoch = STATIC_LEAVE_EPOCH;
+            away.state = MemberState::Stable;
+            away.revoking = PartitionSet::new();
             draft.add(ConsumerEntry::Current(member.clone(), Some(away)));
             for record in draft.into_records(id) {
                 out.record(record);

@@ -28,7 +28,9 @@ pub(super) fn next(
         MemberState::Revoking => current.epoch + 1,
         MemberState::Stable | MemberState::Waiting => current.epoch,
     };
-    let before = |epoch| if epoch == current.epoch { current.previous } else { current.epoch };
+    let previous_epoch =
+        |epoch| if epoch == current.epoch { current.previous } else { current.epoch };
+    // First, the member revokes the partitions outside its target.
     let mut assigned = current.assigned.clone();
     let revoked = |partition: &TopicIdPartition| !goal.target.contains(partition);
     let revoking: PartitionSet = assigned
@@ -36,15 +38,16 @@ pub(super) fn next(
         .map(|(partition, _)| partition)
         .collect();
     if !revoking.is_empty() && !has_revoked(&revoking) {
-        let previous = before(epoch);
+        let previous = previous_epoch(epoch);
         return Some(Current { epoch, previous, state: MemberState::Revoking, assigned, revoking });
     }
+    // Then it gets those partitions of its target that no other member owns.
     let missing = goal.target.iter().filter(|partition| !current.assigned.contains_key(*partition));
     let (taken, free): (Vec<&TopicIdPartition>, Vec<_>) =
         missing.partition(|partition| is_taken(partition));
     assigned.extend(free.into_iter().map(|partition| (*partition, goal.epoch)));
     let state = if taken.is_empty() { MemberState::Stable } else { MemberState::Waiting };
-    let previous = before(goal.epoch);
+    let previous = previous_epoch(goal.epoch);
     let next =
         Current { epoch: goal.epoch, previous, state, assigned, revoking: PartitionSet::new() };
     (next != *current).then_some(next)

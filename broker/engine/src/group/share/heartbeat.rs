@@ -90,15 +90,18 @@ impl Coordinator {
         let earlier = draft.members.get(member).cloned();
         let has_changed = subscribe(&mut draft, &caller, rack, topics);
         let soft_state = self.shares.get(id);
-        let settled = soft_state.and_then(|state| state.settled.as_ref()).filter(|_| !has_changed);
-        let is_settled = settled.is_some_and(|image| Arc::ptr_eq(image, &caller.image));
+        // The targets stay valid until a subscription or the metadata changes.
+        let settled = soft_state.and_then(|state| state.settled.as_ref());
+        let is_settled =
+            !has_changed && settled.is_some_and(|image| Arc::ptr_eq(image, &caller.image));
         // The old target of a member may have topics that it no longer wants.
         let is_urgent = has_changed
             && earlier.is_some_and(|previous| drops_topics(&previous, &draft.members[member]));
-        let assignment_interval = soft_state
-            .filter(|_| !is_urgent)
-            .map(|state| state.assignment_interval)
-            .unwrap_or_default();
+        let assignment_interval = match soft_state {
+            Some(state) if !is_urgent => state.assignment_interval,
+            // Without an earlier assignment to count from, there is no wait.
+            _ => Default::default(),
+        };
         let wait =
             assignment_interval.wait(now.instant, draft.members.len(), caller.assignment_interval);
         let may_assign = wait.is_none();

@@ -34,10 +34,12 @@ impl StreamsGroup {
                 reader.is_some_and(|id| indexes.all(|index| is_owned((id.clone(), index))))
             })
         };
-        match epoch == current.member_epoch || epoch < current.member_epoch && owns_all() {
-            true => Ok(()),
-            false if is_staged => Err(ErrorCode::IllegalGeneration),
-            false => Err(ErrorCode::StaleMemberEpoch),
+        if epoch == current.member_epoch || (epoch < current.member_epoch && owns_all()) {
+            Ok(())
+        } else if is_staged {
+            Err(ErrorCode::IllegalGeneration)
+        } else {
+            Err(ErrorCode::StaleMemberEpoch)
         }
     }
 }

@@ -89,7 +89,10 @@ impl Coordinator {
         let mut draft = Draft::of(group);
         let mut group_status =
             soft_state.map(|state| state.group_status.clone()).unwrap_or_default();
-        group_status.began = group_status.began.or(draft.members.is_empty().then_some(now.instant));
+        // The initial rebalance delay starts with the first member.
+        if group_status.began.is_none() && draft.members.is_empty() {
+            group_status.began = Some(now.instant);
+        }
         let replaced = admit(&mut draft, &caller, &request)?;
         if request.shutdown_application && group_status.shutdown_by.is_none() {
             group_status.shutdown_by = Some(member.clone());
@@ -118,8 +121,11 @@ impl Coordinator {
         let may_assign = !is_delayed && wait.is_none();
         let has_assigned = assign(
             &mut draft,
-            (member, has_changed),
-            (&layout, &offsets, &settings),
+            member,
+            has_changed,
+            &layout,
+            &offsets,
+            &settings,
             may_assign.then_some(now),
         );
         let current = reconcile::next(&draft, member, &before, reported.as_ref());
@@ -130,15 +136,15 @@ impl Coordinator {
             || reconcile::owned(&before)[0] != assigned;
         let sent = (has_new_assignment || reported.is_some_and(|tasks| tasks != assigned))
             .then(|| assignment(&assigned));
-        let response =
-            response(&draft, (member, &request), (&layout, &group_status, is_delayed), sent);
+        let response = response(&draft, member, &request, &layout, &group_status, is_delayed, sent);
         let rebalance_timeout = duration(draft.members[member].rebalance_timeout_ms);
         let entries = draft.finish(self.config.record_bytes_max).ok_or_else(too_large)?;
-        for record in former
-            .into_iter()
-            .chain(entries.into_iter().map(|entry| Record::Streams(id.clone(), entry.into())))
-        {
-            out.record(record);
+        // Nothing fails from here on: write the records, and update the soft state and the timers.
+        for tombstone in former {
+            out.record(tombstone);
+        }
+        for entry in entries {
+            out.record(Record::Streams(id.clone(), entry.into()));
         }
 
         let is_new = group_status.began.is_some_and(|began| {
@@ -165,6 +171,7 @@ impl Coordinator {
             now.instant.after(caller.session_timeout),
         );
         let revoke = Timer::Revoke(id.clone(), member.clone());
+        // The deadline restarts only if there are other tasks to revoke.
         if current.state != UNREVOKED || revoking != reconcile::owned(&before)[1] {
             self.timers.cancel(&revoke);
         }
@@ -430,8 +437,11 @@ fn describe_member(
 /// Returns whether it computed them.
 fn assign(
     draft: &mut Draft<'_, Streams>,
-    (member, has_changed): (&MemberId, bool),
-    (layout, offsets, settings): (&Layout, &Overlay<'_, TaskOffsets>, &StreamsSettings),
+    member: &MemberId,
+    has_changed: bool,
+    layout: &Layout,
+    offsets: &Overlay<'_, TaskOffsets>,
+    settings: &StreamsSettings,
     now: Option<Now>,
 ) -> bool {
     let warming = draft.targets.get(member).map(roles).unwrap_or_default();

@@ -23,8 +23,11 @@ const ASSIGNMENT_DELAYED: i8 = 5;
 
 pub(super) fn response(
     group: &Draft<'_, Streams>,
-    (member, request): (&MemberId, &StreamsGroupHeartbeatRequest),
-    (layout, group_status, is_delayed): (&Layout, &GroupStatus, bool),
+    member: &MemberId,
+    request: &StreamsGroupHeartbeatRequest,
+    layout: &Layout,
+    group_status: &GroupStatus,
+    is_delayed: bool,
     sent: Option<Assignment>,
 ) -> StreamsGroupHeartbeatResponse {
     let status = |status_code, why: &str| Status { status_code, status_detail: text(why) };

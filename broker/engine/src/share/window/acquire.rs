@@ -186,10 +186,8 @@ impl Window {
                 if most <= 0 || must_wait || (chunk_len.is_some() && !acquired.is_empty()) {
                     return acquired;
                 }
-                let offsets = range.start
-                    ..range
-                        .end
-                        .min(range.start.saturating_add(chunk_len.unwrap_or(most).min(most)));
+                let len_max = chunk_len.unwrap_or(most).min(most);
+                let offsets = range.start..range.end.min(range.start.saturating_add(len_max));
                 let count = count.saturating_add(1);
                 let until = now.after(self.settings.lock);
                 left -= self.change(offsets.clone(), |_, _| {

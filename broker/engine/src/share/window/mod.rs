@@ -268,7 +268,7 @@ impl Window {
     pub fn stored(&mut self, version: u64) {
         assert_eq!(version, self.written.0, "one write is in progress at a time");
         self.written.1 = version;
-        for waiting in self.waiting.iter_mut() {
+        if let Some(waiting) = &mut self.waiting {
             waiting.stored(version);
         }
     }
@@ -314,7 +314,8 @@ impl Window {
         if end > self.end {
             self.slots.insert(self.end..end, Slot::Available(0));
             self.available.insert(self.end..end, ());
-            (self.unfinished, self.end) = (self.unfinished + end - self.end, end);
+            self.unfinished += end - self.end;
+            self.end = end;
         }
     }
 
@@ -341,10 +342,13 @@ impl Window {
         let version = self.version + 1;
         for (range, old, new) in changes {
             let len = range.end - range.start;
-            (records, self.held) = (
-                records + len,
-                self.held + len * (i64::from(new.is_held()) - i64::from(old.is_held())),
-            );
+            records += len;
+            if old.is_held() {
+                self.held -= len;
+            }
+            if new.is_held() {
+                self.held += len;
+            }
             if old.stored() != new.stored() {
                 self.version = version;
                 self.dirty.insert(range.clone(), new.stored());
@@ -352,10 +356,12 @@ impl Window {
             if let Slot::Held(.., until) = new {
                 self.next_expiry = Some(self.next_expiry.map_or(until, |next| next.min(until)));
             }
-            for waiting in self.waiting.iter_mut() {
+            if let Some(waiting) = &mut self.waiting {
                 waiting.track_change(range.clone(), &new, version);
             }
-            self.backoffs.extend(self.settings.backoff_of(&range, &new));
+            if let Some(backoff) = self.settings.backoff_of(&range, &new) {
+                self.backoffs.insert(backoff);
+            }
             self.available.include(range.clone(), matches!(new, Slot::Available(_)));
             self.locked.include(range.clone(), new.is_held());
             if matches!(new, Slot::Finished(..)) {
@@ -371,8 +377,8 @@ impl Window {
         records
     }
 
-    /// Records that the records before `shown` need not be read, and neither do the finished ones
-    /// that follow them.
+    /// Advances the first offset to read past `shown`, and past the finished records that follow
+    /// it.
     fn advance_known(&mut self, shown: i64) {
         if let Some(waiting) = &mut self.waiting {
             let next = self.slots.within(waiting.known.max(shown)..i64::MAX).next();

@@ -12,7 +12,11 @@ use super::paths::{base_offset, cannot_read};
 pub(super) fn snapshot(path: &Path, output: &mut Output) -> Result<(), JavaException> {
     let bytes = std::fs::read(path).map_err(|error| cannot_read(path, &error))?;
     match Row::read_all(&bytes) {
-        Ok(rows) => rows.iter().for_each(|row| output.line(row_line(row))),
+        Ok(rows) => {
+            for row in &rows {
+                output.line(row_line(row));
+            }
+        }
         Err(error) => output.error(error_message(&error)),
     }
     Ok(())

@@ -43,7 +43,8 @@ impl<'a> Printer<'a> {
     /// Begins the output for a file.
     pub(super) fn begin(&mut self, file: &Path) -> io::Result<()> {
         let first = self.file.as_os_str().is_empty();
-        (self.file, self.damaged_here) = (file.to_owned(), false);
+        self.file = file.to_owned();
+        self.damaged_here = false;
         if self.style != (Style::Text { headings: true }) {
             return Ok(());
         }

@@ -32,7 +32,8 @@ impl Progress {
         if self.shown.is_none_or(|shown| now().duration_since(shown) < STEP) {
             return;
         }
-        (self.shown, self.wrote) = (Some(now()), true);
+        self.shown = Some(now());
+        self.wrote = true;
         let percent = self.done.saturating_mul(100) / self.total.max(1);
         let name = dir.file_name().unwrap_or_default().to_string_lossy();
         // Keep going even if the terminal is gone.

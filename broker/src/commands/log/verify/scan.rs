@@ -165,7 +165,8 @@ fn content(batch: &RecordBatch, counted: &mut u64) -> Option<String> {
         {
             return Some(format!("record {count} of the batch has invalid offset {offset}"));
         }
-        (count, previous) = (count + 1, Some(offset));
+        count += 1;
+        previous = Some(offset);
     }
     *counted += count;
     let declared = batch.header().record_count;
