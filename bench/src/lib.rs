@@ -2,13 +2,13 @@
 //!
 //! ```text
 //! workload ─┐                              ┌─► screen (lines, panel)
-//! pace ─────┼─► engine ─► measure, verify ─┼─► result ─► report
+//! schedule ─┼─► engine ─► measure, verify ─┼─► result ─► report
 //! plan ─────┘     ▲                        └─► HDR log, CSV
 //!            machine (environment, the brokers' processes)
 //! ```
 //!
 //! - [`command`]: the commands `sapwood bench …`;
-//! - [`assessment`]: the verdict of `sapwood bench` without a command, and the rules that find a
+//! - [`assessment`]: the result of `sapwood bench` without a command, and the rules that find a
 //!   cluster's limit;
 //! - [`engine`]: the threads that write and read, and the clock that they share;
 //! - [`workload`], [`schedule`], [`measure`], [`verify`], [`result`], [`report`]: the parts that

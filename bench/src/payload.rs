@@ -35,7 +35,7 @@ impl Payloads {
         Self::of(Kind::Numbers)
     }
 
-    /// Splits a file at each `delimiter`, and returns a generator that picks one of the pieces at
+    /// Splits a file at each `delimiter`, and returns a generator that picks one of the parts at
     /// random for each record.
     ///
     /// # Errors

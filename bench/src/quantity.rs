@@ -14,7 +14,7 @@ pub struct Bytes(pub usize);
 pub enum Rate {
     /// A fixed number of records per second, for all clients together.
     PerSecond(f64),
-    /// Each record is sent as soon as the producer's buffer has room for it.
+    /// Each record is sent as soon as the producer's buffer has space for it.
     Max,
 }
 

@@ -96,7 +96,7 @@ impl Drain {
             .then_some(progress))
     }
 
-    /// Lets the members leave, and returns what they have done.
+    /// Makes the members leave the group, and returns the final progress.
     pub(crate) async fn finish(self) -> Result<Progress, Error> {
         self.progress.lock().is_stopped = true;
         self.members.join_all().await.into_iter().collect::<Result<(), _>>()?;

@@ -1,4 +1,4 @@
-//! The pace of a run: the time when each record is due.
+//! The send schedule of a run: the time when each record is due.
 //!
 //! A run with a target rate is an *open loop*: the time at which each record is due is fixed in
 //! advance. Latency is measured from that time, even if the record was sent late because earlier
@@ -6,7 +6,7 @@
 //! second, and the stall would count once instead of a thousand times ("coordinated omission").
 //!
 //! A run without a target rate is a *closed loop*: the next record is due as soon as the producer's
-//! buffer has room for it. Latency then reflects the length of the queue rather than the time that
+//! buffer has space for it. Latency then reflects the length of the queue rather than the time that
 //! a user would wait.
 
 mod rate_profile;
@@ -27,12 +27,12 @@ pub enum SendSchedule {
     },
     /// Records are due according to rates that change during the run.
     Scheduled(RateProfile),
-    /// Each record is due as soon as the producer's buffer has room for it.
+    /// Each record is due as soon as the producer's buffer has space for it.
     Closed,
 }
 
 impl SendSchedule {
-    /// Returns the pace of a run with this rate.
+    /// Returns the send schedule of a run with this rate.
     pub fn of(rate: Rate) -> Self {
         match rate {
             Rate::Max => Self::Closed,

@@ -49,7 +49,7 @@ pub(crate) fn milliseconds(mut text: &str) -> Option<u64> {
 }
 
 /// Converts the value of a setting to the unit that its key names: `3d` for `retention.ms`, or
-/// `10GB` for `retention.bytes`. Any other value is returned as it is, for the broker to judge.
+/// `10GB` for `retention.bytes`. Any other value is returned as it is, for the broker to validate.
 pub fn without_unit(key: &str, value: &str) -> String {
     let text = value.trim();
     let has = |word| key.split(['.', '_']).any(|part| part == word);

@@ -1,4 +1,4 @@
-//! Sizes, counts and lists, as messages word them.
+//! The formatting of sizes, counts and lists in messages.
 
 use std::fmt::Display;
 

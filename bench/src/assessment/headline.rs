@@ -1,4 +1,4 @@
-//! A headline: the verdict in a few words.
+//! The headline, which summarizes an assessment in one sentence.
 
 use cli::output::Tone;
 
@@ -18,12 +18,12 @@ pub struct Headline {
 }
 
 impl Headline {
-    /// Returns the verdict on one cluster.
+    /// Returns the headline for one cluster.
     pub fn of(assessment: &Assessment) -> Self {
         Self::new(assessment.is_passed(), outcome(assessment)).with_losses(assessment, "")
     }
 
-    /// Returns the verdict on two clusters.
+    /// Returns the headline for two clusters.
     pub fn of_both(one: &Assessment, other: &Assessment) -> Self {
         let headline = match [one, other].into_iter().find(|assessment| !assessment.is_passed()) {
             Some(failed) => Self::new(false, format!("{}: {}", failed.cluster, outcome(failed))),

@@ -36,7 +36,7 @@ pub struct Assessment {
     pub limit: Limit,
     /// The measurements at half of the sustainable rate.
     pub at_half: Option<AtHalf>,
-    /// The fate of the records of all runs.
+    /// The verified and the faulty records of all runs.
     pub record_counts: RecordCounts,
     /// The ids of the brokers that went down. Later figures are without them.
     #[serde(default)]
@@ -102,8 +102,8 @@ pub struct Step {
     pub result: String,
 }
 
-/// The measurements at half of the sustainable rate, where a cluster has room for a burst or a
-/// failure.
+/// The measurements at half of the sustainable rate, where a cluster has spare capacity for a burst
+/// or a failure.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct AtHalf {

@@ -1,4 +1,4 @@
-//! Arrivals: the fate of an assessment's records.
+//! The number of records that an assessment has verified, lost, duplicated or failed to write.
 
 use std::fmt;
 

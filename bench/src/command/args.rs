@@ -93,8 +93,8 @@ pub(super) struct ProducerArgs {
 }
 
 impl RecordArgs {
-    /// Returns the workload. If records are sealed (marked for verification), their values must
-    /// have room for the seal.
+    /// Returns the workload. If records get a verification tag, their values must be long enough
+    /// for it.
     pub(super) fn workload(&self, is_tagged: bool) -> Result<Workload, Failure> {
         if !(0.0..=1.0).contains(&self.entropy) {
             return Err(Failure::usage(format!(

@@ -14,7 +14,7 @@ use super::topic::TopicArgs;
 use crate::engine::{Plan, Reading, Subscription, Writing};
 use crate::quantity::Rate;
 
-/// The arguments.
+/// The arguments of `sapwood bench e2e`.
 #[derive(Debug, Args)]
 pub(super) struct EndToEnd {
     /// Total records per second across all producers, or max for no limit

@@ -135,7 +135,7 @@ impl Run {
         topics: &[NewTopic],
     ) -> Result<Plan, Failure> {
         // End-to-end latency is measured from the scheduled send time, which is stored in the
-        // record's seal (verification mark). Values that are too short to hold a seal are sent
+        // record's verification tag. Values that are too short to hold a tag are sent
         // without one.
         let is_tagged = workload.is_read() && workload.message_size >= TAG_LEN;
         let group = |number| Subscription::Group(format!("sub-{number:03}-{run:016x}"));

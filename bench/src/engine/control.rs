@@ -104,7 +104,7 @@ impl StopSignal {
     }
 }
 
-/// The measurements of a lane (a set of clients that share threads) since the last
+/// The measurements of a shard (a set of clients that share threads) since the last
 /// [`Recorder::take`].
 #[derive(Debug, Default)]
 pub(super) struct Recorder {
@@ -113,7 +113,7 @@ pub(super) struct Recorder {
     pub(super) posted: AtomicU64,
     /// The number of posted records that have been acknowledged or have failed.
     pub(super) completed: AtomicU64,
-    /// The number of partitions in which the lane's readers have a position.
+    /// The number of partitions in which the shard's readers have a position.
     pub(super) positioned: AtomicUsize,
     /// The number of records between the readers' positions and the ends of their partitions,
     /// according to the broker's last responses.

@@ -32,7 +32,7 @@ pub(super) struct ProducerSlot {
     pub(super) source: Source,
     /// The template of its records: only key and value change.
     pub(super) record: Record,
-    /// The run ID in the seals (verification marks) of its records, if they are sealed.
+    /// The run ID in the verification tags of its records, if they have any.
     pub(super) tag: Option<u64>,
     pub(super) share: ProducerShare,
     /// The number of its next record, counted per producer.
@@ -90,8 +90,8 @@ impl Driver {
         slots
     }
 
-    /// Hands over the next record. Returns `false` if the run ended before there was room for it,
-    /// or the producer can no longer write.
+    /// Hands over the next record. Returns `false` if the run ended before the buffer had space for
+    /// it, or the producer can no longer write.
     fn write(&self, start: Start, slot: &mut ProducerSlot, due: Duration, now: Duration) -> bool {
         if let Some(transactions) = &mut slot.transactions
             && let Err(error) = transactions.enter(&slot.producer, now)
@@ -172,7 +172,7 @@ impl Driver {
         self.end.is_none_or(|end| at < end) && !self.control.writers.is_raised()
     }
 
-    /// Waits for room in the producer's buffer, and hands over the record. Returns `false` if the
+    /// Waits for space in the producer's buffer, and hands over the record. Returns `false` if the
     /// run ended first.
     fn wait_for_buffer(&self, slot: &ProducerSlot, user_data: UserData) -> Result<bool, Error> {
         let posted = self.runtime.block_on(async {
@@ -197,8 +197,8 @@ impl Driver {
 }
 
 impl ProducerSlot {
-    /// Creates the next record, which was due at `due`, and its note: the data that the producer
-    /// returns with the record's outcome.
+    /// Creates the next record, which was due at `due`, and the user data that the producer returns
+    /// with the record's outcome.
     fn make(&mut self, start: Start, due: Duration, now: Duration) -> UserData {
         let made = self.source.make();
         let (sequence, is_aborted) = match &self.transactions {

@@ -1,10 +1,11 @@
 //! The engine: runs a plan.
 //!
-//! Producers and consumers are distributed over lanes, each with its own threads ([`writer`](self),
-//! [`reader`](self)). Once they are ready, all lanes start together, and all times are relative to
-//! that moment. Each lane records measurements in [`Stats`](crate::measure::Stats). Four times a
-//! second, the run's `RunMonitor` collects the measurements on the calling thread and reports them
-//! to its [`Observer`]. The monitor also decides when a run is over:
+//! Producers and consumers are distributed over shards, each with its own threads
+//! ([`writer`](self), [`reader`](self)). Once they are ready, all shards start together, and all
+//! times are relative to that moment. Each shard records measurements in
+//! [`Stats`](crate::measure::Stats). Four times a second, the run's `RunMonitor` collects the
+//! measurements on the calling thread and reports them to its [`Observer`]. The monitor also
+//! decides when a run is over:
 //!
 //! | a run that | is over when |
 //! |---|---|

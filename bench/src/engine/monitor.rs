@@ -1,4 +1,4 @@
-//! The monitor of a run: collects the lanes' measurements, reports them, and decides when the run
+//! The monitor of a run: collects the shards' measurements, reports them, and decides when the run
 //! is over.
 
 use std::sync::Arc;
@@ -79,7 +79,7 @@ impl<'a> RunMonitor<'a> {
     }
 
     /// Monitors the run until it ends. The `writers` and `readers` channels each close when all
-    /// lanes of that kind have finished.
+    /// shards of that kind have finished.
     pub(super) async fn follow(
         &mut self,
         mut writers: mpsc::Receiver<()>,
@@ -145,7 +145,7 @@ impl<'a> RunMonitor<'a> {
         self.plan.writing.is_none()
     }
 
-    /// Collects the lanes' measurements since the last call. `now` is the current time.
+    /// Collects the shards' measurements since the last call. `now` is the current time.
     fn collect(&mut self, now: Duration) {
         let recorders = (self.writers.iter().map(|shard| &shard.recorder))
             .chain(self.reader_pool.shards.iter().map(|shard| &shard.recorder));

@@ -1,4 +1,4 @@
-//! A plan: what a run writes and reads, at what rate, and for how long.
+//! A plan, which says what a run writes and reads, at what rate, and for how long.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -62,7 +62,7 @@ pub struct Writing {
     pub count: Option<u64>,
     /// The options of producers.
     pub options: ProducerOptions,
-    /// True if each record carries a seal: the run ID, its producer, its number and a checksum.
+    /// True if each record carries a tag: the run ID, its producer, its number and a checksum.
     pub is_tagged: bool,
     /// The length of transactions, if there are any. Zero gives each record its own transaction,
     /// one after the other.
@@ -80,7 +80,7 @@ pub struct Reading {
     pub count: Option<u64>,
     /// The options of consumers. Each subscription has its own group.
     pub options: ConsumerOptions,
-    /// True if the seals of records are verified.
+    /// True if the tags of records are verified.
     pub is_verified: bool,
     /// True if every partition is read from its start. Otherwise, it is impossible to tell what is
     /// missing.

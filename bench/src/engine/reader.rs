@@ -1,4 +1,4 @@
-//! A reading lane: some of the consumers, on one thread.
+//! A reading shard: some of the consumers, on one thread.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -43,19 +43,19 @@ struct ConsumerSlot {
     verifier: Option<Arc<Mutex<Verifier>>>,
 }
 
-/// A lane of readers that has not started yet.
+/// A shard of readers that has not started yet.
 #[derive(Debug)]
 pub(super) struct ReaderShard {
     control: Arc<RunControl>,
     recorder: Arc<Recorder>,
     cluster: ClusterOptions,
-    /// If true, only records that carry this run's seal (verification mark) are counted. The seal
+    /// If true, only records that carry this run's verification tag are counted. The tag
     /// is also used to measure the latency.
     only_this_run: bool,
     slots: Vec<ConsumerSlot>,
 }
 
-/// A running lane.
+/// A running shard.
 #[derive(Debug)]
 pub(super) struct Running {
     pub(super) recorder: Arc<Recorder>,
@@ -63,13 +63,14 @@ pub(super) struct Running {
 }
 
 impl Running {
-    /// Waits for the lane to end. Blocks the thread.
+    /// Waits for the shard to end. Blocks the thread.
     pub(super) fn join(self) {
         let _ = self.thread.join();
     }
 }
 
-/// Distributes the plan's consumers over lanes. `partitions` contains the partitions of each topic.
+/// Distributes the plan's consumers over shards. `partitions` contains the partitions of each
+/// topic.
 pub(super) fn shards(
     plan: &Plan,
     reading: &Reading,
@@ -116,7 +117,7 @@ pub(super) fn shards(
 }
 
 impl ReaderShard {
-    /// Starts the lane's thread, which drops `done` when its work is finished.
+    /// Starts the shard's thread, which drops `done` when its work is finished.
     pub(super) fn start(self, done: mpsc::Sender<()>) -> Result<Running, Failure> {
         let recorder = Arc::clone(&self.recorder);
         let thread = Builder::new().name("bench-reader".into()).spawn(move || {

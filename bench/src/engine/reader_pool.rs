@@ -30,7 +30,7 @@ impl ReaderPool {
     }
 
     /// Blocks until the readers have finished. Then compares the records that they read with those
-    /// in `written`, and returns the verdict and the missing numbers.
+    /// in `written`, and returns the integrity report and the missing numbers.
     pub(super) fn verify(
         self,
         plan: &Plan,

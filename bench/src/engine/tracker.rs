@@ -43,7 +43,7 @@ impl RecordContext {
     }
 }
 
-/// Adds a producer's acknowledgements and failures to the statistics of its lane.
+/// Adds a producer's acknowledgements and failures to the statistics of its shard.
 #[derive(Debug)]
 pub(super) struct DeliveryTracker {
     pub(super) control: Arc<RunControl>,
@@ -64,7 +64,7 @@ impl DeliveryTracker {
 }
 
 impl BatchListener for DeliveryTracker {
-    /// Says once why brokers refuse records. A producer would otherwise retry in silence until its
+    /// Prints once why brokers refuse records. A producer would otherwise retry silently until its
     /// timeout.
     fn on_retry(&self, error: &Error) {
         static PRINTED: std::sync::Once = std::sync::Once::new();

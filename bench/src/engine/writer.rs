@@ -1,4 +1,4 @@
-//! A writing lane: a subset of the producers, and the two threads that run them.
+//! A writing shard: a subset of the producers, and the two threads that run them.
 //!
 //! ```text
 //!  driver thread                          I/O thread (a runtime of its own)
@@ -33,7 +33,7 @@ use crate::schedule::SendSchedule;
 use crate::verify::{NumberSet, ProducerKey};
 use crate::workload::Pool;
 
-/// A writing lane that has not started yet.
+/// A writing shard that has not started yet.
 #[derive(Debug)]
 pub(super) struct WriterShard {
     control: Arc<RunControl>,
@@ -46,12 +46,12 @@ pub(super) struct WriterShard {
     /// Its producers, each with the topic to which it writes.
     producers: Vec<(ProducerShare, TopicName)>,
     schedule: SendSchedule,
-    /// The maximum number of records across all lanes.
+    /// The maximum number of records across all shards.
     count: u64,
     end: Option<Duration>,
 }
 
-/// A running lane.
+/// A running shard.
 #[derive(Debug)]
 pub(super) struct Running {
     pub(super) recorder: Arc<Recorder>,
@@ -59,15 +59,15 @@ pub(super) struct Running {
 }
 
 impl Running {
-    /// Waits for the lane to end, which blocks the thread. Returns the numbers of each producer's
+    /// Waits for the shard to end, which blocks the thread. Returns the numbers of each producer's
     /// written records, if they were kept.
     pub(super) fn join(self) -> Vec<(ProducerKey, NumberSet)> {
         self.thread.join().unwrap_or_default()
     }
 }
 
-/// Distributes the plan's producers over lanes, with at most one lane per CPU. A transactional
-/// producer always gets its own lane: its driver writes nothing during a commit, and other
+/// Distributes the plan's producers over shards, with at most one shard per CPU. A transactional
+/// producer always gets its own shard: its driver writes nothing during a commit, and other
 /// producers should not have to wait for that.
 pub(super) fn shards(
     plan: &Plan,
@@ -100,7 +100,7 @@ pub(super) fn shards(
 }
 
 impl WriterShard {
-    /// Starts the lane's threads. The lane signals `ready` when it can start writing, and drops
+    /// Starts the shard's threads. The shard signals `ready` when it can start writing, and drops
     /// `done` when its work is finished.
     pub(super) fn start(
         self,

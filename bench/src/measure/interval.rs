@@ -107,7 +107,7 @@ impl Total {
         per_second(volume.bytes, self.took) / (1024.0 * 1024.0)
     }
 
-    /// Returns a digest of the response times.
+    /// Returns a summary of the response times.
     pub fn response(&self) -> LatencySummary {
         LatencySummary::of(&self.stats.response)
     }

@@ -1,7 +1,7 @@
 //! Measurements: the records written and read in some period, and their latencies.
 //!
-//! Each lane (set of clients) of a run fills a [`Stats`], which the monitor regularly replaces with
-//! an empty one. Each record has four latencies, and each latency has a histogram with three
+//! Each shard (set of clients) of a run fills a [`Stats`], which the monitor regularly replaces
+//! with an empty one. Each record has four latencies, and each latency has a histogram with three
 //! significant digits, from 1 µs to ten minutes:
 //!
 //! ```text
@@ -41,7 +41,7 @@ impl Volume {
         self.bytes += bytes;
     }
 
-    /// Adds another tally.
+    /// Adds another volume.
     pub fn merge(&mut self, other: Self) {
         self.records += other.records;
         self.bytes += other.bytes;
@@ -64,7 +64,7 @@ impl Period {
     }
 }
 
-/// The measurements of a lane in an interval.
+/// The measurements of a shard in an interval.
 #[derive(Clone, Debug, Default)]
 pub struct Stats {
     /// The acknowledged records.

@@ -1,4 +1,4 @@
-//! A digest: the summary of a histogram in a dozen numbers.
+//! The summary of a latency histogram: its count, mean, quantiles and maximum.
 
 use crate::clock::ms;
 use crate::latency::Latencies;

@@ -68,7 +68,7 @@ pub enum KeyDistributor {
     /// Records have no keys.
     #[default]
     NoKey,
-    /// Keys are used in turn.
+    /// Keys are used in round-robin order.
     KeyRoundRobin,
     /// Keys are chosen at random from a fixed set. OpenMessaging derives them from the clock, hence
     /// the name.

@@ -14,7 +14,7 @@ use crate::wording::{self, records_per_second};
 pub struct Page {
     /// The title, which describes the load.
     pub title: String,
-    /// The verdict. If there is a second cluster, it compares the two.
+    /// The summary. If there is a second cluster, it compares the two.
     pub headline: Headline,
     /// The few figures that matter most: name and value.
     pub leading: Vec<(&'static str, String)>,
@@ -75,7 +75,7 @@ fn figure(result: &StoredResult, name: &str) -> Option<f64> {
     Metric::named(name)?.of(result)
 }
 
-/// Returns the verdict on a single run.
+/// Returns the headline for a single run.
 fn headline(result: &StoredResult) -> Headline {
     let rate = match figure(result, "rate") {
         Some(rate) => format!("Wrote {}", records_per_second(rate)),

@@ -1,4 +1,4 @@
-//! A schedule: rates that change during a run.
+//! A rate profile: a piecewise linear function from the time in a run to its rate.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -14,7 +14,7 @@ pub struct RateSegment {
     pub to: f64,
 }
 
-/// A sequence of stretches. The last rate continues forever.
+/// A sequence of segments. The last rate continues forever.
 #[derive(Clone, Debug, PartialEq)]
 pub struct RateProfile {
     segments: Arc<[TimedSegment]>,
@@ -32,7 +32,7 @@ struct TimedSegment {
 }
 
 impl RateProfile {
-    /// Creates a schedule from these stretches, of which there must be at least one.
+    /// Creates a profile from these segments, of which there must be at least one.
     pub fn new(segments: &[RateSegment]) -> Self {
         let mut timed = Vec::new();
         let mut begins = 0.0;

@@ -35,7 +35,7 @@ struct Screen<'a> {
 }
 
 impl Screen<'_> {
-    /// Returns all lines. The details get the room that the verdict leaves.
+    /// Returns all lines. The details are shown only if the terminal is high enough.
     fn lines(&self) -> Vec<String> {
         let mut lines = [self.headline(), self.findings(), self.latencies()].concat();
         let notes = self.notes();

@@ -58,7 +58,7 @@ struct ProducerHistory {
 /// The findings of a verifier.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct IntegrityReport {
-    /// The number of distinct records with a valid seal.
+    /// The number of distinct records with a valid tag.
     pub verified: u64,
     /// The number of missing records. It is unknown if not all records were read.
     pub lost: Option<u64>,
@@ -81,7 +81,7 @@ impl IntegrityReport {
         lost + self.duplicated + self.reordered + self.corrupt + self.aborted == 0
     }
 
-    /// Returns the sum of two verdicts.
+    /// Returns the sum of two reports.
     pub fn and(self, other: Self) -> Self {
         Self {
             verified: self.verified + other.verified,
@@ -117,7 +117,7 @@ impl Verifier {
         Self { run: Some(run), ..Self::default() }
     }
 
-    /// Processes a record. Returns its seal, unless the record is foreign, corrupt or aborted.
+    /// Processes a record. Returns its tag, unless the record is foreign, corrupt or aborted.
     pub fn read(&mut self, record: &Record) -> Option<VerificationTag> {
         match VerificationTag::find(record.value.as_deref().unwrap_or_default()) {
             TagStatus::Intact(tag) if self.run.is_some_and(|run| run != tag.run) => {
@@ -134,7 +134,7 @@ impl Verifier {
         None
     }
 
-    /// Processes a seal.
+    /// Processes a tag.
     pub fn saw(&mut self, partition: &TopicPartition, tag: VerificationTag) {
         let producer_key = ProducerKey { run: tag.run, producer: tag.producer };
         let history = self.producers.entry(producer_key).or_default();
@@ -156,7 +156,7 @@ impl Verifier {
         self.producers.entry(producer_key).or_default().written = Some(numbers.clone());
     }
 
-    /// Returns the verdict, assuming that everything was read. If a producer's acknowledgements
+    /// Returns the report, assuming that everything was read. If a producer's acknowledgements
     /// were not tracked, every number below the highest one seen is assumed to have been written.
     pub fn report(&self) -> IntegrityReport {
         let lost = Some(self.producers.values().map(ProducerHistory::lost).sum());

@@ -1,11 +1,11 @@
-//! A seal: data in a record that tells a reader whether the record is intact, and which records are
-//! missing.
+//! A verification tag: data in a record that tells a reader whether the record is intact, and which
+//! records are missing.
 //!
 //! ```text
 //! magic 4 │ run 8 │ producer 4 │ sequence 8 │ due 8 │ crc 4 │ the rest of the value
 //! ```
 //!
-//! Numbers are big-endian. The CRC-32C covers everything except itself. The seal is at the start of
+//! Numbers are big-endian. The CRC-32C covers everything except itself. The tag is at the start of
 //! the value.
 
 use std::time::Duration;
@@ -13,14 +13,14 @@ use std::time::Duration;
 use bytes::Bytes;
 use protocol::crc32c::crc32c_of_two;
 
-/// The number of bytes that a seal takes in a value.
+/// The number of bytes that a tag takes in a value.
 pub const TAG_LEN: usize = 36;
 const MAGIC: [u8; 4] = *b"SWb1";
 /// The magic number for a record whose transaction is aborted.
 const MAGIC_ABORTED: [u8; 4] = *b"SWa1";
 const CRC_AT: usize = TAG_LEN - 4;
 
-/// The data of a seal.
+/// The data of a tag.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct VerificationTag {
     /// The ID of the run.
@@ -36,20 +36,20 @@ pub struct VerificationTag {
     pub is_aborted: bool,
 }
 
-/// The result of looking for a seal at the start of a value.
+/// The result of looking for a tag at the start of a value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum TagStatus {
-    /// An intact seal.
+    /// An intact tag.
     Intact(VerificationTag),
-    /// A seal whose checksum does not match the record.
+    /// A tag whose checksum does not match the record.
     Corrupt,
-    /// No seal: another program wrote the record.
+    /// No tag: another program wrote the record.
     Foreign,
 }
 
 impl VerificationTag {
-    /// Returns the value with this seal at its start. If the value is shorter than a seal, the
-    /// result is just the seal.
+    /// Returns the value with this tag at its start. If the value is shorter than a tag, the
+    /// result is just the tag.
     pub fn put(&self, value: &[u8]) -> Bytes {
         let rest = value.get(TAG_LEN..).unwrap_or_default();
         let mut tagged = Vec::with_capacity(TAG_LEN + rest.len());
@@ -64,7 +64,7 @@ impl VerificationTag {
         tagged.into()
     }
 
-    /// Looks for a seal at the start of a value.
+    /// Looks for a tag at the start of a value.
     pub fn find(value: &[u8]) -> TagStatus {
         let (fields, is_aborted) = match value.split_first_chunk() {
             Some((&MAGIC, fields)) => (fields, false),

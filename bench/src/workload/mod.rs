@@ -37,8 +37,8 @@ pub struct Workload {
 pub struct Generated {
     /// The key, if there is one.
     pub key: Option<Bytes>,
-    /// The value, with the size that the workload prescribes. In a verified run, a seal
-    /// (verification mark) replaces its first bytes.
+    /// The value, with the size that the workload prescribes. In a verified run, a verification tag
+    /// replaces its first bytes.
     pub value: Bytes,
 }
 

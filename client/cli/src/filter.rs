@@ -11,7 +11,7 @@ use schemas::Part;
 use crate::clock;
 use crate::parse::header;
 
-/// The arguments. A record must match all of them.
+/// The flags that filter records. A record must match all of them.
 #[derive(Debug, Args)]
 #[command(next_help_heading = "Filters")]
 pub(super) struct FilterArgs {

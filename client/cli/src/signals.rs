@@ -44,7 +44,7 @@ impl Signals {
         code
     }
 
-    /// Waits for Ctrl-C only. It may cut a cleanup short, unlike SIGTERM, which `timeout` sends
+    /// Waits for Ctrl-C only. It may interrupt a cleanup, unlike SIGTERM, which `timeout` sends
     /// twice.
     pub(crate) async fn interrupt(&mut self) {
         received(self.interrupt.as_mut()).await;

@@ -77,15 +77,15 @@ impl Admin {
         Ok(topics.into_values().collect())
     }
 
-    /// Like [`Admin::deleted_topics`], but asks only the broker that takes this client's changes,
-    /// and so knows of its deletions. The sizes are those on that broker.
+    /// Like [`Admin::deleted_topics`], but asks only the broker that receives this client's
+    /// changes, which already knows of its deletions. The sizes are those on that broker.
     #[boxed]
     pub async fn deleted_topics_on_one_broker(&self) -> Result<Vec<DeletedTopic>, Error> {
         call_extension(&self.cluster.any().await?, &ListDeletedTopics {}, "list the deleted topics")
             .await
     }
 
-    /// Brings a deleted topic back under this name.
+    /// Restores a deleted topic under this name.
     #[boxed]
     pub async fn undelete_topic(&self, id: TopicId, name: &str) -> Result<(), Error> {
         let request = UndeleteTopic { id: id.0, name: name.to_owned() };
@@ -151,7 +151,7 @@ pub(super) async fn call_if_known<E: Extension>(
     Ok(reply.content)
 }
 
-/// Adds up what several brokers report about the same clients, and keeps only their traffic with
+/// Adds up the reports of several brokers about the same clients, and keeps only their traffic with
 /// `topic`, if it is given. The busiest client comes first, as does each client's busiest topic.
 pub fn merge_clients(
     reports: impl IntoIterator<Item = ClientActivity>,

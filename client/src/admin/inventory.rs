@@ -1,5 +1,5 @@
-//! A survey: the state of a cluster, as input for the planners in [`protocol::placement`]. The
-//! command line and the brokers both use it.
+//! An inventory: the brokers, disks and replicas of a cluster, as input for the planners in
+//! [`protocol::placement`]. The command line and the brokers both use it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -72,7 +72,7 @@ impl ClusterInventory {
     }
 
     /// Returns the traffic of each partition, or `None` if a broker or a replica has not reported
-    /// it. With partial figures, the planner would take busy brokers for idle ones.
+    /// it. With partial figures, the planner would mistake busy brokers for idle ones.
     pub fn traffic(&self) -> Option<BTreeMap<&TopicPartition, Traffic>> {
         if self.brokers.values().any(|broker| broker.dirs.is_empty()) {
             return None;
@@ -98,7 +98,7 @@ impl BrokerInventory {
         !self.dirs.is_empty() && self.dirs.iter().all(|dir| dir.is_cordoned)
     }
 
-    /// Returns its state and its room for new replicas.
+    /// Returns its state and its free space for new replicas.
     pub fn broker(&self, id: NodeId) -> Broker {
         let open = self.dirs.iter().filter(|dir| !dir.is_cordoned);
         let headroom = open.map(|dir| self.headroom(dir)).sum();
@@ -124,11 +124,11 @@ impl BrokerInventory {
         open.map(|dir| self.disk(dir, &is_included)).collect()
     }
 
-    /// Plans the moves that empty the directories that `is_draining` accepts. Replicas that are on
-    /// their way out already are left alone.
+    /// Plans the moves that empty the directories that `is_draining` accepts. Replicas that are
+    /// already being moved are skipped.
     ///
     /// # Errors
-    /// A replica for which no other open directory has room.
+    /// A replica for which no other uncordoned directory has enough free space.
     pub fn drain_disks(
         &self,
         is_draining: impl Fn(&str) -> bool,

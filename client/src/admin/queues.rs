@@ -31,7 +31,7 @@ pub struct Queues {
 }
 
 impl Admin {
-    /// Returns what the coordinators and the leaders know about a share group. Either may be the
+    /// Returns the state of a share group from the coordinators and the leaders. Either may be the
     /// cause of a problem, so one's failure does not hide the answers of the others.
     #[boxed]
     pub async fn queues(&self, group: &str) -> Queues {

@@ -110,8 +110,8 @@ impl Cluster {
     }
 
     /// Refreshes the view. If the broker that answers omits itself, the next request goes to
-    /// another one, as it does in Kafka's clients. Such a broker is cut off, and does not know the
-    /// new leaders.
+    /// another one, as it does in Kafka's clients. Such a broker is isolated from the controller,
+    /// and does not know the new leaders.
     pub(crate) async fn refresh_or_move_on(
         &self,
         wanted: TopicSelection,

@@ -6,9 +6,9 @@
 //!
 //! The client opens one connection per broker and [`ConnectionType`] (kind of request). A broker
 //! answers a connection's requests in order, and a fetch that waits for records must not block a
-//! heartbeat. For the same reason each consumer has its own lanes for requests that may wait
-//! ([`Cluster::with_dedicated_connections`]): a JoinGroup that waits for another member must not
-//! block that member's heartbeat.
+//! heartbeat. For the same reason each consumer has dedicated connections for requests that may
+//! wait ([`Cluster::with_dedicated_connections`]): a JoinGroup that waits for another member must
+//! not block that member's heartbeat.
 
 mod controllers;
 pub(crate) mod leaders;
@@ -228,7 +228,7 @@ impl Cluster {
         Arc::clone(self.shared.connecting.lock().entry(to).or_default())
     }
 
-    /// The connections of a lane.
+    /// Returns the connections of this type.
     fn nodes(&self, connection_type: ConnectionType) -> &Mutex<Nodes> {
         match connection_type {
             ConnectionType::Ordinary => &self.shared.nodes,

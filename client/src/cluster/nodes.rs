@@ -8,8 +8,8 @@ use super::view::ClusterView;
 use crate::address::Address;
 use crate::connection::Connection;
 
-/// The purpose of a connection. Requests wait for earlier ones in the same lane, but not in other
-/// lanes.
+/// The purpose of a connection. A request waits only for earlier requests on the same connection,
+/// so requests that may take long have separate ones.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum ConnectionType {
     /// Metadata, admin requests, offsets, and Produce.
@@ -58,7 +58,7 @@ impl Nodes {
             .open
             .iter()
             .filter(|((_, connection_type), _)| *connection_type == ConnectionType::Ordinary);
-        // The caller may have chosen its bootstrap broker because another one is cut off, and has
+        // The caller may have chosen its bootstrap broker because another one is isolated, and has
         // outdated metadata.
         let is_other =
             |connection: &&Connection| Some(connection.address()) != self.answered.as_ref();

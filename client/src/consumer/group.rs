@@ -349,7 +349,7 @@ impl Task {
         if member.is_empty() || self.options.instance.is_some() {
             return self.reset();
         }
-        // Avoid the group's own lane, where an unanswered JoinGroup may block the request.
+        // Avoid the group's connection, where an unanswered JoinGroup may block the request.
         let Some(coordinator) = self.coordinator else { return self.reset() };
         let connection = self.cluster.node(coordinator, ConnectionType::Ordinary).await;
         let Ok(connection) = connection else { return self.reset() };

@@ -3,7 +3,7 @@
 //! ```text
 //!                    ┌────────────── poll ──────────────┐
 //!  group task ─────► events ─► positions ─► fetcher ────► records
-//!  (join, beat)      assign,    offsets to   one fetch
+//!  (heartbeats)      assign,    offsets to   one fetch
 //!                    revoke     read next    per leader
 //! ```
 //!

@@ -92,7 +92,7 @@ impl Peek {
     }
 
     /// Makes the iteration pause before a batch that decompresses to more than this many bytes, so
-    /// that the caller can make room for it. `None` resumes it.
+    /// that the caller can reserve memory for it. `None` resumes it.
     pub fn pause_above(&mut self, decompressed_bytes: Option<usize>) {
         self.fetched.pause_above = decompressed_bytes;
     }

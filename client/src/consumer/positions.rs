@@ -117,7 +117,7 @@ impl Positions {
         }
     }
 
-    /// Notes that the log of the leader with this epoch contains the records before the position.
+    /// Records that the log of the leader with this epoch contains the records before the position.
     pub(super) fn validated(&mut self, partition: &TopicPartition, leader: LeaderEpoch) {
         if let Some(slot) = self.slots.get_mut(partition) {
             slot.validated = leader;

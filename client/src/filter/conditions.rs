@@ -48,7 +48,7 @@ struct Condition {
 /// An operator without its negation, prepared for its operand.
 #[derive(Clone, Debug)]
 enum Test {
-    /// Compares text, and the value of a JSON number too. Every match has one of the clues.
+    /// Compares text, and the value of a JSON number too. Every match contains one of the literals.
     Equals(Vec<RequiredLiteral>),
     Contains(Regex),
     /// Compares a number with numbers, even those in strings, and any other operand with strings.
@@ -167,8 +167,8 @@ impl Condition {
         }
     }
 
-    /// Judges the texts of the field or header. One that passes is enough, and a negated condition
-    /// needs none.
+    /// Evaluates the condition on the values of the field or header. It holds if any value passes,
+    /// or if none does and it is negated.
     fn holds_for(&self, record: &Record) -> bool {
         if self.is_negated() && !self.may_pass(record) {
             return true;
@@ -180,7 +180,7 @@ impl Condition {
         has_passed != self.is_negated()
     }
 
-    /// Judges one text. A string equals only the same text, because the version `1.10` is not
+    /// Tests one value. A string equals only the same text, because the version `1.10` is not
     /// `1.1`.
     fn passes(&self, text: &[u8], is_string: bool) -> bool {
         let operand = self.operand.as_bytes();

@@ -120,7 +120,7 @@ impl<'a> Json<'a> {
     }
 }
 
-/// The elements of an array, or the names and values of an object in turn.
+/// The elements of an array, or the alternating names and values of an object.
 struct Items<'a>(&'a [u8]);
 
 impl<'a> Items<'a> {

@@ -1,9 +1,9 @@
 //! Filters, which select records by their text, their JSON fields, their headers and their time.
 //! The commands and the web console share them.
 //!
-//! A filter may see every record of a large topic, so it builds no tree of a JSON value. It first
-//! looks for a piece of literal text that every match has. Only a value with that text is walked,
-//! and only as far as the field.
+//! A filter may see every record of a large topic, so it builds no tree of a JSON value. As a
+//! prefilter, it looks for a literal that every match contains. Only a value with that literal is
+//! parsed, and only as far as the field.
 
 mod conditions;
 mod json;
@@ -19,7 +19,7 @@ pub use text::Text;
 
 use crate::consumer::Record;
 
-/// The tests that a record must all pass. The default filter accepts every record.
+/// The conditions that a record must all meet. The default filter accepts every record.
 #[derive(Clone, Debug, Default)]
 pub struct Filter {
     /// The text that the key must contain.

@@ -47,8 +47,8 @@ impl<'a> Number<'a> {
         self.sign.cmp(&other.sign).then(if self.sign < 0 { size.reverse() } else { size })
     }
 
-    /// Returns the halves of its digits. However it is written, the decimal point leaves one of
-    /// them whole.
+    /// Returns the two halves of its digits. The decimal point can split only one of them, so every
+    /// notation of the number contains the other.
     pub(super) fn halves(self) -> [String; 2] {
         let mut first = String::from_iter(self.digits().map(char::from));
         let second = first.split_off(first.len() / 2);

@@ -8,7 +8,7 @@ use memchr::memmem::{self, Finder};
 
 use super::json::Json;
 
-/// Text to look for, in which case matters. The empty text is in everything.
+/// A case-sensitive search text. The empty text matches everything.
 #[derive(Clone, Debug, Default)]
 pub struct Text(Option<Box<Needle>>);
 
@@ -20,7 +20,8 @@ struct Needle {
     compacted: Option<Vec<u8>>,
 }
 
-/// A piece of a text that JSON writes literally, however it spaces and escapes the rest.
+/// The longest part of a search text that JSON encoders write unchanged, whatever their spacing and
+/// escaping. It serves as a prefilter.
 #[derive(Clone, Debug)]
 pub(super) struct RequiredLiteral(Finder<'static>);
 

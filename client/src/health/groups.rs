@@ -50,7 +50,7 @@ pub(super) fn slow_commits(wait: &CommitWait) -> Problem {
     Problem { kind: ProblemKind::SlowCommits, variant: 0, subject, finding }
 }
 
-/// A group that has run only briefly was probably somebody's experiment, so its problems are one
+/// A group that has run only briefly was probably an experiment, so its problems are one
 /// step less severe.
 fn classify(backlog: &Backlog) -> Option<(Severity, ProblemKind)> {
     use {ProblemKind as K, Severity as S};
@@ -74,8 +74,8 @@ fn classify(backlog: &Backlog) -> Option<(Severity, ProblemKind)> {
     })
 }
 
-/// The lost records never come back. The loss is over once the group has moved past them, and loses
-/// no more.
+/// The lost records never come back. The loss counts as over once the group has moved past them,
+/// and loses no more.
 fn is_losing(backlog: &Backlog) -> bool {
     backlog.is_in_gap || backlog.lost_ms.is_some_and(|ago| ago < REPAIRED_AFTER_MS)
 }

@@ -3,7 +3,7 @@
 //!
 //! The rules are pure: a caller collects the facts from a [`Cluster`](crate::Cluster) or from a
 //! broker's own metadata. Brokers measure the lag as a time, and
-//! [`Backlog::trend`](protocol::extension::Backlog::trend) judges it.
+//! [`Backlog::trend`](protocol::extension::Backlog::trend) classifies it.
 
 mod groups;
 mod lag;

@@ -1,8 +1,8 @@
 //! The diagnosis of outages: brokers and controllers that are down, broken links between them, and
 //! the lack of a quorum.
 //!
-//! `cluster health`, `doctor`, `top` and the console collect the facts, each from where it stands,
-//! and show the same sentences.
+//! `cluster health`, `doctor`, `top` and the console each collect the facts from their own position
+//! in the network, and show the same sentences.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -66,7 +66,7 @@ pub struct Voter {
     pub id: NodeId,
     /// True if it is also a broker.
     pub is_broker: bool,
-    /// True if there is an active controller, and it does not hear from this voter.
+    /// True if there is an active controller, and it gets no requests from this voter.
     pub is_silent: bool,
 }
 
@@ -97,7 +97,7 @@ impl NodeFacts {
             let advice = start_all(&fenced, "its log", "their logs");
             outages.push(self.of_brokers(&fenced, "down", advice));
         }
-        // The controller has not given up on these, so only the way to them may be broken.
+        // The controller has not fenced these, so they may only be unreachable for the observer.
         if !unreachable.is_empty() {
             let advice =
                 start_all(&unreachable, "its advertised.listeners", "their advertised.listeners");

@@ -1,5 +1,5 @@
 //! The facts about pipelines from all brokers. docs/decisions/health-report.md explains the rules
-//! that judge them.
+//! that evaluate them.
 
 use std::collections::BTreeSet;
 

@@ -11,7 +11,7 @@ use crate::wording::{NAMED_MAX, grouped};
 pub struct Problem {
     /// The rule that has found it.
     pub kind: ProblemKind,
-    /// Tells the causes within a kind apart, such as the error codes of refusals.
+    /// Distinguishes the causes within a kind, such as the error codes of refusals.
     pub(super) variant: i16,
     /// The name of the client, topic or group, which is safe to print.
     pub subject: String,
@@ -102,15 +102,15 @@ impl ProblemKind {
 }
 
 impl Problem {
-    /// Merges neighbours of the same kind, variant and severity, so that any number of problems
-    /// gives a few findings. A merged finding names the first subjects with their causes, and has
-    /// the advice for the very first.
+    /// Merges adjacent problems of the same kind, variant and severity, so that any number of
+    /// problems gives a few findings. A merged finding names the first subjects with their causes,
+    /// and has the advice for the very first.
     pub fn merged(problems: &[Self]) -> Vec<(ProblemKind, Finding)> {
         let alike = problems.chunk_by(|a, b| a.rank() == b.rank());
         alike.map(|alike| (alike[0].kind, merge(alike))).collect()
     }
 
-    /// Returns its place in a list of problems. Those with the same rank are alike.
+    /// Returns its sort key. Problems with the same key can be merged.
     pub(super) fn rank(&self) -> (Reverse<Severity>, ProblemKind, i16) {
         (Reverse(self.finding.severity), self.kind, self.variant)
     }

@@ -26,7 +26,7 @@ impl HealthReport {
 /// Something that an operator should know.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Finding {
-    /// How bad it is.
+    /// The severity.
     pub severity: Severity,
     /// The cause, as one sentence.
     pub cause: String,

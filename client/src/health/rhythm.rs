@@ -1,4 +1,5 @@
-//! The rules for a series of events, which tell a habit from an accident, and its end from a pause.
+//! The rules for a series of events, which distinguish steady activity from occasional events, and
+//! its end from a pause.
 
 use protocol::extension::EventTiming;
 
@@ -13,8 +14,8 @@ const STEADY_SPAN_MS: i64 = 45_000;
 /// apart on average.
 const STEADY_SECONDS: i64 = 20;
 const FREQUENT_INTERVAL_MS: i64 = 10_000;
-/// The number of seconds with writes that are steady at any interval. Nobody writes so many records
-/// by hand.
+/// The number of seconds with writes that are steady at any interval. A person does not write so
+/// many records by hand.
 const SLOW_STEADY_SECONDS: i64 = 200;
 
 /// Returns whether writes come from a program that is expected to continue, and not from a person

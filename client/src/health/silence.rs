@@ -71,8 +71,8 @@ impl<'a> Topic<'a> {
         silent.map(|(client, timing)| self.silent_client(client, timing)).collect()
     }
 
-    /// A former leader may have taken the latest writes with it, so writers first get the time to
-    /// reach the new one.
+    /// Only a former leader may have seen the latest writes, so writers first get time to reach the
+    /// new one.
     fn is_silent(&self, writes: &EventTiming) -> bool {
         let reported_ms = writes.span_ms.saturating_mul(REPORTED_SPANS);
         is_steady(writes)
@@ -134,7 +134,8 @@ fn combined(one: EventTiming, other: EventTiming) -> EventTiming {
     EventTiming { idle_ms: one.idle_ms.min(other.idle_ms), ..best }
 }
 
-/// A client that fails early has not yet named itself.
+/// Returns whether a refusal is about this client. A client that fails early has not sent its id
+/// yet.
 fn is_about(Refusal { client: refused, .. }: &Refusal, client: &ClientName) -> bool {
     refused.address == client.address
         && (refused.client_id.is_empty() || refused.client_id == client.client_id)

@@ -1,4 +1,4 @@
-//! Each situation of a pipeline, with its health report.
+//! Tests of the health report for each kind of pipeline failure.
 
 use protocol::batch::validate::MISSING_KEY;
 use protocol::extension::*;

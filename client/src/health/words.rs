@@ -1,12 +1,12 @@
-//! The words of findings. Clients choose most names, so no name may control a terminal, forge a
-//! command, or fill the screen.
+//! The formatting of names and numbers in findings. Clients choose most names, so no name may
+//! control a terminal, forge a command, or fill the screen.
 
 use protocol::extension::ClientName;
 
 use crate::untrusted::{is_plain_word, printable};
 use crate::wording::{grouped, shortened};
 
-/// The length after which a name is cut off, in bytes. A topic's name always fits.
+/// The length after which a name is truncated, in bytes. A topic's name always fits.
 const NAME_BYTES_MAX: usize = 249;
 
 /// Returns a name for a sentence, in quotes unless it is a plain word.
@@ -20,7 +20,7 @@ pub(super) fn phrase(text: &str) -> String {
     printable(&text[..text.floor_char_boundary(NAME_BYTES_MAX)]).replace('`', "'")
 }
 
-/// Returns a name for a command. A name that a shell or the command would interpret gives way to
+/// Returns a name for a command. A name that a shell or the command would interpret is replaced by
 /// the placeholder.
 pub(super) fn argument<'a>(name: &'a str, placeholder: &'a str) -> &'a str {
     let is_safe = is_plain_word(name) && !name.starts_with('-') && name.len() <= NAME_BYTES_MAX;

@@ -61,7 +61,7 @@ impl Connector for Tcp {
         let Address { host, port } = address.clone();
         async move {
             let stream = TcpStream::connect((host, port)).await?;
-            // Requests are written in one piece: waiting for more bytes would only add latency.
+            // Each request is written at once: waiting for more bytes would only add latency.
             stream.set_nodelay(true)?;
             Ok(stream.into())
         }

@@ -33,7 +33,7 @@ pub(super) struct SequenceInfo {
 enum Body {
     /// It accepts more records.
     Open(BatchBuilder),
-    /// Encoded with a header and checksum, using the stamp that the batch had at the time.
+    /// Encoded with a header and checksum, using the sequence info that the batch had at the time.
     Closed(RecordBatch, Option<SequenceInfo>),
     /// Encoding failed.
     Lost,
@@ -50,7 +50,8 @@ pub(super) struct Batch {
     pub(super) opened: Instant,
     /// An upper bound on its size before compression.
     pub(super) bytes: usize,
-    /// The stamp; `None` until it is sent, and for producers that are not idempotent.
+    /// The producer id, epoch and base sequence; `None` until it is sent, and for producers that
+    /// are not idempotent.
     pub(super) sequence_info: Option<SequenceInfo>,
     /// The number of times it has been sent.
     pub(super) sent: u32,
@@ -125,12 +126,13 @@ impl Batch {
         self.count
     }
 
-    /// Sets the stamp, which changes the header.
+    /// Sets the producer id, epoch and base sequence. The next [`Batch::encode`] writes them to the
+    /// header.
     pub(super) fn set_sequence_info(&mut self, sequence_info: Option<SequenceInfo>) {
         self.sequence_info = sequence_info;
     }
 
-    /// Encodes the batch, unless it is already encoded for this stamp.
+    /// Encodes the batch, unless it is already encoded with its current sequence info.
     pub(super) fn encode(&mut self, options: BatchOptions) -> Result<(), Error> {
         let batch = match std::mem::replace(&mut self.body, Body::Lost) {
             Body::Closed(batch, sequence_info) if sequence_info == self.sequence_info => batch,
@@ -181,7 +183,7 @@ impl Batch {
     }
 }
 
-/// Adds a stamp to the options of a batch.
+/// Adds the producer id, epoch and base sequence to the options of a batch.
 fn with_sequence_info(
     mut options: BatchOptions,
     sequence_info: Option<SequenceInfo>,

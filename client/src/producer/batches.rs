@@ -82,7 +82,7 @@ impl Batches {
     }
 
     /// Returns the index of the partition's queue, which is created for its first record. Records
-    /// without a key come in long runs for one partition, so this checks the last queue first.
+    /// without a key go to the same partition for a long time, so this checks the last queue first.
     fn queue_index(&mut self, partition: &TopicPartition) -> usize {
         if self.queues.get_index(self.recent).is_some_and(|(known, _)| known == partition) {
             return self.recent;

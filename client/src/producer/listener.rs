@@ -1,5 +1,5 @@
-//! Watchers, which are notified once per batch, whereas a [`Delivery`](super::Delivery) tracks a
-//! single record.
+//! Batch listeners, which are notified once per batch, whereas a [`Delivery`](super::Delivery)
+//! tracks a single record.
 //!
 //! A load generator must measure delivery times for two million records per second. A future for
 //! each would cost more than the record itself. A few bytes of user data that come back with the

@@ -101,7 +101,7 @@ impl Producer {
         Self::with(cluster, options, None)
     }
 
-    /// Creates a producer with a watcher, which is notified of every batch.
+    /// Creates a producer with a listener, which is notified of every batch.
     pub fn with_listener(
         cluster: Cluster,
         options: ProducerOptions,
@@ -120,7 +120,7 @@ impl Producer {
         Ok(Self { shared, sender })
     }
 
-    /// Accepts a record. Waits until the topic is known and the buffer has room, and returns a
+    /// Accepts a record. Waits until the topic is known and the buffer has space, and returns a
     /// future of the delivery.
     ///
     /// Errors: [`Error::Invalid`] for a record over the size limits, UNKNOWN_TOPIC_OR_PARTITION for
@@ -130,7 +130,7 @@ impl Producer {
         Ok(delivery.expect("there is a delivery for a record without user data"))
     }
 
-    /// Like [`Producer::send`], but notifies the watcher instead of returning a future.
+    /// Like [`Producer::send`], but notifies the listener instead of returning a future.
     pub async fn post(&self, record: &Record, user_data: UserData) -> Result<(), Error> {
         self.accept(record, Some(user_data)).await.map(drop)
     }

@@ -4,20 +4,20 @@
 //!            append                take                  acked
 //!   record ─────────► [waiting …] ──────► {in flight ≤ 5} ─────► done
 //!                          ▲                   │
-//!                          └── came back ──────┤ temporary error
+//!                          └── requeue ────────┤ temporary error
 //!                                              └── gave up ──► failed
 //! ```
 //!
-//! One rule preserves the order of records: once a batch is requeued for a retry ("came back"
-//! above) or is abandoned, nothing more is sent until all batches in flight have been answered.
-//! Requeued batches return to their old places in the queue.
+//! One rule preserves the order of records: once a batch is requeued for a retry or is abandoned,
+//! nothing more is sent until all batches in flight have been answered. Requeued batches return to
+//! their old places in the queue.
 //!
 //! For an idempotent producer, each batch also has a sequence number, which follows the previous
 //! one without a gap:
 //!
 //! | event | effect on the sequence |
 //! |---|---|
-//! | a batch is requeued | it keeps its stamp (producer id, epoch and sequence), so that the broker detects a duplicate |
+//! | a batch is requeued | it keeps its producer id, epoch and sequence, so that the broker detects a duplicate |
 //! | the broker rejects it permanently | the next batch gets its sequence number, which the broker never used |
 //! | it is abandoned, and an attempt had no response | the broker's sequence is unknown: a new epoch starts from 0 (KIP-360) |
 //! | the broker has lost the producer's state | a new epoch starts as well, unless another broker may have written the batch |
@@ -31,10 +31,10 @@
 //! be stuck at a former leader while the new leader accepts later ones. So the queue limits the
 //! distance from the oldest batch to the next one, not the number in flight.
 //!
-//! A new epoch starts once no batch is in flight or stamped with the old epoch. If a batch is
-//! abandoned without a response, the batches behind it get new stamps. If the broker has already
-//! written one of them without acknowledging it, that batch is written twice. Without transactions,
-//! idempotence cannot prevent that.
+//! A new epoch starts once no batch is in flight or has a sequence number of the old epoch. If a
+//! batch is abandoned without a response, the batches behind it get new sequence numbers. If the
+//! broker has already written one of them without acknowledging it, that batch is written twice.
+//! Without transactions, idempotence cannot prevent that.
 //!
 //! The logic is pure: time is an argument, and the next action is a return value.
 
@@ -71,7 +71,7 @@ pub(super) struct Limits {
 /// The result of appending a record.
 #[derive(Debug)]
 pub(super) struct Appended {
-    /// The delivery; `None` for a record with user data, which the watcher handles.
+    /// The delivery; `None` for a record with user data, which the listener handles.
     pub(super) delivery: Option<Delivery>,
     /// True if the sender should check the queue: a batch was started or is full.
     pub(super) wake: bool,

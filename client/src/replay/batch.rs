@@ -1,4 +1,4 @@
-//! A round: the letters that one transaction replays.
+//! A batch: the dead letters that one transaction replays.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -17,7 +17,7 @@ use crate::consumer::{self, Peek};
 use crate::error::Error;
 use crate::producer::Record;
 
-/// The number of records at which a round ends, whatever their size.
+/// The number of records at which a batch ends, whatever their size.
 const ENTRIES_MAX: usize = 500;
 
 /// Consecutive records of one partition of the dead letter topic.
@@ -28,17 +28,17 @@ pub(super) struct ReplayBatch {
     pub(super) next: Offset,
 }
 
-/// The fate of one record of the dead letter topic.
+/// The classification of one record of the dead letter topic.
 #[derive(Debug)]
 pub(super) enum Entry {
     Job(Record),
-    /// It is not a letter of the group.
+    /// It is not a dead letter of the group.
     Foreign,
     /// It cannot be replayed, for this reason.
     Failed(String),
 }
 
-/// Reads rounds.
+/// Reads batches.
 #[derive(Debug)]
 pub(super) struct Source<'a> {
     plan: &'a Replay,
@@ -56,7 +56,7 @@ struct Target {
 }
 
 impl ReplayBatch {
-    /// Returns the letters that cannot be replayed.
+    /// Returns the dead letters that cannot be replayed.
     pub(super) fn failures(&self, of: &TopicPartition) -> impl Iterator<Item = FailedDeadLetter> {
         self.entries.iter().filter_map(|(offset, entry)| match entry {
             Entry::Failed(why) => {
@@ -90,7 +90,7 @@ impl<'a> Source<'a> {
         Ok(Self { plan, targets, dead_letters: reader(), originals: reader() })
     }
 
-    /// Reads the first of these offsets. `before` has the earlier rounds, which count toward the
+    /// Reads the first of these offsets. `before` has the earlier batches, which count toward the
     /// limits of the replay.
     pub(super) async fn read(
         &mut self,
@@ -110,7 +110,8 @@ impl<'a> Source<'a> {
         {
             let (entry, next) = match self.step(of, batch.next..offsets.end).await {
                 Ok(step) => step,
-                // The next round begins with this error, and has nothing to lose.
+                // Commit the entries so far. The next batch begins with this offset, and reports
+                // the error.
                 Err(_) if batch.next > offsets.start => break,
                 Err(error) => return Err(error),
             };
@@ -175,7 +176,7 @@ impl<'a> Source<'a> {
         Ok(Entry::Job(dead_letter.into_job(self.plan.partitioning, target.partitions)))
     }
 
-    /// Returns the record that a letter is about, or the reason why it cannot be used.
+    /// Returns the original record of a dead letter, or the reason why it cannot be used.
     async fn original(
         &mut self,
         dead_letter: &DeadLetterRecord,

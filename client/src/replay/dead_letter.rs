@@ -21,10 +21,10 @@ pub(super) struct DeadLetterRecord {
     pub(super) origin: TopicPartition,
     /// The offset of the original record.
     pub(super) offset: Offset,
-    /// The id of its topic, and the leader epoch when the letter was written. Kafka's letters lack
-    /// them, as do those with content.
+    /// The id of its topic, and the leader epoch when the dead letter was written. Kafka's dead
+    /// letters lack them, as do those with content.
     identity: Option<(TopicId, LeaderEpoch)>,
-    /// The letter without the broker's headers.
+    /// The dead letter without the broker's headers.
     pub(super) record: consumer::Record,
 }
 
@@ -63,8 +63,8 @@ impl DeadLetterRecord {
         Some(Self { group, origin: TopicPartition { topic, partition }, offset, identity, record })
     }
 
-    /// Returns whether the record at the letter's offset is its job. A topic reuses offsets if it
-    /// is recreated, or has lost records.
+    /// Returns whether the record at the dead letter's offset is its job. A topic reuses offsets if
+    /// it is recreated, or has lost records.
     pub(super) fn is_about(&self, record: &consumer::Record, topic: TopicId) -> bool {
         match self.identity {
             Some((id, epoch)) => id == topic && record.leader_epoch <= epoch,
@@ -72,7 +72,7 @@ impl DeadLetterRecord {
         }
     }
 
-    /// Returns whether the broker has copied the job into the letter.
+    /// Returns whether the broker has copied the job into the dead letter.
     pub(super) fn has_content(&self) -> bool {
         let consumer::Record { key, value, headers, .. } = &self.record;
         key.is_some()

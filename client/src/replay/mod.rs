@@ -1,13 +1,13 @@
 //! A replay, which writes the dead letters of a share group back to their topics (KIP-1191).
 //!
-//! A replay works in rounds. Each reads some letters, and then writes their jobs and its new
-//! position in one transaction. A repetition therefore continues exactly where the last round has
-//! ended, and a second replay fences the first.
+//! A job is the original record in a dead letter. A replay reads a batch of dead letters, and then
+//! writes their jobs and its new position in one transaction. A repeated replay therefore continues
+//! exactly after the last committed batch, and a second replay fences the first.
 //!
-//! The position passes a letter of the group only if it was replayed, or if the user has chosen to
-//! [skip failures](Replay::skips_failures).
+//! The position passes a dead letter of the group only if it was replayed, or if the user has
+//! chosen to [skip failures](Replay::skips_failures).
 //!
-//! Anybody who may write to the dead letter topic can forge a letter. A replay therefore writes
+//! Anyone who may write to the dead letter topic can forge a dead letter. A replay therefore writes
 //! only to topics that the group reads.
 
 mod backlog;
@@ -49,10 +49,10 @@ pub struct Replay {
     pub from_start: bool,
     /// True if nothing is written.
     pub is_dry_run: bool,
-    /// The number of replayed letters at which it ends.
+    /// The number of replayed dead letters at which it ends.
     pub replayed_max: usize,
-    /// True if the position passes the letters that cannot be replayed. Otherwise, the replay ends
-    /// before the first one.
+    /// True if the position passes the dead letters that cannot be replayed. Otherwise, the replay
+    /// ends before the first one.
     pub skips_failures: bool,
     /// The number of skipped failures at which it ends, so that the report can name each one.
     pub failures_max: usize,
@@ -61,20 +61,20 @@ pub struct Replay {
     pub announce: fn(&FailedDeadLetter) -> io::Result<()>,
     /// The size of the largest batch that it reads, after decompression. It fails at a larger one.
     pub batch_bytes_max: usize,
-    /// The time after which it reads no more letters.
+    /// The time after which it reads no more dead letters.
     pub deadline: Option<Instant>,
 }
 
-/// The outcome of the rounds that were committed.
+/// The outcome of the batches that were committed.
 #[derive(Clone, Debug, Default)]
 pub struct Report {
-    /// The number of letters that have gone to each topic.
+    /// The number of dead letters that have gone to each topic.
     pub replayed: BTreeMap<TopicName, usize>,
-    /// The number of records that are not letters of the group.
+    /// The number of records that are not dead letters of the group.
     pub skipped: usize,
     /// The number of offsets after the stored position that the dead letter topic no longer has.
     pub deleted: i64,
-    /// The letters that cannot be replayed.
+    /// The dead letters that cannot be replayed.
     pub failures: Vec<FailedDeadLetter>,
     /// The number of offsets that are left; `None` if the replay has not begun.
     pub remaining: Option<i64>,
@@ -82,7 +82,7 @@ pub struct Report {
     pub is_position_stored: bool,
 }
 
-/// A letter that cannot be replayed.
+/// A dead letter that cannot be replayed.
 #[derive(Clone, Debug)]
 pub struct FailedDeadLetter {
     /// Its partition in the dead letter topic.
@@ -94,7 +94,8 @@ pub struct FailedDeadLetter {
 }
 
 impl Replay {
-    /// Replays the letters that exist now. After an error, the report has what was done before it.
+    /// Replays the dead letters that exist now. After an error, the report covers the batches that
+    /// were committed.
     #[boxed]
     pub async fn run(&self, admin: &Admin, report: &mut Report) -> Result<(), Error> {
         self.start(admin, report).await?.replay_all().await
@@ -129,7 +130,7 @@ impl Replay {
 }
 
 impl Report {
-    /// Returns the number of replayed letters.
+    /// Returns the number of replayed dead letters.
     pub fn total(&self) -> usize {
         self.replayed.values().sum()
     }
@@ -158,7 +159,7 @@ pub struct Run<'a> {
 }
 
 impl Run<'_> {
-    /// Replays the letters that existed at the start. If the future is dropped, call
+    /// Replays the dead letters that existed at the start. If the future is dropped, call
     /// [`Run::abort`].
     #[boxed]
     pub async fn replay_all(&mut self) -> Result<(), Error> {
@@ -197,7 +198,7 @@ impl Run<'_> {
         }
     }
 
-    /// Finds the jobs that their topics refuse.
+    /// Commits each entry in its own transaction, to find the jobs that their topics refuse.
     async fn commit_singly(
         &mut self,
         of: &TopicPartition,

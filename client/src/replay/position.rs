@@ -1,9 +1,9 @@
 //! The position of the replays of a share group, which two consumer groups store.
 //!
 //! `GROUP.replay` has the exact position, because it is committed with the jobs. But such offsets
-//! expire after `offsets.retention.minutes`, which is usually long before the letters do. Only a
-//! plain commit can ask for a longer time, and nothing fences such a commit. So it goes to a second
-//! group, `GROUP.replay.kept`, which counts only after the first has expired.
+//! expire after `offsets.retention.minutes`, which is usually long before the dead letters do. Only
+//! a plain commit can ask for a longer time, and nothing fences such a commit. So it goes to a
+//! second group, `GROUP.replay.kept`, which counts only after the first has expired.
 //!
 //! A late commit may reach a new topic with the same name. The metadata of each offset therefore
 //! begins with the id of its topic.
@@ -20,7 +20,7 @@ use crate::error::Error;
 use crate::offsets::{self, Committed, CommittedOffset, Isolation};
 use crate::untrusted::shell_word;
 
-/// The endings of the names of the two groups.
+/// The suffixes of the names of the two groups.
 pub(crate) const POSITION_SUFFIX: &str = ".replay";
 pub(crate) const COPY_SUFFIX: &str = ".replay.kept";
 /// The retention of the copy: a hundred years.
@@ -44,7 +44,7 @@ pub(super) fn at(topic: TopicId, offset: Offset) -> CommittedOffset {
 }
 
 /// Returns the position. Fails if it has expired after an interrupted replay, since the copy would
-/// then repeat letters, and if it belongs to another topic.
+/// then repeat dead letters, and if it belongs to another topic.
 #[boxed]
 pub(super) async fn load(
     admin: &Admin,
@@ -82,7 +82,7 @@ pub(super) async fn load(
     Ok(position)
 }
 
-/// Stores the lasting copy of the position.
+/// Stores the long-lived copy of the position.
 pub(super) async fn store_copy(
     admin: &Admin,
     group: &str,

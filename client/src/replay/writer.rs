@@ -1,4 +1,4 @@
-//! The writer of a replay, which commits jobs together with the position after their letters.
+//! The writer of a replay, which commits jobs together with the position after their dead letters.
 
 use std::time::Duration;
 
@@ -29,7 +29,7 @@ pub(super) struct Writer<'a> {
 impl<'a> Writer<'a> {
     /// Fences any other replay of the group, and aborts its transaction.
     pub(super) async fn fence(admin: &'a Admin, group: &'a str) -> Result<Self, Error> {
-        // A round has at least one job, and a quota can make that one arbitrarily slow.
+        // A batch has at least one job, and a quota can make that one arbitrarily slow.
         let timeout = admin.cluster().options().operation_timeout.clamp(TIMEOUT_MIN, TIMEOUT_MAX);
         let options = ProducerOptions {
             transactional_id: Some(position_group(group)),
@@ -66,8 +66,8 @@ impl<'a> Writer<'a> {
             return self.producer.commit_transaction().await;
         };
         let aborted = self.producer.abort_transaction().await;
-        // Only a refusal lets the replay continue. Any other error says more than that of the
-        // abort.
+        // Only a refusal lets the replay continue. Any other error is more informative than that of
+        // the abort.
         Err(aborted.err().filter(|_| is_refusal(&error)).unwrap_or(error))
     }
 

@@ -167,7 +167,7 @@ impl ShareConsumer {
     ///
     /// # Errors
     ///
-    /// Fails if the cluster refuses the group or a topic for good, or if a batch is damaged.
+    /// Fails if the cluster refuses the group or a topic permanently, or if a batch is damaged.
     /// Temporary failures are retried.
     #[boxed]
     pub async fn poll(&mut self, max_wait: Duration) -> Result<Vec<Delivery>, Error> {
@@ -206,7 +206,7 @@ impl ShareConsumer {
         }
     }
 
-    /// Notes the acknowledgement on a record.
+    /// Records the acknowledgement of a record. The next request to its leader sends it.
     pub fn acknowledge(&mut self, delivery: &Delivery, acknowledge_type: AcknowledgeType) {
         let Record { partition, offset, .. } = &delivery.record;
         self.sessions.entry(delivery.leader).or_default().record_acknowledgement(
@@ -256,7 +256,8 @@ impl ShareConsumer {
         }
     }
 
-    /// Sends a request to each leader that has none in flight, if it has anything to say.
+    /// Sends a request to each leader that has none in flight, if there is anything to fetch or
+    /// acknowledge.
     fn send(&mut self, purpose: Purpose) {
         let view = self.cluster.view();
         let mut wanted = BTreeMap::<NodeId, BTreeMap<TopicIdPartition, TopicPartition>>::new();
@@ -289,7 +290,7 @@ impl ShareConsumer {
         }
     }
 
-    /// Takes in a response. Returns the first failure of its acknowledgements.
+    /// Handles a response. Returns the first failure of its acknowledgements.
     fn finish(&mut self, mut exchange: Exchange) -> Option<Error> {
         let session = self.sessions.entry(exchange.leader).or_default();
         for error in session.finish(&mut exchange, &mut self.received) {

@@ -48,7 +48,7 @@ pub(super) struct Request {
     outcomes: BTreeMap<TopicIdPartition, Outcome>,
 }
 
-/// The end of a request.
+/// A completed request, with its response.
 pub(super) struct Exchange {
     pub(super) leader: NodeId,
     pub(super) outcomes: BTreeMap<TopicIdPartition, Outcome>,
@@ -90,7 +90,7 @@ impl Session {
             && (purpose != Purpose::Close || has_ended)
     }
 
-    /// Returns the next request, unless one is in flight or there is nothing to say. `wanted` has
+    /// Returns the next request, unless one is in flight or there is nothing to send. `wanted` has
     /// the partitions to fetch.
     pub(super) fn next_request(
         &mut self,
@@ -150,7 +150,7 @@ impl Session {
         Some(Request { body, fetches, outcomes })
     }
 
-    /// Takes in a response: fills in the outcomes, and adds the records to `received`. Returns the
+    /// Handles a response: fills in the outcomes, and adds the records to `received`. Returns the
     /// failures of the fetch.
     pub(super) fn finish(
         &mut self,

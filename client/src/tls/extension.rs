@@ -1,4 +1,4 @@
-//! An extension of a certificate, and what Java's validator makes of it.
+//! An extension of a certificate, and Java's rules for it.
 
 use super::der::{content, items};
 

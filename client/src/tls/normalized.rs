@@ -1,13 +1,13 @@
-//! Stand-ins: copies of certificates in the form that rustls accepts.
+//! Normalized certificates: copies in the form that rustls accepts.
 //!
 //! Unlike Java, rustls rejects a certificate of version 1, a peer's own certificate that is marked
 //! as an authority, and a chain in which any extended key usage does not name the peer's role. It
-//! has no options for that, so it validates a chain of stand-ins instead. A stand-in has version 3
-//! and only the extensions that rustls is to enforce; [`Original`] checks the others. Its subject,
-//! issuer, key and dates are unchanged.
+//! has no options for that, so it validates a chain of normalized copies instead. A copy has
+//! version 3 and only the extensions that rustls is to enforce; [`Original`] checks the others. Its
+//! subject, issuer, key and dates are unchanged.
 //!
-//! Nobody has signed a stand-in. It carries the whole original in place of a signature, and
-//! [`OfOriginal`] verifies the signature of that. Only this module creates stand-ins, so the two
+//! A copy has no signature of its own. It carries the whole original in place of a signature, and
+//! [`OfOriginal`] verifies the signature of that. Only this module creates the copies, so the two
 //! always belong together.
 
 use rustls::client::verify_server_cert_signed_by_trust_anchor;
@@ -30,14 +30,14 @@ pub(super) const CLIENT_AUTH: Id = &[6, 8, 43, 6, 1, 5, 5, 7, 3, 2];
 /// Java's limit for the issuers that a peer may send, after its own certificate.
 const ISSUERS_MAX: usize = 9;
 /// Limits the issuers with one subject. rustls tries every order of them before it checks a
-/// signature, so a stranger could otherwise keep a thread busy for seconds.
+/// signature, so an unauthenticated peer could otherwise keep a thread busy for seconds.
 const SAME_SUBJECT_MAX: usize = 3;
 
 /// The first byte of a bit string that consists of whole bytes.
 const NO_UNUSED_BITS: &[u8] = &[0];
 const EXTENSIONS: Tag = Tag::ContextSpecific { constructed: true, number: TagNumber(3) };
 
-/// Returns the stand-in of a peer's own certificate, for checking its key and its host name.
+/// Returns the normalized copy of a peer's own certificate, for checking its key and its host name.
 pub(super) fn of_peer(own: &[u8]) -> Result<CertificateDer<'static>, CertificateError> {
     let normalized =
         Original::parse(own).and_then(|original| keeping(&original, &[ALTERNATIVE_NAMES]));
@@ -75,7 +75,7 @@ pub(super) fn verify_chain(
     if own.allows(purpose) { Ok(()) } else { Err(CertificateError::InvalidPurpose.into()) }
 }
 
-/// Returns the stand-ins of the certificates that may be part of a chain.
+/// Returns the normalized copies of the certificates that may be part of a chain.
 fn of_issuers(sent: &[CertificateDer<'_>]) -> Result<Vec<CertificateDer<'static>>, Error> {
     if sent.len() > ISSUERS_MAX {
         let why =
@@ -93,14 +93,14 @@ fn of_issuers(sent: &[CertificateDer<'_>]) -> Result<Vec<CertificateDer<'static>
     Ok(issuers.iter().filter_map(|issuer| keeping(issuer, &kept)).collect())
 }
 
-/// Returns a stand-in with only these extensions of the original.
+/// Returns a normalized copy with only these extensions of the original.
 fn keeping(original: &Original<'_>, ids: &[Id]) -> Option<CertificateDer<'static>> {
     let kept = original.extensions.iter().filter(|extension| ids.contains(&extension.id));
     let kept: Vec<&[u8]> = kept.map(|extension| extension.whole).collect();
     with_extensions(original, &kept)
 }
 
-/// Returns a stand-in whose alternative names are all those that name constraints apply to.
+/// Returns a normalized copy whose alternative names are all those that name constraints apply to.
 fn with_constrained_names(original: &Original<'_>) -> Option<CertificateDer<'static>> {
     let names = original.constrained_names()?;
     if names.is_empty() {
@@ -124,7 +124,7 @@ fn with_extensions(
         .map(CertificateDer::from)
 }
 
-/// An algorithm that verifies the original in the signature of a stand-in.
+/// An algorithm that verifies the original in the signature of a normalized copy.
 #[derive(Debug)]
 struct OfOriginal(&'static dyn SignatureVerificationAlgorithm);
 

@@ -1,4 +1,4 @@
-//! An original: a certificate as a peer has sent it.
+//! A certificate as a peer has sent it, before it is normalized for rustls.
 
 use std::collections::BTreeSet;
 

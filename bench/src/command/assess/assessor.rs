@@ -1,4 +1,4 @@
-//! The examiner: runs the trials of one cluster, and draws the conclusions.
+//! The assessor, which runs the trials of one cluster and evaluates them.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -25,7 +25,7 @@ use crate::quantity::Rate;
 use crate::result::document;
 use crate::screen::Progress;
 
-/// The most trials of a search, including those that are repeated.
+/// The maximum number of trials in a search, including those that are repeated.
 const STEPS_MAX: usize = 14;
 /// The share of the time that the search takes. The trial at half of the rate takes the rest.
 const SEARCH_SHARE: f64 = 0.75;
@@ -37,7 +37,7 @@ const TIMEOUT: Duration = Duration::from_secs(45);
 /// it.
 const CREATION_WAIT: Duration = Duration::from_secs(5);
 const PARTITIONS_PER_BROKER: usize = 4;
-/// The most bytes that a record takes on disk beside its value: the header of a batch, and its own.
+/// The maximum overhead of a record on disk: a batch header and the record's own fields.
 const RECORD_OVERHEAD: f64 = 72.0;
 
 /// The assessment of one cluster, in progress.
@@ -51,7 +51,7 @@ pub(super) struct Assessor<'a> {
     template: Plan,
     environment: Environment,
     setup: Setup,
-    /// The latest survey.
+    /// The latest snapshot.
     snapshot: BrokerSnapshot,
     /// The brokers that have led a partition.
     leaders: BTreeSet<NodeId>,
@@ -64,7 +64,7 @@ pub(super) struct Assessor<'a> {
 }
 
 impl<'a> Assessor<'a> {
-    /// Connects to a cluster. Fails if it has no room for a test.
+    /// Connects to a cluster. Fails if its disks are too full for a test.
     pub(super) async fn connect(
         arguments: &'a Assess,
         brokers: &BrokerArgs,
@@ -155,7 +155,7 @@ impl<'a> Assessor<'a> {
         let mut last = None;
         let mut had_second_chance = false;
         while self.steps.len() < STEPS_MAX && self.record_counts.errors == 0 {
-            // A trial that lacks room is shortened, but only to a third.
+            // A trial that lacks disk space is shortened, but only to a third.
             search.stay_below(self.records_max()? / (length / 3).max(TRIAL_MIN).as_secs_f64());
             let Some(rate) = search.next() else { break };
             let done = share * self.steps.len() as f64;
@@ -168,7 +168,7 @@ impl<'a> Assessor<'a> {
                 TrialStatus::Sustained | TrialStatus::NotReached | TrialStatus::TooSlow
                     if trial.is_disturbed => {}
                 TrialStatus::Sustained => search.record(rate, true),
-                // One pause of a broker should not end the climb far below the limit.
+                // One pause of a broker should not end the search far below the limit.
                 TrialStatus::TooSlow if self.missed.is_empty() && !had_second_chance => {
                     had_second_chance = true;
                 }
@@ -219,13 +219,13 @@ impl<'a> Assessor<'a> {
         let trial =
             Trial::evaluate(plan, measured, [&before, &self.snapshot], self.arguments.p99.0);
         self.record_counts.add(&trial.outcome);
-        // Let a quota recover, or the next trial would pay for this one.
+        // Let a quota recover, or the next trial would be throttled for this one.
         tokio::time::sleep(self.snapshot.throttled_since(&before).min(length)).await;
         self.replace_snapshot(BrokerSnapshot::of(&self.session.cluster).await?);
         Ok(trial)
     }
 
-    /// Notes the brokers that have disappeared since the previous survey, and returns that one.
+    /// Records the brokers that have disappeared since the previous snapshot, and returns that one.
     fn replace_snapshot(&mut self, snapshot: BrokerSnapshot) -> BrokerSnapshot {
         self.lost.extend(self.snapshot.brokers.difference(&snapshot.brokers));
         std::mem::replace(&mut self.snapshot, snapshot)
@@ -246,7 +246,7 @@ impl<'a> Assessor<'a> {
         }
     }
 
-    /// Runs a plan, and then surveys the brokers.
+    /// Runs a plan, and then takes a snapshot of the brokers.
     async fn measure(
         &mut self,
         plan: &Plan,

@@ -3,8 +3,8 @@
 //! An [`Assessor`] searches for the highest sustainable rate, and then measures the latencies at
 //! half of it. Each rate is a [`Trial`](trial::Trial) with readers, on a
 //! [`ScratchTopic`](scratch_topic::ScratchTopic) of its own. A
-//! [`BrokerSnapshot`](snapshot::BrokerSnapshot) of the brokers tells how much it may write, and
-//! what held it back.
+//! [`BrokerSnapshot`](snapshot::BrokerSnapshot) of the brokers shows how much it may write, and
+//! what limited it.
 
 mod assessor;
 mod scratch_topic;
@@ -31,7 +31,7 @@ use assessor::Assessor;
 /// The note for a comparison of a cluster with itself.
 const SAME_TARGET: &str = "Both names lead to the same brokers, so any difference is noise.";
 
-/// The arguments.
+/// The arguments of `sapwood bench` without a command.
 #[derive(Debug, Args)]
 pub(super) struct Assess {
     /// Test a second cluster with the same load, and show both side by side

@@ -1,4 +1,4 @@
-//! A survey: the state of the brokers between two trials.
+//! A snapshot: the state of the brokers between two trials.
 //!
 //! Everything in it is optional. A broker may be down, may not be Sapwood, or may not let this user
 //! see its disks.
@@ -63,7 +63,7 @@ impl BrokerSnapshot {
     ///
     /// That is at most a quarter of the space below `usage_max_percent`, from which a broker
     /// deletes the records of other topics. The rest is for their growth, and for the space that
-    /// segments reserve. A disk that is already fuller has no room, unless the user gives an
+    /// segments reserve. A disk that is already fuller is not used, unless the user gives an
     /// amount, which may then take up to half of the free space.
     pub(super) fn space(&self, given: Option<u64>, usage_max_percent: u64) -> Result<u64, Failure> {
         let usable_space = |(broker, dir): &(NodeId, LogDir)| {
@@ -89,7 +89,7 @@ impl BrokerSnapshot {
                     None => "free some space, or accept that risk with --space 256MiB",
                     Some(_) => "free some space",
                 };
-                Err(Failure::failed(format!("broker {broker} has no room for a load test"))
+                Err(Failure::failed(format!("broker {broker} has too little disk space for a load test"))
                     .because(format!(
                         "{free} of {total} is free, and a disk that is over {usage_max_percent}% full may cost other topics their records"
                     ))
@@ -98,14 +98,14 @@ impl BrokerSnapshot {
         }
     }
 
-    /// Returns the longest time for which a broker has throttled us since an earlier survey.
+    /// Returns the longest time for which a broker has throttled us since an earlier snapshot.
     pub(super) fn throttled_since(&self, before: &Self) -> Duration {
         let more =
             |(id, now): (&NodeId, &i64)| u64::try_from(now - before.throttled_ms.get(id)?).ok();
         Duration::from_millis(self.throttled_ms.iter().filter_map(more).max().unwrap_or(0))
     }
 
-    /// Returns the broker whose disk was slowest since an earlier survey, and the share of that
+    /// Returns the broker whose disk was slowest since an earlier snapshot, and the share of that
     /// time in which records waited for it.
     pub(super) fn slowest_disk_since(&self, before: &Self) -> Option<(NodeId, f64)> {
         // The average still holds this much of its earlier value.

@@ -1,4 +1,4 @@
-//! The grade of a run at a fixed rate: whether the cluster sustained it.
+//! The status of a trial, which says whether the cluster sustained its rate.
 
 use std::fmt;
 use std::time::Duration;
@@ -8,7 +8,7 @@ use crate::measure::Stats;
 /// The fraction of the target rate that must be reached.
 const REACHED: f64 = 0.98;
 
-/// The grade of a run.
+/// The status of a trial.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum TrialStatus {
     /// The cluster kept up, within the limit for the latency.
@@ -24,7 +24,8 @@ pub(super) enum TrialStatus {
 }
 
 impl TrialStatus {
-    /// Grades a run that aimed at `rate`. If it has readers, the limit applies to them too.
+    /// Returns the status of a run that aimed at `rate`. If it has readers, the limit applies to
+    /// them too.
     pub(super) fn of(rate: f64, reached: f64, stats: &Stats, p99_limit: Duration) -> Self {
         if let Some(error) = stats.errors.keys().next() {
             Self::Failed(error.clone())

@@ -21,12 +21,12 @@ pub(super) struct Trial {
     pub(super) outcome: Outcome,
     pub(super) status: TrialStatus,
     pub(super) evidence: Evidence,
-    /// True if a broker came or went meanwhile, so that the latencies are those of a failover.
+    /// True if a broker joined or left meanwhile, so that the latencies are those of a failover.
     pub(super) is_disturbed: bool,
 }
 
 impl Trial {
-    /// Judges a run by its outcome, and by the surveys before and after it.
+    /// Evaluates a run by its outcome, and by the snapshots before and after it.
     pub(super) fn evaluate(
         plan: Plan,
         (mut outcome, load): (Outcome, Load),

@@ -67,7 +67,7 @@ fn writing_plan() -> Plan {
     Plan { writing: Some(writing), duration: Some(seconds(60)), ..plan() }
 }
 
-/// Returns the monitor of a run with one lane, whose measurements the test provides.
+/// Returns the monitor of a run with one shard, whose measurements the test provides.
 fn monitor(plan: &Plan) -> RunMonitor<'_> {
     let control = Arc::default();
     let (done, _) = mpsc::channel(1);

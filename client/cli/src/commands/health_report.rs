@@ -23,7 +23,8 @@ const SEE_DOCTOR: &str = "`sapwood doctor` checks everything.";
 /// The advice for a broker whose report is missing.
 pub(super) const SEE_HEALTH: &str = "`sapwood cluster health` checks each broker.";
 
-/// Judges the cluster and its pipelines. A request that fails becomes a finding.
+/// Returns the health report of the cluster and its pipelines. A request that fails becomes a
+/// finding.
 ///
 /// It costs one request for the metadata of all topics, two small ones, and one to each broker,
 /// which responds from its memory.
@@ -90,7 +91,7 @@ impl Collected {
         all
     }
 
-    /// Accounts for the live brokers that were not asked, because they are unreachable.
+    /// Records the live brokers that were not asked, because they are unreachable.
     pub(super) fn within(mut self, snapshot: &ClusterSnapshot) -> Self {
         self.facts.are_complete &= snapshot.unreachable.is_empty();
         self

@@ -1,5 +1,5 @@
-//! Surveys a cluster for the planners: its brokers with their free space, and its partitions with
-//! their sizes.
+//! Collects the inventory of a cluster for the planners: its brokers with their free space, and its
+//! partitions with their sizes.
 
 use std::collections::BTreeMap;
 

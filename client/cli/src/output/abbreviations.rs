@@ -16,7 +16,8 @@ pub(super) fn abbreviations<'a>(
     let (long, fitting): (Vec<&str>, Vec<&str>) =
         names.iter().partition(|name| text_width(name) > width);
     let mut tried = Vec::from_iter(fitting.into_iter().map(|name| (name.to_owned(), name)));
-    // Names count as alike if they differ only next to the cut, where a reader would miss it.
+    // Names count as alike if they differ only next to the omitted part, where a reader would miss
+    // it.
     let ends = long.into_iter().map(|name| (without_middle(name, width * 2 / 3), name));
     for alike in grouped(ends).into_values() {
         match alike[..] {

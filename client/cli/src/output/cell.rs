@@ -63,8 +63,8 @@ impl Cell {
         Self { on_terminal: Some(text.into()), ..self }
     }
 
-    /// Sets the tone, for a condition that the text does not reveal. States get theirs by
-    /// themselves.
+    /// Sets the tone, for a condition that the text does not reveal. The tones of states are chosen
+    /// automatically.
     pub fn toned(self, tone: Option<Tone>) -> Self {
         Self { tone, ..self }
     }

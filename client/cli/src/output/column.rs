@@ -51,7 +51,7 @@ impl Column {
         Self { rank: Rank::Essential, ..self }
     }
 
-    /// Shows the column on a terminal only if there is room to spare.
+    /// Shows the column on a terminal only if there is spare width.
     pub const fn minor(self) -> Self {
         Self { rank: Rank::Minor, ..self }
     }

@@ -1,4 +1,4 @@
-//! The last defence of a terminal against names with control characters.
+//! Escaping of control characters, which protects the terminal from untrusted names.
 
 use std::io::{self, Write};
 

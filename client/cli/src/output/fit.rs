@@ -1,4 +1,4 @@
-//! The fit of a table: the columns that a terminal has room for, and their widths.
+//! Fitting a table to a terminal: the choice of its columns, and their widths.
 
 /// The spaces between columns.
 pub(super) const GAP: usize = 2;
@@ -8,7 +8,7 @@ const COMFORTABLE: usize = 30;
 /// A minor column is hidden rather than squeezing others below this width.
 const GENEROUS: usize = 50;
 
-/// The claim of a column to room, the strongest first.
+/// The priority of a column, the highest first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Rank {
     /// The table is useless without it.
@@ -21,7 +21,7 @@ pub(super) enum Rank {
     Blank,
 }
 
-/// The room that a column needs.
+/// The width that a column needs.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct WidthRequirement {
     pub(super) rank: Rank,

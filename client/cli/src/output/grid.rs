@@ -1,4 +1,4 @@
-//! Grids: the readings of a listing, laid out in columns of given widths.
+//! Grids: the terminal cells of a listing, laid out in columns of given widths.
 
 use std::collections::BTreeSet;
 use std::io::{self, Write};
@@ -17,7 +17,7 @@ const RIGID_MAX: usize = 21;
 /// The width to which longer names are shortened at most.
 const NAME_MIN: usize = 16;
 
-/// The columns of a listing, each with a reading for every row.
+/// The columns of a listing, each with a cell for every row.
 #[derive(Debug)]
 pub(super) struct Grid {
     pub(super) columns: Vec<(Column, Vec<TerminalCell>)>,
@@ -25,7 +25,7 @@ pub(super) struct Grid {
 }
 
 impl Grid {
-    /// Reads a listing, with or without the columns of `--output wide`.
+    /// Formats a listing, with or without the columns of `--output wide`.
     pub(super) fn of(listing: &Listing, is_wide: bool) -> Self {
         let shown =
             listing.columns.iter().enumerate().filter(|(_, column)| is_wide || !column.is_wide);
@@ -39,7 +39,8 @@ impl Grid {
         Self { columns: columns.collect(), row_count: listing.rows.len() }
     }
 
-    /// Returns the room that each column needs. If `is_whole`, no value may be hidden or shortened.
+    /// Returns the width that each column needs. If `is_whole`, no value may be hidden or
+    /// shortened.
     pub(super) fn requirements(&self, is_whole: bool) -> Vec<WidthRequirement> {
         self.columns
             .iter()

@@ -142,7 +142,8 @@ pub fn yaml(out: &mut (dyn Write + Send), value: &impl Serialize) -> io::Result<
     out.write_all(crate::yaml::write(&serde_json::to_value(value)?).as_bytes())
 }
 
-/// Prints CSV in one write, because [`Escaping`] cannot judge half a character.
+/// Prints CSV in one write, because [`Escaping`] cannot check a character that is split between
+/// writes.
 fn write_csv(out: &mut (dyn Write + Send), csv: csv::Writer<Vec<u8>>) -> io::Result<()> {
     out.write_all(&csv.into_inner().map_err(csv::IntoInnerError::into_error)?)?;
     out.flush()

@@ -1,8 +1,8 @@
-//! Paint: colours that pass through [`Escaping`](super::Escaping), and that a name cannot forge.
+//! Colours that pass through [`Escaping`](super::Escaping), and that a name cannot forge.
 //!
-//! Each colour code follows a seal, which is random for each process. `Escaping` removes the seal,
-//! and lets only the code behind it through. The seal is a control string that terminals ignore, so
-//! painted text also looks right if it is written to a terminal directly.
+//! Each colour code follows a nonce, which is random for each process. `Escaping` removes the
+//! nonce, and lets only the code behind it through. The nonce is a control string that terminals
+//! ignore, so painted text also looks right if it is written to a terminal directly.
 
 use std::sync::LazyLock;
 
@@ -57,7 +57,7 @@ pub(super) fn painted(tone: Tone, text: &str) -> String {
     format!("{nonce}\x1b[{begin}m{text}{nonce}\x1b[{end}m", nonce = *NONCE)
 }
 
-/// Splits text into runs. Each has a colour code, which may be empty, and the text behind it.
+/// Splits text into spans. Each has a colour code, which may be empty, and the text behind it.
 pub(super) fn spans(text: &str) -> impl Iterator<Item = (&str, &str)> {
     text.split(NONCE.as_str()).enumerate().map(|(at, span)| {
         let code_end = if at == 0 { 0 } else { span.find('m').map_or(0, |last| last + 1) };
@@ -65,7 +65,7 @@ pub(super) fn spans(text: &str) -> impl Iterator<Item = (&str, &str)> {
     })
 }
 
-/// Returns a colour code from [`spans`] with its seal.
+/// Returns a colour code from [`spans`] with its nonce.
 pub(super) fn with_nonce(code: &str) -> String {
     if code.is_empty() { String::new() } else { format!("{}{code}", *NONCE) }
 }

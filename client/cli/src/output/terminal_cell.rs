@@ -1,4 +1,4 @@
-//! Readings: cells as a terminal shows them, with units and tones.
+//! Cells as a terminal shows them, with units and tones.
 //!
 //! The key of a field ends with its unit, for programs. A terminal moves the unit into the cell.
 
@@ -19,12 +19,12 @@ pub(super) struct TerminalCell {
     /// The text, without control characters.
     pub(super) text: String,
     pub(super) tone: Option<Tone>,
-    /// True for a number, a time or a list of numbers, which must not be cut.
+    /// True for a number, a time or a list of numbers, which must not be shortened.
     pub(super) is_number: bool,
 }
 
 impl TerminalCell {
-    /// Reads the cell of the field with this key.
+    /// Formats the cell of the field with this key.
     pub(super) fn of(key: &str, cell: &Cell) -> Self {
         let text = cell.own_terminal_text().map(str::to_owned);
         let text =
@@ -41,7 +41,7 @@ impl TerminalCell {
         matches!(self.tone, Some(Tone::Warning | Tone::Bad))
     }
 
-    /// Returns whether the cell has nothing to tell.
+    /// Returns whether the cell has no value to show.
     pub(super) fn is_blank(&self) -> bool {
         matches!(self.text.as_str(), "-" | "") && !self.is_alarming()
     }

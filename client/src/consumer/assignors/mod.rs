@@ -17,7 +17,7 @@ pub enum Assignor {
     /// Assigns consecutive partitions of each topic to each member, so partition 3 of two topics
     /// goes to the same member.
     Range,
-    /// Assigns all partitions in turn.
+    /// Assigns all partitions in round-robin order.
     RoundRobin,
     /// Balances the partitions with as few moves as possible, while members continue to consume
     /// (KIP-429).

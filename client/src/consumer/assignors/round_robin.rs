@@ -1,4 +1,4 @@
-//! The round-robin assignor, which assigns all partitions in turn.
+//! The round-robin assignor, which assigns each partition to the next member.
 
 use std::collections::BTreeMap;
 

@@ -110,15 +110,15 @@ impl Transaction {
         }
     }
 
-    /// Notes that a request is about to register the transaction with the coordinator. Returns the
-    /// identity for the request.
+    /// Records that a request is about to register the transaction with the coordinator. Returns
+    /// the identity for the request.
     pub(super) fn touch(&mut self) -> Result<Session, Error> {
         self.check_accepts_records()?;
         self.is_started = true;
         Ok(self.session.expect("a transaction begins after init_transactions"))
     }
 
-    /// Notes that records are being sent, or that partitions are being added to the transaction.
+    /// Records that batches are being sent, or that partitions are being added to the transaction.
     pub(in crate::producer) fn record_sent(&mut self) {
         self.is_started = true;
     }
@@ -189,7 +189,7 @@ impl Transaction {
         Err(error)
     }
 
-    /// Notes that part of the transaction is lost, so that it cannot be committed. Only the first
+    /// Records that part of the transaction is lost, so that it cannot be committed. Only the first
     /// error is kept.
     pub(super) fn record_failure(&mut self, error: &Error) {
         let (Phase::Open(failure) | Phase::Closed(failure)) = &mut self.phase else { return };
@@ -221,7 +221,7 @@ impl Transaction {
         self.session.is_some_and(adds_itself) || self.partitions.contains(partition)
     }
 
-    /// Notes partitions that the coordinator has added to the transaction.
+    /// Records the partitions that the coordinator has added to the transaction.
     pub(in crate::producer) fn added(&mut self, partitions: Vec<TopicPartition>) {
         self.partitions.extend(partitions);
     }

@@ -47,8 +47,8 @@ fn doctor_distinguishes_bad_certificates_wrong_passwords_and_missing_permissions
     let right = doctor(&ours, "hers");
     assert!(right.contains("sapwood acl create --allow USER --cluster"), "{right}");
     let rows: Vec<serde_json::Value> = serde_json::from_str(&right).expect("a list");
-    let rights = rows.iter().find(|row| row["check"] == "rights").expect("a finding");
-    assert_eq!(rights["status"], "warning", "a missing permission is not a cluster error");
+    let denial = rows.iter().find(|row| row["check"] == "permissions").expect("a finding");
+    assert_eq!(denial["status"], "warning", "a missing permission is not a cluster error");
 }
 
 /// Previously, the advice was to start the broker.

@@ -4,7 +4,7 @@ use clap::Args;
 use client::admin::{AclFilter, PatternFilter};
 use protocol::acl::{CLUSTER_NAME, PatternType, ResourceType};
 
-/// The arguments.
+/// The flags that select resources.
 #[derive(Clone, Debug, Args)]
 pub(super) struct ResourceArgs {
     /// Topic; * for all topics

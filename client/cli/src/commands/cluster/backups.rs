@@ -1,4 +1,5 @@
-//! `sapwood cluster backups`: lists the backups in the object store, and decides whose store it is.
+//! `sapwood cluster backups`: lists the backups in the object store, and claims or discards those
+//! of other clusters.
 
 use std::collections::BTreeSet;
 use std::io::Write;
@@ -17,7 +18,7 @@ use crate::confirm::ConfirmArgs;
 use crate::failure::Failure;
 use crate::output::{Cell, Column, Listing, OutputArgs, counted, shortened, size};
 
-/// The arguments. Without a subcommand, it lists the backups.
+/// The arguments of `sapwood cluster backups`. Without a subcommand, it lists the backups.
 #[derive(Debug, Args)]
 #[command(args_conflicts_with_subcommands = true)]
 pub struct Backups {

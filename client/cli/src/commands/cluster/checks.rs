@@ -225,7 +225,7 @@ async fn disks(admin: &Admin, snapshot: &ClusterSnapshot) -> Check {
     let admin = probes::prober(admin);
     let requests: Vec<_> = snapshot.responding().map(|one| disks_of(&admin, one.id)).collect();
     let problems = join_all(requests).await.concat();
-    Check { name: "log directories work and have room", problems }
+    Check { name: "log directories work and have space", problems }
 }
 
 async fn disks_of(admin: &Admin, id: NodeId) -> Vec<String> {

@@ -69,7 +69,7 @@ impl Health {
         cluster: &mut Cluster,
         out: &mut (dyn Write + Send),
     ) -> Result<(usize, usize), Failure> {
-        // Each round has new connections, since an open connection does not show that its broker
+        // Each check has new connections, since an open connection does not show that its broker
         // still responds.
         let admin = responsive_admin(cluster).await;
         *cluster = admin.cluster().clone();

@@ -19,7 +19,7 @@ use crate::output::{Cell, Column, Listing, OutputArgs, Page, counted, size};
 use crate::terminal;
 use crate::watch::WatchArgs;
 
-/// The arguments. Without a subcommand, it lists the moves.
+/// The arguments of `sapwood cluster moves`. Without a subcommand, it lists the moves.
 #[derive(Debug, Args)]
 #[command(args_conflicts_with_subcommands = true)]
 pub struct Moves {

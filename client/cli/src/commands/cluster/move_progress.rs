@@ -54,7 +54,7 @@ impl Moving {
         }))
     }
 
-    /// Lists the moves in a survey.
+    /// Lists the moves in an inventory.
     pub(super) fn among(inventory: &ClusterInventory) -> Vec<Self> {
         let sizes = inventory.sizes();
         let mut replicas = BTreeMap::new();
@@ -107,7 +107,7 @@ impl Moving {
 /// its disks (`true`).
 type CopyGroup = (NodeId, bool);
 
-/// The size of each partition in each lane, and the bytes that are left to copy.
+/// The size of each partition in each copy group, and the bytes that are left to copy.
 type Sample = BTreeMap<CopyGroup, BTreeMap<TopicPartition, (u64, u64)>>;
 
 /// Estimates the time left from successive samples.
@@ -116,7 +116,7 @@ pub(super) struct Estimator {
     samples: VecDeque<(Instant, Sample)>,
 }
 
-/// The prospects of the moves.
+/// An estimate of the time that the moves need.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Estimate {
     /// They need about this long.
@@ -131,7 +131,7 @@ pub(super) enum Estimate {
 }
 
 impl Estimator {
-    /// Adds a sample, and returns the outlook of the slowest broker.
+    /// Adds a sample, and returns the estimate for the slowest broker.
     pub(super) fn update(
         &mut self,
         now: Instant,
@@ -190,7 +190,7 @@ fn estimate(
 }
 
 impl Estimate {
-    /// Describes the outlook, with a remedy if the moves cannot finish.
+    /// Describes the estimate, with a remedy if the moves cannot finish.
     pub(super) fn text(self) -> String {
         match self {
             Self::Left(left) => format!(
@@ -234,7 +234,7 @@ mod tests {
 
     use super::*;
 
-    /// Returns the outlook after samples of (second, size, copied bytes), with a throttle of 100
+    /// Returns the estimate after samples of (second, size, copied bytes), with a throttle of 100
     /// bytes per second.
     fn after(samples: &[(u64, u64, u64)]) -> Option<Estimate> {
         let mut estimator = Estimator::default();

@@ -155,7 +155,7 @@ impl Drain {
         let is_draining =
             |path: &str| self.log_dirs.iter().any(|named| Path::new(named) == Path::new(path));
         plan.drain_disks(id, is_draining).map_err(|stuck| {
-            refused().because(format!("no other open log directory of the broker has room for {stuck}")).advise(format!(
+            refused().because(format!("no other open log directory of the broker has space for {stuck}")).advise(format!(
                 "add or uncordon a log directory, free disk space, or empty the whole broker with `sapwood cluster drain {id}`"
             ))
         })?;
@@ -196,7 +196,8 @@ async fn close(
         Ok(()) => {
             writeln!(out, "cordoned broker {id}; `sapwood cluster uncordon {id}` reopens it")?
         }
-        // Older Kafka brokers have no cordons, and the user may lack the right to change settings.
+        // Older Kafka brokers have no cordons, and the user may lack the permission to change
+        // settings.
         Err(error) if error.code().is_some() => {
             terminal::print_note(format!(
                 "warning: broker {id} may still get new replicas: {error}"

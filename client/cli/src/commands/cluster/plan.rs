@@ -42,7 +42,7 @@ const WRITE_AMPLIFICATION: f64 = 3.0;
 const SYNCS_PER_SECOND: f64 = 1000.0;
 /// The interval at which a checkpoint syncs each replica that has new records.
 const CHECKPOINT_SECONDS: f64 = 20.0;
-/// That takes up to four writes.
+/// Such a sync takes up to four writes.
 const CHECKPOINT_WRITES_PER_SECOND: f64 = 4.0 / CHECKPOINT_SECONDS;
 /// The largest write that cloud volumes count as one operation.
 const WRITE_BYTES: f64 = 256.0 * 1024.0;

@@ -1,8 +1,8 @@
-//! The survey of a cluster: its metadata, compared with the brokers that actually respond.
+//! A snapshot of a cluster: its metadata, compared with the brokers that actually respond.
 //!
 //! Only the active controller changes the metadata. Without one, a broker keeps describing the
 //! cluster as it was before the failure, with dead brokers as leaders and in-sync replicas. The
-//! survey then counts the brokers that do not respond as down.
+//! snapshot then counts the brokers that do not respond as down.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -58,7 +58,7 @@ pub(crate) struct Unreachable {
 }
 
 impl ClusterSnapshot {
-    /// Surveys the cluster. Fails only if no broker returns the metadata.
+    /// Takes a snapshot of the cluster. Fails only if no broker returns the metadata.
     pub(crate) async fn of(admin: &Admin) -> Result<Self, Error> {
         let view = admin.cluster().refresh(TopicSelection::All).await?;
         let partitions = view.topics.values().flat_map(|topic| &topic.partitions);
@@ -70,7 +70,7 @@ impl ClusterSnapshot {
         );
         // The quorum is described last: it has had time to notice the brokers that did not respond.
         let (described, quorum) = tokio::join!(admin.describe_cluster(), admin.quorum());
-        // A broker that is cut off omits itself from its Metadata responses.
+        // An isolated broker omits itself from its Metadata responses.
         let registered = described.iter().flat_map(|cluster| &cluster.brokers).map(|one| &one.id);
         let brokers: BTreeSet<NodeId> = view.brokers.keys().chain(registered).copied().collect();
         let fenced = described
@@ -237,7 +237,7 @@ fn lacks_controller(failures: &[PeerFailure]) -> bool {
 }
 
 /// Returns a new client that begins with a broker that responds and, if there is one, that reaches
-/// the active controller. A broker that is cut off describes the cluster as it was before.
+/// the active controller. An isolated broker describes the cluster as it was before.
 pub(crate) async fn responsive_admin(cluster: &Cluster) -> Admin {
     let admin = first_responding(cluster).await;
     let Ok(connection) = admin.cluster().any().await else { return admin };

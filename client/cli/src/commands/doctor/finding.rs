@@ -7,7 +7,7 @@ use client::warnings::Warning;
 pub(super) const PASSED: &str = "yes";
 
 /// The name of the finding that the user may not inspect the cluster.
-pub(super) const PERMISSIONS: &str = "rights";
+pub(super) const PERMISSIONS: &str = "permissions";
 
 /// The status of a check, in order of severity.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -73,7 +73,7 @@ fn paragraph(finding: &Finding) -> String {
     format!("{label}{text}{}", advice.unwrap_or_default())
 }
 
-/// Colours each command in backticks, and keeps it in one piece so that it can be copied.
+/// Colours each command in backticks, and keeps it on one line so that it can be copied.
 fn with_commands(text: &str) -> String {
     let parts = text.split('`').enumerate().map(|(at, part)| match at % 2 {
         1 => paint(Tone::Command, &part.replace(' ', UNBROKEN_SPACE)),

@@ -53,7 +53,7 @@ fn of_lost_records(lost: &LostRecords) -> Finding {
     )
 }
 
-/// Lets a broker try its store. Each failure names its own remedy.
+/// Makes a broker test its store. Each failure names its own remedy.
 async fn probe(admin: &Admin, store: &Store) -> Option<Finding> {
     let state = store.state.as_ref().filter(|state| !state.is_absent)?;
     let check = store.subject();

@@ -15,7 +15,7 @@ use crate::failure::Failure;
 use crate::output::{Cell, Column, Listing, OutputArgs, OutputFormat};
 use crate::terminal::print_note;
 
-/// The pause between two rounds of checks with `--wait`.
+/// The pause between two attempts with `--wait`.
 const PAUSE: Duration = Duration::from_secs(2);
 
 /// The arguments of `link switch`.

@@ -28,16 +28,16 @@ pub enum Queue {
     /// Write the dead letters of a share group back to their topics
     ///
     /// Each job keeps its key, its value and its headers, and gets a new timestamp. Every other
-    /// group that reads its topic sees it again too. The replay ends at the letters that exist when
-    /// it starts. It skips those of other groups.
+    /// group that reads its topic sees it again too. The replay ends at the dead letters that exist
+    /// when it starts. It skips those of other groups.
     ///
     /// The position is stored in the consumer groups GROUP.replay and GROUP.replay.kept, so the
-    /// command can be repeated, even after a crash. The replay stops before a letter that it cannot
-    /// replay, and the exit code is 1.
+    /// command can be repeated, even after a crash. The replay stops before a dead letter that it
+    /// cannot replay, and the exit code is 1.
     ///
     /// It needs Describe and DescribeConfigs on GROUP, Read on the two consumer groups and on the
     /// dead letter topic, Write on the transactional id GROUP.replay and on the topics of the jobs,
-    /// and Read on those topics for letters without content.
+    /// and Read on those topics for dead letters without content.
     Replay(replay::Replay),
 }
 

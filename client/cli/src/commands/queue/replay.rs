@@ -35,13 +35,13 @@ pub struct Replay {
     /// Id of the share group
     #[arg(add = complete::groups())]
     group: String,
-    /// Stop after this many letters have been replayed
+    /// Stop after this many dead letters have been replayed
     #[arg(short = 'n', long, value_name = "N")]
     limit: Option<usize>,
-    /// Forget the position, and start at the first letter, even if it was replayed before
+    /// Forget the position, and start at the first dead letter, even if it was replayed before
     #[arg(long)]
     from_start: bool,
-    /// List and pass the letters that cannot be replayed, instead of stopping at the first one
+    /// List and skip the dead letters that cannot be replayed, instead of stopping at the first one
     #[arg(long)]
     skip_failed: bool,
     /// Partition of a job with a key; name that of your producers if the topic has grown

@@ -16,9 +16,9 @@ const ACCEPTS_DEAD_LETTERS: &str = "errors.deadletterqueue.group.enable";
 const BYTES: &str = "max.message.bytes";
 const RETENTION: &str = "retention.ms";
 const POLICY: &str = "cleanup.policy";
-/// The size of the largest job that a broker decompresses for a letter.
+/// The size of the largest job that a broker decompresses for a dead letter.
 const JOB_BYTES_MAX: i64 = 64 << 20;
-/// The room for the headers of a letter.
+/// The space for the headers of a dead letter.
 const HEADER_BYTES: i64 = 1 << 20;
 const RETENTION_MS_MIN: i64 = 30 * 24 * 3_600_000;
 
@@ -31,7 +31,7 @@ pub(super) struct QueueTopic {
 }
 
 impl QueueTopic {
-    /// Checks that the topic for the jobs is fit, or can be created.
+    /// Checks that the topic for the jobs is suitable, or can be created.
     pub(super) async fn for_jobs(admin: &Admin, mut wanted: NewTopic) -> Result<Self, Failure> {
         // The default of the cluster may be compaction.
         if !wanted.configs.iter().any(|(key, _)| key == POLICY) {
@@ -40,7 +40,7 @@ impl QueueTopic {
         Self::check(admin, wanted).await
     }
 
-    /// Checks that the topic for the dead letters of these jobs is fit, or can be created.
+    /// Checks that the topic for the dead letters of these jobs is suitable, or can be created.
     pub(super) async fn for_dead_letters(
         &self,
         admin: &Admin,

@@ -5,7 +5,7 @@ use client::admin::QuotaEntity;
 
 use crate::failure::Failure;
 
-/// The arguments.
+/// The flags that select the entity.
 #[derive(Clone, Debug, Args)]
 pub(super) struct EntityArgs {
     /// User; * for users without their own limit

@@ -12,7 +12,8 @@ const COLUMNS: &[Column] = &[
     Column::text("kind").wide(),
 ];
 
-/// Returns the verdict as a page, with the reasons in a response of the registry.
+/// Returns the result of a compatibility check as a page, with the reasons in a response of the
+/// registry.
 pub(super) fn compatibility_page(subject: &str, is_compatible: bool, response: &Value) -> Page {
     let page = Page::new("subject", subject).fact("compatible", is_compatible);
     page.part("reasons", reasons(response))

@@ -82,7 +82,7 @@ impl Decoding {
     pub(super) fn decode(&mut self, record: &Record) -> Option<Record> {
         let decoder = self.decoder.as_ref()?;
         let decoded = decoder.as_json(record);
-        // `prepare` has warned of a registry that is away.
+        // `prepare` has already warned of an unreachable registry.
         if !self.has_warned
             && decoder.failure().is_none()
             && let Some(why) =

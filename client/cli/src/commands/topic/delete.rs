@@ -99,7 +99,7 @@ async fn explain_trash(
     let name = if let [topic] = &kept[..] { topic.name.as_str() } else { "TOPIC" };
     Ok(writeln!(
         out,
-        "the records stay in the trash until {until:.0}, unless live topics need the room: `sapwood topic undelete {name}` brings them back, and `sapwood topic purge {name}` erases them now"
+        "the records stay in the trash until {until:.0}, unless live topics need the space: `sapwood topic undelete {name}` brings them back, and `sapwood topic purge {name}` erases them now"
     )?)
 }
 

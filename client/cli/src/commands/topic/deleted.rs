@@ -94,7 +94,7 @@ fn find<'a>(
             .into_iter()
             .chain(id.map(|id| format!("the id {id}")));
         return Err(Failure::missing(format!("no deleted topic has {}", wanted.collect::<Vec<_>>().join(" and ")))
-            .because("it was never deleted, you lack Delete on it, or it has been purged: on request, after topic.delete.delay.ms, or because live topics needed its room")
+            .because("it was never deleted, you lack Delete on it, or it has been purged: on request, after topic.delete.delay.ms, or because live topics needed its space")
             .advise("`sapwood topic list --deleted` lists the topics that can be undeleted"));
     }
     Ok(found)

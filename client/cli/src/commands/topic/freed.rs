@@ -29,8 +29,8 @@ pub(super) struct Forecast {
 }
 
 impl Forecast {
-    /// Asks the brokers what these start offsets would free. Returns `None` if none of them tells,
-    /// as with Kafka.
+    /// Asks the brokers what these start offsets would free. Returns `None` if none of them reports
+    /// it, as with Kafka.
     pub(super) async fn of(
         admin: &Admin,
         view: &ClusterView,

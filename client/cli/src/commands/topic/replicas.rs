@@ -13,8 +13,8 @@ use crate::failure::Failure;
 /// The maximum number of partitions in one request.
 const MOVES_PER_REQUEST: usize = 1_000;
 
-/// Changes the number of replicas of each partition of these topics, with one survey of the cluster
-/// for all of them.
+/// Changes the number of replicas of each partition of these topics, with one inventory of the
+/// cluster for all of them.
 pub(crate) async fn replicate(
     admin: &Admin,
     names: &[TopicName],
@@ -31,7 +31,7 @@ pub(crate) async fn replicate(
         planner.replicate(name, factor).map_err(|stuck| {
             let why = match view.brokers.len() {
                 live if live < factor => format!("each needs its own broker; live brokers: {live}"),
-                _ => format!("no other live broker that is not cordoned has room for {stuck}"),
+                _ => format!("no other live broker that is not cordoned has space for {stuck}"),
             };
             Failure::usage(format!("topic \"{name}\" cannot have {}", counted(factor))).because(why)
         })?;

@@ -90,7 +90,7 @@ async fn loss(
         let Some(topic) = TopicName::new(name).ok().and_then(|name| view.topics.get(&name)) else {
             continue;
         };
-        // A user may have the right to change settings without that to read them.
+        // A user may have the permission to change settings, but not to read them.
         let entries = entries.unwrap_or_default();
         let mut before = Values::new();
         let mut after = Values::new();

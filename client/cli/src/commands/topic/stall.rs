@@ -1,4 +1,4 @@
-//! Stalls: a consumer retries without end, so a command must notice by itself that existing records
+//! Stall detection. A consumer retries forever, so a command must detect that existing records
 //! do not arrive.
 
 use std::time::Duration;
@@ -23,8 +23,8 @@ impl Stall {
         Self { timeout, behind: Vec::new(), changed_at: Instant::now() }
     }
 
-    /// Notes the positions after a poll. Describes the records that the consumer waits for, if none
-    /// has arrived within the timeout.
+    /// Records the positions after a poll. Describes the records that the consumer waits for, if
+    /// none has arrived within the timeout.
     pub(super) fn check(&mut self, consumer: &Consumer, ends: Option<&Ends>) -> Option<String> {
         let behind = consumer.assignment().into_iter().filter(|of| is_behind(consumer, of, ends));
         let behind = Vec::from_iter(behind.map(|of| {
@@ -52,8 +52,8 @@ impl Stall {
     }
 }
 
-/// Without `ends`, the last fetch tells the end. A partition whose fetches have all failed may have
-/// records too.
+/// Without `ends`, the end is that of the last fetch. A partition whose fetches have all failed may
+/// have records too.
 fn is_behind(consumer: &Consumer, of: &TopicPartition, ends: Option<&Ends>) -> bool {
     let position = consumer.position(of).unwrap_or_default();
     match (ends, consumer.end(of)) {

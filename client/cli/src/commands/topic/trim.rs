@@ -133,8 +133,8 @@ impl Trim {
     }
 }
 
-/// Describes what the cuts destroy. The size assumes that the records of a partition are equally
-/// large.
+/// Describes the records that the ranges contain. The size assumes that the records of a partition
+/// are equally large.
 pub(super) async fn loss(
     admin: &Admin,
     view: &ClusterView,

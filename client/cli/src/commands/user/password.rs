@@ -17,7 +17,7 @@ const ITERATIONS: NonZeroU32 = NonZeroU32::new(4_096).expect("it is not 0");
 /// The maximum number of bytes that are read from a file.
 const FILE_BYTES_MAX: u64 = 1 << 20;
 
-/// The arguments.
+/// The flags that provide a password.
 #[derive(Clone, Debug, Args)]
 pub(super) struct PasswordArgs {
     /// Password; other users of this machine can see it while the command runs [default: generate

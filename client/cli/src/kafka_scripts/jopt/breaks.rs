@@ -1,9 +1,9 @@
 //! An emulation of Java's `BreakIterator`, which determines the line breaks of help pages.
 //!
-//! A line can only break between pieces. A piece has up to three parts: opening brackets or quotes,
+//! A line can only break between tokens. A token has up to three parts: opening brackets or quotes,
 //! then a core (a number, or a run of letters and most symbols), then dashes or closing
-//! punctuation. Pieces that are joined by `'` or `$` stay together. Trailing spaces and at most one
-//! tab belong to the preceding piece. Only ASCII is handled precisely, since help pages contain
+//! punctuation. Tokens that are joined by `'` or `$` stay together. Trailing spaces and at most one
+//! tab belong to the preceding token. Only ASCII is handled precisely, since help pages contain
 //! nothing else.
 
 fn is_blank(c: u8) -> bool {
@@ -34,7 +34,7 @@ fn is_core(c: u8) -> bool {
     !(is_blank(c) || is_break(c) || is_dash(c) || is_glue(c) || opens(c) || closes(c))
 }
 
-/// Splits a string into pieces between which a line can break.
+/// Splits a string into tokens between which a line can break.
 pub(in crate::kafka_scripts) fn tokens(text: &str) -> Vec<&str> {
     let mut tokens = Vec::new();
     let mut rest = text;

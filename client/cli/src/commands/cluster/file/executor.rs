@@ -1,4 +1,4 @@
-//! Validates the steps of a plan, and takes them.
+//! Validates and executes the steps of a plan.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -19,7 +19,7 @@ use crate::commands::topic::{add_partitions, delete, replicas};
 use crate::commands::user::password;
 use crate::failure::{Failure, Outcome};
 
-/// Takes steps on a cluster.
+/// Executes steps on a cluster.
 pub(super) struct Executor<'a> {
     admin: &'a Admin,
     /// The passwords by user, which are read during validation.
@@ -99,7 +99,7 @@ impl<'a> Executor<'a> {
         }
     }
 
-    /// Takes a step that has been validated.
+    /// Executes a step that has been validated.
     pub(super) async fn execute(&self, step: &Step) -> Result<(), Failure> {
         let admin = self.admin;
         match step {

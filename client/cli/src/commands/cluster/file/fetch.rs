@@ -79,7 +79,7 @@ async fn brokers(admin: &Admin) -> Result<BTreeMap<Scope, Values>, Error> {
 
 async fn topics(admin: &Admin) -> Result<BTreeMap<TopicName, Topic>, Error> {
     let moving = match admin.reassignments().await {
-        // A user who manages only topics need not have rights on the cluster.
+        // A user who manages only topics need not have permissions on the cluster.
         Err(error) if error.kind() == Kind::Denied => BTreeMap::new(),
         moving => moving?,
     };

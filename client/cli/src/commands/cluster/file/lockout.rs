@@ -112,8 +112,8 @@ impl Caller {
         Ok(())
     }
 
-    /// Fails if the steps may take away the brokers' right to replicate, or the right that the
-    /// caller needs to undo them.
+    /// Fails if the steps may take away the brokers' permission to replicate, or the permission
+    /// that the caller needs to undo them.
     pub(super) fn check_acls(
         &self,
         current: &BTreeSet<Acl>,

@@ -3,7 +3,7 @@
 //!
 //! A file ([`read`], [`write`]) and a cluster ([`fetch`]) both become a [`state::State`]. [`plan`]
 //! compares the two without any I/O, and returns the [`step::Step`]s that lead from one to the
-//! other. [`executor`] validates all steps before it takes the first one.
+//! other. [`executor`] validates all steps before it executes the first one.
 //!
 //! Nothing is remembered between runs, so running `apply` again completes a run that was
 //! interrupted.

@@ -8,7 +8,8 @@
 //!    ones. A topic therefore never inherits a default, such as a short retention, that it has
 //!    neither before nor after. Topics are created, and lose replicas, after that.
 //! 3. Quotas and ACLs are created before their users can log in.
-//! 4. Topics, users and ACLs are deleted. ACLs go last, since the other deletions may need them.
+//! 4. Topics, users and ACLs are deleted. ACLs are deleted last, since the other deletions may need
+//! them.
 //! 5. The caller's own password changes, after which it could not open another connection.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -24,7 +25,7 @@ use super::state::{State, Topic, User, Values, is_temporary};
 use super::step::{BACKUP, Edit, Step, TIERING};
 
 /// The keys that only an explicit `null` unsets. Without them, records could be lost, or be
-/// uploaded against their owner's will.
+/// uploaded although their owner has disabled that.
 const NEVER_PRUNED: [&str; 3] = ["deletion.protection", TIERING, BACKUP];
 
 /// The inputs of a plan.
@@ -53,7 +54,7 @@ fn pairs<'a, K: Ord, V>(
 }
 
 impl Planner<'_> {
-    /// Returns the steps, in the order in which they must be taken.
+    /// Returns the steps, in the order in which they must be executed.
     pub(super) fn steps(&self) -> Vec<Step> {
         let wanted = self.wanted;
         let current = self.current;
@@ -205,9 +206,9 @@ impl Planner<'_> {
         steps
     }
 
-    /// Returns the ACLs to create and to delete. Rights on the cluster come first and go last,
-    /// because the caller needs them. Among the others, denials come first and go last, so that no
-    /// client has more access in between than before or after.
+    /// Returns the ACLs to create and to delete. Permissions on the cluster are created first and
+    /// deleted last, because the caller needs them. Among the others, denials are created first and
+    /// deleted last, so that no client has more access in between than before or after.
     fn acls(&self) -> (Vec<Acl>, Vec<Acl>) {
         let none = BTreeSet::new();
         let [wanted, current] =

@@ -18,7 +18,7 @@ const TB: f64 = 1e12;
 const REMOTE_SEGMENT_BYTES: f64 = 32.0 * MIB;
 /// The default of `remote.backup.interval.ms`.
 const BACKUP_SECONDS: f64 = 60.0;
-/// The kept backups hold on to the writes of up to this time, beyond the retention.
+/// The time beyond the retention for which the retained backups keep records.
 const KEPT_SECONDS: f64 = 2.0 * DAY_SECONDS;
 /// The objects in one page of a listing.
 const PAGE_OBJECTS: f64 = 1_000.0;
@@ -134,8 +134,8 @@ fn requests(
 ) -> Amount {
     let write = totals.write;
     let remote_segments = Unit::Count.of(remote_segments_per_month(totals, tail));
-    // In each round, every broker uploads its newest records and lists the backups, and one writes
-    // the backup.
+    // For each backup, every broker uploads its newest records and lists the backups, and one
+    // writes the backup.
     let per_backup = 2.0 * f64::from(brokers) + 1.0;
     let backups = Unit::Count
         .of(MONTH_SECONDS * (per_backup / BACKUP_SECONDS + write.value / REMOTE_SEGMENT_BYTES));

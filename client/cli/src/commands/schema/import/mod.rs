@@ -1,6 +1,6 @@
 //! `sapwood schema import`: copies a running registry, with the same ids and versions.
 //!
-//! A round reads both registries, and writes the difference. So an import keeps no state between
+//! A pass reads both registries, and writes the difference. So an import keeps no state between
 //! runs, and can be repeated.
 
 mod order;
@@ -41,7 +41,7 @@ pub struct Import {
     /// Keep copying changes until Ctrl-C or SIGTERM
     #[arg(long, conflicts_with = "dry_run")]
     follow: bool,
-    /// Pause between two rounds of --follow
+    /// Pause between two passes of --follow
     #[arg(long, value_name = "TIME", default_value = "10s", requires = "follow")]
     interval: DurationArg,
     /// Only show what would happen
@@ -88,7 +88,7 @@ impl Import {
         importer.reporter.finish()
     }
 
-    /// Runs one round, or rounds without end. Only an error in the first one is final.
+    /// Runs one pass, or repeats it with `--follow`. Only an error in the first pass is fatal.
     async fn repeat(&self, importer: &mut Importer<'_>) -> Result<(), Failure> {
         importer.run_pass().await?;
         if !self.follow {

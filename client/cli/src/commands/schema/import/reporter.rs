@@ -12,9 +12,9 @@ pub(super) struct Reporter<'a> {
     out: &'a mut (dyn Write + Send),
     is_dry_run: bool,
     changes: usize,
-    /// The conflicts of the last round that ended.
+    /// The conflicts of the last pass that ended.
     conflicts: BTreeSet<String>,
-    /// The conflicts of the round that is under way.
+    /// The conflicts of the pass that is under way.
     new_conflicts: BTreeSet<String>,
     is_complete: bool,
 }
@@ -33,7 +33,7 @@ impl<'a> Reporter<'a> {
         self.out.flush()
     }
 
-    /// Prints that something cannot be copied, unless the last round has said so.
+    /// Prints that something cannot be copied, unless the last pass has said so.
     pub(super) fn conflict(&mut self, what: &str, why: &str) {
         let conflict = format!("conflict: {what}: {why}");
         if !self.conflicts.contains(&conflict) {
@@ -51,12 +51,12 @@ impl<'a> Reporter<'a> {
         self.is_complete = true;
     }
 
-    /// Notes that a round has failed.
+    /// Records that a pass has failed.
     pub(super) fn record_failure(&mut self) {
         self.is_complete = false;
     }
 
-    /// Returns whether a round has ended, and no later one has failed or begun to copy.
+    /// Returns whether a pass has ended, and no later one has failed or begun to copy.
     pub(super) fn is_complete(&self) -> bool {
         self.is_complete
     }

@@ -10,14 +10,14 @@ use super::target::Target;
 use crate::commands::schema::setting::{Fields, Setting};
 use crate::failure::Failure;
 
-/// The values on which both registries have agreed in this run. They tell a change of the source
-/// from one of the target.
+/// The values on which both registries have agreed in this run. They distinguish a change of the
+/// source from one of the target.
 #[derive(Debug, Default)]
 pub(super) struct Settings {
     agreed: BTreeMap<(Setting, Option<String>), Fields>,
 }
 
-/// The findings of a round.
+/// The state of both registries in one pass.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Findings<'a> {
     pub(super) wanted: &'a Snapshot,

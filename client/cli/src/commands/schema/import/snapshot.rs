@@ -12,7 +12,7 @@ use crate::commands::schema::stored::Stored;
 use crate::commands::schema::subject::{VersionArg, context_of, referenced};
 use crate::failure::Failure;
 
-/// The versions and settings of a registry. It may change while they are read; the next round
+/// The versions and settings of a registry. It may change while they are read; the next pass
 /// catches up.
 #[derive(Debug, Default)]
 pub(super) struct Snapshot {

@@ -25,7 +25,7 @@ pub(super) type Refusal = Option<String>;
 pub(super) struct Target {
     endpoint: Endpoint,
     is_dry_run: bool,
-    /// The modes of the subjects at the beginning of the round.
+    /// The modes of the subjects at the beginning of the pass.
     modes: BTreeMap<String, Fields>,
     /// The subjects that may be in the mode IMPORT because of an import, with their earlier modes.
     opened: BTreeMap<String, Option<Fields>>,
@@ -124,7 +124,7 @@ impl Target {
         if self.opened.contains_key(subject) {
             return Ok(());
         }
-        // Note it first: the request may take effect even if its response never arrives.
+        // Record it first: the request may take effect even if its response never arrives.
         self.opened.insert(subject.to_owned(), self.modes.get(subject).cloned());
         let mode = Setting::Mode.fields(IMPORT);
         let opened = self.write(Setting::Mode, Some(subject), Some(&mode)).await;
@@ -147,7 +147,7 @@ impl Target {
     }
 }
 
-/// Tells the refusal of one change from an error that ends the round.
+/// Distinguishes the refusal of one change from an error that ends the pass.
 fn refusal(error: RegistryError) -> Result<Refusal, Failure> {
     match error {
         RegistryError::Refused { status: 404 | 409 | 413 | 422, code, message, .. } => {

@@ -13,7 +13,7 @@ use crate::commands::schema::stored::Stored;
 use crate::commands::schema::subject::subject_path;
 use crate::failure::Failure;
 
-/// The copy of all versions, in one round.
+/// The copy of all versions, in one pass.
 pub(super) struct Versions<'a, 'out> {
     wanted: &'a Snapshot,
     present: &'a Snapshot,

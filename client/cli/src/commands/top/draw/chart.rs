@@ -86,8 +86,8 @@ fn peak(figures: &[Option<i64>]) -> Option<i64> {
     figures.iter().copied().max().flatten()
 }
 
-/// Returns the lines of a chart whose peak has this height. Unlike ratatui's sparkline, it tells a
-/// small figure, zero and a gap apart.
+/// Returns the lines of a chart whose peak has this height. Unlike ratatui's sparkline, it
+/// distinguishes a small figure, zero and a gap.
 fn bars(figures: &[Option<i64>], eighths: usize, color: Color) -> Vec<Line<'static>> {
     let scale = eighths as f64 / peak(figures).unwrap_or(0).max(1) as f64;
     let cell = |figure: Option<i64>, row: usize| match figure {

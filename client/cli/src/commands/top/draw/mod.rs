@@ -23,7 +23,7 @@ use super::state::{App, Item, Mode, Tone};
 const WIDTH_MIN: u16 = 40;
 const HEIGHT_MIN: u16 = 8;
 /// The height that the list keeps, with its frame and headings. The charts and the texts above it
-/// give way.
+/// shrink first.
 const LIST_HEIGHT_MIN: u16 = 5;
 /// The height that the charts and the list need together.
 const HEIGHT_FOR_CHARTS: u16 = 13;
@@ -61,7 +61,7 @@ pub(super) fn draw(frame: &mut Frame<'_>, app: &mut App) {
     table::draw(frame, area, app);
 }
 
-/// Draws lines at the top of the area, as far as the list can spare the room.
+/// Draws lines at the top of the area, as far as the list keeps its minimum height.
 fn put(frame: &mut Frame<'_>, area: &mut Rect, lines: Vec<Line<'static>>) {
     let spare = area.height.saturating_sub(LIST_HEIGHT_MIN);
     let height = u16::try_from(lines.len()).map_or(spare, |height| height.min(spare));

@@ -1,5 +1,5 @@
-//! The summary of an item: its name and all its figures, including those for which its list has no
-//! room.
+//! The summary of an item: its name and all its figures, including those that do not fit into its
+//! list.
 
 use ratatui::text::{Line, Span};
 

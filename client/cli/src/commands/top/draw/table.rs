@@ -57,7 +57,7 @@ pub(super) fn value_style(value: &Value) -> Style {
     }
 }
 
-/// Chooses the columns that fit. The name may take a quarter of the room at first, and shares the
+/// Chooses the columns that fit. The name may take a quarter of the width at first, and shares the
 /// remainder with the history.
 fn slots(list: &List, available_width: usize, has_history: bool) -> Vec<Slot> {
     let columns = list.kind.columns();

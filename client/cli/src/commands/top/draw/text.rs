@@ -20,7 +20,7 @@ pub(super) fn elide(text: &str, cells: usize) -> String {
     start.chars().chain(['…']).chain(end.chars().rev()).collect()
 }
 
-/// Splits untrusted text into the pieces for [`wrap`]. A command in backticks is one piece, so that
+/// Splits untrusted text into the tokens for [`wrap`]. A command in backticks is one token, so that
 /// it can be copied.
 pub(super) fn words(text: &str, style: Style) -> Vec<Line<'static>> {
     let mut tokens: Vec<Line<'static>> = Vec::new();
@@ -41,7 +41,7 @@ pub(super) fn words(text: &str, style: Style) -> Vec<Line<'static>> {
     tokens
 }
 
-/// Fills lines with pieces, each of which ends with its own spaces. Only a piece that is longer
+/// Fills lines with tokens, each of which ends with its own spaces. Only a token that is longer
 /// than a line is broken.
 pub(super) fn wrap(tokens: Vec<Line<'static>>, cells: usize) -> Vec<Line<'static>> {
     let mut lines = Vec::new();

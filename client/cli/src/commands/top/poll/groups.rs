@@ -1,6 +1,6 @@
 //! The groups of a cluster. One request to each broker returns the lag of all groups. Their
-//! positions and members take several requests for each group, so the groups take turns, and those
-//! on the screen come first.
+//! positions and members take several requests for each group, so each poll counts only some
+//! groups, and those on the screen come first.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -14,7 +14,7 @@ use protocol::ids::{TopicName, TopicPartition};
 use super::Interest;
 use crate::commands::group::{Progress, total_lag};
 
-/// The number of groups whose lag is counted in one round.
+/// The number of groups whose lag is counted in one poll.
 const COUNTED_MAX: usize = 32;
 /// The cost of the requests that count the lag of one group, in items.
 const COUNT_COST: usize = 100;
@@ -23,7 +23,7 @@ const COUNT_COST: usize = 100;
 #[derive(Debug, Default)]
 pub(crate) struct Groups {
     pub(crate) all: BTreeMap<String, Group>,
-    /// The positions of the groups that this round has counted.
+    /// The positions of the groups that this poll has counted.
     pub(crate) positions: BTreeMap<String, Vec<Position>>,
 }
 
@@ -46,7 +46,7 @@ pub(crate) struct Position {
     pub(crate) member: Option<String>,
 }
 
-/// The result of a group's last turn.
+/// The last count of a group.
 #[derive(Debug, Default)]
 struct Count {
     poll_number: u64,
@@ -130,7 +130,7 @@ impl Sampler {
     }
 
     /// Returns the groups to count: the open one, those on the screen, those that are behind, and
-    /// the rest. Equals take turns.
+    /// the rest. Among equals, the one with the oldest count comes first.
     fn next_to_count(&self, groups: &Groups, interest: &Interest) -> Vec<String> {
         let mut all = Vec::from_iter(&groups.all);
         all.sort_by_cached_key(|&(name, group)| {

@@ -69,11 +69,11 @@ pub(super) struct Interest {
     pub(super) groups: Vec<String>,
 }
 
-/// The outcome of one round of requests.
+/// The outcome of one poll of a source.
 pub(super) struct Report {
     pub(super) source: Source,
     pub(super) result: Result<Answer, Error>,
-    /// The time until the next round.
+    /// The time until the next poll.
     pub(super) pause: Duration,
 }
 

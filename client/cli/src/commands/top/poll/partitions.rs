@@ -31,7 +31,7 @@ pub(crate) struct Partition {
     pub(crate) condition: Option<Condition>,
     pub(crate) size_bytes: Option<i64>,
     pub(crate) high_watermark: Option<i64>,
-    /// The growth of the high watermark since the previous round.
+    /// The growth of the high watermark since the previous poll.
     pub(crate) records_per_second: Option<i64>,
     /// The average over five to ten minutes.
     pub(crate) traffic: Option<Traffic>,
@@ -49,7 +49,7 @@ impl Partitions {
     }
 }
 
-/// Remembers the previous round, from which the rates follow.
+/// Remembers the previous poll, from which the rates follow.
 #[derive(Debug, Default)]
 pub(super) struct Sampler {
     last: Partitions,
@@ -119,8 +119,8 @@ fn listed(view: &ClusterView) -> Vec<Partition> {
                 leader: partition.leader,
                 replicas: partition.replicas.len(),
                 in_sync: partition.in_sync.len(),
-                // The metadata lacks `min.insync.replicas`. The health report names the partitions that
-                // are below it.
+                // The metadata lacks `min.insync.replicas`. The health report names the partitions
+                // that are below it.
                 condition: Replicas::of(partition).condition(|| 1, is_down),
                 size_bytes: None,
                 high_watermark: None,

@@ -30,7 +30,7 @@ impl History {
     }
 
     /// Sets the points of an interval. The `shown` items always have a history, and the `active`
-    /// ones as far as there is room.
+    /// ones up to [`ITEMS_MAX`].
     pub(super) fn record(
         &mut self,
         interval: usize,
