@@ -62,7 +62,7 @@ pub struct HostedPartition {
     pub(crate) producer_reservations: Mutex<ProducerReservations>,
     pub(super) oversized: Oversized,
     /// True if the cleaner has warned that its history prevents its compaction.
-    pub(super) has_history_warning: AtomicBool,
+    pub(super) has_remote_only_warning: AtomicBool,
     pub(super) upload: UploadProgress,
     /// The start and the end of its log when the backups last asked for changes.
     pub(super) probed: Mutex<(Offset, Offset)>,
@@ -206,7 +206,7 @@ impl HostedPartition {
             oversized: Oversized::default(),
             upload: UploadProgress::default(),
             probed: Mutex::default(),
-            has_history_warning: AtomicBool::new(false),
+            has_remote_only_warning: AtomicBool::new(false),
             membership: dirty_sets.register(hosted),
             monitors,
             by_dir: Arc::clone(by_dir),

@@ -84,7 +84,7 @@ pub(super) const MUTATIONS: &[Mutation] = &[
         description: "a test suite's empty topics push another deleted topic out of the trash",
         by: By::Losses,
         file: "broker/server/src/logs/space/pressure.rs",
-        place: "«deleted_logs.of(it.topic.id).written / inodes»",
+        place: "«deleted_logs.of(trashed.topic.id).written / inodes»",
         wrong: "0",
     },
     Mutation {

@@ -1,19 +1,19 @@
 //! The cleaner: compacts the logs with `cleanup.policy=compact`, `__consumer_offsets` among them.
 //!
 //! ```text
-//! find the log that needs it most ─► a round, on its own thread ─► look again at once
+//! find the log that needs it most ─► a compaction, on its own thread ─► look again at once
 //!        no log needs it ─► pause for log.cleaner.backoff.ms
 //! ```
 //!
 //! The compaction itself is in `storage::compact`. This module selects the logs, limits the number
-//! of rounds and their speed, and handles errors. No round starts while the clock cannot be
-//! trusted, because tombstones are deleted by their age. A log with a damaged batch is not
+//! of compactions and their speed, and handles errors. No compaction starts while the clock cannot
+//! be trusted, because tombstones are deleted by their age. A log with a damaged batch is not
 //! compacted until the [scrubber](crate::logs::damage::scrubber) has repaired it: rewriting it
 //! would make the damage permanent.
 //!
-//! A log also stays as it is if a batch is too large to decompress in this broker's memory. A round
-//! must not skip that batch: it may have a tombstone whose older values would stay, or a value
-//! whose tombstone would go.
+//! A log also stays as it is if a batch is too large to decompress in this broker's memory. A
+//! compaction must not skip that batch: it may have a tombstone whose older values would stay, or a
+//! value whose tombstone would be removed.
 
 use std::cell::Cell;
 use std::collections::HashSet;
@@ -40,23 +40,23 @@ use crate::logs::dirty_set::{MaintenanceTask, WorkItem};
 use crate::logs::hosted::{HostedPartition, Key, Partition};
 use crate::scheduling::DecompressionLimits;
 
-/// The longest time that a round sleeps before it checks again whether to stop.
+/// The longest time that a compaction sleeps before it checks again whether to stop.
 const SLEEP_MAX: Duration = Duration::from_millis(50);
 
-/// The shortest time that a round sleeps to stay within its rate limit.
+/// The shortest time that a compaction sleeps to stay within its rate limit.
 const SLEEP_MIN: Duration = Duration::from_millis(1);
 
-/// The logs that the cleaner must leave alone.
+/// The logs that the cleaner must skip.
 #[derive(Debug, Default)]
 pub(crate) struct Compactions {
     stopping: AtomicBool,
-    /// The logs that are being compacted, or are reserved.
+    /// The logs that are being compacted, or whose compaction is paused.
     busy: Mutex<HashSet<Key>>,
-    /// The logs in which a round has found damage.
+    /// The logs in which a compaction has found damage.
     damaged: Mutex<HashSet<Key>>,
 }
 
-/// The mark of a log with a batch that is too large. It lapses once that batch may be gone.
+/// The mark of a log with a batch that is too large. It expires once that batch may be gone.
 #[derive(Debug, Default)]
 pub(in crate::logs) struct Oversized(Mutex<Option<Truncations>>);
 
@@ -107,18 +107,18 @@ struct Job {
     hosted: Arc<HostedPartition>,
     config: Arc<TopicConfig>,
     compaction: Compaction,
-    /// As of the start of the round.
+    /// The log's truncations when the job was planned.
     truncations: Truncations,
-    /// Likewise.
+    /// The offset from which tombstones and markers had to be kept then.
     keeps_expired_from: Offset,
     dirty_range: DirtyRange,
 }
 
-/// The result of a round.
+/// The result of a compaction.
 enum Outcome {
     /// The log was compacted.
     Compacted,
-    /// The round was interrupted, and is retried later.
+    /// The compaction was interrupted, and is retried later.
     Postponed,
     /// The log is damaged, and is skipped until it is repaired.
     Damaged,
@@ -127,16 +127,21 @@ enum Outcome {
 impl Compactions {
     /// Prevents the compaction of a log while its segments are repaired or moved. Dropping the
     /// guard also clears the log's damaged mark. Returns `None` if the log is being compacted or is
-    /// already reserved.
+    /// already paused.
     pub(in crate::logs) fn pause(&self, hosted: &HostedPartition) -> Option<CompactionPause<'_>> {
         let log = hosted.key();
         let is_free = self.busy.lock().insert(log);
         is_free.then(|| CompactionPause { compactions: self, log })
     }
 
-    /// Asks all rounds to stop. Segments that they have already rewritten stay in place.
+    /// Asks all compactions to stop. Segments that they have already rewritten stay in place.
     pub(crate) fn stop(&self) {
         self.stopping.store(true, Ordering::Relaxed);
+    }
+
+    /// Returns whether a log is being compacted, or its compaction is [paused](Self::pause).
+    pub(in crate::logs) fn is_busy(&self, hosted: &HostedPartition) -> bool {
+        self.busy.lock().contains(&hosted.key())
     }
 
     fn is_stopping(&self) -> bool {
@@ -174,14 +179,14 @@ pub(super) async fn run(partitions: Arc<Partitions>) {
 
 /// Warns once if this broker leads a log that cannot be compacted, because only the store has its
 /// older records.
-fn warn_of_history(hosted: &HostedPartition) {
+fn warn_of_remote_only_records(hosted: &HostedPartition) {
     let Ok(partition) = hosted.lock_briefly() else { return };
     let is_leader = partition.leader().is_ok();
     let offsets = partition.offsets();
     drop(partition);
     if is_leader
         && offsets.start < offsets.local_start
-        && !hosted.has_history_warning.swap(true, Ordering::Relaxed)
+        && !hosted.has_remote_only_warning.swap(true, Ordering::Relaxed)
     {
         warn!(
             partition = %hosted.id,
@@ -193,15 +198,10 @@ fn warn_of_history(hosted: &HostedPartition) {
 }
 
 impl Cleaner<'_> {
-    /// Selects the log that most needs compaction, and marks it as taken.
+    /// Selects the log that most needs compaction, and marks it as busy.
     fn dirtiest(&self) -> Option<Job> {
-        if !self
-            .partitions
-            .node
-            .peers
-            .clock_check
-            .is_trusted(self.partitions.node.platform.clock.now())
-        {
+        let node = &self.partitions.node;
+        if !node.peers.clock_check.is_trusted(node.platform.clock.now()) {
             return None;
         }
         let image = self.partitions.image();
@@ -215,27 +215,29 @@ impl Cleaner<'_> {
             if image.links().is_copy(work_item.hosted.topic_id) {
                 continue;
             }
-            // A tombstone must outlast the older values in a history. The leader gives those runs
-            // up once it has all records.
+            // A tombstone must outlast the older values in remote segments that are not compacted.
+            // The leader removes that remote log once all records are local.
             if image.remote().log(work_item.hosted.key()).is_none_or(|log| log.is_compacted) {
-                jobs.extend(self.job(&work_item));
+                if let Some(job) = self.job(&work_item) {
+                    jobs.push(job);
+                }
             } else {
-                warn_of_history(&work_item.hosted);
+                warn_of_remote_only_records(&work_item.hosted);
             }
         }
         let dirty_range: Vec<DirtyRange> = jobs.iter().map(|job| job.dirty_range).collect();
         let job = jobs.swap_remove(schedule::choose(&dirty_range)?);
-        // The log may have been reserved since it was examined.
+        // The log may have been paused since it was examined.
         let is_free = self.partitions.compactions.busy.lock().insert(job.hosted.key());
         is_free.then_some(job)
     }
 
     /// Examines a log. It stays on the dirty set unless only a change or a known time can make it
-    /// need a round.
+    /// need a compaction.
     fn job(&self, work_item: &WorkItem) -> Option<Job> {
         let hosted = &work_item.hosted;
         let config = &work_item.config;
-        if self.partitions.compactions.busy.lock().contains(&hosted.key())
+        if self.partitions.compactions.is_busy(hosted)
             || self.partitions.compactions.damaged.lock().contains(&hosted.key())
         {
             return None;
@@ -277,17 +279,21 @@ impl Cleaner<'_> {
     /// Compacts one log.
     fn compact(&self, job: &Job) -> Outcome {
         let began = self.partitions.node.platform.clock.instant();
-        let read = Cell::new(0);
-        let left = Cell::new(0);
+        let bytes_before = Cell::new(0);
+        let bytes_after = Cell::new(0);
         let throttle = Throttle::new(self.partitions);
         let throttle_step = |bytes| {
             throttle.acquire(bytes)?;
-            is_served(&job.hosted).map_or(ControlFlow::Break(()), ControlFlow::Continue)
+            if is_served(&job.hosted).is_ok() {
+                ControlFlow::Continue(())
+            } else {
+                ControlFlow::Break(())
+            }
         };
         let rules = self.rules(job);
         let swap_in = |swap: &Swap| {
-            read.set(read.get() + swap.stats().bytes_before);
-            left.set(left.get() + swap.stats().bytes_after);
+            bytes_before.set(bytes_before.get() + swap.stats().bytes_before);
+            bytes_after.set(bytes_after.get() + swap.stats().bytes_after);
             self.swap_in(job, swap)
         };
         let now = self.partitions.node.platform.clock.wall();
@@ -298,35 +304,46 @@ impl Cleaner<'_> {
             ThrottleFn::new(&throttle_step),
             swap_in,
         );
-        let ended = self.handle_result(job, result);
-        if matches!(ended, Outcome::Compacted) {
-            let took = self.partitions.node.platform.clock.instant().since(began);
-            info!(
-                partition = %job.hosted.id, bytes_before = read.get(), bytes_after = left.get(), ?took,
-                "compacted a log"
-            );
+        let outcome = self.handle_result(job, result);
+
+        let compactions = &self.partitions.compactions;
+        match outcome {
+            Outcome::Compacted => {
+                let took = self.partitions.node.platform.clock.instant().since(began);
+                info!(
+                        partition = %job.hosted.id, bytes_before = bytes_before.get(), bytes_after = bytes_after.get(), ?took,
+                        "compacted a log"
+                );
+            }
+            Outcome::Damaged => {
+                compactions.damaged.lock().insert(job.hosted.key());
+            }
+            Outcome::Postponed => {}
         }
-        if matches!(ended, Outcome::Damaged) {
-            self.partitions.compactions.damaged.lock().insert(job.hosted.key());
-        }
-        self.partitions.compactions.busy.lock().remove(&job.hosted.key());
-        if matches!(ended, Outcome::Damaged) {
-            // The repair needs the log to be free.
+        compactions.busy.lock().remove(&job.hosted.key());
+        // This comes last, because the scrubber cannot repair a busy log.
+        if matches!(outcome, Outcome::Damaged) {
             self.partitions.read_checks.request_inspection(&job.hosted, None);
         }
-        ended
+        outcome
     }
 
     /// Replaces the original segments with the rewritten one.
     fn swap_in(&self, job: &Job, swap: &Swap) -> ControlFlow<()> {
         let hosted = &job.hosted;
+        assert!(
+            self.partitions.compactions.is_busy(hosted),
+            "no repair or move may run beside a compaction"
+        );
         let Ok(mut partition) = hosted.lock() else { return ControlFlow::Break(()) };
+        // After a truncation, the rewritten segment could bring back the records that were removed.
         let was_truncated = partition.log().truncations() != job.truncations.truncations;
         if was_truncated || !partition.is_in_service() || self.partitions.compactions.is_stopping()
         {
             return ControlFlow::Break(());
         }
-        // A replica may have left the ISR since the round began, or a full copy may have begun.
+        // A replica may have left the ISR since the compaction began, or a full copy may have
+        // begun.
         let kept = self.keeps_expired_from(hosted, &partition, &job.config);
         if kept < job.keeps_expired_from.min(swap.end()) {
             return ControlFlow::Break(());
@@ -354,6 +371,7 @@ impl Cleaner<'_> {
     /// Records how far the log is clean now, or handles the error.
     fn handle_result(&self, job: &Job, result: Result<Option<Offset>, CompactError>) -> Outcome {
         let hosted = &job.hosted;
+        // If the topic was deleted, an error is no sign of a failing disk.
         match is_served(hosted).and(result) {
             Ok(Some(point)) if point > job.dirty_range.from => {
                 self.record_cleaner_point(job, point)
@@ -399,7 +417,8 @@ impl Cleaner<'_> {
     fn record_cleaner_point(&self, Job { hosted, config, .. }: &Job, point: Offset) -> Outcome {
         match hosted.lock() {
             Ok(mut partition) if partition.is_in_service() => {
-                // The next round can then remove the tombstones that this one has seen.
+                // Once they are uploaded, the next compaction can remove the tombstones that this
+                // one has seen.
                 partition.await_upload(point, config.delete_retention_ms);
                 self.partitions.dirs[hosted.log_dir()].record_cleaner_point(&hosted.id, point);
             }
@@ -446,8 +465,8 @@ impl Cleaner<'_> {
     }
 }
 
-/// Ends a round whose topic was deleted. By then, the files in the directory may belong to a new
-/// topic with the same name.
+/// Ends a compaction whose topic was deleted. By then, the files in the directory may belong to a
+/// new topic with the same name.
 fn is_served(hosted: &HostedPartition) -> Result<(), CompactError> {
     hosted.lock().map(drop).map_err(|_| CompactError::Stopped)
 }
@@ -460,7 +479,7 @@ fn policy(config: &TopicConfig) -> Policy {
     }
 }
 
-/// Limits a round to its share of `log.cleaner.io.max.bytes.per.second`, and ends it when the
+/// Limits a compaction to its share of `log.cleaner.io.max.bytes.per.second`, and ends it when the
 /// broker stops.
 struct Throttle<'a> {
     partitions: &'a Partitions,
@@ -482,7 +501,10 @@ impl<'a> Throttle<'a> {
         }
     }
 
-    #[expect(clippy::disallowed_methods, reason = "a round has its own thread, which may block")]
+    #[expect(
+        clippy::disallowed_methods,
+        reason = "a compaction has its own thread, which may block"
+    )]
     fn acquire(&self, bytes: u64) -> ControlFlow<()> {
         self.bytes.set(self.bytes.get() + bytes);
         let due = self.bytes.get() as f64 / self.bytes_per_second;
@@ -564,8 +586,8 @@ mod tests {
     }
 
     /// Regression test: the log dir went offline when a compacted topic was deleted and recreated
-    /// during a round. The new log's file was shorter than the round expected, which looked like a
-    /// failing disk.
+    /// during a compaction. The new log's file was shorter than the compaction expected, which
+    /// looked like a failing disk.
     #[test]
     fn errors_after_the_topic_was_deleted_do_not_fail_the_log_dir() {
         let dir = TempDir::new().expect("a directory");

@@ -1,7 +1,7 @@
-//! The room that deleted topics take in a log dir.
+//! The space that deleted topics use in a log dir.
 //!
 //! Logs enter and leave the trash one by one, which can take much longer than their creation. A
-//! purge that overlooked the logs on their way in or out would take other topics in their place.
+//! purge that overlooked the logs on their way in or out would purge other topics in their place.
 
 use std::collections::BTreeMap;
 
@@ -27,9 +27,9 @@ pub(super) struct DiskUsage {
 /// The logs of deleted topics in a log dir, whether they have reached its trash or not.
 #[derive(Debug, Default)]
 pub(super) struct DeletedLogs {
-    /// The room of each topic that a purge would free.
+    /// The space of each topic that a purge would free.
     kept: BTreeMap<TopicId, DiskUsage>,
-    /// The room that comes free without another purge.
+    /// The space that becomes free without another purge.
     obsolete: DiskUsage,
 }
 
@@ -41,7 +41,7 @@ impl DeletedLogs {
         sum.written += usage.written;
     }
 
-    /// Returns the bytes and the inodes of the log dir as they will be when the needless logs are
+    /// Returns the bytes and the inodes of the log dir as they will be when the obsolete logs are
     /// erased.
     pub(super) fn after_erasure(&self, [bytes, inodes]: [Capacity; 2]) -> [Capacity; 2] {
         [(bytes, self.obsolete.bytes), (inodes, self.obsolete.inodes)].map(|(it, freed)| Capacity {
@@ -51,7 +51,7 @@ impl DeletedLogs {
         })
     }
 
-    /// Returns the room that a purge of a topic would free.
+    /// Returns the space that a purge of a topic would free.
     pub(super) fn of(&self, id: TopicId) -> DiskUsage {
         self.kept.get(&id).copied().unwrap_or_default()
     }

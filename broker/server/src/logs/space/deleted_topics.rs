@@ -20,7 +20,8 @@ impl TrashRevision {
     /// reading the state, so that a change in between counts next time.
     pub(super) fn advance(&mut self, partitions: &Partitions) -> bool {
         let current = (partitions.dirs.trash_changes(), partitions.image().trash().clone());
-        self.0.replace(current) != self.0
+        let previous = self.0.replace(current);
+        previous != self.0
     }
 }
 
@@ -54,14 +55,17 @@ impl Partitions {
             *amounts.entry(copy.log.topic_id).or_default() += amount(&copy);
         }
         amounts.retain(|id, amount| *amount > 0 && !self.has_dropped(image, *id));
-        let held =
-            amounts.into_iter().filter_map(|(id, amount)| Some((image.trash().get(id)?, amount)));
-        let mut trash_usages = Vec::from_iter(held);
+        let mut trash_usages = Vec::new();
+        for (id, amount) in amounts {
+            if let Some(trashed) = image.trash().get(id) {
+                trash_usages.push((trashed, amount));
+            }
+        }
         trash_usages.sort_by_key(|(trashed, _)| trashed.deleted_at);
         trash_usages
     }
 
-    /// Returns whether this broker has given up its copies from the last deletion of a topic.
+    /// Returns whether this broker has dropped its copies from the last deletion of a topic.
     pub(crate) fn has_dropped(&self, image: &Image, id: TopicId) -> bool {
         image.trash().history(id).is_some_and(|it| it.state.dropped.contains(&self.node.id))
     }
@@ -80,11 +84,13 @@ impl Partitions {
         self.dirs.trashed().iter().any(|copy| image.trash().restored(copy.log.topic_id).is_some())
     }
 
+    /// Returns whether an undelete may still use a copy: its topic is in the trash, or has been
+    /// undeleted and has a replica on this broker. All other copies are erased.
     pub(super) fn is_needed(&self, image: &Image, copy: &TrashedCopy) -> bool {
         let (id, index) = copy.log.key();
         let known = image.topics().by_id(id).and_then(|topic| topic.partition(index));
         let is_assigned = known.is_some_and(|it| it.replicas.contains(&self.node.id));
-        let is_returning = image.trash().restored(id).is_some() && is_assigned;
-        (image.trash().get(id).is_some() || is_returning) && !self.has_dropped(image, id)
+        let is_restored = image.trash().restored(id).is_some() && is_assigned;
+        (image.trash().get(id).is_some() || is_restored) && !self.has_dropped(image, id)
     }
 }

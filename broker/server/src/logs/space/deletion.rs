@@ -1,15 +1,15 @@
-//! Deletion: gathers the facts for the engine's [rule](engine::partition::DeletionReason), applies it, and
-//! logs the result.
+//! Deletion: gathers the inputs for the engine's [rule](engine::partition::DeletionReason), applies
+//! it, and logs the result.
 //!
 //! Other brokers only propose deletions for budgets and disks. The leader checks each one itself,
-//! so that no record is deleted before its topic's promise ends, and all replicas keep one log
-//! start.
+//! so that no record is deleted earlier than its topic's settings allow, and all replicas keep one
+//! log start.
 
 use std::ops::Range;
 use std::sync::Arc;
 
 use config::TopicConfig;
-use engine::metadata::REMOTE_VERSION;
+use engine::metadata::{Image, REMOTE_VERSION};
 use engine::partition::{DeletionReason, OffloadReason, RetentionContext, RetentionPolicy};
 use protocol::ErrorCode;
 use protocol::extension::{FreeSpace, NewStart, PartitionSegments, SegmentSize, TrimToBudget};
@@ -27,32 +27,32 @@ use crate::logs::topic::local_retention;
 /// The replica in a [`FreeSpace`] request that asks only for offloads.
 pub(super) const ONLY_OFFLOADS: NodeId = NodeId(-1);
 
-/// The number of a partition's oldest remote segments and segments that the planner of the budgets
-/// hears of.
+/// The number of a partition's oldest remote segments and segments that are reported for the
+/// enforcement of budgets.
 const DESCRIBED_MAX: usize = 1_000;
 
 impl Partitions {
-    /// Returns what a topic allows to be deleted. The broker's own topics and the audit log lose no
+    /// Returns the retention limits of a topic. The broker's own topics and the audit log lose no
     /// record early.
     pub fn policy(&self, name: &TopicName, config: &TopicConfig) -> RetentionPolicy {
         let deletes = config.cleanup_policy.delete;
-        let set = |value: i64| (deletes && value >= 0).then_some(value);
+        let enabled = |value: i64| (deletes && value >= 0).then_some(value);
         let is_system_topic = || {
             SystemTopic::named(name).is_some()
                 || name.as_str() == self.config().audit.audit_log_topic
         };
         RetentionPolicy {
             deletes,
-            retention_ms: set(config.retention_ms),
-            retention_bytes: set(config.retention_bytes),
-            budget_bytes: set(config.retention_topic_bytes).filter(|_| !is_system_topic()),
-            min_ms: set(config.retention_min_ms).filter(|_| !is_system_topic()),
+            retention_ms: enabled(config.retention_ms),
+            retention_bytes: enabled(config.retention_bytes),
+            budget_bytes: enabled(config.retention_topic_bytes).filter(|_| !is_system_topic()),
+            min_ms: enabled(config.retention_min_ms).filter(|_| !is_system_topic()),
             local_retention: local_retention(config).filter(|_| !self.image().is_own_topic(name)),
         }
     }
 
-    /// Returns the circumstances of a partition whose topic has this configuration. Only
-    /// [`Self::free_space`] knows if it lacks room.
+    /// Returns the inputs of the deletion rule for a partition. `lacks_headroom` is false; only
+    /// [`Self::free_space`] can determine it.
     pub fn retention_context(
         &self,
         hosted: &HostedPartition,
@@ -63,7 +63,7 @@ impl Partitions {
         RetentionContext {
             policy: self.policy(&hosted.id.topic, config),
             date: self.node.peers.trusted_date(),
-            is_undeleted: history.is_some_and(|it| it.state.is_retention_paused),
+            is_undeleted: history.is_some_and(|history| history.state.is_retention_paused),
             is_space_short: self.dirs[hosted.log_dir()].space.is_nearly_full()
                 || image.brokers().active().any(|other| other.read_only),
             lacks_headroom: false,
@@ -79,25 +79,27 @@ impl Partitions {
         context: &RetentionContext,
     ) -> Result<Range<Offset>, ErrorCode> {
         let deleted = partition.delete(reason, context)?;
-        if !deleted.is_empty() && partition.tier().is_some() {
+        if deleted.is_empty() {
+            return Ok(deleted);
+        }
+        // The start of an uploaded log moves only once the metadata has it. The garbage collection
+        // then deletes the remote segments before it.
+        if partition.tier().is_some() {
             self.proposals.enqueue(hosted.key());
             if matches!(reason, DeletionReason::Request(_)) {
                 self.proposals.expedite();
             }
         }
-        let id = &hosted.id;
-        let from = deleted.start;
-        let to = deleted.end;
         let limit = match reason {
-            _ if deleted.is_empty() => return Ok(deleted),
-            // The caller knows who has asked, and waits for the checkpoint itself.
+            // The caller logs these deletions, and waits for the checkpoint itself.
             DeletionReason::Request(_) | DeletionReason::Leader(_) => return Ok(deleted),
             DeletionReason::Age => "retention.ms",
             DeletionReason::Size => "retention.bytes",
             DeletionReason::Budget(_) => "retention.topic.bytes",
             DeletionReason::Pressure(_) => "log.dir.usage.max.percent",
         };
-        info!(partition = %id, %from, %to, limit, "deleted the oldest records");
+        info!(partition = %hosted.id, from = %deleted.start, to = %deleted.end, limit, "deleted the oldest records");
+        // A crash would bring the records back until a checkpoint has the new start.
         self.dirs[hosted.log_dir()].want_checkpoints();
         Ok(deleted)
     }
@@ -115,8 +117,8 @@ impl Partitions {
         if context.policy.local_retention.is_none() || !self.has_remote_logs() {
             return;
         }
-        // The settings may be newer than this leader epoch, which ends when the remote log is
-        // removed. Its remote segments are garbage then.
+        // Removing a remote log ends the leader epoch. If the image already shows a later epoch,
+        // the remote segments that this leader knows may be garbage.
         if current_epoch(&self.image(), hosted, partition).is_none() {
             return;
         }
@@ -137,7 +139,7 @@ impl Partitions {
         self.image().features().level(REMOTE_VERSION) > 0
     }
 
-    /// Returns the partitions of the expendable topics with a policy of this kind, each with its
+    /// Returns the partitions of the evictable topics with a policy of this kind, each with its
     /// topic's configuration.
     pub(crate) fn partitions_with(
         &self,
@@ -145,36 +147,41 @@ impl Partitions {
     ) -> Vec<(Arc<HostedPartition>, Arc<TopicConfig>)> {
         let topics = self.registry.topics();
         let image = self.image();
-        let evictable = self.evictable_topics(&image, &is_wanted).into_iter();
-        let evictable = evictable.filter_map(|topic| topics.by_id(topic.id));
-        let wanted = evictable.filter(|it| is_wanted(self.policy(&it.name, &it.config())));
-        let partitions = wanted.flat_map(|topic| {
-            let hosted = topic.partitions.iter().flatten();
-            hosted.map(|hosted| (Arc::clone(hosted), Arc::clone(&topic.config())))
-        });
-        partitions.collect()
+        let mut partitions = Vec::new();
+        for candidate in self.evictable_topics(&image, &is_wanted) {
+            let Some(topic) = topics.by_id(candidate.id) else { continue };
+            if !is_wanted(self.policy(&topic.name, &topic.config())) {
+                continue;
+            }
+            for hosted in topic.partitions.iter().flatten() {
+                partitions.push((Arc::clone(hosted), Arc::clone(&topic.config())));
+            }
+        }
+        partitions
     }
 
     /// Describes the partitions that this broker leads in topics with `retention.topic.bytes`.
     /// Blocks.
     pub(crate) fn describe_segments(&self) -> Vec<PartitionSegments> {
-        let describe = |(hosted, config): (Arc<HostedPartition>, Arc<TopicConfig>)| {
-            let partition = hosted.lock_briefly().ok()?;
+        let mut described = Vec::new();
+        for (hosted, config) in self.partitions_with(|policy| policy.budget_bytes.is_some()) {
+            let Ok(partition) = hosted.lock_briefly() else { continue };
             let context = self.retention_context(&hosted, &config);
-            let limit =
-                partition.deletable(DeletionReason::Budget(Offset(i64::MAX)), &context).ok()?;
-            let all = Vec::from_iter(partition.segment_ages());
-            let deletable = all.iter().take_while(|it| it.end <= limit);
-            Some(PartitionSegments {
+            let everything = DeletionReason::Budget(Offset(i64::MAX));
+            let Ok(limit) = partition.deletable(everything, &context) else { continue };
+            let segments = Vec::from_iter(partition.segment_ages());
+            let Ok(leader) = partition.leader() else { continue };
+            // All segments count against the budget, but only some may be deleted.
+            let deletable = segments.iter().take_while(|segment| segment.end <= limit);
+            described.push(PartitionSegments {
                 topic_id: hosted.topic_id.0,
                 partition: hosted.id.partition.get(),
-                leader_epoch: partition.leader().ok()?.epoch().get(),
-                bytes: all.iter().map(|it| it.live_bytes as i64).sum(),
+                leader_epoch: leader.epoch().get(),
+                bytes: segments.iter().map(|segment| segment.live_bytes as i64).sum(),
                 segments: oldest_sizes(deletable),
-            })
-        };
-        let limited = self.partitions_with(|policy| policy.budget_bytes.is_some());
-        limited.into_iter().filter_map(describe).collect()
+            });
+        }
+        described
     }
 
     /// Deletes the records that exceed a topic's budget. Blocks.
@@ -182,53 +189,64 @@ impl Partitions {
         for wanted in &request.partitions {
             self.with_leader(wanted, |hosted, partition, config| {
                 let context = self.retention_context(hosted, config);
-                context.policy.budget_bytes.filter(|budget| *budget == request.budget)?;
+                // The budget may have been raised or removed since the request was planned.
+                if context.policy.budget_bytes != Some(request.budget) {
+                    return None;
+                }
                 let reason = DeletionReason::Budget(Offset(wanted.start));
                 self.delete_records((hosted, partition), reason, &context).ok()
             });
         }
     }
 
-    /// Deletes records early for a replica whose disk is under pressure. Returns how far each
-    /// partition may be deleted. Blocks.
+    /// Deletes records early, or only offloads them, for a replica whose disk is under pressure.
+    /// Returns for each partition the highest start that this leader would accept. Blocks.
     pub(crate) fn free_space(&self, request: &FreeSpace) -> Vec<NewStart> {
         let image = self.image();
         let replica = NodeId(request.replica);
-        if replica == ONLY_OFFLOADS {
-            return request
-                .partitions
-                .iter()
-                .filter_map(|partition| self.offload_before(partition))
-                .collect();
-        }
-        let free = |wanted: &NewStart| {
-            let topic = image.topics().by_id(TopicId(wanted.topic_id))?;
-            let known = topic.partition(PartitionIndex(wanted.partition))?;
-            // A move onto a small disk must not cost the partition its records.
-            if !known.replicas.contains(&replica) || known.reassignment.adding.contains(&replica) {
-                return None;
+        let mut limits = Vec::new();
+        for wanted in &request.partitions {
+            let limit = if replica == ONLY_OFFLOADS {
+                self.offload_before(wanted)
+            } else {
+                self.delete_early(&image, replica, wanted)
+            };
+            if let Some(limit) = limit {
+                limits.push(limit);
             }
-            self.with_leader(wanted, |hosted, partition, config| {
-                let now = self.node.platform.clock.instant();
-                // A tiered topic must not lose its history for the sake of a few records that are
-                // on their way to the store.
-                let awaits_upload = self.expects_offloads((hosted, &*partition), config);
-                let lacks_headroom =
-                    partition.record_pressure(replica, config.min_insync_replicas, now)
-                        && !awaits_upload;
-                let context =
-                    RetentionContext { lacks_headroom, ..self.retention_context(hosted, config) };
-                let reason = DeletionReason::Pressure(Offset(wanted.start));
-                let deleted = self.delete_records((hosted, partition), reason, &context).ok()?;
-                if !deleted.is_empty() {
-                    self.report_early_deletion(hosted, deleted, replica);
-                }
-                let limit =
-                    partition.deletable(DeletionReason::Pressure(Offset(i64::MAX)), &context);
-                Some(NewStart { start: limit.ok()?.get(), ..*wanted })
-            })
-        };
-        request.partitions.iter().filter_map(free).collect()
+        }
+        limits
+    }
+
+    /// Records that the disk of `replica` is under pressure, and deletes the records before the
+    /// wanted start as far as the rule allows. Returns the highest start that it would allow.
+    fn delete_early(&self, image: &Image, replica: NodeId, wanted: &NewStart) -> Option<NewStart> {
+        let topic = image.topics().by_id(TopicId(wanted.topic_id))?;
+        let known = topic.partition(PartitionIndex(wanted.partition))?;
+        // A reassignment to a small disk must not delete the partition's records.
+        if !known.replicas.contains(&replica) || known.reassignment.adding.contains(&replica) {
+            return None;
+        }
+        self.with_leader(wanted, |hosted, partition, config| {
+            let now = self.node.platform.clock.instant();
+            // Deleting a local record also deletes all older remote ones. A tiered topic therefore
+            // waits for its uploads, which free the same space without a loss.
+            let awaits_upload = self.expects_offloads((hosted, &*partition), config);
+            let is_short = partition.record_pressure(replica, config.min_insync_replicas, now);
+            let lacks_headroom = is_short && !awaits_upload;
+            let context =
+                RetentionContext { lacks_headroom, ..self.retention_context(hosted, config) };
+
+            let reason = DeletionReason::Pressure(Offset(wanted.start));
+            let deleted = self.delete_records((hosted, partition), reason, &context).ok()?;
+            if !deleted.is_empty() {
+                self.report_early_deletion(hosted, deleted, replica);
+            }
+
+            let everything = DeletionReason::Pressure(Offset(i64::MAX));
+            let limit = partition.deletable(everything, &context).ok()?;
+            Some(NewStart { start: limit.get(), ..*wanted })
+        })
     }
 
     /// Offloads a partition up to a local start. Returns the highest one that it can reach soon.
@@ -274,18 +292,24 @@ impl Partitions {
         let image = self.image();
         let config = self.resolve_topic(&image, &image.topics().by_id(topic.id)?.name);
         let mut partition = hosted.lock_briefly().ok()?;
-        partition.leader().ok().filter(|leader| leader.epoch().get() == wanted.leader_epoch)?;
+        if partition.leader().ok()?.epoch().get() != wanted.leader_epoch {
+            return None;
+        }
         work(hosted, &mut partition, &config)
     }
 }
 
-/// Describes the oldest of these segments. If there are more, a last one that fits into no excess
-/// makes the planner stop there, so that it does not take younger records from other partitions
-/// instead.
+/// Describes the oldest of these segments. If there are more, it adds a sentinel that is larger
+/// than any excess. The planner stops there, instead of choosing younger records of other
+/// partitions.
 fn oldest_sizes<'a>(mut segments: impl Iterator<Item = &'a SegmentAge>) -> Vec<SegmentSize> {
-    let oldest = segments.by_ref().take(DESCRIBED_MAX);
-    let mut sizes = Vec::from_iter(oldest.map(|it| segment_size(it, it.live_bytes)));
-    sizes.extend(segments.next().map(|it| segment_size(it, i64::MAX.unsigned_abs())));
+    let mut sizes = Vec::new();
+    for segment in segments.by_ref().take(DESCRIBED_MAX) {
+        sizes.push(segment_size(segment, segment.live_bytes));
+    }
+    if let Some(next) = segments.next() {
+        sizes.push(segment_size(next, i64::MAX.unsigned_abs()));
+    }
     sizes
 }
 
@@ -303,7 +327,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_long_history_costs_another_partition_no_younger_records() {
+    fn a_long_remote_log_costs_another_partition_no_younger_records() {
         let segment = |end| {
             let youngest = Some(TimestampMs(end));
             SegmentAge { end: Offset(end), bytes: 1, live_bytes: 1, youngest }

@@ -1,4 +1,4 @@
-//! The expendable topics: those that may lose records early, because they have a budget or
+//! The evictable topics: those that may lose records early, because they have a budget or
 //! `retention.min.ms`, or local copies, because they are tiered.
 
 use std::collections::BTreeMap;
@@ -12,7 +12,7 @@ use protocol::ids::TopicName;
 use crate::logs::Partitions;
 use crate::logs::topic::local_retention;
 
-/// The expendable topics among those with overrides.
+/// The evictable topics among those with overrides.
 #[derive(Debug, Default)]
 pub(in crate::logs) struct EvictableTopics {
     /// The overrides that `topics` reflects.
@@ -25,8 +25,10 @@ impl EvictableTopics {
     fn follow(&mut self, configs: &Configs, resolve: impl Fn(&ConfigValues) -> TopicConfig) {
         for name in configs.topics_changed_since(&self.configs) {
             let limits = configs.of_topic(&name).map(|values| early_limits(&resolve(values)));
-            let is_limited = |it: &RetentionPolicy| {
-                it.budget_bytes.or(it.min_ms).is_some() || it.local_retention.is_some()
+            let is_limited = |policy: &RetentionPolicy| {
+                policy.budget_bytes.is_some()
+                    || policy.min_ms.is_some()
+                    || policy.local_retention.is_some()
             };
             match limits.filter(is_limited) {
                 Some(limits) => self.topics.insert(name, limits),

@@ -1,8 +1,15 @@
 //! Space: everything that frees it (docs/decisions/deletion.md).
 //!
 //! [`retention`], [`budgets`] and [`pressure`] propose to delete records, and [`deletion`] applies
-//! the engine's rule to each proposal. The [`trash`] erases deleted topics, and the [`cleaner`]
-//! compacts logs. [`quotas`] measures what each tenant takes.
+//! the engine's rule to each proposal. The [`trash`] purges deleted topics, and the [`cleaner`]
+//! compacts logs. [`quotas`] measures the disk usage of each tenant.
+//!
+//! Records are deleted in three steps:
+//!
+//! 1. The leader advances the log start, and its followers copy it. If the log is uploaded, the
+//!    [metadata](super::remote) must have the new start first.
+//! 2. The next pass of [`retention`] detaches the segments before that start from the log.
+//! 3. Their files are [removed](removals) after `file.delete.delay.ms`.
 
 mod budgets;
 pub(super) mod cleaner;
@@ -39,7 +46,9 @@ pub(super) fn start(partitions: &Arc<Partitions>, tasks: &Tasks, stored: &Stored
         });
     }
     let stored = stored.clone();
-    tasks.spawn_restartable("the trash", partitions, move |it| trash::run(it, stored.clone()));
+    tasks.spawn_restartable("the trash", partitions, move |partitions| {
+        trash::run(partitions, stored.clone())
+    });
     tasks.spawn_restartable("the settling of undeleted partitions", partitions, undeleted::run);
     tasks.spawn_restartable("the budgets", partitions, budgets::run);
     if partitions.config().log.cleaner_enable {

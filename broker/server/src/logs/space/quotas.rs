@@ -6,11 +6,11 @@
 //! | trashed | deleted topics | the trash purges the oldest |
 //! | needed | the segments of live topics | writes are refused, and segments are rewritten without their deleted records |
 //!
-//! Each kind yields to those below it, so a tenant is never refused for space that the broker can
-//! free.
+//! Each kind is freed to make space for those below it, so a tenant is never refused for space that
+//! the broker can free.
 //!
-//! A round measures only the logs that have changed. After a change of the storage quotas, it
-//! starts over.
+//! A pass measures only the logs that have changed. After a change of the storage quotas, it starts
+//! over.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -31,7 +31,7 @@ use crate::logs::hosted::Topics;
 /// those.
 const FILES_OF_ANY_LOG: u64 = 16;
 
-/// The space that counts against each storage quota, as of the last round.
+/// The space that counts against each storage quota, as of the last pass.
 #[derive(Debug, Default)]
 pub(crate) struct StorageUsage {
     /// `None` if none of them limits storage.
@@ -68,7 +68,7 @@ impl Partitions {
         let is_new = self.follow_quotas(storage);
         let mut changed = std::mem::take(&mut storage.exceeded);
         let work_items = self.take_all_work_items(MaintenanceTask::Quota);
-        // Loaded in between, so that it has every log that a visit can still lock.
+        // Loaded in between, so that it has every log that a work item can still lock.
         let topics = Topics::clone(&self.registry.topics());
         for removed in topics.removed_since(&storage.topics) {
             changed.extend(storage.record(&removed.id, None));
@@ -104,8 +104,8 @@ impl Partitions {
         }
     }
 
-    /// Notes the current quotas. If those for storage have changed, empties the ledger, puts the
-    /// logs with a quota on the dirty set, and returns `true`.
+    /// Records the current quotas. If those for storage have changed, resets the measurements, puts
+    /// the logs with a quota on the dirty set, and returns `true`.
     fn follow_quotas(&self, storage: &mut StorageUsage) -> bool {
         let image = self.image();
         let quotas = image.quotas();
@@ -125,7 +125,7 @@ impl Partitions {
 }
 
 impl StorageUsage {
-    /// Returns whether the last round has found a storage quota.
+    /// Returns whether the last pass has found a storage quota.
     pub(crate) fn has_quotas(&self) -> bool {
         self.quotas.is_some()
     }
@@ -222,8 +222,7 @@ impl StorageUsage {
     }
 }
 
-/// Returns the space that a log in the trash takes. Each of its files ends with a partly used
-/// block.
+/// Returns the space that a log in the trash uses. Each of its files ends with a partly used block.
 pub(super) fn trashed_bytes(copy: &TrashedCopy) -> u64 {
     copy.bytes + copy.inodes.saturating_sub(FILES_OF_ANY_LOG) * Footprint::BLOCK_BYTES
 }

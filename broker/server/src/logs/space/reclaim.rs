@@ -1,6 +1,6 @@
 //! Reclaiming: a full disk or an exceeded quota rewrites the oldest segment of a partition without
-//! its deleted records. Otherwise, only whole segments leave the disk. A trim cannot be undone, so
-//! the broker also predicts what both will free.
+//! its deleted records. Otherwise, only whole segments are removed. A trim cannot be undone, so the
+//! broker also predicts what both will free.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -64,9 +64,16 @@ impl Partitions {
         hosted: &Arc<HostedPartition>,
         reason: ReclaimReason,
     ) -> Option<()> {
-        let mut partition = hosted.lock_blocking().ok().filter(|it| !it.has_unwritten_start())?;
+        let mut partition = hosted.lock_blocking().ok()?;
+        // The rewrite leaves a gap, which only the checkpointed log start explains after a crash.
+        if partition.has_unwritten_start() {
+            return None;
+        }
         let mut log = partition.log_mut();
-        let oldest = log.segment_snapshots().next().filter(|it| it.base() < log.start_offset())?;
+        let oldest = log.segment_snapshots().next()?;
+        if oldest.base() >= log.start_offset() {
+            return None;
+        }
         let live = oldest.live_bytes().ok()?;
         let free = log.disk().free_bytes(log.dir()).ok()?;
         if !reason.justifies(&live, free) {
@@ -76,12 +83,15 @@ impl Partitions {
             log.try_roll().ok()?;
         }
         if !oldest.is_sealed() || !log.is_flushed() {
+            // A later call rewrites the segment, once it is sealed and synced.
             self.flush_queue.enqueue(hosted);
             return None;
         }
         let truncations = log.truncations();
         drop(partition);
-        let _reserved = self.compactions.pause(hosted)?;
+        // The copy is made without the lock. `swap_in` discards it if the log has changed
+        // meanwhile.
+        let _pause = self.compactions.pause(hosted)?;
         let swap = oldest.without_deleted().ok()?;
         swap_in(self, hosted, &swap, truncations).ok()
     }
@@ -94,7 +104,7 @@ impl Partitions {
         for (log_dir, prediction) in trims.values().filter_map(|trim| self.predict_removal(trim)) {
             by_dir.entry(log_dir).or_default().push(prediction);
         }
-        let is_any_full = self.image().brokers().active().any(|partitions| partitions.read_only);
+        let is_any_full = self.image().brokers().active().any(|broker| broker.read_only);
         let mut effects = Vec::new();
         for (log_dir, mut predictions) in by_dir {
             let is_full = !self.dirs[log_dir].space.has_space();
@@ -137,12 +147,13 @@ impl Partitions {
         let mut free = dir.disk().free_bytes(dir.path()).ok()? + removed.unsigned_abs();
         let wanted = self.free_bytes_min();
         while free < wanted.saturating_add(wanted / 4) {
-            // The old files go at the end of each round.
+            // The old files are removed at the end of each pass.
             let before = free;
             let mut headroom = free;
             for Prediction { effect, shared } in &mut *predictions {
                 if let Some((_, live)) = shared.take_if(|(_, live)| is_rewritten(live, headroom)) {
-                    (headroom, free) = (headroom - (live.end - live.start), free + live.start);
+                    headroom -= live.end - live.start;
+                    free += live.start;
                     effect.freed_bytes = effect.deleted_bytes;
                 }
             }

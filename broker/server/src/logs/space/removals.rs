@@ -34,8 +34,8 @@ impl Removals {
         self.0.lock().iter().map(|due| (due.topic.clone(), due.removal.bytes)).collect()
     }
 
-    /// Takes the removals that are due. If space `is_scarce` for a topic, all of its are: a reader
-    /// whose file is gone tries again.
+    /// Takes the removals that are due. If space `is_scarce` for a topic, all its removals are due:
+    /// a reader whose file is gone tries again.
     pub(crate) fn due(&self, now: Instant, is_scarce: impl Fn(&TopicName) -> bool) -> Vec<Removal> {
         let mut pending = self.0.lock();
         let due = pending.extract_if(.., |due| is_scarce(&due.topic) || due.at <= now);

@@ -1,13 +1,14 @@
 //! Retention: deletes old segments, and the local copies of uploaded ones. It runs at its interval,
 //! after a trim or a change of configuration, and every second while a disk of the cluster is full,
-//! because only a leader can let its followers delete records. It visits only the logs that have
+//! because only a leader can let its followers delete records. It examines only the logs that have
 //! changed, or whose deadline has come.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use config::TopicConfig;
 use engine::partition::{DeletionReason, OffloadReason};
-use protocol::ids::TimestampMs;
+use protocol::ids::{TimestampMs, TopicName};
 use storage::log::{AppendError, Removal};
 use tracing::{info, warn};
 
@@ -34,6 +35,7 @@ pub(in crate::logs) async fn manage_space(
     if has_changed && is_full {
         partitions.run_pass(move |partitions| partitions.release_preallocated_space(log_dir)).await;
     }
+    // A full follower can delete records only after its leader has, so a full disk anywhere counts.
     let is_scarce = is_full || partitions.image().brokers().active().any(|other| other.read_only);
     if is_scarce || is_wanted {
         let free = move |partitions: &Partitions| {
@@ -49,23 +51,17 @@ pub(in crate::logs) async fn manage_space(
     let over_quota = dir.over_quota.swap(Arc::default());
     if !over_quota.is_empty() {
         let topics = Arc::clone(&over_quota);
-        let release = move |partitions: &Partitions| {
-            let hosted = partitions.registry.topics();
-            let chosen = topics.iter().filter_map(|name| hosted.by_name(name));
-            let chosen = chosen.flat_map(|topic| topic.partitions.iter().flatten());
-            for hosted in chosen.filter(|hosted| hosted.log_dir() == log_dir) {
-                release_preallocated(hosted);
-                partitions.reclaim(hosted, ReclaimReason::Quota);
-            }
-        };
-        partitions.run_pass(release).await;
+        partitions.run_pass(move |partitions| partitions.free_spare_space(log_dir, &topics)).await;
     }
     let now = partitions.node.platform.clock.instant();
     let due = dir.removals.due(now, |topic| is_scarce || over_quota.contains(topic));
     if !due.is_empty() {
         partitions.run_pass(|_| Partitions::remove_files(due)).await;
     }
-    has_changed |= is_full && dir.monitor.write(check);
+    if is_full {
+        // Producers need not wait for the next check if that has freed enough.
+        has_changed |= dir.monitor.write(check);
+    }
     if has_changed {
         partitions.events.conditions_changed.notify_one();
     }
@@ -74,8 +70,22 @@ pub(in crate::logs) async fn manage_space(
 impl Partitions {
     /// Releases preallocated space, because other logs need it when a disk runs low.
     pub(super) fn release_preallocated_space(&self, log_dir: LogDirId) {
-        for it in self.registry.partitions_in(log_dir).iter() {
-            release_preallocated(it);
+        for hosted in &self.registry.partitions_in(log_dir) {
+            release_preallocated(hosted);
+        }
+    }
+
+    /// Frees the preallocated space and the deleted records of topics that exceed a storage quota.
+    fn free_spare_space(&self, log_dir: LogDirId, names: &BTreeSet<TopicName>) {
+        let topics = self.registry.topics();
+        for name in names {
+            let Some(topic) = topics.by_name(name) else { continue };
+            for hosted in topic.partitions.iter().flatten() {
+                if hosted.log_dir() == log_dir {
+                    release_preallocated(hosted);
+                    self.reclaim(hosted, ReclaimReason::Quota);
+                }
+            }
         }
     }
 
@@ -94,8 +104,10 @@ impl Partitions {
                 continue;
             }
             let before = state(&partition);
-            match self.retain(hosted, partition.untracked_mut(), &work_item.config) {
+            match self.apply_retention(hosted, partition.untracked_mut(), &work_item.config) {
                 Ok(deadline) if state(&partition) == before => work_item.end(deadline),
+                // The guard has not tracked the change. The other maintenance tasks must see it,
+                // and the next pass may find more to delete.
                 Ok(_) => hosted.record_change(),
                 Err(error) => {
                     warn!(partition = %hosted.id, %error, "cannot delete old segments");
@@ -107,8 +119,10 @@ impl Partitions {
 
     /// Removes the files of deleted segments.
     pub(super) fn remove_files(removals: Vec<Removal>) {
-        for error in removals.into_iter().filter_map(|removal| removal.run().err()) {
-            warn!(%error, "cannot remove the files of an old segment");
+        for removal in removals {
+            if let Err(error) = removal.run() {
+                warn!(%error, "cannot remove the files of an old segment");
+            }
         }
     }
 
@@ -116,15 +130,17 @@ impl Partitions {
     /// segments before the log start.
     ///
     /// Returns the time at which there may be more to do, even if the partition does not change.
-    fn retain(
+    fn apply_retention(
         &self,
         hosted: &HostedPartition,
         partition: &mut Partition,
         config: &TopicConfig,
     ) -> Result<Option<TimestampMs>, AppendError> {
         let context = self.retention_context(hosted, config);
+        // Step 1: advance the log start.
         for reason in [DeletionReason::Age, DeletionReason::Size] {
-            // A copy refuses both.
+            // This deletes nothing on a follower or in the copy of a link, which take their start
+            // from the original.
             _ = self.delete_records((hosted, &mut *partition), reason, &context);
         }
         self.record_proposal(hosted, partition, config);
@@ -132,14 +148,16 @@ impl Partitions {
             // Its files are the evidence of the damage.
             return Ok(Some(NEXT_PASS));
         }
-        // The store has an intact copy of records that no replica can repair.
-        let damaged = partition.log().unavailable().map(|lost| lost.up_to);
-        let replaced = damaged.filter(|end| *end <= partition.offloadable());
-        for reason in
-            replaced.map(OffloadReason::Before).into_iter().chain([OffloadReason::Retention])
+        // Step 2: advance the local start of a tiered log.
+        if let Some(lost) = partition.log().unavailable()
+            && lost.up_to <= partition.offloadable()
         {
-            self.offload((hosted, &mut *partition), reason, &context);
+            // No replica can repair these records, so readers get the store's copy from now on.
+            self.offload((hosted, &mut *partition), OffloadReason::Before(lost.up_to), &context);
         }
+        self.offload((hosted, &mut *partition), OffloadReason::Retention, &context);
+
+        // Step 3: detach the segments before the local start.
         partition.log_mut().roll_if_due(self.node.platform.clock.wall())?;
         let retained = partition.log_mut().delete_before_start()?;
         partition.advance_and_wake();
@@ -153,18 +171,20 @@ impl Partitions {
             let start = partition.offsets().local_start.get();
             info!(partition = %hosted.id, segments, bytes, start, "deleted old segments");
         }
+        // Readers may still use the files, so they are removed later.
         if let Some(removal) = retained.removal {
             let now = self.node.platform.clock.instant();
             self.dirs[hosted.log_dir()].removals.schedule(now, &hosted.id.topic, removal);
         }
         let log = partition.log();
-        // A disk without room for a new segment keeps the active one.
+        // A disk without space for a new segment keeps the active one.
         let awaits_roll = log.start_offset() == log.end_offset() && log.active_bytes() > 0;
         if awaits_roll || partition.has_unwritten_start() {
             return Ok(Some(NEXT_PASS));
         }
-        let limits = [partition.next_deletion(&context), partition.next_offload(&context)];
-        Ok(limits.into_iter().flatten().chain(log.next_roll()).min())
+        let deadlines =
+            [partition.next_deletion(&context), partition.next_offload(&context), log.next_roll()];
+        Ok(deadlines.into_iter().flatten().min())
     }
 }
 

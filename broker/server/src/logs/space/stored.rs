@@ -1,4 +1,4 @@
-//! The bytes that live topics take on this broker, for each storage quota.
+//! The bytes that live topics use on this broker, for each storage quota.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -36,12 +36,12 @@ impl StoredBytes {
         self.0.changes.load(Ordering::Acquire)
     }
 
-    /// Returns the number of rounds of measurements that have ended.
+    /// Returns the number of passes of measurements that have ended.
     pub(super) fn passes(&self) -> u64 {
         self.0.passes.load(Ordering::Acquire)
     }
 
-    /// Ends a round, once all of its measurements are stored.
+    /// Ends a pass, once all of its measurements are stored.
     pub(super) fn end_pass(&self) {
         self.0.passes.fetch_add(1, Ordering::Release);
     }

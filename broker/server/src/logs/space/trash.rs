@@ -1,5 +1,4 @@
-//! The end of deleted topics: they are purged when their time is up, or earlier if live topics need
-//! their room.
+//! Purges deleted topics after `topic.delete.delay.ms`, or earlier if live topics need their space.
 //!
 //! The controller checks every request, so two brokers may make the same one.
 
@@ -23,15 +22,15 @@ use crate::logs::Partitions;
 use crate::logs::dirs::LogDirId;
 use crate::peers::clock_check::SKEW_MAX;
 
-/// The interval between two rounds.
+/// The interval between two passes.
 const INTERVAL: Duration = Duration::from_secs(2);
 
-/// The time for which a round waits for the controller.
+/// The time for which a pass waits for the controller.
 const CONTROLLER_WAIT: Duration = Duration::from_secs(2);
 
 /// The minimum time for which an undeleted topic waits for its old transactions, and for its owner
 /// to raise `retention.ms`.
-const SETTLING: Duration = Duration::from_secs(3_600);
+const UNDELETE_GRACE_PERIOD: Duration = Duration::from_secs(3_600);
 
 /// The time for which the clocks must have agreed before the date of a deletion counts. A broker
 /// that has seen it corrects it meanwhile.
@@ -51,10 +50,13 @@ struct Ages {
 }
 
 impl Ages {
-    /// Notes the new ones of `current`, and forgets the ones that have ended.
-    fn follow(&mut self, now: Instant, current: impl Iterator<Item = Deletion>) {
-        let first_seen = |it| (it, self.first_seen.get(&it).copied().unwrap_or(now));
-        self.first_seen = current.map(first_seen).collect();
+    /// Records the new deletions in `current`, and forgets the ones that have ended.
+    fn update(&mut self, now: Instant, current: impl Iterator<Item = Deletion>) {
+        let mut first_seen = BTreeMap::new();
+        for deletion in current {
+            first_seen.insert(deletion, self.first_seen.get(&deletion).copied().unwrap_or(now));
+        }
+        self.first_seen = first_seen;
     }
 
     /// Returns those of `current` that this process has known for at least `age`, and forgets the
@@ -65,26 +67,26 @@ impl Ages {
         current: impl Iterator<Item = Deletion>,
         age: Duration,
     ) -> Vec<Deletion> {
-        self.follow(now, current);
+        self.update(now, current);
         let old = self.first_seen.iter().filter(|(_, since)| now.since(**since) >= age);
-        old.map(|(it, _)| *it).collect()
+        old.map(|(deletion, _)| *deletion).collect()
     }
 }
 
 /// The expiry of deleted topics. Their dates come from the clock of one broker, which may have been
-/// wrong. So only a deletion from before this process goes by its date: frequent restarts would
-/// otherwise keep it for good.
+/// wrong, so the monotonic clock measures the delay. Only a deletion from before this process also
+/// expires by its date: frequent restarts would otherwise keep it forever.
 struct Expiry {
     ages: Ages,
-    /// The deletions from before this process. Those that a backup has brought lack a date, and
-    /// count as new.
+    /// The deletions from before this process. Those that were restored from a backup lack a date,
+    /// and count as new.
     inherited: BTreeSet<Deletion>,
     /// The instant since which the wall clock has been trusted.
     trusted_since: Option<Instant>,
     deletions: Vec<DatedDeletion>,
     /// The first one to expire by its age, the first to expire by its date, and the one whose date
-    /// is the most too early.
-    firsts: Vec<DatedDeletion>,
+    /// is furthest in the past compared with when it was first seen.
+    earliest: Vec<DatedDeletion>,
 }
 
 impl Expiry {
@@ -95,22 +97,22 @@ impl Expiry {
             inherited: dated.map(|(deletion, _)| *deletion).collect(),
             trusted_since: None,
             deletions: Vec::new(),
-            firsts: Vec::new(),
+            earliest: Vec::new(),
         }
     }
 
-    /// Notes the current deletions.
-    fn follow(&mut self, deletions: Vec<DatedDeletion>, now: Instant) {
-        self.ages.follow(now, deletions.iter().map(|(it, _)| *it));
+    /// Records the current deletions.
+    fn update(&mut self, deletions: Vec<DatedDeletion>, now: Instant) {
+        self.ages.update(now, deletions.iter().map(|(deletion, _)| *deletion));
         let seen_ms = |it: &Deletion| self.ages.first_seen[it].0.as_millis() as i64;
         let inherited = deletions.iter().filter(|(it, _)| self.inherited.contains(it));
         let observed = deletions.iter().filter(|(it, _)| !self.inherited.contains(it));
-        let firsts = [
+        let earliest = [
             deletions.iter().min_by_key(|(it, _)| seen_ms(it)),
             inherited.min_by_key(|(_, at)| *at),
             observed.min_by_key(|(it, at)| at.get().saturating_sub(seen_ms(it))),
         ];
-        self.firsts = firsts.into_iter().flatten().copied().collect();
+        self.earliest = earliest.into_iter().flatten().copied().collect();
         self.deletions = deletions;
     }
 
@@ -122,15 +124,25 @@ impl Expiry {
         date: Option<TimestampMs>,
         delay: Duration,
     ) -> Vec<Deletion> {
-        self.trusted_since = date.and(self.trusted_since.or(Some(now)));
-        let is_corrected =
+        if date.is_none() {
+            self.trusted_since = None;
+        } else if self.trusted_since.is_none() {
+            self.trusted_since = Some(now);
+        }
+        // Until then, a broker that has observed a deletion may still correct its date.
+        let are_dates_final =
             self.trusted_since.is_some_and(|since| now.since(since) >= CORRECTION_WAIT);
-        let date = date.filter(|_| is_corrected);
-        let latest = date.map(|date| date.get().saturating_sub(delay.as_millis() as i64));
+        let cutoff_ms = match date {
+            Some(date) if are_dates_final => {
+                Some(date.get().saturating_sub(delay.as_millis() as i64))
+            }
+            _ => None,
+        };
         self.select(|(deletion, at)| {
-            let is_dated = self.inherited.contains(&deletion) && Some(at.get()) <= latest;
-            let age = now.since(self.ages.first_seen[&deletion]);
-            (is_dated || age >= delay).then_some(deletion)
+            let is_old_by_date = self.inherited.contains(&deletion)
+                && cutoff_ms.is_some_and(|cutoff| at.get() <= cutoff);
+            let is_old_by_age = now.since(self.ages.first_seen[&deletion]) >= delay;
+            (is_old_by_date || is_old_by_age).then_some(deletion)
         })
     }
 
@@ -138,17 +150,18 @@ impl Expiry {
     /// comes with the right one.
     fn misdated(&self, now: Instant, date: TimestampMs) -> Vec<DatedDeletion> {
         self.select(|(deletion, at)| {
-            let right = date.get() - now.since(self.ages.first_seen[&deletion]).as_millis() as i64;
-            let is_early = right - at.get() > SKEW_MAX.as_millis() as i64;
+            let corrected_ms =
+                date.get() - now.since(self.ages.first_seen[&deletion]).as_millis() as i64;
+            let is_early = corrected_ms - at.get() > SKEW_MAX.as_millis() as i64;
             (is_early && !self.inherited.contains(&deletion))
-                .then_some((deletion, TimestampMs(right)))
+                .then_some((deletion, TimestampMs(corrected_ms)))
         })
     }
 
-    /// Returns the results of `choose`. It looks at all deletions only if it has chosen one of the
-    /// first.
+    /// Returns the results of `choose`. It scans all deletions only if `choose` accepts one of the
+    /// earliest.
     fn select<T>(&self, choose: impl Fn(DatedDeletion) -> Option<T>) -> Vec<T> {
-        if self.firsts.iter().all(|first| choose(*first).is_none()) {
+        if self.earliest.iter().all(|first| choose(*first).is_none()) {
             return Vec::new();
         }
         self.deletions.iter().copied().filter_map(choose).collect()
@@ -160,7 +173,7 @@ fn deletions(image: &Image) -> Vec<DatedDeletion> {
     deleted.map(|it| ((it.topic.id, it.deleted_at), image.trash().kept_from(it))).collect()
 }
 
-fn unsettled(image: &Image) -> impl Iterator<Item = Deletion> {
+fn unfinished_undeletes(image: &Image) -> impl Iterator<Item = Deletion> {
     let waits = |id| image.trash().history(id).is_some_and(|it| it.state.is_undelete_unfinished());
     let restored = image.trash().all_restored().filter(move |(id, _)| waits(*id));
     restored.map(|(id, it)| (id, it.deleted_at))
@@ -186,25 +199,32 @@ pub(super) async fn run(partitions: Arc<Partitions>, stored: StoredBytes) {
         let now = platform.clock.instant();
         let delay = Duration::from_millis(config.topics.topic_delete_delay_ms.unsigned_abs());
         if has_changed {
-            expiry.follow(deletions(&image), now);
-            (must_limit, fitted_at) = (true, None);
+            expiry.update(deletions(&image), now);
+            must_limit = true;
+            fitted_at = None;
         }
         // A new live partition may push deleted ones out of their quota.
-        let is_new =
-            !std::mem::replace(&mut last_image, Arc::downgrade(&image)).ptr_eq(&last_image);
-        must_limit |= is_new && image.quotas().has_any(QuotaKey::Partitions);
+        let previous_image = std::mem::replace(&mut last_image, Arc::downgrade(&image));
+        if !previous_image.ptr_eq(&last_image) && image.quotas().has_any(QuotaKey::Partitions) {
+            must_limit = true;
+        }
+
+        // Every broker tracks the ages, so that any of them can take over the purges.
         let expired = expiry.expired(now, peers.trusted_date(), delay);
-        let settling = SETTLING.max(2 * config.transactions.transaction_max_timeout);
-        let settled = undeleted.older_than(now, unsettled(&image), settling);
+        let grace_period =
+            UNDELETE_GRACE_PERIOD.max(2 * config.transactions.transaction_max_timeout);
+        let finished = undeleted.older_than(now, unfinished_undeletes(&image), grace_period);
         if is_lowest_live_broker(partitions, &image) {
             for DeletedTopic { name, id } in purge(partitions, expired).await {
                 info!(topic = %name, %id, "purged a deleted topic, because topic.delete.delay.ms has passed");
             }
-            if !settled.is_empty() {
-                let request = FinishUndeletes { topics: settled };
+            if !finished.is_empty() {
+                let request = FinishUndeletes { topics: finished };
                 drop(controller.submit_within(request, CONTROLLER_WAIT).await);
             }
-            must_limit = must_limit && limit_partitions(partitions).await;
+            if must_limit {
+                must_limit = limit_partitions(partitions).await;
+            }
         }
         // A clock that is unverified may be the wrong one, unless it is the only one.
         let now = platform.clock.now();
@@ -215,18 +235,21 @@ pub(super) async fn run(partitions: Arc<Partitions>, stored: StoredBytes) {
                 drop(controller.submit_within(request, CONTROLLER_WAIT).await);
             }
         }
+        // Storage quotas apply to each broker's own disks, so every broker enforces them.
         let changes = Some(stored.changes());
-        if fitted_at != changes
-            && !limit_storage(partitions, &stored, &mut first_seen_in_pass).await
-        {
-            fitted_at = changes;
+        if fitted_at != changes {
+            let may_exceed = limit_storage(partitions, &stored, &mut first_seen_in_pass).await;
+            if !may_exceed {
+                fitted_at = changes;
+            }
         }
     }
 }
 
 /// Keeps the trash within the storage quotas. Returns whether it may still exceed one.
 ///
-/// `first_seen_in_pass` remembers [`StoredBytes::rounds`] at the first sight of each deleted topic.
+/// `first_seen_in_pass` remembers [`StoredBytes::rounds`] from when each deleted topic was first
+/// seen.
 async fn limit_storage(
     partitions: &Partitions,
     stored: &StoredBytes,
@@ -242,33 +265,29 @@ async fn limit_storage(
     for deletion in keys(&trash_usages) {
         first_seen_in_pass.insert(deletion, known.get(&deletion).copied().unwrap_or(passes));
     }
-    // Until a whole round of measurements has followed its deletion, a topic may also count as
-    // live. Counted twice, it would be purged although it fits.
+    // Until a whole pass of measurements has followed its deletion, a topic may also count as live.
+    // Counted twice, it would be purged although it fits.
     trash_usages.retain(|(it, _)| passes >= first_seen_in_pass[&(it.topic.id, it.deleted_at)] + 2);
     let has_unmeasured = trash_usages.len() < first_seen_in_pass.len();
     let used = |entity: &QuotaEntity| stored.of(entity).unwrap_or(0);
-    let beyond = eviction::beyond_quotas(&image, QuotaKey::Storage, &trash_usages, used);
-    drop_copies(partitions, &beyond, "its tenant has reached its storage quota").await;
-    has_unmeasured || !beyond.is_empty()
+    let excess = eviction::beyond_quotas(&image, QuotaKey::Storage, &trash_usages, used);
+    drop_copies(partitions, &excess, "its tenant has reached its storage quota").await;
+    has_unmeasured || !excess.is_empty()
 }
 
 /// Keeps the partitions in the trash within the quotas of their tenants, and within the limit for
 /// all. Returns whether they have exceeded either.
 async fn limit_partitions(partitions: &Partitions) -> bool {
-    let beyond = keys(&eviction::beyond_partition_quotas(&partitions.image()));
-    let exceeds_quota = !beyond.is_empty();
-    report(
-        partitions,
-        purge(partitions, beyond).await,
-        "its tenant has reached its quota of partitions",
-    );
-    let beyond = keys(&eviction::beyond_capacity(&partitions.image()));
-    let exceeds_capacity = !beyond.is_empty();
-    report(
-        partitions,
-        purge(partitions, beyond).await,
-        "the trash is full, and its tenant holds the most",
-    );
+    let excess = keys(&eviction::beyond_partition_quotas(&partitions.image()));
+    let exceeds_quota = !excess.is_empty();
+    let purged = purge(partitions, excess).await;
+    report(partitions, purged, "its tenant has reached its quota of partitions");
+
+    // The image is read again, because that purge may have freed enough.
+    let excess = keys(&eviction::beyond_capacity(&partitions.image()));
+    let exceeds_capacity = !excess.is_empty();
+    let purged = purge(partitions, excess).await;
+    report(partitions, purged, "the trash is full, and its tenant holds the most");
     exceeds_quota || exceeds_capacity
 }
 
@@ -276,6 +295,9 @@ fn keys(trash_usages: &[TrashUsage<'_>]) -> Vec<Deletion> {
     trash_usages.iter().map(|(it, _)| (it.topic.id, it.deleted_at)).collect()
 }
 
+/// Asks the controller to purge topics, and returns those that it has purged. Each comes with the
+/// time of its deletion, so that a late request cannot purge a topic that was undeleted and deleted
+/// again.
 async fn purge(partitions: &Partitions, topics: Vec<Deletion>) -> Vec<DeletedTopic> {
     if topics.is_empty() {
         return Vec::new();
@@ -288,7 +310,7 @@ async fn purge(partitions: &Partitions, topics: Vec<Deletion>) -> Vec<DeletedTop
         .unwrap_or_default()
 }
 
-/// Gives up this broker's copies of deleted topics. The controller purges those that cannot return
+/// Drops this broker's copies of deleted topics. The controller purges those that cannot return
 /// without them.
 pub(super) async fn drop_copies(
     partitions: &Partitions,
@@ -325,7 +347,7 @@ pub(super) struct TrashCollector {
     /// The last purge for which the strays were searched.
     last_purge_seen: u64,
     /// True if the last call has found logs that it may have failed to erase, or that a
-    /// reassignment can make needless.
+    /// reassignment can make obsolete.
     has_found: bool,
 }
 
@@ -337,15 +359,17 @@ impl TrashCollector {
         let obsolete = partitions.obsolete_trash(log_dir);
         self.has_found = !obsolete.is_empty() || partitions.has_logs_to_restore();
         let image = partitions.image();
-        let has_changed = std::mem::replace(&mut self.last_purge_seen, image.trash().last_purge())
-            != self.last_purge_seen;
-        if obsolete.is_empty() && !has_changed {
+        let last_purge = image.trash().last_purge();
+        let has_new_purges = last_purge != self.last_purge_seen;
+        self.last_purge_seen = last_purge;
+        if obsolete.is_empty() && !has_new_purges {
             return;
         }
         let erase = move |partitions: &Partitions| {
             let dirs = &partitions.dirs;
             let erased = obsolete.iter().try_for_each(|copy| dirs.erase(log_dir, copy.log.key()));
-            if let Err(error) = erased.and(dirs.erase_strays(log_dir, image.trash())) {
+            let strays_erased = dirs.erase_strays(log_dir, image.trash());
+            if let Err(error) = erased.and(strays_erased) {
                 warn!(log_dir = %dirs[log_dir].store.path().display(), %error, "cannot remove the files of a purged topic");
             }
         };
@@ -365,23 +389,23 @@ mod tests {
     /// Regression: a clock that was behind had dated the deletion, and a broker that started right
     /// after it purged the topic.
     #[test]
-    fn a_starting_broker_waits_until_a_witness_has_corrected_the_date() {
+    fn a_starting_broker_waits_until_an_observer_has_corrected_the_date() {
         let misdated = [(DELETION, LAST_WEEK)];
         let mut observer = Expiry::new(&[]);
         let mut starting = Expiry::new(&misdated);
         let start = Instant::default();
-        observer.follow(misdated.to_vec(), start);
-        starting.follow(misdated.to_vec(), start);
+        observer.update(misdated.to_vec(), start);
+        starting.update(misdated.to_vec(), start);
         assert_eq!(observer.expired(start, Some(TODAY), DELAY), []);
         assert_eq!(starting.expired(start, Some(TODAY), DELAY), []);
 
-        // The witness needs a round, and another if the controller does not respond.
+        // The observer needs a pass, and another if the controller does not respond.
         let late = start.after(2 * (INTERVAL + CONTROLLER_WAIT));
         assert_eq!(starting.expired(late, Some(TODAY), DELAY), []);
         let corrected = observer.misdated(start, TODAY);
         assert_eq!(corrected, [(DELETION, TODAY)]);
         let after_the_wait = start.after(CORRECTION_WAIT);
-        starting.follow(corrected, after_the_wait);
+        starting.update(corrected, after_the_wait);
         assert_eq!(starting.expired(after_the_wait, Some(TODAY), DELAY), []);
     }
 
@@ -389,7 +413,7 @@ mod tests {
     fn an_inherited_deletion_expires_by_its_date_once_the_clock_has_been_trusted_for_a_while() {
         let old = [(DELETION, LAST_WEEK)];
         let mut expiry = Expiry::new(&old);
-        expiry.follow(old.to_vec(), Instant::default());
+        expiry.update(old.to_vec(), Instant::default());
         let mut expired =
             |waits: u32, date| expiry.expired(Instant(waits * CORRECTION_WAIT), date, DELAY);
         assert_eq!(expired(0, Some(TODAY)), []);
@@ -404,7 +428,7 @@ mod tests {
         let undated = [(DELETION, TimestampMs::NONE)];
         let start = Instant::default();
         let mut expiry = Expiry::new(&undated);
-        expiry.follow(undated.to_vec(), start);
+        expiry.update(undated.to_vec(), start);
         assert_eq!(expiry.misdated(start, TODAY), [(DELETION, TODAY)]);
         assert_eq!(expiry.expired(start, Some(TODAY), DELAY), []);
         assert_eq!(expiry.expired(start.after(CORRECTION_WAIT), Some(TODAY), DELAY), []);
@@ -412,12 +436,12 @@ mod tests {
     }
 
     #[test]
-    fn a_round_without_an_expiry_looks_at_no_more_than_three_deletions() {
+    fn a_pass_without_an_expiry_looks_at_no_more_than_three_deletions() {
         let dated = |ms| ((TopicId::ZERO, TimestampMs(ms)), TimestampMs(ms));
         let all = Vec::from_iter((0..1000).map(dated));
         let mut expiry = Expiry::new(&all[..500]);
-        expiry.follow(all[..700].to_vec(), Instant::default());
-        expiry.follow(all, Instant(INTERVAL));
+        expiry.update(all[..700].to_vec(), Instant::default());
+        expiry.update(all, Instant(INTERVAL));
         let steps = std::cell::Cell::new(0);
         expiry.select(|_| {
             steps.set(steps.get() + 1);

@@ -17,7 +17,7 @@ pub(super) async fn run(partitions: Arc<Partitions>) {
     loop {
         while !partitions.undeleted.lock().is_empty() {
             tokio::time::sleep(INTERVAL).await;
-            partitions.run_pass(Partitions::revisit_undeleted).await;
+            partitions.run_pass(Partitions::retry_undeleted).await;
         }
         partitions.events.undeleted_waits.notified().await;
     }
@@ -45,7 +45,7 @@ impl Partitions {
             tracing::info!(partition = %hosted.id, markers, "ended the transactions that were open when the topic was deleted");
             self.flush_queue.enqueue(hosted);
         }
-        // A full disk may take the marker later. A failed one has fenced the log, which the
+        // A full disk may accept the marker later. A failed one has fenced the log, which the
         // maintenance reports.
         if !are_ended.unwrap_or(false) {
             self.undeleted.lock().insert(hosted.id.clone(), Arc::clone(hosted));
@@ -53,8 +53,8 @@ impl Partitions {
         }
     }
 
-    /// Visits the partitions that still have such a transaction. Blocks.
-    fn revisit_undeleted(&self) {
+    /// Retries the partitions that still have such a transaction. Blocks.
+    fn retry_undeleted(&self) {
         let waiting = std::mem::take(&mut *self.undeleted.lock());
         for (id, hosted) in waiting.into_iter().filter(|(_, hosted)| !hosted.is_retired()) {
             match hosted.lock_briefly() {
@@ -62,7 +62,9 @@ impl Partitions {
                 Ok(mut partition) => {
                     self.end_old_transactions(&self.image(), &hosted, &mut partition)
                 }
-                Err(_) => _ = self.undeleted.lock().entry(id).or_insert(Arc::clone(&hosted)),
+                Err(_) => {
+                    self.undeleted.lock().entry(id).or_insert(Arc::clone(&hosted));
+                }
             }
         }
     }

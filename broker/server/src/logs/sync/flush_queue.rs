@@ -28,7 +28,7 @@ pub(crate) struct FlushQueue {
     wakes: Vec<Arc<WakeQueue>>,
     /// The partitions with appends that no request waits for. They are still synced soon.
     lazy: SharedMutex<Vec<Arc<HostedPartition>>>,
-    /// Notified when the first of them is noted.
+    /// Notified when the first of them is added.
     first_lazy: Notify,
     is_closed: watch::Sender<bool>,
 }
@@ -74,13 +74,17 @@ impl RequestQueue {
     /// Waits for a request, and takes up to `max`. Returns `None` once the queue is closed.
     async fn take(&self, max: usize) -> Option<Vec<SyncRequest>> {
         self.count.acquire().await.ok()?.forget();
-        let more = self.count.try_acquire_many(self.count.available_permits().min(max - 1) as u32);
-        let count = 1 + more.as_ref().map_or(0, |more| more.num_permits());
-        if let Ok(more) = more {
-            more.forget();
+        let mut count = 1;
+        // If another flusher takes these permits first, this one continues with a single request.
+        let available = self.count.available_permits().min(max - 1);
+        if let Ok(permits) = self.count.try_acquire_many(available as u32) {
+            count += permits.num_permits();
+            permits.forget();
         }
         let mut waiting = self.waiting.lock();
-        Some(std::iter::from_fn(|| waiting.pop()).take(count).collect())
+        let requests: Vec<_> = std::iter::from_fn(|| waiting.pop()).take(count).collect();
+        debug_assert_eq!(requests.len(), count, "a request is queued before its permit is added");
+        Some(requests)
     }
 }
 
@@ -122,6 +126,8 @@ impl FlushQueue {
         loop {
             let lazy = std::mem::take(&mut *self.lazy.lock());
             for hosted in lazy {
+                // Clearing the mark first ensures that an append after this sync marks the log
+                // again.
                 hosted.clear_lazy_sync();
                 self.enqueue(&hosted);
             }
@@ -148,7 +154,7 @@ impl FlushQueue {
 
     /// Waits for this long. Returns `false` as soon as the queue is closed.
     pub(crate) async fn stays_open_for(&self, time: Duration) -> bool {
-        timeout(time, self.is_closed.subscribe().wait_for(|is| *is)).await.is_err()
+        timeout(time, self.is_closed.subscribe().wait_for(|is_closed| *is_closed)).await.is_err()
     }
 
     /// Adds a partition that is already marked as queued.
@@ -159,15 +165,15 @@ impl FlushQueue {
     }
 
     /// Passes a request to the segment flushers. The coordinators' partitions come first. Other
-    /// topics take turns, and those that share the quotas of a prefix count as one.
+    /// topics are served round-robin, and those that share the quotas of a prefix count as one.
     pub(crate) fn request_flush(&self, request: SyncRequest, image: &Image) {
         let topic = &request.hosted.id.topic;
-        let position = match image.quotas().prefixes_of(topic).next() {
-            _ if image.is_own_topic(topic) => QueuePosition::Priority,
-            Some(prefix) => QueuePosition::Tenant(prefix.clone()),
-            None => {
-                QueuePosition::Tenant(QuotaEntity::Topic(EntityName::Name(topic.as_str().into())))
-            }
+        let position = if image.is_own_topic(topic) {
+            QueuePosition::Priority
+        } else if let Some(prefix) = image.quotas().prefixes_of(topic).next() {
+            QueuePosition::Tenant(prefix.clone())
+        } else {
+            QueuePosition::Tenant(QuotaEntity::Topic(EntityName::Name(topic.as_str().into())))
         };
         self.of(&request.hosted).flushes.push(position, request);
     }

@@ -13,6 +13,7 @@
 
 use std::io;
 use std::sync::Arc;
+use std::task::Waker;
 use std::time::Duration;
 
 use engine::partition::Following;
@@ -120,21 +121,27 @@ impl Flusher {
     /// Makes the small appends durable with one sync, and passes the other requests to the segment
     /// flushers.
     async fn write_journal(&self, requests: Vec<SyncRequest>) {
-        let mut taken = Vec::new();
+        // The two lists have the same order.
+        let mut journaled_requests = Vec::new();
         let mut tasks = Vec::new();
-        let works = !self.dir().has_failed();
+        let is_online = !self.dir().has_failed();
         for request in requests {
             let hosted = &request.hosted;
+            // This precedes the look at the log, so that any later append queues the partition
+            // again.
             hosted.begin_sync();
-            // The partition may have moved to another dir while it was queued.
-            let task = hosted
-                .try_lock()
-                .filter(|_| works && hosted.log_dir() == self.log_dir)
-                .and_then(|partition| partition.log().journal_task(self.journal().limits()));
+            // Waiting for one partition's lock would delay all others. The partition may also have
+            // moved to another dir while it was queued.
+            let task = match hosted.try_lock() {
+                Some(partition) if is_online && hosted.log_dir() == self.log_dir => {
+                    partition.log().journal_task(self.journal().limits())
+                }
+                _ => None,
+            };
             match task {
                 Some(task) => {
                     tasks.push((Arc::downgrade(hosted), task));
-                    taken.push(request);
+                    journaled_requests.push(request);
                 }
                 None => self.queue().request_flush(request, &self.partitions.image()),
             }
@@ -142,30 +149,38 @@ impl Flusher {
         if tasks.is_empty() {
             return;
         }
-        let results = self.timed(|| self.journal().append(&self.dir().store, &tasks)).await;
-        let results = results.unwrap_or_else(|error| {
-            self.fail("write to the journal", &error);
-            vec![None; tasks.len()]
-        });
-        self.acknowledge(taken.into_iter().zip(results));
+
+        let results = match self.timed(|| self.journal().append(&self.dir().store, &tasks)).await {
+            Ok(results) => results,
+            Err(error) => {
+                self.fail("write to the journal", &error);
+                vec![None; tasks.len()]
+            }
+        };
+        debug_assert_eq!(
+            results.len(),
+            journaled_requests.len(),
+            "a request without a result would never be synced"
+        );
+        self.acknowledge(journaled_requests.into_iter().zip(results));
         self.dir().syncs.checkpoints_wanted.notify_one();
     }
 
+    /// Tells the partitions which of their records the journal has made durable, and wakes the
+    /// requests that wait for them. The other partitions are passed to the segment flushers.
     fn acknowledge(&self, results: impl Iterator<Item = (SyncRequest, Option<Journaled>)>) {
         let mut released = Vec::new();
         let mut followers = Vec::new();
         for (request, result) in results {
-            let noted = result.and_then(|journaled| {
-                let mut partition = request.hosted.try_lock()?;
-                Some((partition.journaled(journaled)?, partition.following()))
-            });
-            let Some((wakers, following)) = noted else {
+            let Some((wakers, following)) = record_journaled(&request.hosted, result) else {
                 self.partitions.node.metrics.totals.journal_misses.increment();
                 self.queue().request_flush(request, &self.partitions.image());
                 continue;
             };
             released.extend(wakers);
-            followers.extend(following.map(|it| (it.leader, Arc::clone(&request.hosted))));
+            if let Some(Following { leader, .. }) = following {
+                followers.push((leader, Arc::clone(&request.hosted)));
+            }
             self.queue().finish(request);
         }
         self.queue().wakes(self.log_dir).submit(released);
@@ -187,32 +202,37 @@ impl Flusher {
             {
                 let elapsed = std::mem::replace(&mut last, Instant::now()).elapsed();
                 // On a full disk, retention needs flushed logs to free space.
-                let has_space = self.dir().space.has_space();
-                if let Err(error) =
-                    self.checkpoint(if has_space { elapsed } else { Duration::MAX }).await
-                {
+                let due = if self.dir().space.has_space() { elapsed } else { Duration::MAX };
+                if let Err(error) = self.checkpoint(due).await {
                     self.fail("sync", &error);
                 }
             }
         }
     }
 
-    /// Flushes the logs whose turn has come, so that the journal can reuse or erase their space.
+    /// Flushes the logs that are due, so that the journal can reuse or erase their space.
     async fn checkpoint(&self, elapsed: Duration) -> io::Result<()> {
         let workers = &self.partitions.node.platform.workers;
         let journal = self.journal();
         workers.run_inline(|| journal.grow_ahead(&self.dir().store)).await?;
         for logs in journal.begin_checkpoint(elapsed).chunks(WRITTEN_TOGETHER) {
-            for log in logs.iter() {
+            // Starting all writes first lets the disk work on them in parallel.
+            for log in logs {
                 log.start_writeback();
             }
             for log in logs {
-                match log.owner.upgrade().filter(|hosted| hosted.log_dir() == self.log_dir) {
-                    Some(hosted) if self.flush(&hosted).await => {}
-                    _ => workers.run_inline(|| log.sync()).await?,
+                let is_flushed = match log.owner.upgrade() {
+                    Some(hosted) if hosted.log_dir() == self.log_dir => self.flush(&hosted).await,
+                    _ => false,
+                };
+                // The journal must not drop entries whose segment is unsynced, even if the
+                // partition was deleted or has moved.
+                if !is_flushed {
+                    workers.run_inline(|| log.sync()).await?;
                 }
             }
         }
+        // After a failed sync, the journal may have the only durable copy of some records.
         if self.dir().has_failed() {
             return Ok(());
         }
@@ -226,21 +246,25 @@ impl Flusher {
     /// Syncs the files of one log. Returns whether they are on disk.
     async fn flush(&self, hosted: &Arc<HostedPartition>) -> bool {
         let _guard = hosted.pause_syncs().await;
-        let found = hosted.lock_blocking().map(|it| (it.unflushed(), it.log().is_failed()));
-        let flushed = match found {
+        let (task, has_failed) = match hosted.lock_blocking() {
+            Ok(partition) => (partition.unflushed(), partition.log().is_failed()),
             Err(_) => return false,
-            Ok((None, _)) => return true,
+        };
+        let Some(task) = task else { return true };
+        let result = if has_failed {
             // A second sync would report success for the pages that the first one has lost.
-            Ok((Some(_), true)) => Err(SyncError::Final {
+            Err(SyncError::Final {
                 what: "an earlier write or sync",
                 source: io::ErrorKind::Other.into(),
-            }),
-            Ok((Some(task), false)) => self.timed(|| task.run()).await,
+            })
+        } else {
+            // The partition is unlocked, so appends continue during the sync.
+            self.timed(|| task.run()).await
         };
-        let flushed = flushed.map_err(|failure| self.flush_failed(hosted, &failure));
-        let (Ok(flushed), Ok(mut partition)) = (flushed, hosted.lock_blocking()) else {
-            return false;
-        };
+        let flushed = result.map_err(|failure| self.flush_failed(hosted, &failure));
+
+        let Ok(mut partition) = hosted.lock_blocking() else { return false };
+        let Ok(flushed) = flushed else { return false };
         let released = partition.flushed(flushed);
         let following = partition.following();
         drop(partition);
@@ -254,8 +278,8 @@ impl Flusher {
     fn flush_failed(&self, hosted: &Arc<HostedPartition>, failure: &SyncError) {
         self.partitions.node.metrics.totals.flush_failures.increment();
         if let SyncError::NoSpace { .. } = failure {
-            // Nothing is lost, but acknowledgements may have to wait until there is space.
-            // Housekeeping requests the sync again.
+            // Nothing is lost, but acknowledgements may have to wait until there is space. The lazy
+            // sync is the retry.
             warn!(partition = %hosted.id, %failure, "cannot sync a log until there is more disk space");
             self.queue().enqueue_lazy(hosted);
         } else {
@@ -287,4 +311,16 @@ impl Flusher {
     fn journal(&self) -> &Journal {
         &self.dir().journal
     }
+}
+
+/// Applies the result of a write to the journal to its partition. Returns the tasks to wake, and
+/// the leader if this is a follower. Returns `None` if the log must be synced on its own.
+fn record_journaled(
+    hosted: &HostedPartition,
+    journaled: Option<Journaled>,
+) -> Option<(Vec<Waker>, Option<Following>)> {
+    let journaled = journaled?;
+    let mut partition = hosted.try_lock()?;
+    let wakers = partition.journaled(journaled)?;
+    Some((wakers, partition.following()))
 }

@@ -17,7 +17,7 @@ pub(super) struct Saturation {
 }
 
 impl Saturation {
-    /// Notes a wait that has just ended. Time in which waits overlap counts once.
+    /// Records a wait that has just ended. Time in which waits overlap counts once.
     pub(super) fn record(&mut self, since: Instant, now: Instant) {
         if now - since >= DiskSaturation::SLOW_SYNC {
             let since = self.last.map_or(since, |(end, _)| end.max(since));

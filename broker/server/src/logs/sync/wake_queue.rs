@@ -47,7 +47,12 @@ impl WakeQueue {
         if wakers.is_empty() {
             return;
         }
-        let Some(sender) = &self.sender else { return wakers.into_iter().for_each(Waker::wake) };
+        let Some(sender) = &self.sender else {
+            for waker in wakers {
+                waker.wake();
+            }
+            return;
+        };
         let mut due = self.due.lock();
         let is_notified = !due.is_empty();
         due.extend(wakers);
@@ -58,12 +63,14 @@ impl WakeQueue {
         }
     }
 
-    /// Wakes the tasks that are handed over, until the runtime ends.
+    /// Wakes the tasks that are submitted, until the runtime ends.
     pub(crate) async fn run(&self, mut receiver: WakeReceiver) {
         let mut buffer = [0; 64];
         while receiver.0.read(&mut buffer).await.is_ok() {
             let due = std::mem::take(&mut *self.due.lock());
-            due.into_iter().for_each(Waker::wake);
+            for waker in due {
+                waker.wake();
+            }
         }
     }
 }
