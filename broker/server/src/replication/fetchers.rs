@@ -14,44 +14,45 @@ use super::out_of_sync::OutOfSync;
 /// The interval at which the number of fetchers is adjusted, and followers outside the ISR report
 /// their progress again. A leader needs a new report after a follower has left the ISR, and the
 /// follower of an idle partition would otherwise never send one.
-const REVIEW_INTERVAL: Duration = Duration::from_secs(3);
+const CHECK_INTERVAL: Duration = Duration::from_secs(3);
 
 /// The maximum number of fetchers for each leader and log dir.
 const FETCHERS_MAX: usize = 64;
 /// The same, unless `num.replica.fetchers` is set.
 const DEFAULT_FETCHERS_MAX: usize = 8;
 
-/// The processors of the machine that justify a fetcher. The broker also serves clients and its own
+/// The number of processors for each default fetcher. The broker also serves clients and its own
 /// followers.
 const PROCESSORS_PER_FETCHER: usize = 2;
-/// The memory of the machine that justifies a fetcher, in bytes. Each one holds a response.
+/// The memory of the machine for each default fetcher, in bytes. Each one holds a response.
 const MEMORY_PER_FETCHER: usize = 256 << 20;
 
-/// Starts a fetcher for each new source. Runs until it is aborted, which also aborts them.
+/// Starts a fetcher for each new source. Runs until it is aborted, which also aborts the fetchers.
 pub(super) async fn run(replication: Arc<Replication>) {
     let following = &replication.partitions.following;
     let mut sources = following.subscribe();
     let mut fetchers = JoinSet::new();
     let mut out_of_sync = OutOfSync::new(replication.node.id);
-    let mut review = interval(REVIEW_INTERVAL);
-    review.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    let mut periodic_check = interval(CHECK_INTERVAL);
+    periodic_check.set_missed_tick_behavior(MissedTickBehavior::Delay);
     loop {
         tokio::select! {
-                    biased;
-                    _ = review.tick() => {
-                        following.set_fetchers(wanted_fetchers(&replication));
-                        out_of_sync.update(replication.node.image());
-                        for key in out_of_sync.keys() {
-        following.report_again(key);
-        }
-                    }
-                    Ok(()) = sources.changed() => {}
+            biased;
+            _ = periodic_check.tick() => {
+                following.set_fetchers(wanted_fetchers(&replication));
+                out_of_sync.update(replication.node.image());
+                for key in out_of_sync.keys() {
+                    following.report_again(key);
                 }
-        let added = sources.borrow()[fetchers.len()..].to_vec();
-        for source in added {
+            }
+            Ok(()) = sources.changed() => {}
+        }
+        // Sources are only ever appended, and each has exactly one fetcher.
+        let new_sources = sources.borrow()[fetchers.len()..].to_vec();
+        for source in new_sources {
             let replication = Arc::clone(&replication);
             let fetch = move || Fetcher::new(Arc::clone(&replication), Arc::clone(&source)).run();
-            // Otherwise a record that makes the fetcher panic would stop every follower.
+            // Otherwise a record that makes one fetcher panic would stop all replication.
             fetchers.spawn(restart_after_panics("a fetcher", fetch));
         }
     }

@@ -1,24 +1,35 @@
 //! Handovers: the leader's part in a planned change of leader (docs/decisions/handovers.md).
 //!
-//! ```text
-//! the metadata names a successor
-//!   │ share groups finish the records that they hold     group.share.handover.timeout.ms at most
-//!   │ the partition is sealed, and the successor catches up     broker.session.timeout.ms at most
-//!   ▼ the controller is told, until the metadata changes
-//! the successor leads, or the handover is cancelled
-//! ```
+//! This is the leadership transfer of Raft (Ongaro's dissertation, section 3.10), applied to a
+//! partition. A new leader that was elected at once could lack records that the old one has
+//! acknowledged with `acks=1`. So a stop, an election, a reassignment and a full disk all take
+//! these steps:
 //!
-//! This task follows the metadata, and keeps nothing but the times at which its waits began. The
-//! controller's part is in `engine::controller::handovers`.
+//! 1. The controller names a *successor* in the metadata (`engine::controller::handovers`).
+//! 2. The leader waits until share groups have finished the records that they hold, for
+//!    `group.share.handover.timeout.ms` at most. Producers continue meanwhile.
+//! 3. It *seals* the partition: it refuses records, so the end of the log stays fixed.
+//! 4. It waits until the successor has fetched up to that end, and no produce request waits for its
+//!    acknowledgement, for `broker.session.timeout.ms` at most.
+//! 5. It sends [`CompleteHandovers`], with the followers that have caught up.
+//! 6. The controller moves the leadership. If no suitable follower has caught up, it cancels the
+//!    handover instead, unless the leader is stopping.
+//!
+//! Either decision raises the partition epoch, and a seal lasts for only one partition epoch. The
+//! request is a compare-and-swap on that epoch, so it is safe to repeat, and a delayed copy cannot
+//! move a partition that has accepted records again.
+//!
+//! The metadata is the only durable state. This task keeps just the times at which its waits began.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use engine::controller::{CompleteHandovers, Condition, SealedPartition};
 use engine::metadata::{Anomaly, Image};
-use protocol::ids::NodeId;
+use protocol::ids::{NodeId, Offset};
 use tokio::time::{Instant, sleep, timeout};
 use tracing::warn;
 
@@ -28,10 +39,10 @@ use crate::logs::hosted::{HostedPartition, Key};
 /// The maximum number of partitions that are sealed at once. Their producers wait for all of them.
 const SEALED_MAX: usize = 1_000;
 
-/// The maximum number of partitions whose unreplicated records a stop logs.
+/// The maximum number of partitions for which a stopping broker logs the unreplicated offsets.
 const LOGGED_MAX: usize = 100;
 
-/// The first interval between two looks at the successors. It doubles while nothing happens.
+/// The first interval at which the progress of handovers is polled. It doubles while none ends.
 const POLL_INTERVAL_MIN: Duration = Duration::from_millis(1);
 const POLL_INTERVAL_MAX: Duration = Duration::from_millis(20);
 
@@ -45,14 +56,28 @@ const RETRY_BACKOFF: Duration = Duration::from_millis(100);
 struct Handover {
     hosted: Arc<HostedPartition>,
     successor: NodeId,
+    /// The partition epoch in the latest image. The seal and the request are valid only for it.
     partition_epoch: i32,
+    /// The time at which the wait for share groups began.
     began: Instant,
-    /// The time at which the wait for share groups ended, and the one for the successor began.
+    /// The time at which the wait for the successor began; `None` before step 3.
     sealed_at: Option<Instant>,
+    /// True once the timeout of the successor has been logged.
     has_warned: bool,
 }
 
-/// Runs until it is aborted.
+/// The progress of replication in a sealed partition.
+#[derive(Debug, Default)]
+struct SealedState {
+    /// The in-sync followers that have all records.
+    caught_up: Vec<NodeId>,
+    /// True if a produce request waits for its acknowledgement.
+    has_pending_acks: bool,
+    /// The offsets from the high watermark to the end of the log; `None` if it is not sealed yet.
+    unreplicated: Option<Range<Offset>>,
+}
+
+/// Drives all handovers of this broker. Runs until it is aborted.
 pub(super) async fn run(replication: Arc<Replication>) {
     // The reconciler signals this after each pass, so the partitions already have their new epochs.
     let mut reconciled = replication.partitions.registry.changed.subscribe();
@@ -61,101 +86,130 @@ pub(super) async fn run(replication: Arc<Replication>) {
     let mut is_suspended = false;
     loop {
         handovers = current_handovers(&replication, &replication.node.image(), handovers);
-        if is_suspended != replication.node.peers.is_unanswered() {
-            is_suspended = !is_suspended;
+
+        let is_controller_down = replication.node.peers.is_unanswered();
+        if is_suspended != is_controller_down {
+            is_suspended = is_controller_down;
             // Share groups pause for a handover only while it can end.
             replication.queues.wake_all();
         }
+
         if is_suspended {
-            // A cluster whose controllers are down must keep serving.
+            // Only a controller can end a handover. Without one, a sealed partition would refuse
+            // records indefinitely.
             for handover in handovers.values_mut() {
                 handover.suspend();
             }
         } else {
-            let partitions = advance(&replication, &mut handovers);
-            if !partitions.is_empty() {
-                complete(&replication, partitions).await;
+            let ready = advance_all(&replication, &mut handovers);
+            if !ready.is_empty() {
+                request_completion(&replication, ready).await;
                 poll_interval = POLL_INTERVAL_MIN;
             }
         }
-        let has_changed = if handovers.is_empty() {
+
+        // Neither followers nor share groups notify this task of their progress, so it polls while
+        // there are handovers.
+        let has_new_metadata = if handovers.is_empty() {
             reconciled.changed().await.is_ok()
         } else {
             timeout(poll_interval, reconciled.changed()).await.is_ok()
         };
-        poll_interval =
-            if has_changed { POLL_INTERVAL_MIN } else { POLL_INTERVAL_MAX.min(2 * poll_interval) };
+        if has_new_metadata {
+            poll_interval = POLL_INTERVAL_MIN;
+        } else {
+            poll_interval = POLL_INTERVAL_MAX.min(2 * poll_interval);
+        }
     }
 }
 
-/// Seals the replicated partitions that no other broker has taken over from this one, which stops.
-/// Logs the offsets above their high watermarks, which other replicas may lack.
+/// Seals the replicated partitions that no other broker has taken over from this one, which is
+/// stopping. Logs the offsets above their high watermarks, which other replicas may lack.
 pub(crate) fn seal_remaining(replication: &Replication) {
     let image = replication.node.image();
-    let topics = replication.partitions.registry.topics();
-    let mut at_risk = 0;
-    for topic in image.topics().iter().filter(|topic| !topic.name.is_internal()) {
-        for (index, known) in topic.numbered() {
-            let has_moved = known.leader.is_some_and(|leader| leader != replication.node.id);
-            if has_moved || known.replicas.len() == 1 {
+    let hosted_topics = replication.partitions.registry.topics();
+    let mut partitions_at_risk = 0;
+    for topic in image.topics().iter() {
+        // Coordinators acknowledge only replicated records.
+        if topic.name.is_internal() {
+            continue;
+        }
+        for (index, metadata) in topic.numbered() {
+            let has_moved = metadata.leader.is_some_and(|leader| leader != replication.node.id);
+            // A single replica leads again after the restart, with all of its records.
+            if has_moved || metadata.replicas.len() == 1 {
                 continue;
             }
-            let hosted = topics.by_id(topic.id).and_then(|hosted| hosted.partition(index));
-            let Some(Ok(mut partition)) = hosted.map(|hosted| hosted.lock_briefly()) else {
-                continue;
-            };
+            let Some(hosted_topic) = hosted_topics.by_id(topic.id) else { continue };
+            let Some(hosted) = hosted_topic.partition(index) else { continue };
+            let Ok(mut partition) = hosted.lock_briefly() else { continue };
+            // Sealing first keeps the logged range complete.
             partition.seal_permanently();
             let offsets = partition.offsets();
             if offsets.high_watermark == offsets.end {
                 continue;
             }
-            at_risk += 1;
-            if at_risk <= LOGGED_MAX {
-                warn!(partition = %format_args!("{}-{index}", topic.name), from = offsets.high_watermark.get(), up_to = offsets.end.get(), "stopping without a successor. If another replica leads before this broker is back, the records at these offsets that were written with acks=1 may be lost");
+            partitions_at_risk += 1;
+            if partitions_at_risk <= LOGGED_MAX {
+                warn!(
+                    partition = %format_args!("{}-{index}", topic.name),
+                    from = offsets.high_watermark.get(),
+                    up_to = offsets.end.get(),
+                    "stopping without a successor. If another replica leads before this broker is back, the records at these offsets that were written with acks=1 may be lost"
+                );
             }
         }
     }
-    if at_risk > LOGGED_MAX {
-        warn!(count = at_risk - LOGGED_MAX, "more partitions have such records");
+    if partitions_at_risk > LOGGED_MAX {
+        warn!(count = partitions_at_risk - LOGGED_MAX, "more partitions have such records");
     }
 }
 
-/// Returns the handovers that an image asks of this broker. Those in `known` keep their progress.
+/// Returns the handovers that an image asks of this broker (step 1). A handover that has ended is
+/// no longer in the image, and is dropped here.
 fn current_handovers(
     replication: &Replication,
     image: &Image,
-    mut known: BTreeMap<Key, Handover>,
+    mut previous: BTreeMap<Key, Handover>,
 ) -> BTreeMap<Key, Handover> {
-    let topics = replication.partitions.registry.topics();
+    let hosted_topics = replication.partitions.registry.topics();
     let mut current = BTreeMap::new();
-    for (topic, index, partition) in image.topics().with_anomaly(Anomaly::HandingOver) {
-        if partition.leader != Some(replication.node.id) {
+    for (topic, index, metadata) in image.topics().with_anomaly(Anomaly::HandingOver) {
+        if metadata.leader != Some(replication.node.id) {
             continue;
         }
         // The reconciler may still be creating the log. If that fails, the controller is told.
-        let Some(hosted) = topics.by_id(topic.id).and_then(|it| it.partition(index)) else {
-            continue;
+        let Some(hosted_topic) = hosted_topics.by_id(topic.id) else { continue };
+        let Some(hosted) = hosted_topic.partition(index) else { continue };
+
+        let successor = metadata.successor.expect("a partition that hands over has a successor");
+        let partition_epoch = metadata.partition_epoch;
+        let hosted = Arc::clone(hosted);
+        let key = hosted.key();
+        let handover = match previous.remove(&key) {
+            // A change of the ISR or of the successor does not restart the time limits.
+            Some(ongoing) => Handover { hosted, successor, partition_epoch, ..ongoing },
+            None => Handover {
+                hosted,
+                successor,
+                partition_epoch,
+                began: Instant::now(),
+                sealed_at: None,
+                has_warned: false,
+            },
         };
-        let before = known.remove(&hosted.key());
-        let handover = Handover {
-            hosted: Arc::clone(hosted),
-            successor: partition.successor.expect("the census lists it for its successor"),
-            partition_epoch: partition.partition_epoch,
-            began: before.as_ref().map_or_else(Instant::now, |before| before.began),
-            sealed_at: before.as_ref().and_then(|before| before.sealed_at),
-            has_warned: before.is_some_and(|before| before.has_warned),
-        };
-        current.insert(hosted.key(), handover);
+        current.insert(key, handover);
     }
     current
 }
 
-/// Takes the next step of each handover. Returns the partitions that the controller may move.
-fn advance(
+/// Takes steps 2 to 4 for each handover. Returns the partitions that are ready for step 5.
+fn advance_all(
     replication: &Replication,
     handovers: &mut BTreeMap<Key, Handover>,
 ) -> Vec<SealedPartition> {
     let mut sealed = handovers.values().filter(|handover| handover.sealed_at.is_some()).count();
+    debug_assert!(sealed <= SEALED_MAX, "only this function seals, and within the limit");
     let mut ready = Vec::new();
     for handover in handovers.values_mut() {
         if handover.sealed_at.is_none() {
@@ -165,16 +219,21 @@ fn advance(
             handover.sealed_at = Some(Instant::now());
             sealed += 1;
         }
-        ready.extend(handover.seal(replication));
+        let state = handover.seal(replication);
+        if let Some(partition) = handover.check_successor(replication, state) {
+            ready.push(partition);
+        }
     }
     ready
 }
 
-async fn complete(replication: &Replication, partitions: Vec<SealedPartition>) {
-    let request =
-        CompleteHandovers { id: replication.node.id, epoch: replication.node.epoch(), partitions };
+/// Asks the controller to move these leaderships (step 5). The partitions stay sealed if that
+/// fails, because the request may still take effect. The next iteration repeats it.
+async fn request_completion(replication: &Replication, partitions: Vec<SealedPartition>) {
+    let node = &replication.node;
+    let request = CompleteHandovers { id: node.id, epoch: node.epoch(), partitions };
     // A successful call returns once this broker's metadata has the decision.
-    let reply = replication.node.controller.submit_within(request, REPLY_TIMEOUT).await;
+    let reply = node.controller.submit_within(request, REPLY_TIMEOUT).await;
     if !matches!(reply, Ok(Ok(()))) {
         sleep(RETRY_BACKOFF).await;
     }
@@ -182,51 +241,88 @@ async fn complete(replication: &Replication, partitions: Vec<SealedPartition>) {
 
 impl Handover {
     /// Returns whether a share group holds records that the successor would deliver again, and
-    /// there is still time for it to finish them.
+    /// there is still time for it to finish them (step 2).
     fn waits_for_share_groups(&self, replication: &Replication) -> bool {
         let Some(group) = replication.queues.undrained_group(self.hosted.key()) else {
             return false;
         };
-        // A full disk refuses the producers meanwhile, and a stop has had its own wait.
-        let is_full =
-            replication.partitions.dirs[self.hosted.log_dir()].condition() != Condition::Healthy;
+        // Such a disk refuses producers, so waiting would prolong their outage.
+        let log_dir = &replication.partitions.dirs[self.hosted.log_dir()];
+        if log_dir.condition() != Condition::Healthy {
+            return false;
+        }
+        // A stopping broker has waited already, in `Queues::drain`.
+        if replication.is_shutting_down.load(Ordering::Relaxed) {
+            return false;
+        }
         let limit = replication.node.config().queues.share_handover_timeout;
-        if is_full || limit.is_zero() || replication.is_shutting_down.load(Ordering::Relaxed) {
+        if limit.is_zero() {
             return false;
         }
         if self.began.elapsed() < limit {
             return true;
         }
-        warn!(%group, partition = %self.hosted.id, "a leader has waited group.share.handover.timeout.ms for a share group; the next one delivers its records again");
+        warn!(
+            %group,
+            partition = %self.hosted.id,
+            "a leader has waited group.share.handover.timeout.ms for a share group; the next one delivers its records again"
+        );
         false
     }
 
-    /// Seals the partition, again after each change of its epoch. Returns it for the controller
-    /// once the successor has caught up, or the time limit has passed.
-    fn seal(&mut self, replication: &Replication) -> Option<SealedPartition> {
-        let mut caught_up = Vec::new();
-        let mut has_pending_acks = false;
-        let mut unreplicated = None;
-        if let Ok(mut partition) = self.hosted.lock_briefly()
-            && partition.seal(self.partition_epoch)
-        {
-            if replication.is_shutting_down.load(Ordering::Relaxed) {
-                partition.seal_permanently();
-            }
-            caught_up = partition.caught_up_followers();
-            has_pending_acks = partition.has_pending_acks();
-            unreplicated = Some(partition.offsets().high_watermark..partition.offsets().end);
+    /// Seals the partition (step 3), and reads its state under the same lock. Each iteration seals
+    /// it again, because a new partition epoch ends the seal.
+    ///
+    /// No follower counts as caught up if the disk hangs, or if the reconciler has not applied
+    /// this partition epoch yet.
+    fn seal(&self, replication: &Replication) -> SealedState {
+        let Ok(mut partition) = self.hosted.lock_briefly() else { return SealedState::default() };
+        if !partition.seal(self.partition_epoch) {
+            return SealedState::default();
         }
+        // If the handover of a stopping broker is cancelled, a replica that lacks any later
+        // records may lead next.
+        if replication.is_shutting_down.load(Ordering::Relaxed) {
+            partition.seal_permanently();
+        }
+        debug_assert!(partition.is_sealed(), "followers can catch up only with a fixed log end");
+        let offsets = partition.offsets();
+        SealedState {
+            caught_up: partition.caught_up_followers(),
+            has_pending_acks: partition.has_pending_acks(),
+            unreplicated: Some(offsets.high_watermark..offsets.end),
+        }
+    }
+
+    /// Returns the report for the controller once the successor has caught up, or the time limit
+    /// has passed (step 4).
+    fn check_successor(
+        &mut self,
+        replication: &Replication,
+        state: SealedState,
+    ) -> Option<SealedPartition> {
+        let SealedState { caught_up, has_pending_acks, unreplicated } = state;
         let has_caught_up = caught_up.contains(&self.successor);
+        // A pending produce request would fail after the change of leader, and a producer without
+        // idempotence would then write its records twice.
+        let is_ready = has_caught_up && !has_pending_acks;
         let limit = replication.node.config().node.broker_session_timeout;
-        let is_overdue = self.sealed_at.is_some_and(|at| at.elapsed() >= limit);
-        if (!has_caught_up || has_pending_acks) && !is_overdue {
+        let is_overdue = self.sealed_at.is_some_and(|sealed_at| sealed_at.elapsed() >= limit);
+        if !is_ready && !is_overdue {
             return None;
         }
-        if !has_caught_up && !std::mem::replace(&mut self.has_warned, true) {
-            warn!(partition = %self.hosted.id, successor = %self.successor, from = unreplicated.as_ref().map(|it| it.start.get()), up_to = unreplicated.map(|it| it.end.get()), "a successor has not caught up within broker.session.timeout.ms. If this broker is stopping, the records at these offsets that were written with acks=1 may be lost. Otherwise it stays the leader");
+        if !has_caught_up && !self.has_warned {
+            self.has_warned = true;
+            warn!(
+                partition = %self.hosted.id,
+                successor = %self.successor,
+                from = unreplicated.as_ref().map(|offsets| offsets.start.get()),
+                up_to = unreplicated.map(|offsets| offsets.end.get()),
+                "a successor has not caught up within broker.session.timeout.ms. If this broker is stopping, the records at these offsets that were written with acks=1 may be lost. Otherwise it stays the leader"
+            );
         }
-        // If the partition is still handed over after the controller's decision, that is a new try.
+        // If the metadata still names a successor after this report, that is a new attempt with
+        // its own time limit.
         if is_overdue {
             self.sealed_at = None;
         }
@@ -238,7 +334,8 @@ impl Handover {
         })
     }
 
-    /// Accepts records again. The handover starts over when a controller answers.
+    /// Accepts records again, unless the seal is permanent. The handover starts over at step 2 when
+    /// a controller answers.
     fn suspend(&mut self) {
         self.began = Instant::now();
         self.sealed_at = None;

@@ -7,15 +7,17 @@
 //! controller's response is lost, the leader repeats the proposal until it gets a response, because
 //! the high watermark depends on the outcome.
 //!
-//! The periodic check covers only active partitions. One whose in-sync replicas have everything
-//! *rests*: no follower can lag behind it, whether it fetches or not. Its next change makes it a
-//! candidate again.
+//! The periodic check covers only active partitions. One whose in-sync replicas have all records is
+//! *quiescent*: no follower can lag behind it, whether it fetches or not. Its next change makes it
+//! a candidate again.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use engine::controller::{AlterPartition, ApiError, IsrChange, SubmitError};
+use engine::machine::Instant;
+use engine::metadata::Image;
 use engine::partition::{IsrProposal, ProposalStatus};
 use protocol::ErrorCode;
 use tokio::time::{MissedTickBehavior, interval, sleep};
@@ -32,19 +34,33 @@ const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 const RETRY_BACKOFF: Duration = Duration::from_millis(500);
 
 /// A proposal in flight.
-struct Proposed {
+struct PendingProposal {
     hosted: Arc<HostedPartition>,
     proposal: IsrProposal,
 }
 
-/// Runs until it is aborted.
+/// Decides on the proposals for a set of candidates.
+struct IsrCheck<'a> {
+    replication: &'a Replication,
+    image: &'a Image,
+    now: Instant,
+    /// `replica.lag.time.max.ms`.
+    lag_max: Duration,
+    is_periodic: bool,
+}
+
+/// The partitions for the next periodic check. The references are weak, so that a deleted partition
+/// does not keep its files open until then.
+type ActivePartitions = BTreeMap<Key, Weak<HostedPartition>>;
+
+/// Proposes the ISR changes of all partitions that this broker leads. Runs until it is aborted.
 pub(super) async fn run(replication: Arc<Replication>) {
-    let lag_max = replication.node.config().replication.replica_lag_time_max;
+    let node = &replication.node;
+    let lag_max = node.config().replication.replica_lag_time_max;
     let mut lag_check = interval((lag_max / 2).max(Duration::from_millis(1)));
     lag_check.set_missed_tick_behavior(MissedTickBehavior::Delay);
     let mut retries = Retries::default();
-    // The partitions for the next periodic check. A deleted one must not keep its files until then.
-    let mut active: BTreeMap<Key, Weak<HostedPartition>> = BTreeMap::new();
+    let mut active = ActivePartitions::new();
     loop {
         let (mut candidates, is_periodic) = tokio::select! {
             biased;
@@ -52,124 +68,156 @@ pub(super) async fn run(replication: Arc<Replication>) {
                 let due = std::mem::take(&mut active);
                 (due.values().filter_map(Weak::upgrade).collect::<Vec<_>>(), true)
             }
-            noted = replication.isr_candidates.next() => (noted, false),
+            added = replication.isr_candidates.next() => (added, false),
             () = sleep(RETRY_BACKOFF), if !retries.is_empty() => (Vec::new(), false),
         };
-        let Retries { mut open, refused } = std::mem::take(&mut retries);
-        candidates.extend(refused);
-        replication.node.metrics.totals.isr_checks.add(candidates.len() as u64);
-        let now = replication.node.platform.clock.instant();
-        let image = replication.node.image();
-        let mut blocked = Vec::new();
+        let Retries { to_resend: mut proposals, to_recheck } = std::mem::take(&mut retries);
+        candidates.extend(to_recheck);
+        node.metrics.totals.isr_checks.add(candidates.len() as u64);
+
+        let now = node.platform.clock.instant();
+        let image = node.image();
+        let check =
+            IsrCheck { replication: &replication, image: &image, now, lag_max, is_periodic };
+        let mut on_hung_disks = Vec::new();
         for hosted in candidates {
-            let is_own = image.is_own_topic(&hosted.id.topic);
-            let config = replication.partitions.hosted_with_config(hosted.key());
-            let min_insync_replicas = config.map_or(1, |(_, config)| config.min_insync_replicas);
-            let brokers = image.brokers();
-            let is_read_only = |id| brokers.get(id).is_some_and(|known| known.read_only);
-            let proposal = hosted.lock_briefly().map(|mut held| {
-                let needed = held.needed_followers(min_insync_replicas, is_read_only);
-                let serves = |id, epoch| {
-                    brokers.check_in_sync(id, epoch, is_own || needed.contains(&id)).is_ok()
-                };
-                let proposal = held.propose(now, lag_max, serves);
-                // Only the periodic check lets it rest, or each record of a busy partition would
-                // wake this task.
-                if !(is_periodic && held.try_quiesce()) {
-                    active.insert(hosted.key(), Arc::downgrade(&hosted));
-                } else if held.has_others_in_sync() {
-                    let alarm = replication.isr_candidates.alarm(&hosted);
-                    hosted.subscribers.set_waker(&held, alarm);
-                }
-                proposal
-            });
-            match proposal {
-                Ok(Some(proposal)) => open.push(Proposed { hosted, proposal }),
-                Err(_) if is_blocked(&hosted) => blocked.push(hosted),
+            match check.propose(&hosted, &mut active) {
+                Ok(Some(proposal)) => proposals.push(PendingProposal { hosted, proposal }),
+                Err(_) if is_in_service(&hosted) => on_hung_disks.push(hosted),
                 Ok(None) | Err(_) => {}
             }
         }
-        if !open.is_empty() {
-            retries = submit(&replication, open).await;
+        if !proposals.is_empty() {
+            retries = submit(&replication, proposals).await;
         }
-        blocked.sort_unstable_by_key(|hosted| hosted.key());
-        blocked.dedup_by_key(|hosted| hosted.key());
-        retries.refused.extend(blocked);
+
+        // Candidates may repeat, and duplicates would pile up while a disk hangs.
+        on_hung_disks.sort_unstable_by_key(|hosted| hosted.key());
+        on_hung_disks.dedup_by_key(|hosted| hosted.key());
+        retries.to_recheck.extend(on_hung_disks);
     }
 }
 
-/// Returns whether a partition could not be locked only because its disk is stuck.
-fn is_blocked(hosted: &HostedPartition) -> bool {
+impl IsrCheck<'_> {
+    /// Returns the change that a partition's ISR needs, and schedules its next check. Fails if the
+    /// partition cannot be locked.
+    ///
+    /// The partition counts a returned proposal as pending, so the caller must submit it until its
+    /// outcome is known.
+    fn propose(
+        &self,
+        hosted: &Arc<HostedPartition>,
+        active: &mut ActivePartitions,
+    ) -> Result<Option<IsrProposal>, ErrorCode> {
+        let is_own_topic = self.image.is_own_topic(&hosted.id.topic);
+        let config = self.replication.partitions.hosted_with_config(hosted.key());
+        let min_insync_replicas = config.map_or(1, |(_, config)| config.min_insync_replicas);
+        let brokers = self.image.brokers();
+        let is_read_only = |id| brokers.get(id).is_some_and(|broker| broker.read_only);
+
+        let mut partition = hosted.lock_briefly()?;
+        // A read-only broker normally leaves the ISR. It may stay for the cluster's own topics,
+        // which a full disk still accepts, or if the ISR would otherwise fall below its minimum.
+        let needed = partition.needed_followers(min_insync_replicas, is_read_only);
+        let may_be_in_sync = |id, broker_epoch| {
+            let allows_read_only = is_own_topic || needed.contains(&id);
+            brokers.check_in_sync(id, broker_epoch, allows_read_only).is_ok()
+        };
+        let proposal = partition.propose(self.now, self.lag_max, may_be_in_sync);
+
+        // Only the periodic check lets a partition become quiescent. Otherwise each record of a
+        // busy partition would wake this task.
+        let is_quiescent = self.is_periodic && partition.try_quiesce();
+        if !is_quiescent {
+            active.insert(hosted.key(), Arc::downgrade(hosted));
+        } else if partition.has_others_in_sync() {
+            // Followers can lag again after the next append.
+            let waker = self.replication.isr_candidates.waker(hosted);
+            hosted.subscribers.set_waker(&partition, waker);
+        }
+        Ok(proposal)
+    }
+}
+
+/// Returns whether a partition is neither removed nor failed. If such a partition cannot be locked,
+/// its disk hangs, and a later attempt may succeed.
+fn is_in_service(hosted: &HostedPartition) -> bool {
     !hosted.is_retired() && !hosted.is_poisoned()
 }
 
-/// The proposals to try again.
+/// The work to repeat after [`RETRY_BACKOFF`].
 #[derive(Default)]
 struct Retries {
-    /// Proposals whose outcome is unknown.
-    open: Vec<Proposed>,
-    /// Partitions whose proposals were rejected. The controller may have newer metadata.
-    refused: Vec<Arc<HostedPartition>>,
+    /// The proposals whose outcome is unknown.
+    to_resend: Vec<PendingProposal>,
+    /// The partitions that may need a new proposal: the last one was rejected, perhaps because the
+    /// controller has newer metadata, or they could not be locked.
+    to_recheck: Vec<Arc<HostedPartition>>,
 }
 
 impl Retries {
     fn is_empty(&self) -> bool {
-        self.open.is_empty() && self.refused.is_empty()
+        self.to_resend.is_empty() && self.to_recheck.is_empty()
     }
 
-    fn rejected(&mut self, mut one: Proposed, code: ErrorCode) {
-        let status = one
-            .hosted
-            .lock_briefly()
-            .map(|mut held| held.proposal_rejected(&mut one.proposal, code));
+    /// Tells a partition that the controller has rejected its proposal, and schedules the retry.
+    fn handle_rejection(&mut self, mut pending: PendingProposal, code: ErrorCode) {
+        let locked = pending.hosted.lock_briefly();
+        let status =
+            locked.map(|mut partition| partition.proposal_rejected(&mut pending.proposal, code));
         match status {
-            Ok(ProposalStatus::Rejected) => self.refused.push(one.hosted),
-            Ok(ProposalStatus::Retry) => self.open.push(one),
-            Err(_) if is_blocked(&one.hosted) => self.open.push(one),
+            Ok(ProposalStatus::Rejected) => self.to_recheck.push(pending.hosted),
+            Ok(ProposalStatus::Retry) => self.to_resend.push(pending),
+            // The partition still counts the proposal as pending, so it must not be forgotten.
+            Err(_) if is_in_service(&pending.hosted) => self.to_resend.push(pending),
+            // New metadata resolves a superseded proposal.
             Ok(ProposalStatus::Superseded) | Err(_) => {}
         }
     }
 }
 
-/// Submits proposals to the controller.
-async fn submit(replication: &Replication, mut proposed: Vec<Proposed>) -> Retries {
-    let change = |Proposed { hosted, proposal }: &Proposed| IsrChange {
-        topic_id: hosted.topic_id,
-        partition: hosted.id.partition,
-        leader_epoch: proposal.epoch,
-        partition_epoch: proposal.partition_epoch,
-        isr: proposal.in_sync.clone(),
-        joining: proposal.joining.clone(),
-    };
-    let request = AlterPartition {
-        broker: replication.node.id,
-        broker_epoch: replication.node.epoch(),
-        partitions: proposed.iter().map(change).collect(),
-    };
-    let refused = |refusal: &ApiError| vec![Err(refusal.clone()); proposed.len()];
-    let outcomes = match replication.node.controller.submit_within(request, REQUEST_TIMEOUT).await {
+/// Submits proposals to the controller in one request.
+async fn submit(replication: &Replication, mut proposals: Vec<PendingProposal>) -> Retries {
+    let node = &replication.node;
+    let mut partitions = Vec::with_capacity(proposals.len());
+    for PendingProposal { hosted, proposal } in &proposals {
+        partitions.push(IsrChange {
+            topic_id: hosted.topic_id,
+            partition: hosted.id.partition,
+            leader_epoch: proposal.epoch,
+            partition_epoch: proposal.partition_epoch,
+            isr: proposal.in_sync.clone(),
+            joining: proposal.joining.clone(),
+        });
+    }
+    let request = AlterPartition { broker: node.id, broker_epoch: node.epoch(), partitions };
+    let outcomes = match node.controller.submit_within(request, REQUEST_TIMEOUT).await {
         Ok(Ok(outcomes)) => outcomes,
-        Ok(Err(refusal)) => refused(&refusal),
+        Ok(Err(refusal)) => vec![Err(refusal); proposals.len()],
+        // These errors prove that this request has had no effect.
         Err(error @ (SubmitError::NotController(_) | SubmitError::NoSpace)) => {
-            refused(&ApiError::new(ErrorCode::OperationNotAttempted, error.to_string()))
+            let refusal = ApiError::new(ErrorCode::OperationNotAttempted, error.to_string());
+            vec![Err(refusal); proposals.len()]
         }
+        // The request may still be committed, so a later rejection no longer proves that the
+        // proposal is void.
         Err(error) => {
             debug!(%error, "the controller did not respond to ISR changes");
-            for one in proposed.iter_mut() {
-                one.proposal.has_unanswered_attempt = true;
+            for pending in &mut proposals {
+                pending.proposal.has_unanswered_attempt = true;
             }
-            return Retries { open: proposed, refused: Vec::new() };
+            return Retries { to_resend: proposals, to_recheck: Vec::new() };
         }
     };
     let mut retries = Retries::default();
-    for (one, outcome) in proposed.into_iter().zip(outcomes) {
-        let partition = &one.hosted.id;
+    for (pending, outcome) in proposals.into_iter().zip(outcomes) {
+        let partition = &pending.hosted.id;
         match outcome {
             // The new ISR takes effect with the next metadata image.
             Ok(state) => info!(%partition, in_sync = ?state.isr, "the ISR of a partition changed"),
             Err(refusal) => {
                 debug!(%partition, %refusal, "the controller rejected an ISR change");
-                retries.rejected(one, refusal.code);
+                retries.handle_rejection(pending, refusal.code);
             }
         }
     }

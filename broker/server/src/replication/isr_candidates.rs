@@ -9,7 +9,7 @@ use tokio::sync::Notify;
 
 use crate::logs::hosted::HostedPartition;
 
-/// A partition may be in the list more than once.
+/// The partitions that the ISR task must check. One may be listed more than once.
 #[derive(Debug, Default)]
 pub(crate) struct IsrCandidates {
     pending: SharedMutex<Vec<Arc<HostedPartition>>>,
@@ -26,10 +26,11 @@ impl IsrCandidates {
         self.notify.notify_one();
     }
 
-    /// Returns a waker that notes a partition.
-    pub(super) fn alarm(self: &Arc<Self>, hosted: &Arc<HostedPartition>) -> Waker {
-        let alarm = Alarm { candidates: Arc::downgrade(self), hosted: Arc::downgrade(hosted) };
-        Waker::from(Arc::new(alarm))
+    /// Returns a waker that adds a partition to the candidates.
+    pub(super) fn waker(self: &Arc<Self>, hosted: &Arc<HostedPartition>) -> Waker {
+        let waker =
+            CandidateWaker { candidates: Arc::downgrade(self), hosted: Arc::downgrade(hosted) };
+        Waker::from(Arc::new(waker))
     }
 
     /// Waits until there are candidates, and takes them.
@@ -44,13 +45,13 @@ impl IsrCandidates {
     }
 }
 
-/// The partition owns its alarm, so the references are weak.
-struct Alarm {
+/// The partition owns this waker, so the references are weak.
+struct CandidateWaker {
     candidates: Weak<IsrCandidates>,
     hosted: Weak<HostedPartition>,
 }
 
-impl Wake for Alarm {
+impl Wake for CandidateWaker {
     fn wake(self: Arc<Self>) {
         if let Some((candidates, hosted)) = self.candidates.upgrade().zip(self.hosted.upgrade()) {
             candidates.add(&hosted);

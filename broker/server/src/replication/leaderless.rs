@@ -30,8 +30,8 @@ const VERSION: i16 = 4;
 
 /// Returns the partitions that have no leader.
 pub(crate) fn leaderless(image: &Image) -> impl Iterator<Item = TopicPartition> {
-    let unled = image.topics().state_index().with(Anomaly::Leaderless);
-    unled.map(|(topic, partition)| TopicPartition { topic: topic.clone(), partition })
+    let partitions = image.topics().state_index().with(Anomaly::Leaderless);
+    partitions.map(|(topic, partition)| TopicPartition { topic: topic.clone(), partition })
 }
 
 /// Returns the live replicas of each partition, starting with the one that would lose the fewest
@@ -41,36 +41,43 @@ pub(crate) async fn candidates(
     partitions: &[TopicPartition],
 ) -> Vec<UncleanElection> {
     let image = node.image();
-    let mut by_broker: BTreeMap<NodeId, Vec<&TopicPartition>> = BTreeMap::new();
-    for of in partitions {
-        let known = image.partition(&of.topic, of.partition);
-        let replicas = known.iter().flat_map(|partition| partition.replicas.iter().copied());
-        for id in replicas.filter(|id| image.brokers().is_active(*id)) {
-            by_broker.entry(id).or_default().push(of);
+    let mut partitions_by_broker: BTreeMap<NodeId, Vec<&TopicPartition>> = BTreeMap::new();
+    for id in partitions {
+        let Some(metadata) = image.partition(&id.topic, id.partition) else { continue };
+        for &replica in metadata.replicas.iter() {
+            if image.brokers().is_active(replica) {
+                partitions_by_broker.entry(replica).or_default().push(id);
+            }
         }
     }
-    let calls = by_broker
+
+    let calls = partitions_by_broker
         .iter()
-        .map(async |(id, kept)| (*id, describe_replicas(node, *id, kept, LogEnd::of).await));
-    let mut ends: BTreeMap<TopicPartition, Vec<(LogEnd, NodeId)>> = BTreeMap::new();
-    for (id, response) in join_all(calls).await {
-        for (of, end) in response {
-            ends.entry(of).or_default().push((end, id));
+        .map(|(broker, hosted)| describe_replicas(node, *broker, hosted, LogEnd::of));
+    let responses = join_all(calls).await;
+    let mut log_ends: BTreeMap<TopicPartition, Vec<(LogEnd, NodeId)>> = BTreeMap::new();
+    for (broker, response) in partitions_by_broker.into_keys().zip(responses) {
+        for (id, log_end) in response {
+            log_ends.entry(id).or_default().push((log_end, broker));
         }
     }
-    let election = |of: &TopicPartition| {
-        let mut known = ends.remove(of).unwrap_or_default();
-        known.sort_unstable_by(|one, other| other.cmp(one));
-        UncleanElection {
-            topic: of.topic.to_string(),
-            partition: of.partition,
-            replicas: known.into_iter().map(|(_, id)| id).collect(),
-        }
-    };
-    partitions.iter().map(election).collect()
+
+    let mut elections = Vec::with_capacity(partitions.len());
+    for id in partitions {
+        let mut ranking = log_ends.remove(id).unwrap_or_default();
+        // Descending: `LogEnd` orders by the leader epoch, and then by the offset.
+        ranking.sort_unstable_by(|one, other| other.cmp(one));
+        elections.push(UncleanElection {
+            topic: id.topic.to_string(),
+            partition: id.partition,
+            replicas: ranking.into_iter().map(|(_, broker)| broker).collect(),
+        });
+    }
+    elections
 }
 
-/// Asks a broker for its replicas of these partitions, and reads a tagged field of each.
+/// Asks a broker for its replicas of these partitions, and reads a tagged field of each. The
+/// result is empty if the broker does not respond in time.
 pub(crate) async fn describe_replicas<T>(
     node: &NodeContext,
     peer: NodeId,
@@ -86,14 +93,16 @@ pub(crate) async fn describe_replicas<T>(
     let Ok(Some(response)) = timeout(RESPONSE_WAIT_MAX, response).await else {
         return BTreeMap::new();
     };
-    let topics = response.results.into_iter().flat_map(|dir| dir.topics);
-    let each = topics.flat_map(|topic| {
-        let name = protocol::ids::TopicName::new(&topic.name).ok();
-        topic.partitions.into_iter().filter_map(move |partition| {
-            let end = read(&partition.unknown_tagged_fields)?;
-            let index = PartitionIndex(partition.partition_index);
-            Some((TopicPartition { topic: name.clone()?, partition: index }, end))
-        })
-    });
-    each.collect()
+    let mut replicas = BTreeMap::new();
+    for log_dir in response.results {
+        for topic in log_dir.topics {
+            let Ok(name) = protocol::ids::TopicName::new(&topic.name) else { continue };
+            for partition in topic.partitions {
+                let Some(value) = read(&partition.unknown_tagged_fields) else { continue };
+                let index = PartitionIndex(partition.partition_index);
+                replicas.insert(TopicPartition { topic: name.clone(), partition: index }, value);
+            }
+        }
+    }
+    replicas
 }

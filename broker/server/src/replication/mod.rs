@@ -10,10 +10,15 @@
 //!
 //! [`partition`](engine::partition) decides what a leader concludes from its followers' fetches,
 //! and what a follower does with a response. This module has the tasks that act on these decisions:
-//! the [`fetchers`] of each leader and log dir, and [`isr`]. [`unclean`] elects the best
-//! available leader when no in-sync or eligible replica is alive. [`balancer`] moves replicas if
-//! `cluster.balance=auto`. [`verification`] checks replicas after a crash or damage. [`handovers`]
-//! lets a successor catch up before a planned change of leader.
+//!
+//! | module | task |
+//! |---|---|
+//! | [`fetchers`] | copies records from each leader to each log dir |
+//! | [`isr`] | proposes changes of the ISR to the controller |
+//! | [`handovers`] | lets a successor catch up before a planned change of leader |
+//! | [`unclean`] | elects the best available leader if no in-sync or eligible replica is alive |
+//! | [`verification`] | compares replicas with their peers after a crash or damage |
+//! | [`balancer`] | moves replicas if `cluster.balance=auto` |
 
 mod balancer;
 mod fetcher;
@@ -30,7 +35,7 @@ mod verification;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use engine::metadata::{Image, Partition};
+use engine::metadata::Image;
 use platform::Tasks;
 use protocol::ids::NodeId;
 
@@ -83,14 +88,15 @@ impl Replication {
         if self.caught_up.load(Ordering::Relaxed) {
             return 0;
         }
-        let partitions = image.topics().iter().flat_map(|topic| &topic.partitions);
-        let is_behind = |partition: &&Arc<Partition>| {
+        let mut behind = 0;
+        for partition in image.topics().iter().flat_map(|topic| &topic.partitions) {
             // A replica that is being added may be throttled for hours, and its partition does not
             // depend on it yet.
             let is_added = partition.reassignment.adding.contains(&me);
-            partition.replicas.contains(&me) && !partition.isr.contains(&me) && !is_added
-        };
-        let behind = partitions.filter(is_behind).count();
+            if partition.replicas.contains(&me) && !partition.isr.contains(&me) && !is_added {
+                behind += 1;
+            }
+        }
         self.caught_up.store(behind == 0 && image.brokers().is_active(me), Ordering::Relaxed);
         behind
     }

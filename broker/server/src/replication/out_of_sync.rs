@@ -47,7 +47,11 @@ impl OutOfSync {
 }
 
 fn keys_in(topic: &Topic, me: NodeId) -> Vec<Key> {
-    let behind =
-        topic.numbered().filter(|(_, it)| it.replicas.contains(&me) && !it.isr.contains(&me));
-    behind.map(|(index, _)| (topic.id, index)).collect()
+    let mut keys = Vec::new();
+    for (index, partition) in topic.numbered() {
+        if partition.replicas.contains(&me) && !partition.isr.contains(&me) {
+            keys.push((topic.id, index));
+        }
+    }
+    keys
 }

@@ -1,4 +1,8 @@
-//! A fetch session with one leader, over one connection.
+//! An incremental fetch session (KIP-227) with one leader, over one connection.
+//!
+//! The leader remembers the last request for each partition, so a fetch names only the changes.
+//! Several fetches are in flight at once. They are numbered, so that the response to one that was
+//! sent before a change of leader epoch, or before a truncation, is recognized as outdated.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet, VecDeque};
 use std::time::Duration;
@@ -60,7 +64,7 @@ pub(super) struct Session {
     connection: Connection,
     pub(super) id: i32,
     /// The number of the next fetch.
-    next: u64,
+    next_number: u64,
     fetched: HashMap<Key, FetchedEpoch>,
     /// The fetches in flight, in the order of their responses.
     pub(super) in_flight: VecDeque<InFlight>,
@@ -68,10 +72,11 @@ pub(super) struct Session {
     paused: BTreeSet<(Instant, Key)>,
     /// The keys of the paused partitions. Their progress is not reported either.
     paused_keys: HashSet<Key>,
+    /// The partitions that the next fetch removes from the leader's side of the session.
     forgotten: Vec<Key>,
     /// The state of the log dir at the last fetch: whether it had free space, and whether it was
     /// deleting records early.
-    had_space: (bool, bool),
+    disk_state: (bool, bool),
     /// The number of consecutive errors of each partition.
     pub(super) errors: HashMap<Key, u32>,
 }
@@ -88,13 +93,13 @@ impl Session {
         Self {
             connection,
             id: previous,
-            next: 0,
+            next_number: 0,
             fetched: HashMap::new(),
             in_flight: VecDeque::new(),
             paused: BTreeSet::new(),
             paused_keys: HashSet::new(),
             forgotten: Vec::new(),
-            had_space: (true, false),
+            disk_state: (true, false),
             errors: HashMap::new(),
         }
     }
@@ -114,6 +119,7 @@ impl Session {
     /// Waits for the next response. Returns it with the number and the kind of its fetch.
     pub(super) async fn next_response(&mut self) -> (u64, FetchKind, Result<FetchResponse, Error>) {
         let first = self.in_flight.front_mut().expect("a long fetch is always in flight");
+        // The fetch is removed only afterwards, so that the caller may drop this future.
         let response = (&mut first.response).await;
         let number = first.number;
         let kind = first.kind;
@@ -124,7 +130,9 @@ impl Session {
     /// Ignores this partition in the responses to all fetches in flight, because those fetches were
     /// sent before its log was truncated.
     pub(super) fn ignore_pending(&mut self, key: Key) {
-        self.fetched.entry(key).and_modify(|fetched| fetched.since = None);
+        if let Some(fetched) = self.fetched.get_mut(&key) {
+            fetched.since = None;
+        }
     }
 
     /// Removes a partition from the session until the given time.
@@ -156,20 +164,21 @@ impl Session {
             self.paused_keys.remove(&key);
             due.push(key);
         }
+        debug_assert_eq!(self.paused.len(), self.paused_keys.len(), "each key is paused once");
         due
     }
 
     /// Sends the first fetch, and returns its response. The partitions that do not fit into it
-    /// follow with the next one. `turn` is the number of the fetcher's earlier sessions.
+    /// follow with the next one. `attempt` is the number of the fetcher's earlier sessions.
     pub(super) async fn open(
         &mut self,
         replication: &Replication,
         source: &Source,
-        turn: usize,
+        attempt: usize,
     ) -> Result<FetchResponse, PeerError> {
         source.report_all_later();
         let mut changes = self.take_changes(replication, source);
-        for (key, _) in split_off_rest(&mut changes, turn) {
+        for (key, _) in split_off_rest(&mut changes, attempt) {
             source.report_later(key);
         }
         let response = self.send(replication, FetchKind::First, &changes).await?;
@@ -185,9 +194,9 @@ impl Session {
         kind: FetchKind,
     ) -> Result<(), PeerError> {
         let changes = self.take_changes(replication, source);
-        for (kind, some) in fetches(kind, &changes) {
-            let number = self.next;
-            let response = Box::pin(self.send(replication, kind, some).await?);
+        for (kind, chunk) in split_into_fetches(kind, &changes) {
+            let number = self.next_number;
+            let response = Box::pin(self.send(replication, kind, chunk).await?);
             self.in_flight.push_back(InFlight { number, kind, response });
         }
         Ok(())
@@ -197,8 +206,10 @@ impl Session {
     fn take_changes(&mut self, replication: &Replication, source: &Source) -> Vec<Change> {
         let space = &replication.partitions.dirs[source.log_dir].space;
         let is_deleting_early = space.is_deleting_early();
-        let has_space = (space.has_space(), is_deleting_early);
-        if std::mem::replace(&mut self.had_space, has_space) != has_space {
+        let disk_state = (space.has_space(), is_deleting_early);
+        // The size that each partition may fetch depends on this state.
+        if self.disk_state != disk_state {
+            self.disk_state = disk_state;
             source.report_all_later();
         }
         let bytes_max = replication.node.config().replication.replica_fetch_max_bytes.max(1);
@@ -209,7 +220,10 @@ impl Session {
                 && replication.partitions.is_adding_replica(&hosted.id, replication.node.id);
             let bytes_max =
                 if replication.partitions.may_copy(hosted) && !is_paused { bytes_max } else { 0 };
-            hosted.lock_blocking().ok().and_then(|held| held.next_fetch_request(bytes_max))
+            hosted
+                .lock_blocking()
+                .ok()
+                .and_then(|partition| partition.next_fetch_request(bytes_max))
         };
         // A partition that was paused and has already resumed stays in the session.
         let mut changes: BTreeMap<Key, Option<PartitionRequest>> =
@@ -232,8 +246,8 @@ impl Session {
 
     /// Records that the next fetch names a partition with this leader epoch.
     fn record_fetched(&mut self, key: Key, epoch: LeaderEpoch) {
-        if self.epoch_in(self.next, key) != Some(epoch) {
-            self.fetched.insert(key, FetchedEpoch { epoch, since: Some(self.next) });
+        if self.epoch_in(self.next_number, key) != Some(epoch) {
+            self.fetched.insert(key, FetchedEpoch { epoch, since: Some(self.next_number) });
         }
     }
 
@@ -244,18 +258,19 @@ impl Session {
         kind: FetchKind,
         changes: &[Change],
     ) -> Result<impl Future<Output = Result<FetchResponse, Error>> + Send + use<>, PeerError> {
+        debug_assert!(changes.len() <= PARTITIONS_MAX, "the callers split larger sets of changes");
         let config = replication.node.config();
         let limits = &config.replication;
         let mut topics: Vec<FetchTopic> = Vec::new();
         let mut forgotten = Vec::new();
         for &((topic, index), request) in changes {
             let Some(request) = request else {
-                let gone = ForgottenTopic::default().with_topic_id(topic.0);
-                forgotten.push(gone.with_partitions(vec![index.get()]));
+                let removed = ForgottenTopic::default().with_topic_id(topic.0);
+                forgotten.push(removed.with_partitions(vec![index.get()]));
                 continue;
             };
             self.record_fetched((topic, index), request.leader_epoch);
-            let wanted = partition(index, &request);
+            let wanted = fetch_partition(index, &request);
             match topics.last_mut() {
                 Some(last) if last.topic_id == topic.0 => last.partitions.push(wanted),
                 _ => topics.push(
@@ -282,21 +297,22 @@ impl Session {
             .with_min_bytes(1)
             .with_max_bytes(i32::try_from(bytes).unwrap_or(i32::MAX))
             .with_session_id(self.id)
-            .with_session_epoch(session_epoch(self.next))
+            .with_session_epoch(session_epoch(self.next_number))
             .with_topics(topics)
             .with_forgotten_topics_data(forgotten);
-        self.next += 1;
+        self.next_number += 1;
         Ok(self.connection.send(&request, VERSION, wait).await?)
     }
 }
 
-/// Keeps the changes for a first fetch, and returns the others. They take turns: a leader that
+/// Keeps the changes for a first fetch, and returns the others. Each attempt starts at another
+/// partition, because a leader that
 /// keeps no session serves only first fetches.
-fn split_off_rest(changes: &mut Vec<Change>, turn: usize) -> Vec<Change> {
+fn split_off_rest(changes: &mut Vec<Change>, attempt: usize) -> Vec<Change> {
     if changes.len() <= PARTITIONS_MAX {
         return Vec::new();
     }
-    let first = turn.wrapping_mul(PARTITIONS_MAX) % changes.len();
+    let first = attempt.wrapping_mul(PARTITIONS_MAX) % changes.len();
     changes.rotate_left(first);
     let rest = changes.split_off(PARTITIONS_MAX);
     changes.sort_unstable_by_key(|(key, _)| *key);
@@ -305,11 +321,11 @@ fn split_off_rest(changes: &mut Vec<Change>, turn: usize) -> Vec<Change> {
 
 /// Divides changes among fetches. A long fetch comes last, because the leader must know every
 /// offset before it reads records. A short one without changes is left out.
-fn fetches(kind: FetchKind, changes: &[Change]) -> Vec<(FetchKind, &[Change])> {
+fn split_into_fetches(kind: FetchKind, changes: &[Change]) -> Vec<(FetchKind, &[Change])> {
     let mut fetches: Vec<_> =
-        changes.chunks(PARTITIONS_MAX).map(|some| (FetchKind::Short, some)).collect();
+        changes.chunks(PARTITIONS_MAX).map(|chunk| (FetchKind::Short, chunk)).collect();
     if kind == FetchKind::Long {
-        let last = fetches.pop().map_or(changes, |(_, some)| some);
+        let last = fetches.pop().map_or(changes, |(_, chunk)| chunk);
         fetches.push((kind, last));
     }
     fetches
@@ -321,15 +337,15 @@ fn session_epoch(number: u64) -> i32 {
     number.checked_sub(1).map_or(0, |earlier| (earlier % i32::MAX as u64) as i32 + 1)
 }
 
-fn partition(index: PartitionIndex, wants: &PartitionRequest) -> FetchPartition {
+fn fetch_partition(index: PartitionIndex, request: &PartitionRequest) -> FetchPartition {
     let partition = FetchPartition::default()
         .with_partition(index.get())
-        .with_current_leader_epoch(wants.leader_epoch.get())
-        .with_fetch_offset(wants.from.get())
-        .with_last_fetched_epoch(wants.last_fetched_epoch.get())
-        .with_log_start_offset(wants.start.map_or(-1, Offset::get))
-        .with_partition_max_bytes(i32::try_from(wants.bytes_max).unwrap_or(i32::MAX));
-    with_on_disk(partition, wants.start_on_disk, wants.synced)
+        .with_current_leader_epoch(request.leader_epoch.get())
+        .with_fetch_offset(request.from.get())
+        .with_last_fetched_epoch(request.last_fetched_epoch.get())
+        .with_log_start_offset(request.start.map_or(-1, Offset::get))
+        .with_partition_max_bytes(i32::try_from(request.bytes_max).unwrap_or(i32::MAX));
+    with_on_disk(partition, request.start_on_disk, request.synced)
 }
 
 #[cfg(test)]
@@ -340,10 +356,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn changes_take_few_fetches_of_a_limited_size_and_the_long_one_comes_last() {
+    fn changes_need_few_fetches_of_a_limited_size_and_the_long_one_comes_last() {
         let sizes = |kind: FetchKind, count: usize| -> Vec<(FetchKind, usize)> {
             let changes: Vec<Change> = vec![((TopicId::ZERO, PartitionIndex(0)), None); count];
-            fetches(kind, &changes).into_iter().map(|(kind, some)| (kind, some.len())).collect()
+            split_into_fetches(kind, &changes)
+                .into_iter()
+                .map(|(kind, chunk)| (kind, chunk.len()))
+                .collect()
         };
         assert_eq!(sizes(Long, 0), [(Long, 0)]);
         assert_eq!(sizes(Long, 17_000), [(Long, 17_000)]);
@@ -356,9 +375,9 @@ mod tests {
     fn successive_first_fetches_name_every_partition() {
         let change = |index: i32| -> Change { ((TopicId::ZERO, PartitionIndex(index)), None) };
         let mut named = BTreeSet::new();
-        for turn in 0..3 {
+        for attempt in 0..3 {
             let mut changes: Vec<Change> = (0..50_000).map(change).collect();
-            let rest = split_off_rest(&mut changes, turn);
+            let rest = split_off_rest(&mut changes, attempt);
             assert_eq!((changes.len(), rest.len()), (20_000, 30_000));
             named.extend(changes.into_iter().map(|(key, _)| key));
         }
