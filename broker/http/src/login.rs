@@ -109,9 +109,9 @@ impl Login<'_> {
     async fn check_password(self, user: &str, password: &str) -> Result<(), Rejection> {
         let image = self.broker.image();
         let config = self.broker.config();
-        // The hash takes a millisecond of the connection's time slice. Handing the thread's tasks over
-        // for each request would start a hundred threads, and the allocator keeps megabytes for
-        // each.
+        // The hash takes a millisecond of the connection's time slice. Handing the thread's tasks
+        // over for each request would start a hundred threads, and the allocator keeps megabytes
+        // for each.
         let verify = || {
             let listeners = config.cluster.listeners.iter();
             // A broker's controller listener is private, and its password usually a super user's.

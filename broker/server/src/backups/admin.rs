@@ -14,19 +14,18 @@ use protocol::extension::{ForeignRecords, ListedBackup};
 use storage::remote::{REMOTE_SEGMENTS_PREFIX, RemoteSegmentName};
 use tokio::time::timeout;
 
-use super::Backups;
 use super::backup_generation::{BackupGeneration, enable_feature};
-use super::listing::{Listing, Read};
-use super::{REQUESTS_MAX, compute, require_bucket, store_failed};
+use super::listing::{Listing, ReadResult};
+use super::{Backups, REQUESTS_MAX, compute, require_bucket, store_failed};
 use crate::logs::remote::bucket::Bucket;
 
 /// The time for which the remote segments of foreign backups are counted. A client waits for it.
-const COUNT_LIMIT: Duration = Duration::from_secs(10);
+const COUNT_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Describes the backups in this broker's store, oldest first.
 pub(crate) async fn list(backups: &Backups) -> Result<Vec<ListedBackup>, ApiError> {
     let bucket = require_bucket(backups)?;
-    let _turn = backups.turn.lock().await;
+    let _guard = backups.admin_lock.lock().await;
     let listing = Listing::fetch(bucket).await?;
     let image = backups.node.image();
     let date = backups.node.date();
@@ -67,31 +66,33 @@ async fn is_damaged(
         return Ok(false);
     }
     match listing.read(backups, bucket, name, Retries::FEW).await? {
-        Read::Intact(backup) => Ok(damage.affects(name, &backup)),
-        Read::Damaged | Read::Expired => Ok(true),
+        ReadResult::Intact(backup) => Ok(damage.affects(name, &backup)),
+        ReadResult::Damaged | ReadResult::Expired => Ok(true),
     }
 }
 
-/// Makes the foreign backups with these keys this cluster's, so that they expire. Without
-/// `accepts_loss`, it must have been restored from them.
+/// Makes the foreign backups with these keys this cluster's, so that they expire and the
+/// garbage collection resumes. Without `accepts_loss`, this cluster must have been restored from
+/// them.
 pub(crate) async fn claim(
     backups: &Backups,
     keys: Vec<String>,
     accepts_loss: bool,
 ) -> Result<(), ApiError> {
     let bucket = require_writable(backups)?;
-    let _turn = backups.turn.lock().await;
+    let _guard = backups.admin_lock.lock().await;
     let listing = Listing::fetch(bucket).await?;
     let image = backups.node.image();
     let keys = BTreeSet::from_iter(keys);
     let foreign = listing.foreign(image.remote());
+    // The operator has decided on the backups in `keys` only.
     if let Some(new) = foreign.iter().find(|name| !keys.contains(&name.key())) {
         let key = new.key();
         return refuse(format!(
             "backup {key} has appeared since the listing, so its cluster may be running; stop it, and try again"
         ));
     }
-    if let Some(name) = listing.unrelated(image.remote()).last().filter(|_| !accepts_loss) {
+    if !accepts_loss && let Some(name) = listing.unrelated(image.remote()).last() {
         return refuse(format!(
             "this cluster was not restored from {}, which may have the only copy of some records; restore it elsewhere to keep them. \
              `sapwood cluster backups discard --dry-run` shows what would be lost",
@@ -102,10 +103,12 @@ pub(crate) async fn claim(
         return Ok(());
     }
     enable_feature(backups).await?;
+    // Without an own backup or an ancestor, nothing shows that this bucket has the cluster's
+    // objects.
     if !listing.has_own(image.remote())
         && !foreign.iter().any(|name| is_ancestor(name, image.remote()))
     {
-        suspect_all_remote_segments(backups).await?;
+        report_all_as_missing(backups).await?;
     }
     let generations = foreign.iter().map(|name| (name.series, name.backup_generation)).collect();
     backups
@@ -119,20 +122,20 @@ pub(crate) async fn claim(
 /// elsewhere.
 pub(crate) async fn initialize(backups: &Backups) -> Result<(), ApiError> {
     let bucket = require_writable(backups)?;
-    let _turn = backups.turn.lock().await;
+    let _guard = backups.admin_lock.lock().await;
     if !Listing::fetch(bucket).await?.backups().is_empty() {
         return refuse("the store already has backups; see `sapwood cluster backups`".to_owned());
     }
     let backup_generation =
         BackupGeneration::begin(backups, backups.node.platform.random.uuid()).await?;
-    suspect_all_remote_segments(backups).await?;
+    report_all_as_missing(backups).await?;
     backup_generation.announce(backups, bucket).await
 }
 
 /// Reports all remote segments as missing, before a store without this cluster's backups becomes
 /// its own. Leaders then upload what they still have, and no backup counts as good without the
 /// rest.
-async fn suspect_all_remote_segments(backups: &Backups) -> Result<(), ApiError> {
+async fn report_all_as_missing(backups: &Backups) -> Result<(), ApiError> {
     let found =
         backups.node.image().remote().offset_ranges().map(DamagedItem::RemoteSegments).collect();
     backups.partitions.report_damage(ReportDamage { found, cleared: Vec::new() }).await
@@ -141,7 +144,7 @@ async fn suspect_all_remote_segments(backups: &Backups) -> Result<(), ApiError> 
 /// Returns the records that only the foreign backups keep in the store.
 pub(crate) async fn describe_foreign(backups: &Backups) -> Result<ForeignRecords, ApiError> {
     let bucket = require_bucket(backups)?;
-    let _turn = backups.turn.lock().await;
+    let _guard = backups.admin_lock.lock().await;
     let listing = Listing::fetch(bucket).await?;
     let image = backups.node.image();
     let own = RemoteOffsetRanges::from_iter(image.remote().offset_ranges());
@@ -149,33 +152,36 @@ pub(crate) async fn describe_foreign(backups: &Backups) -> Result<ForeignRecords
     let mut incremental_segments = BTreeSet::new();
     let mut topics = BTreeSet::new();
     for name in listing.foreign(image.remote()) {
-        let Read::Intact(backup) = listing.read(backups, bucket, name, Retries::FEW).await? else {
+        let ReadResult::Intact(backup) = listing.read(backups, bucket, name, Retries::FEW).await?
+        else {
             continue;
         };
         // A restore has downloaded the incremental segments.
         let has_other_incremental_segments = !is_ancestor(name, image.remote());
-        incremental_segments.extend(
-            backup.incremental_segments.iter().copied().filter(|_| has_other_incremental_segments),
-        );
+        if has_other_incremental_segments {
+            incremental_segments.extend(backup.incremental_segments.iter().copied());
+        }
         let records = backup.records;
         let old = compute(backups, move || Image::default().apply(&records)).await?;
         for log in &backup.logs {
             let mut is_affected = has_other_incremental_segments && log.slice_sequence.is_some();
-            for range in RemoteOffsetRange::of_log(log.partition, &log.remote)
-                .filter(|range| !own.contains(*range))
-            {
-                remote_segments.insert(range);
-                is_affected = true;
+            for range in RemoteOffsetRange::of_log(log.partition, &log.remote) {
+                if !own.contains(range) {
+                    remote_segments.insert(range);
+                    is_affected = true;
+                }
             }
-            let trashed = old.trash().get(log.partition.0).map(|trashed| &trashed.topic);
-            let topic = old.topics().by_id(log.partition.0).or(trashed).filter(|_| is_affected);
-            topics.extend(topic.map(|topic| topic.name.to_string()));
+            let (topic_id, _) = log.partition;
+            let trashed = old.trash().get(topic_id).map(|trashed| &trashed.topic);
+            if is_affected && let Some(topic) = old.topics().by_id(topic_id).or(trashed) {
+                topics.insert(topic.name.to_string());
+            }
         }
     }
-    let mut bytes: u64 =
-        incremental_segments.iter().map(|incremental_segment| incremental_segment.bytes).sum();
+    let mut bytes: u64 = incremental_segments.iter().map(|segment| segment.bytes).sum();
     let counted =
-        timeout(COUNT_LIMIT, count_bytes(bucket, &remote_segments.without(&own), &mut bytes)).await;
+        timeout(COUNT_TIMEOUT, count_bytes(bucket, &remote_segments.without(&own), &mut bytes))
+            .await;
     let is_lower_bound = counted.ok().transpose()?.is_none();
     Ok(ForeignRecords {
         topics: topics.into_iter().collect(),

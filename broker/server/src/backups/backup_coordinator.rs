@@ -1,8 +1,9 @@
-//! The backup coordinator: the live broker with the lowest id takes the backups, lets them expire,
-//! and orders the garbage collections.
+//! The backup coordinator: the live broker with the lowest id takes the backups, deletes the
+//! expired ones, and starts the garbage collections.
 //!
-//! Two brokers may briefly both do that. It is harmless: each writes an incremental series of its
-//! own, and garbage stays garbage.
+//! There is no election, so two brokers may briefly both have the role. That is harmless: each
+//! writes an incremental series of its own, and a garbage collection stops if the other broker has
+//! committed a backup generation in between.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -21,12 +22,11 @@ use tokio::sync::{Mutex, mpsc, oneshot};
 use tokio::time::{Instant, sleep};
 use tracing::{info, warn};
 
-use super::Backups;
 use super::attempt::{Attempt, Responses};
 use super::backup_generation::{BackupGeneration, IncrementalSeries};
 use super::garbage_collection::{self, CollectionRequest, GarbageCollection};
-use super::listing::{Listing, Read};
-use super::{REQUESTS_MAX, compute, retention_defaults, store_failed};
+use super::listing::{Listing, ReadResult};
+use super::{Backups, REQUESTS_MAX, compute, retention_defaults, store_failed};
 use crate::logs::remote::bucket::Bucket;
 
 /// The time after which a new incremental series begins. The last backup of each incremental series
@@ -53,11 +53,14 @@ pub(super) struct BackupCoordinator {
     bucket: Arc<Bucket>,
     /// Locked during a backup, which a garbage collection must not overlook.
     series: Arc<Mutex<IncrementalSeries>>,
-    written: Option<Written>,
-    next_generation: Instant,
+    last_backup: Option<LastBackup>,
+    /// The time at which the next backup is due.
+    next_backup_at: Instant,
+    /// The time at which the last garbage collection was started.
     collected_at: TimestampMs,
     /// The number of the next garbage collection.
     gc_number: u64,
+    /// The queue of the task that runs the garbage collections.
     collections: mpsc::UnboundedSender<CollectionRequest>,
     /// Closed once the last garbage collection has ended. Dropping it cancels that garbage
     /// collection.
@@ -65,13 +68,13 @@ pub(super) struct BackupCoordinator {
 }
 
 /// The last backup of this backup coordinator.
-struct Written {
+struct LastBackup {
     name: BackupName,
     /// The image from before its snapshot. That of its backup generation may have remote segments
-    /// which the backup does not count yet, such as the copy that has replaced a damaged one.
+    /// which the backup does not include yet, such as the copy that has replaced a damaged one.
     image: Arc<Image>,
-    /// The result of the probe that has preceded it.
-    probed: Option<Responses>,
+    /// The change counters of all brokers before its snapshot. Without them, it is never current.
+    change_counters: Option<Responses>,
 }
 
 impl BackupCoordinator {
@@ -80,37 +83,33 @@ impl BackupCoordinator {
         bucket: &Arc<Bucket>,
         collections: mpsc::UnboundedSender<CollectionRequest>,
     ) -> Self {
-        // The previous backup coordinator was at work until then.
-        let last = backups
-            .node
-            .image()
-            .remote()
-            .last_generation()
-            .map_or(backups.node.date(), |backup_generation| backup_generation.time);
-        *backups.current_at.lock() = Some(last);
+        let node = &backups.node;
+        // The previous backup coordinator was active until the last generation. Until this one has
+        // taken a backup, that is the best estimate of the age of the newest one.
+        let last_generation = node.image().remote().last_generation();
+        let last_active_at = last_generation.map_or(node.date(), |generation| generation.time);
+        *backups.up_to_date_at.lock() = Some(last_active_at);
+        let gc_interval = node.config().remote.gc_interval;
         Self {
             backups: Arc::clone(backups),
             bucket: Arc::clone(bucket),
             series: Arc::new(Mutex::new(IncrementalSeries::new(backups))),
-            written: None,
-            next_generation: Instant::now(),
-            collected_at: last,
-            gc_number: garbage_collection::interval_number(
-                backups.node.date(),
-                backups.node.config().remote.gc_interval,
-            ),
+            last_backup: None,
+            next_backup_at: Instant::now(),
+            collected_at: last_active_at,
+            gc_number: garbage_collection::interval_number(node.date(), gc_interval),
             collections,
             collecting: None,
         }
     }
 
     /// Returns the time until there may be work.
-    pub(super) fn idle_for(&self) -> Duration {
-        let until_generation = self.next_generation.saturating_duration_since(Instant::now());
-        until_generation.min(self.backups.node.config().remote.gc_interval)
+    pub(super) fn time_until_due(&self) -> Duration {
+        let until_backup = self.next_backup_at.saturating_duration_since(Instant::now());
+        until_backup.min(self.backups.node.config().remote.gc_interval)
     }
 
-    /// Does the work that is due, after a fresh listing.
+    /// Does the work that is due. The listing must be fresh.
     pub(super) async fn work(&mut self, listing: &Listing) -> Result<(), ApiError> {
         let now = Instant::now();
         let image = self.backups.node.image();
@@ -119,23 +118,24 @@ impl BackupCoordinator {
             return Ok(());
         }
         let series = Arc::clone(&self.series);
+        // Brokers upload nothing until they see an own backup, so the first one must be empty.
         if !listing.has_own(image.remote()) {
-            let backup_generation = series.lock().await.next_generation(&self.backups).await?;
-            return backup_generation.announce(&self.backups, &self.bucket).await;
+            let generation = series.lock().await.next_generation(&self.backups).await?;
+            return generation.announce(&self.backups, &self.bucket).await;
         }
-        self.order_gc(listing, image);
-        if now >= self.next_generation {
+        self.start_gc_if_due(listing, image);
+        if now >= self.next_backup_at {
             Box::pin(self.back_up(&mut *series.lock().await, listing)).await?;
-            self.next_generation = now + config.remote.backup_interval;
+            self.next_backup_at = now + config.remote.backup_interval;
             // The listing lacks the new backup. So the previous one stays for another backup
             // generation, until all brokers know the new one.
-            self.expire(listing).await;
+            self.delete_expired(listing).await;
         }
         Ok(())
     }
 
-    /// Begins a garbage collection if one is due, and the last one has ended.
-    fn order_gc(&mut self, listing: &Listing, image: Arc<Image>) {
+    /// Starts a garbage collection if one is due, and the last one has ended.
+    fn start_gc_if_due(&mut self, listing: &Listing, image: Arc<Image>) {
         let mut interval = self.backups.node.config().remote.gc_interval;
         if !image.remote().damaged_partitions().is_empty() {
             interval = interval.min(DAMAGE_GC_INTERVAL);
@@ -143,7 +143,8 @@ impl BackupCoordinator {
         let date = self.backups.node.date();
         let is_due = garbage_collection::interval_number(date, interval)
             != garbage_collection::interval_number(self.collected_at, interval);
-        if !is_due || self.collecting.as_ref().is_some_and(|collecting| !collecting.is_closed()) {
+        let is_running = self.collecting.as_ref().is_some_and(|collecting| !collecting.is_closed());
+        if !is_due || is_running {
             return;
         }
         let garbage_collection = GarbageCollection {
@@ -168,15 +169,35 @@ impl BackupCoordinator {
         config.remote.backup_keep.max(shortest).min(SERIES_DURATION)
     }
 
+    /// Returns whether the next backup must begin a new incremental series.
     fn must_end(&self, series: &IncrementalSeries) -> bool {
         let image = self.backups.node.image();
+        if series.began.elapsed() >= self.series_duration() {
+            return true;
+        }
+        // All later backups of the series would need a damaged incremental segment too.
         let prefix = IncrementalSegmentName::prefix(series.id);
-        series.began.elapsed() >= self.series_duration()
-            // All its later backups would need the damaged incremental segment too.
-            || image.remote().damage().objects().any(|key| key.starts_with(&prefix))
-            // Retention may now delete records early. The last backup of the incremental series
-            // keeps them.
-            || series.has_clock_jumped(self.backups.node.date())
+        if image.remote().damage().objects().any(|key| key.starts_with(&prefix)) {
+            return true;
+        }
+        // After a jump of the clock, retention may delete records early. The last backup of a
+        // series is kept for longer than the others, and still has them.
+        series.has_clock_jumped(self.backups.node.date())
+    }
+
+    /// Returns whether a new backup would have the same content as the last one.
+    fn is_last_backup_current(
+        &self,
+        listing: &Listing,
+        change_counters: Option<&Responses>,
+    ) -> bool {
+        let (Some(last), Some(change_counters)) = (&self.last_backup, change_counters) else {
+            return false;
+        };
+        last.name.kind == BackupKind::Consistent
+            && last.change_counters.as_ref() == Some(change_counters)
+            && listing.ends_with(&last.name)
+            && self.backups.node.image().differs_only_in_series(&last.image)
     }
 
     /// Takes a backup, unless the last one is still current.
@@ -186,35 +207,39 @@ impl BackupCoordinator {
         listing: &Listing,
     ) -> Result<(), ApiError> {
         let backups = Arc::clone(&self.backups);
+        // These are read before the snapshot, so that any change during it causes another backup.
         let date = backups.node.date();
         let image = backups.node.image();
-        let probed = Attempt::new(&backups).probe().await;
-        let is_current = |last: &Written| {
-            last.name.kind == BackupKind::Consistent
-                && probed.as_ref().is_some_and(|now| last.probed.as_ref() == Some(now))
-                && listing.ends_with(&last.name)
-                && backups.node.image().differs_only_in_series(&last.image)
-        };
+        let change_counters = Attempt::new(&backups).check_for_changes().await;
+
         if self.must_end(series) {
             *series = IncrementalSeries::new(&backups);
-            for last in self.written.iter_mut() {
-                last.probed = None;
+            // The new series needs a backup even if this one fails, and the cluster stays idle.
+            if let Some(last) = &mut self.last_backup {
+                last.change_counters = None;
             }
-        } else if self.written.as_ref().is_some_and(is_current) {
-            *backups.current_at.lock() = Some(date);
+        } else if self.is_last_backup_current(listing, change_counters.as_ref()) {
+            *backups.up_to_date_at.lock() = Some(date);
             return Ok(());
         }
-        let (backup_generation, assembly) = self.assemble(series).await?;
+
+        let (generation, assembly) = self.assemble(series).await?;
         let kind = assembly.kind();
-        let flaw = assembly.inconsistency().map(str::to_owned);
-        let previous = if assembly.has_gaps() { self.previous(listing).await? } else { None };
+        let inconsistency = assembly.inconsistency().map(str::to_owned);
+
+        // The partitions and coordinators without a report are taken from the previous backup.
+        let previous = if assembly.has_gaps() { self.read_previous(listing).await? } else { None };
         let finish = move || assembly.finish(&previous.unwrap_or_default());
         let mut backup = compute(&backups, finish).await?;
         backup.defaults = Some(retention_defaults(&backups.node.config()));
+
+        // The backup is written last, so all objects that it refers to are already in the store.
+        assert_eq!(generation.series, series.id, "the check must cover the series of the backup");
         self.check_incremental_segments(series, &backup).await?;
-        let name = backup_generation.write(&backups, &self.bucket, kind, backup).await?;
-        self.record_outcome(listing, flaw, date);
-        self.written = Some(Written { name, image, probed });
+        let name = generation.write(&backups, &self.bucket, kind, backup).await?;
+
+        self.record_outcome(listing, inconsistency, date);
+        self.last_backup = Some(LastBackup { name, image, change_counters });
         Ok(())
     }
 
@@ -228,11 +253,13 @@ impl BackupCoordinator {
         loop {
             let mut attempt = Attempt::new(backups);
             attempt.snapshot().await;
-            let backup_generation = series.next_generation(backups).await?;
-            let assembly = attempt.assemble(&backup_generation).await?;
+            // The generation comes after the snapshot, so its image has every topic and every
+            // change of leader that the snapshot has seen.
+            let generation = series.next_generation(backups).await?;
+            let assembly = attempt.assemble(&generation).await?;
             attempts += 1;
             if assembly.inconsistency().is_none() || attempts == ATTEMPTS {
-                return Ok((backup_generation, assembly));
+                return Ok((generation, assembly));
             }
             sleep(ATTEMPT_PAUSE.min(backups.node.config().remote.backup_interval)).await;
         }
@@ -240,102 +267,115 @@ impl BackupCoordinator {
 
     /// Reads the previous backup of this cluster. A damaged one must not prevent its successor, so
     /// it counts as none.
-    async fn previous(&self, listing: &Listing) -> Result<Option<Backup>, ApiError> {
+    async fn read_previous(&self, listing: &Listing) -> Result<Option<Backup>, ApiError> {
         let image = self.backups.node.image();
-        let last = self.written.as_ref().map(|last| &last.name);
-        // A claimed backup may have other records at the same offsets.
-        let name = last.filter(|name| listing.ends_with(name)).or_else(|| {
-            listing
+        let name = match &self.last_backup {
+            Some(last) if listing.ends_with(&last.name) => Some(&last.name),
+            // A backup that was claimed from another cluster may have other records at the same
+            // offsets, so the cluster id must match.
+            _ => listing
                 .restorable(image.remote())
-                .find(|name| image.cluster_id() == Some(&name.cluster_id))
-        });
+                .find(|name| image.cluster_id() == Some(&name.cluster_id)),
+        };
         let Some(name) = name else { return Ok(None) };
         match listing.read(&self.backups, &self.bucket, name, Retries::NONE).await? {
-            Read::Intact(backup) => Ok(Some(backup)),
-            Read::Damaged | Read::Expired => Ok(None),
+            ReadResult::Intact(backup) => Ok(Some(backup)),
+            ReadResult::Damaged | ReadResult::Expired => Ok(None),
         }
     }
 
-    /// Checks that the store has the incremental segments of this incremental series. All its later
-    /// backups would name a missing one too, so a new incremental series begins.
+    /// Checks that the store has the backup's incremental segments of the current series. If one is
+    /// missing, all later backups of the series would refer to it too, so a new series begins.
     async fn check_incremental_segments(
         &self,
         series: &mut IncrementalSeries,
         backup: &Backup,
     ) -> Result<(), ApiError> {
-        let mut missing = BTreeSet::from_iter(
-            backup
-                .incremental_segments
-                .iter()
-                .filter(|incremental_segment| incremental_segment.series == series.id),
-        );
+        let mut missing = BTreeSet::new();
+        for segment in &backup.incremental_segments {
+            if segment.series == series.id {
+                missing.insert(segment);
+            }
+        }
         if missing.is_empty() {
             return Ok(());
         }
+
         let prefix = IncrementalSegmentName::prefix(series.id);
-        for object in Pages::new(&*self.bucket, &prefix, Retries::NONE)
-            .collect()
-            .await
-            .map_err(store_failed)?
-        {
-            if let Some(incremental_segment) = IncrementalSegmentName::parse(&object.key)
-                .filter(|incremental_segment| incremental_segment.bytes == object.bytes)
+        let objects = Pages::new(&*self.bucket, &prefix, Retries::NONE).collect().await;
+        for object in objects.map_err(store_failed)? {
+            // An object with another length than its name says counts as missing.
+            if let Some(segment) = IncrementalSegmentName::parse(&object.key)
+                && segment.bytes == object.bytes
             {
-                missing.remove(&incremental_segment);
+                missing.remove(&segment);
             }
         }
         let Some(first) = missing.first() else { return Ok(()) };
+
         *series = IncrementalSeries::new(&self.backups);
         warn!(
             incremental_segment = %first.key(), broker = %first.node,
             "the store lacks an object that a broker has written; check that all brokers use the same store, and nothing else deletes there"
         );
-        let found = missing
-            .iter()
-            .map(|incremental_segment| DamagedItem::Object(incremental_segment.key()))
-            .collect();
+        let found = missing.iter().map(|segment| DamagedItem::Object(segment.key())).collect();
         self.backups.partitions.report_damage(ReportDamage { found, cleared: Vec::new() }).await?;
         Err(ApiError::new(ErrorCode::KafkaStorageError, "an incremental segment is missing"))
     }
 
     /// Updates the age of the newest consistent backup, and logs a change of the kind.
-    fn record_outcome(&self, listing: &Listing, flaw: Option<String>, began: TimestampMs) {
-        let mut current_at = self.backups.current_at.lock();
-        let last = self.written.as_ref().map(|last| last.name.kind);
-        let Some(reason) = flaw else {
-            *current_at = Some(began);
+    fn record_outcome(&self, listing: &Listing, inconsistency: Option<String>, began: TimestampMs) {
+        let mut up_to_date_at = self.backups.up_to_date_at.lock();
+        let last = self.last_backup.as_ref().map(|last| last.name.kind);
+        let Some(reason) = inconsistency else {
+            *up_to_date_at = Some(began);
             if last == Some(BackupKind::Inconsistent) {
                 info!("the backups are consistent again");
             }
             return;
         };
+        // The estimate from `new` may stand for an inconsistent backup, so correct it.
         if last.is_none() {
             let image = self.backups.node.image();
             let mut older = listing.restorable(image.remote());
             let newest = older.find(|name| name.kind == BackupKind::Consistent);
-            *current_at = newest.map(|name| name.time).or(*current_at);
+            *up_to_date_at = newest.map(|name| name.time).or(*up_to_date_at);
         }
         if last != Some(BackupKind::Inconsistent) {
             warn!(%reason, "the backup is inconsistent; a restore prefers the last consistent one");
         }
     }
 
-    /// Deletes some of the expired backups. Later backup generations delete the others, and retry
-    /// those that fail.
-    async fn expire(&self, listing: &Listing) {
-        let date = self.backups.node.peers.trusted_date();
-        let keep = self.backups.node.config().remote.backup_keep;
-        let series_min = usize::try_from(keep.as_millis() / self.series_duration().as_millis())
-            .unwrap_or(usize::MAX);
-        let expired = listing.expired(self.backups.node.image().remote(), date, keep, series_min);
-        let keys = Vec::from_iter(expired.iter().take(REQUESTS_MAX).map(|name| name.key()));
+    /// Deletes some of the expired backups. Later calls delete the others, and retry those that
+    /// fail. The objects that only they have needed are left to the garbage collection.
+    async fn delete_expired(&self, listing: &Listing) {
+        let node = &self.backups.node;
+        let date = node.peers.trusted_date();
+        let keep = node.config().remote.backup_keep;
+        // The number of series that last about as long as `keep`.
+        let series_min = keep.as_millis() / self.series_duration().as_millis();
+        let series_min = usize::try_from(series_min).unwrap_or(usize::MAX);
+
+        let mut keys = Vec::new();
+        {
+            let image = node.image();
+            let remote = image.remote();
+            let newest = listing.restorable(remote).next();
+            for name in
+                listing.expired(remote, date, keep, series_min).into_iter().take(REQUESTS_MAX)
+            {
+                assert!(name.is_own(remote), "{} belongs to another cluster", name.key());
+                assert_ne!(Some(name), newest, "the newest restorable backup never expires");
+                keys.push(name.key());
+            }
+        }
         join_all(keys.iter().map(|key| self.bucket.delete(key))).await;
     }
 }
 
 impl Drop for BackupCoordinator {
     fn drop(&mut self) {
-        *self.backups.current_at.lock() = None;
+        *self.backups.up_to_date_at.lock() = None;
         self.backups.failed_collections.store(0, Ordering::Relaxed);
     }
 }

@@ -1,5 +1,9 @@
-//! Backup generations and incremental series. Each backup and each garbage collection commits a
-//! backup generation, and thereby gets a fresh image.
+//! Backup generations and incremental series.
+//!
+//! Each backup and each garbage collection commits a backup generation to the metadata. That has
+//! two purposes. Like a read barrier, it gives this broker an image with everything that was
+//! committed before. Like a fencing token, its number shows whether another backup coordinator has
+//! been active since the previous one.
 
 use std::sync::Arc;
 
@@ -12,16 +16,16 @@ use protocol::ids::TimestampMs;
 use tokio::time::Instant;
 use uuid::Uuid;
 
-use super::Backups;
-use super::{compute, store_failed};
+use super::{Backups, compute, store_failed};
 use crate::logs::remote::bucket::Bucket;
 
 /// The change of the wall clock that counts as a jump.
 const CLOCK_JUMP_MS: u64 = 10 * 60_000;
 
-/// A backup generation that the metadata has.
+/// A committed backup generation.
 #[derive(Debug)]
 pub(super) struct BackupGeneration {
+    /// The id of its incremental series.
     pub(super) series: Uuid,
     number: u64,
     time: TimestampMs,
@@ -35,7 +39,7 @@ pub(super) struct BackupGeneration {
 pub(super) struct IncrementalSeries {
     pub(super) id: Uuid,
     pub(super) began: Instant,
-    /// The date at that moment.
+    /// The wall-clock time at that moment.
     date: TimestampMs,
     /// The number of its last backup generation.
     last: Option<u64>,
@@ -61,20 +65,22 @@ impl IncrementalSeries {
         self.last.is_some()
     }
 
-    /// Commits the next backup generation. A backup generation of another incremental series ends
-    /// this one, because a garbage collection in it may have deleted this one's incremental
-    /// segments.
+    /// Commits the next backup generation. If another series has had one since the previous call,
+    /// this first replaces `self` with a new series: a garbage collection of the other one may have
+    /// deleted this one's incremental segments.
     pub(super) async fn next_generation(
         &mut self,
         backups: &Backups,
     ) -> Result<BackupGeneration, ApiError> {
-        let mut backup_generation = BackupGeneration::begin(backups, self.id).await?;
-        if self.last.is_some_and(|last| backup_generation.number != last.saturating_add(1)) {
+        let mut generation = BackupGeneration::begin(backups, self.id).await?;
+        // All series share one counter, so a gap in the numbers belongs to another series.
+        let has_gap = self.last.is_some_and(|last| generation.number != last.saturating_add(1));
+        if has_gap {
             *self = Self::new(backups);
-            backup_generation = BackupGeneration::begin(backups, self.id).await?;
+            generation = BackupGeneration::begin(backups, self.id).await?;
         }
-        self.last = Some(backup_generation.number);
-        Ok(backup_generation)
+        self.last = Some(generation.number);
+        Ok(generation)
     }
 }
 
@@ -102,7 +108,7 @@ impl BackupGeneration {
         self.write(backups, bucket, BackupKind::Empty, Backup::default()).await.map(drop)
     }
 
-    /// Writes its backup.
+    /// Writes the backup of this generation. It can be restored from then on.
     pub(super) async fn write(
         &self,
         backups: &Backups,
@@ -110,9 +116,9 @@ impl BackupGeneration {
         kind: BackupKind,
         backup: Backup,
     ) -> Result<BackupName, ApiError> {
-        let Self { series, number: backup_generation, time, .. } = *self;
+        let Self { series, number, time, .. } = *self;
         let name = BackupName {
-            backup_generation,
+            backup_generation: number,
             series,
             time,
             kind,
@@ -124,7 +130,7 @@ impl BackupGeneration {
     }
 }
 
-/// Allows the records of backups and remote logs.
+/// Enables the feature that allows the metadata records of backups and remote logs.
 pub(super) async fn enable_feature(backups: &Backups) -> Result<(), ApiError> {
     if backups.node.image().features().level(REMOTE_VERSION) > 0 {
         return Ok(());

@@ -10,7 +10,7 @@ use tokio::time::timeout;
 use tracing::warn;
 
 /// The time that a new cluster waits for the store.
-const LIMIT: Duration = Duration::from_secs(10);
+const LIST_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The data of an earlier cluster in the store.
 #[derive(Debug)]
@@ -26,7 +26,7 @@ impl EarlierData {
     /// turns out to have backups, they are foreign, and stay until an operator discards them.
     pub(crate) async fn find(platform: &Platform) -> Option<Self> {
         let store = platform.store.as_deref()?;
-        let error = match timeout(LIMIT, Self::list(store)).await {
+        let error = match timeout(LIST_TIMEOUT, Self::list(store)).await {
             Ok(Ok(found)) => return found,
             Ok(Err(error)) => error.message,
             Err(_) => "it does not respond".to_owned(),

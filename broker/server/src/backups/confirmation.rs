@@ -30,6 +30,7 @@ pub(super) enum ReadAccess {
 }
 
 impl ReadAccess {
+    /// Reads a few bytes of a backup, unless that has succeeded recently.
     async fn refresh(&mut self, bucket: &Bucket, backup: &BackupName) {
         if matches!(*self, Self::Granted(at) if at.elapsed() < READ_INTERVAL) {
             return;
@@ -42,38 +43,39 @@ impl ReadAccess {
                 }
                 *self = Self::Refused;
             }
-            // The backup has expired since the listing, or the store is away. The next check tries
-            // again.
+            // The backup has expired since the listing, or the store is unavailable. The next check
+            // tries again.
             Err(_) => {}
         }
     }
 }
 
-/// Lists the backups, and notes whether the bucket is [confirmed](Bucket::is_confirmed).
+/// Lists the backups, and records whether the bucket is [confirmed](Bucket::is_confirmed).
 pub(super) async fn check(backups: &Backups, bucket: &Bucket) -> Result<Listing, ApiError> {
-    // Checks take turns, so that an older listing never overrules a newer one.
+    // Checks run one at a time, so that an older listing never overrules a newer one.
     let mut access = backups.read_access.lock().await;
     let listing = Listing::fetch(bucket).await?;
-    let backup = evidence(backups, bucket, &listing);
+    let backup = confirming_backup(backups, bucket, &listing);
     if let Some(backup) = backup {
         access.refresh(bucket, backup).await;
     }
-    let was_own = bucket.is_confirmed();
-    let is_own = backup.is_some() && matches!(*access, ReadAccess::Granted(_));
-    bucket.set_confirmed(is_own);
-    if is_own && !was_own {
+    let was_confirmed = bucket.is_confirmed();
+    let is_confirmed = backup.is_some() && matches!(*access, ReadAccess::Granted(_));
+    bucket.set_confirmed(is_confirmed);
+    if is_confirmed && !was_confirmed {
         info!("the object store has a backup of this cluster");
     }
     Ok(listing)
 }
 
 /// Returns the newest backup that shows the bucket to be this cluster's.
-pub(super) fn evidence<'a>(
+pub(super) fn confirming_backup<'a>(
     backups: &Backups,
     bucket: &Bucket,
     listing: &'a Listing,
 ) -> Option<&'a BackupName> {
-    // A rehearsal writes no backup, and the original lets those that it knows expire.
+    // A rehearsal writes no backup, and the original cluster deletes the one that it was restored
+    // from. So any backup confirms its bucket.
     let image = backups.node.image();
     let is_rehearsal = bucket.is_read_only();
     listing.backups().keys().rfind(|name| is_rehearsal || name.is_own(image.remote()))

@@ -1,23 +1,35 @@
 //! The garbage collection: checks that the store has all objects that are needed, and deletes the
 //! others. No other code deletes remote segments and incremental segments.
 //!
-//! It is a mark-and-sweep collector, whose roots are the metadata and the backups. It runs beside
-//! the backups. Its steps must keep their order:
+//! Retention and the deletion of a topic only remove remote segments from the metadata. Their
+//! objects stay until the backups that refer to them have expired, and are then deleted here.
 //!
-//! 1. Read the backups. With the metadata, they tell which objects are needed.
+//! It is a mark-and-sweep collector, whose roots are the metadata and the backups. Leaders upload
+//! and the backup coordinator takes backups while it runs, so its steps must keep their order:
+//!
+//! 1. Read the backups. With the metadata, they give the *live set*: the objects that are needed.
 //! 2. List the remote segments and the incremental segments, page by page. Check the length of each
 //!    one that is needed, and *scrub* some: read all their bytes. The others are candidates for
 //!    deletion.
 //! 3. Report the damage, which is whatever is needed and has no intact object.
-//! 4. While the backup coordinator takes no backup, list the backups again, and read the new ones.
-//!    A cluster that was restored meanwhile shows up here before it needs an object.
+//! 4. While the backup coordinator takes no backup, list the backups again, and add the new ones to
+//!    the live set. A cluster that was restored meanwhile shows up here before it needs an object.
 //! 5. Commit a backup generation, which ends all other incremental series. Its image comes after
 //!    step 2, so it knows every leader and incremental series that has written a candidate. Stop if
 //!    a backup is foreign, or another incremental series has had a backup generation.
 //! 6. Delete the candidates that neither that image, nor a backup, nor the current incremental
 //!    series needs.
 //!
-//! Garbage stays garbage, so the last step may take any time. No step depends on a clock.
+//! Nothing can come to need such a candidate later:
+//!
+//! - A leader can commit a remote segment only in the leader epoch in which it has uploaded it.
+//!   Step 6 spares those that a current leader may still commit.
+//! - A later backup is taken from the image of step 5, or from a newer one. If it has gaps, it
+//!   fills them from a backup in the live set.
+//! - An incremental series that has ended never continues.
+//! - A restore that begins after step 4 reads a backup in the live set, or a later one.
+//!
+//! So the last step may take any time, and no step depends on a clock.
 
 use std::collections::BTreeSet;
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
@@ -39,11 +51,10 @@ use tokio::sync::{Mutex, mpsc, oneshot};
 use tokio::time::sleep;
 use tracing::{info, warn};
 
-use super::Backups;
 use super::backup_generation::{BackupGeneration, IncrementalSeries};
 use super::listing::Listing;
-use super::needs::LiveSet;
-use super::{REQUESTS_MAX, compute, store_failed};
+use super::live_set::LiveSet;
+use super::{Backups, REQUESTS_MAX, compute, store_failed};
 use crate::logs::remote::Remote;
 use crate::logs::remote::damage::{Integrity, ObjectName};
 
@@ -59,6 +70,7 @@ const ATTEMPT_PAUSE: Duration = Duration::from_secs(1);
 
 /// The backup coordinator's input for one garbage collection.
 pub(super) struct GarbageCollection {
+    /// The backups when the garbage collection was requested.
     pub(super) listing: Listing,
     /// All backups that the listing lacks are taken from this image, or a later one.
     pub(super) image: Arc<Image>,
@@ -79,7 +91,15 @@ struct MarkResult {
     /// The needed offsets and incremental segments for which no intact object has turned up.
     missing_remote_segments: RemoteOffsetRanges,
     missing_incremental_segments: BTreeSet<IncrementalSegmentName>,
+    /// The listed objects that were not in the live set.
     candidates: Vec<ObjectName>,
+}
+
+/// The result of steps 4 and 5.
+struct Fence {
+    /// The backups that existed when the generation was committed.
+    listing: Listing,
+    generation: BackupGeneration,
 }
 
 /// Returns the number of whole intervals since 1970. A garbage collection is due when it changes,
@@ -89,7 +109,7 @@ pub(super) fn interval_number(date: TimestampMs, interval: Duration) -> u64 {
     date.get().unsigned_abs() / interval_ms
 }
 
-/// Carries out one garbage collection after the other.
+/// Runs the requested garbage collections, one at a time.
 pub(super) async fn serve(
     backups: &Backups,
     remote: &Remote,
@@ -113,18 +133,25 @@ pub(super) async fn serve(
 
 impl GarbageCollection {
     async fn run(&self, backups: &Backups, remote: &Remote) -> Result<(), ApiError> {
+        // Steps 1 and 2.
         let mut marked = self.mark(backups, remote).await?;
-        let report = marked.findings(self.image.remote().damage());
+
+        // Step 3.
+        let report = marked.damage_report(self.image.remote().damage());
         backups.partitions.report_damage(report).await?;
+
         // This only saves work. The check that protects other clusters is in step 5.
         if marked.candidates.is_empty() || !self.listing.allows_gc(self.image.remote()) {
             return Ok(());
         }
+
+        // Steps 4 and 5.
         let mut attempts = 1;
-        let backup_generation = loop {
+        let fence = loop {
             match self.fence_other_writers(backups, remote, &mut marked.live_set).await {
-                Ok(backup_generation) => break backup_generation,
-                // Only a failure of the store may pass by itself. The lock is free meanwhile.
+                Ok(fence) => break fence,
+                // Only a failure of the store may be transient. The lock on the series is free
+                // during the pause, so backups continue.
                 Err(error) if error.code == ErrorCode::KafkaStorageError && attempts < ATTEMPTS => {
                     attempts += 1;
                 }
@@ -132,19 +159,32 @@ impl GarbageCollection {
             }
             sleep(ATTEMPT_PAUSE).await;
         };
-        let garbage = compute(backups, move || marked.garbage(&backup_generation)).await?;
+
+        // Step 6.
+        let garbage = compute(backups, move || marked.into_garbage(&fence)).await?;
         delete(&*remote.bucket, &garbage).await
     }
 
-    /// Steps 1 and 2.
-    async fn mark(&self, backups: &Backups, remote: &Remote) -> Result<MarkResult, ApiError> {
+    /// Step 1. Returns the objects that the metadata and the own backups need.
+    async fn read_live_set(&self, backups: &Backups, remote: &Remote) -> Result<LiveSet, ApiError> {
         let image = Arc::clone(&self.image);
         let mut live_set = LiveSet::default();
         live_set.remote_segments =
             compute(backups, move || image.remote().offset_ranges().collect()).await?;
-        for name in self.listing.backups().keys().filter(|name| name.is_own(self.image.remote())) {
-            live_set.add(backups, &remote.bucket, &self.listing, name, Retries::MANY).await?;
+        for name in self.listing.backups().keys() {
+            // The damage of a foreign backup is not this cluster's to report. It prevents all
+            // deletions in step 5.
+            if name.is_own(self.image.remote()) {
+                live_set.add(backups, &remote.bucket, &self.listing, name, Retries::MANY).await?;
+            }
         }
+        Ok(live_set)
+    }
+
+    /// Steps 1 and 2.
+    async fn mark(&self, backups: &Backups, remote: &Remote) -> Result<MarkResult, ApiError> {
+        let live_set = self.read_live_set(backups, remote).await?;
+        // Everything that is needed counts as missing until the listing shows an intact object.
         let mut marked = MarkResult {
             missing_remote_segments: live_set.remote_segments.clone(),
             missing_incremental_segments: live_set.incremental_segments.clone(),
@@ -155,9 +195,12 @@ impl GarbageCollection {
             let mut pages = Pages::new(&*remote.bucket, prefix, Retries::MANY);
             while let Some(page) = pages.next_page().await.map_err(store_failed)? {
                 for (name, length) in compute(backups, move || parse(&page)).await? {
-                    if !marked.live_set.has(&name) {
+                    if !marked.live_set.contains(&name) {
                         marked.add_candidate(name, &self.image);
-                    } else if name.allows_length(length)
+                        continue;
+                    }
+                    // A needed object that fails these checks is reported, but never deleted.
+                    if name.allows_length(length)
                         && self.passes_scrub(backups, remote, name).await?
                     {
                         marked.record_intact(&name);
@@ -191,14 +234,14 @@ impl GarbageCollection {
                 identity = (name.number, 0);
             }
         }
-        // The objects are hashed into one bucket for each collection of a scrub interval. So each
+        // The objects are hashed into one slot for each collection of a scrub interval. So each
         // is read once in that interval, without a record of when it was read last.
         let config = backups.node.config();
         let collections =
             config.remote.scrub_interval.as_millis() / config.remote.gc_interval.as_millis();
-        let buckets = collections.max(1) as u64;
-        let bucket = BuildHasherDefault::<DefaultHasher>::default().hash_one(identity) % buckets;
-        let is_due = bucket == self.number % buckets;
+        let slots = collections.max(1) as u64;
+        let slot = BuildHasherDefault::<DefaultHasher>::default().hash_one(identity) % slots;
+        let is_due = slot == self.number % slots;
         if !was_damaged && !is_due {
             return Ok(true);
         }
@@ -210,13 +253,15 @@ impl GarbageCollection {
         Ok(false)
     }
 
-    /// Steps 4 and 5.
+    /// Steps 4 and 5. Completes the live set, or fails if another broker or cluster may need
+    /// objects that it lacks.
     async fn fence_other_writers(
         &self,
         backups: &Backups,
         remote: &Remote,
         live_set: &mut LiveSet,
-    ) -> Result<BackupGeneration, ApiError> {
+    ) -> Result<Fence, ApiError> {
+        // While this is locked, this broker writes no backup that the listing could miss.
         let mut series = self.series.lock().await;
         if !series.has_generations() {
             // Only a gap between two backup generations of this incremental series shows that
@@ -228,18 +273,18 @@ impl GarbageCollection {
             live_set.add(backups, &remote.bucket, &listing, name, Retries::NONE).await?;
         }
         let own_series = series.id;
-        let backup_generation = series.next_generation(backups).await?;
+        let generation = series.next_generation(backups).await?;
         // The series changes if another backup coordinator has committed a generation. It may have
         // written backups since the listing.
-        if backup_generation.series != own_series {
+        if generation.series != own_series {
             let message = "another broker has taken backups meanwhile";
             return Err(ApiError::new(ErrorCode::PolicyViolation, message));
         }
-        if !listing.allows_gc(backup_generation.image.remote()) {
+        if !listing.allows_gc(generation.image.remote()) {
             let message = "the store has a backup of another cluster, or none of this one; see `sapwood cluster backups`";
             return Err(ApiError::new(ErrorCode::PolicyViolation, message));
         }
-        Ok(backup_generation)
+        Ok(Fence { listing, generation })
     }
 }
 
@@ -256,6 +301,7 @@ fn parse(page: &[Object]) -> Vec<(ObjectName, u64)> {
 }
 
 impl MarkResult {
+    /// Records an object that is not in the live set.
     fn add_candidate(&mut self, name: ObjectName, image: &Image) {
         // A leader writes a remote segment before it commits it. Step 6 would spare that anyway,
         // but it should not take the place of real garbage.
@@ -269,6 +315,7 @@ impl MarkResult {
         }
     }
 
+    /// Records that a needed object is not missing.
     fn record_intact(&mut self, name: &ObjectName) {
         match name {
             ObjectName::RemoteSegment(segment) => {
@@ -281,8 +328,8 @@ impl MarkResult {
     }
 
     /// Returns the differences from the damage that was known when the garbage collection began.
-    /// Later reports of leaders stand.
-    fn findings(&self, known: &Damage) -> ReportDamage {
+    /// It leaves the damage that leaders have reported since then unchanged.
+    fn damage_report(&self, known: &Damage) -> ReportDamage {
         let mut report = ReportDamage::default();
         let newly_missing = self.missing_remote_segments.without(known.remote_segments());
         for offsets in newly_missing.iter() {
@@ -313,18 +360,33 @@ impl MarkResult {
         report
     }
 
-    /// Step 6. Returns the candidates that nothing needs after this backup generation.
-    fn garbage(self, backup_generation: &BackupGeneration) -> Vec<ObjectName> {
+    /// Step 6. Returns the candidates that nothing needs after the fence.
+    fn into_garbage(self, Fence { listing, generation }: &Fence) -> Vec<ObjectName> {
+        let metadata = generation.image.remote();
         assert!(self.candidates.len() <= CANDIDATES_MAX, "one collection deletes a bounded number");
+        assert!(listing.allows_gc(metadata), "another cluster may need the candidates");
+        assert!(
+            metadata.backup_generation(generation.series).is_some(),
+            "the image must include the generation, and so be newer than the candidates"
+        );
+        for backup in listing.backups().keys() {
+            assert!(self.live_set.has_read(backup), "{} may need a candidate", backup.key());
+        }
+
         let mut garbage = Vec::new();
         for name in self.candidates {
             // The live set has grown since step 2, by the backups that step 4 has read.
-            if self.live_set.has(&name) || is_in_use(&name, backup_generation) {
+            if self.live_set.contains(&name) || is_in_use(&name, generation) {
                 continue;
             }
-            if let ObjectName::RemoteSegment(segment) = &name {
-                let is_committed = backup_generation.image.remote().contains(segment);
-                assert!(!is_committed, "{} may be the only copy of its records", name.key());
+            match &name {
+                ObjectName::RemoteSegment(segment) => {
+                    let is_committed = metadata.contains(segment);
+                    assert!(!is_committed, "{} may be the only copy of its records", name.key());
+                }
+                ObjectName::IncrementalSegment(segment) => {
+                    assert_ne!(segment.series, generation.series, "the next backup may need it");
+                }
             }
             garbage.push(name);
         }
@@ -333,13 +395,13 @@ impl MarkResult {
 }
 
 /// Returns whether a log, or a backup that is still to be written, may need an object.
-fn is_in_use(name: &ObjectName, backup_generation: &BackupGeneration) -> bool {
-    let image = &backup_generation.image;
+fn is_in_use(name: &ObjectName, generation: &BackupGeneration) -> bool {
+    let image = &generation.image;
     match name {
         ObjectName::RemoteSegment(segment) => image.needs_remote_segment(segment),
         ObjectName::IncrementalSegment(segment) => {
             // The next backup of the current series shares the objects of the earlier ones.
-            let is_current = segment.series == backup_generation.series;
+            let is_current = segment.series == generation.series;
             // An incremental series that the metadata does not know is another cluster's.
             let is_foreign = image.remote().backup_generation(segment.series).is_none();
             is_current || is_foreign
@@ -350,7 +412,7 @@ fn is_in_use(name: &ObjectName, backup_generation: &BackupGeneration) -> bool {
 /// Deletes objects. It gives up if the store deletes none of a group; the next garbage collection
 /// finds the rest again.
 async fn delete(store: &dyn Store, garbage: &[ObjectName]) -> Result<(), ApiError> {
-    let mut objects = 0;
+    let mut deleted_total = 0;
     for group in garbage.chunks(REQUESTS_MAX) {
         let keys = Vec::from_iter(group.iter().map(ObjectName::key));
         let mut requests = Vec::new();
@@ -362,10 +424,10 @@ async fn delete(store: &dyn Store, garbage: &[ObjectName]) -> Result<(), ApiErro
         if deleted == 0 {
             return results.swap_remove(0).map_err(store_failed);
         }
-        objects += deleted;
+        deleted_total += deleted;
     }
-    if objects > 0 {
-        info!(objects, "deleted unneeded objects from the store");
+    if deleted_total > 0 {
+        info!(objects = deleted_total, "deleted unneeded objects from the store");
     }
     Ok(())
 }

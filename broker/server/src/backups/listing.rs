@@ -11,8 +11,7 @@ use platform::{Object, Pages, Retries, Store, StoreErrorKind};
 use protocol::ErrorCode;
 use protocol::ids::TimestampMs;
 
-use super::Backups;
-use super::{compute, store_failed};
+use super::{Backups, compute, store_failed};
 use crate::logs::remote::bucket::Bucket;
 
 /// The number of recent backups that are kept, so that an operator has the time to restore one on
@@ -29,27 +28,29 @@ pub(super) struct Listing(BTreeMap<BackupName, u64>);
 
 /// The result of reading a backup.
 #[derive(Debug)]
-pub(super) enum Read {
+pub(super) enum ReadResult {
     Intact(Backup),
     /// Its checksum is wrong.
     Damaged,
-    /// It is gone since the listing.
+    /// It was deleted after the listing.
     Expired,
 }
 
 impl Listing {
+    /// Lists the backups of all clusters, with one attempt for each page.
     pub(super) async fn fetch(store: &dyn Store) -> Result<Self, ApiError> {
         let objects = Pages::new(store, BACKUPS_PREFIX, Retries::NONE).collect().await;
         Ok(Self::of(&objects.map_err(store_failed)?))
     }
 
     fn of(objects: &[Object]) -> Self {
-        Self(
-            objects
-                .iter()
-                .filter_map(|object| Some((BackupName::parse(&object.key)?, object.bytes)))
-                .collect(),
-        )
+        let mut backups = BTreeMap::new();
+        for object in objects {
+            if let Some(name) = BackupName::parse(&object.key) {
+                backups.insert(name, object.bytes);
+            }
+        }
+        Self(backups)
     }
 
     /// Returns each backup with its size.
@@ -64,20 +65,21 @@ impl Listing {
         bucket: &Bucket,
         name: &BackupName,
         retries: Retries,
-    ) -> Result<Read, ApiError> {
+    ) -> Result<ReadResult, ApiError> {
         let key = name.key();
         let size = self.0.get(name).copied().unwrap_or_default();
         let bytes = match retries.run(|| bucket.get(&key, 0..size)).await {
             Ok(bytes) => bytes,
-            Err(error) if error.kind == StoreErrorKind::NotFound => return Ok(Read::Expired),
+            Err(error) if error.kind == StoreErrorKind::NotFound => return Ok(ReadResult::Expired),
             Err(error) => return Err(store_failed(error)),
         };
         if !Backup::is_intact(&bytes) {
-            return Ok(Read::Damaged);
+            return Ok(ReadResult::Damaged);
         }
-        // An intact backup that cannot be decoded comes from a later release.
+        // An intact backup that cannot be decoded comes from a later release. That is an error, so
+        // that the garbage collection does not delete the objects that it needs.
         match compute(backups, move || Backup::decode(&bytes)).await? {
-            Ok(backup) => Ok(Read::Intact(backup)),
+            Ok(backup) => Ok(ReadResult::Intact(backup)),
             Err(error) => Err(ApiError::new(
                 ErrorCode::UnsupportedVersion,
                 format!("cannot read {key}: {error}"),
@@ -90,10 +92,12 @@ impl Listing {
         self.0.keys().rev().filter(|name| name.is_own(remote) && name.kind != BackupKind::Empty)
     }
 
+    /// Returns whether the bucket has a backup whose generation is in this cluster's metadata.
     pub(super) fn has_own(&self, remote: &Remote) -> bool {
         self.0.keys().any(|name| name.is_own(remote))
     }
 
+    /// Returns the backups whose generations are not in this cluster's metadata, oldest first.
     pub(super) fn foreign(&self, remote: &Remote) -> Vec<&BackupName> {
         self.0.keys().filter(|name| !name.is_own(remote)).collect()
     }
@@ -105,9 +109,9 @@ impl Listing {
         names
     }
 
-    /// Returns whether a backup is there, and none has a later backup generation. After a later
-    /// one, this cluster must show that it is alive: a copy of its disks takes all earlier backups
-    /// for its own.
+    /// Returns whether a backup is listed, and none has a later backup generation. After a later
+    /// one, this cluster must show that it is alive: a copy of its disks treats all earlier backups
+    /// as its own.
     pub(super) fn ends_with(&self, name: &BackupName) -> bool {
         self.0.contains_key(name)
             && self.0.keys().all(|other| other.backup_generation <= name.backup_generation)
@@ -127,8 +131,8 @@ impl Listing {
         self.has_own(remote) && self.foreign(remote).is_empty()
     }
 
-    /// Returns the own backups that are no longer kept. `date` is `None` while the clock cannot be
-    /// trusted.
+    /// Returns the own backups that are no longer kept, newest first. `date` is `None` while the
+    /// clock cannot be trusted.
     ///
     /// The newest one and the newest consistent one always stay. For `keep`, so do the [`RECENT`]
     /// ones, and the last consistent one of each incremental series. That one also stays until
@@ -142,27 +146,39 @@ impl Listing {
         series_min: usize,
     ) -> Vec<&BackupName> {
         let keep_ms = i64::try_from(keep.as_millis()).unwrap_or(i64::MAX);
+        // Without a trusted clock, no backup counts as old.
         let is_young = |time: TimestampMs| {
-            date.is_none_or(|it| it.get().saturating_sub(time.get()) <= keep_ms)
+            date.is_none_or(|now| now.get().saturating_sub(time.get()) <= keep_ms)
         };
-        let own = || self.0.keys().rev().filter(|name| name.is_own(remote));
-        let mut kept = BTreeSet::from_iter(own().take(1).chain(self.restorable(remote).take(1)));
-        kept.extend(self.restorable(remote).take(RECENT).filter(|name| is_young(name.time)));
-        let mut all_series = BTreeSet::new();
-        let is_usable = |name: &&BackupName| {
-            name.kind == BackupKind::Consistent && !remote.damage().has_object(&name.key())
-        };
-        for name in own().filter(is_usable) {
-            // A claim renews the time of an incremental series.
-            let has_just_ended =
-                remote.backup_generation(name.series).is_some_and(|last| is_young(last.time));
-            let is_wanted =
-                all_series.len() < KEPT_MAX && (all_series.len() <= series_min || has_just_ended);
-            if is_wanted && all_series.insert(name.series) {
+        let mut own = Vec::from_iter(self.0.keys().rev().filter(|name| name.is_own(remote)));
+
+        // The newest backup confirms the bucket, even if it is empty.
+        let mut kept = BTreeSet::new();
+        kept.extend(own.first().copied());
+        for (rank, name) in self.restorable(remote).take(RECENT).enumerate() {
+            if rank == 0 || is_young(name.time) {
                 kept.insert(name);
             }
         }
-        own().filter(|name| !kept.contains(name)).collect()
+
+        // `own` has the newest first, so this finds the last usable backup of each series.
+        let mut kept_series = BTreeSet::new();
+        for &name in &own {
+            if name.kind != BackupKind::Consistent || remote.damage().has_object(&name.key()) {
+                continue;
+            }
+            // The time comes from the metadata, where a claim renews it.
+            let has_just_ended =
+                remote.backup_generation(name.series).is_some_and(|last| is_young(last.time));
+            let is_wanted =
+                kept_series.len() < KEPT_MAX && (kept_series.len() <= series_min || has_just_ended);
+            if is_wanted && !kept_series.contains(&name.series) {
+                kept_series.insert(name.series);
+                kept.insert(name);
+            }
+        }
+        own.retain(|name| !kept.contains(name));
+        own
     }
 }
 

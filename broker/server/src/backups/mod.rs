@@ -1,37 +1,55 @@
-//! Backups in the object store, and the garbage collection, which deletes the remote segments that
-//! nothing needs (docs/decisions/tiered-storage.md).
+//! Backups in the object store, their restore, and the garbage collection of the store
+//! (docs/decisions/backups.md, docs/decisions/tiered-storage.md).
+//!
+//! A backup is one object. It has the metadata and the groups' offsets, and refers to the objects
+//! with the records: the remote segments that leaders upload anyway, and *incremental segments*
+//! with the newer records. The *backup coordinator* takes it in these steps:
+//!
+//! 1. All brokers record a snapshot in memory, while commits of transactions are delayed.
+//! 2. The backup coordinator commits a *backup generation* to the metadata, and takes that image.
+//! 3. The brokers write their incremental segments, and report their snapshots.
+//! 4. The backup coordinator combines the reports with the image, and writes the backup. Only this
+//!    last write makes it visible, so a backup that is interrupted leaves nothing but garbage.
+//!
+//! A backup is *own* if this cluster's metadata has its backup generation, and *foreign* otherwise.
+//! A foreign backup shows that another cluster may need objects in the same bucket.
 //!
 //! | module | subject |
 //! |---|---|
+//! | `bucket_monitor` | the task of each broker, which lists the backups periodically |
 //! | `listing` | the backups in the bucket, and the rules that follow from them |
 //! | `confirmation` | the check that a broker has the right bucket, and may read it |
-//! | `watch` | the task of each broker, which repeats that check |
 //! | `backup_coordinator` | the further work of the live broker with the lowest id |
-//! | `backup_generation` | the backup generations and incremental series, which the metadata numbers |
+//! | `backup_generation` | the backup generations, and their incremental series |
 //! | `attempt` | the backup coordinator's part in one backup |
 //! | `snapshot` | each broker's part in it |
+//! | `incremental_segments` | the upload of the records that no remote segment has yet |
 //! | `garbage_collection` | finding damage, and deleting garbage |
-//! | `needs` | the objects that backups need |
+//! | `live_set` | the objects that the metadata and the backups need |
+//! | [`restore`] | writing the dirs of a stopped node from a backup |
 //! | `bootstrap_check` | the check that a new cluster does not replace one that should be restored |
 //! | `admin` | the requests of operators |
 //! | `state` | the state of the store, for `sapwood doctor` and the console |
 //! | `probe` | the test object of `sapwood doctor` |
+//!
+//! The logs and the coordinators take their own snapshots, under their own locks: see
+//! `logs::remote::log_snapshot`, `coordinators::backup` and `coordinators::commit_hold`.
 
 pub(crate) mod admin;
 mod attempt;
 mod backup_coordinator;
 mod backup_generation;
 pub(crate) mod bootstrap_check;
+mod bucket_monitor;
 mod confirmation;
 mod garbage_collection;
 mod incremental_segments;
 mod listing;
-mod needs;
+mod live_set;
 pub(crate) mod probe;
 pub mod restore;
 pub(crate) mod snapshot;
 mod state;
-mod watch;
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -43,7 +61,6 @@ use parking_lot::Mutex;
 use platform::{StoreError, Tasks};
 use protocol::ErrorCode;
 use protocol::ids::TimestampMs;
-use tokio::task::JoinError;
 
 use self::confirmation::ReadAccess;
 use self::snapshot::Snapshots;
@@ -67,7 +84,7 @@ pub struct Backups {
     coordinators: Arc<Coordinators>,
     /// The last time at which the newest consistent backup was up to date. Only the backup
     /// coordinator knows it.
-    current_at: Mutex<Option<TimestampMs>>,
+    up_to_date_at: Mutex<Option<TimestampMs>>,
     /// The number of foreign backups in the last listing.
     foreign: AtomicUsize,
     /// The number of those that this cluster was not restored from.
@@ -75,7 +92,8 @@ pub struct Backups {
     /// The number of garbage collections in a row that have failed.
     failed_collections: AtomicUsize,
     /// Lets one request of an operator use the store at a time.
-    turn: tokio::sync::Mutex<()>,
+    admin_lock: tokio::sync::Mutex<()>,
+    /// Locked during a check of the bucket.
     read_access: tokio::sync::Mutex<ReadAccess>,
     snapshots: Snapshots,
 }
@@ -90,11 +108,11 @@ impl Backups {
             node,
             partitions,
             coordinators,
-            current_at: Mutex::default(),
+            up_to_date_at: Mutex::default(),
             foreign: AtomicUsize::new(0),
             unrelated: AtomicUsize::new(0),
             failed_collections: AtomicUsize::new(0),
-            turn: tokio::sync::Mutex::default(),
+            admin_lock: tokio::sync::Mutex::default(),
             read_access: tokio::sync::Mutex::default(),
             snapshots: Snapshots::default(),
         }
@@ -105,16 +123,10 @@ impl Backups {
         let age_ms = self.backup_age_ms().unwrap_or(0);
         page.sample(&BACKUP_AGE, &[], age_ms as f64 / 1000.0);
         page.sample(&FOREIGN_BACKUPS, &[], self.foreign.load(Ordering::Relaxed) as f64);
-        page.sample(
-            &FAILED_COLLECTIONS,
-            &[],
-            self.failed_collections.load(Ordering::Relaxed) as f64,
-        );
-        page.sample(
-            &DAMAGED_IN_STORE,
-            &[],
-            self.node.image().remote().damaged_partitions().len() as f64,
-        );
+        let failed_collections = self.failed_collections.load(Ordering::Relaxed);
+        page.sample(&FAILED_COLLECTIONS, &[], failed_collections as f64);
+        let damaged_partitions = self.node.image().remote().damaged_partitions().len();
+        page.sample(&DAMAGED_IN_STORE, &[], damaged_partitions as f64);
         let is_unconfirmed = bucket_of(self).is_some_and(|bucket| !bucket.is_confirmed());
         page.sample(&STORE_UNCONFIRMED, &[], f64::from(is_unconfirmed));
     }
@@ -122,10 +134,11 @@ impl Backups {
 
 /// Starts the task, if the broker has a store.
 pub(crate) fn start(backups: &Arc<Backups>, tasks: &Tasks) {
-    if let Some(remote) = backups.partitions.remote.clone().filter(|_| bucket_of(backups).is_some())
+    if let Some(remote) = backups.partitions.remote.clone()
+        && bucket_of(backups).is_some()
     {
-        tasks.spawn_restartable("the backups", backups, move |it| {
-            watch::run(it, Arc::clone(&remote))
+        tasks.spawn_restartable("the backups", backups, move |backups| {
+            bucket_monitor::run(backups, Arc::clone(&remote))
         });
     }
 }
@@ -144,7 +157,7 @@ fn require_bucket(backups: &Backups) -> Result<&Bucket, ApiError> {
     })
 }
 
-/// Returns the settings that decide what a topic without its own keeps.
+/// Returns the retention settings that apply to a topic without overrides.
 fn retention_defaults(config: &BrokerConfig) -> RetentionDefaults {
     let log = &config.log;
     RetentionDefaults {
@@ -159,14 +172,12 @@ fn store_failed(error: StoreError) -> ApiError {
     ApiError::new(ErrorCode::KafkaStorageError, error.message)
 }
 
-/// Runs work that grows with the metadata or the bucket, on a thread where it delays nothing else.
+/// Runs work that blocks, or that grows with the metadata or the bucket, on a worker thread. An
+/// error means that it panicked.
 async fn compute<T: Send + 'static>(
     backups: &Backups,
     work: impl FnOnce() -> T + Send + 'static,
 ) -> Result<T, ApiError> {
-    backups.node.platform.workers.run(work).await.map_err(|error| panicked(&error))
-}
-
-fn panicked(error: &JoinError) -> ApiError {
-    ApiError::new(ErrorCode::UnknownServerError, error.to_string())
+    let result = backups.node.platform.workers.run(work).await;
+    result.map_err(|panic| ApiError::new(ErrorCode::UnknownServerError, panic.to_string()))
 }

@@ -15,7 +15,7 @@ const CONTENT: &[u8] = b"sapwood doctor wrote this object. You may delete it.\n"
 
 /// The time for all steps. A request to a store may take minutes, and the client would not wait for
 /// that.
-const LIMIT: Duration = Duration::from_secs(10);
+const PROBE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Returns a message for each step that has failed.
 pub(crate) async fn run(backups: &Backups) -> Vec<String> {
@@ -25,11 +25,12 @@ pub(crate) async fn run(backups: &Backups) -> Vec<String> {
     let key =
         format!("{PREFIX}{}-{}", backups.node.id, backups.node.platform.random.uuid().simple());
     let mut failures = Vec::new();
-    let has_ended = timeout(LIMIT, try_each_request(bucket, &key, &mut failures)).await.is_ok();
+    let has_ended =
+        timeout(PROBE_TIMEOUT, try_each_request(bucket, &key, &mut failures)).await.is_ok();
     if !has_ended {
         failures.push(format!(
             "the store has not responded within {} s; check remote.store.endpoint and the network, or the folder's mount",
-            LIMIT.as_secs()
+            PROBE_TIMEOUT.as_secs()
         ));
     }
     failures
@@ -37,8 +38,10 @@ pub(crate) async fn run(backups: &Backups) -> Vec<String> {
 
 async fn try_each_request(bucket: &Bucket, key: &str, failures: &mut Vec<String>) {
     let is_written = !bucket.is_read_only()
-        && note(bucket.put(key, vec![Bytes::from_static(CONTENT)]).await, failures).is_some();
-    let listed = note(Pages::new(bucket, PREFIX, Retries::NONE).collect().await, failures);
+        && record_failure(bucket.put(key, vec![Bytes::from_static(CONTENT)]).await, failures)
+            .is_some();
+    let listed =
+        record_failure(Pages::new(bucket, PREFIX, Retries::NONE).collect().await, failures);
     if !is_written {
         return;
     }
@@ -47,15 +50,22 @@ async fn try_each_request(bucket: &Bucket, key: &str, failures: &mut Vec<String>
             "the listing lacks the new object {key}; use a store that lists each completed write, and mount a folder without lookup caches"
         ));
     }
-    let read = note(bucket.get(key, 0..CONTENT.len() as u64).await, failures);
+    let read = record_failure(bucket.get(key, 0..CONTENT.len() as u64).await, failures);
     if read.is_some_and(|bytes| bytes != CONTENT) {
         failures.push(format!(
             "the store has returned other bytes for {key} than it was given; check remote.store.endpoint"
         ));
     }
-    note(bucket.delete(key).await, failures);
+    record_failure(bucket.delete(key).await, failures);
 }
 
-fn note<T>(result: Result<T, StoreError>, failures: &mut Vec<String>) -> Option<T> {
-    result.map_err(|error| failures.push(error.message)).ok()
+/// Returns the value of a request, or adds its error to `failures`.
+fn record_failure<T>(result: Result<T, StoreError>, failures: &mut Vec<String>) -> Option<T> {
+    match result {
+        Ok(value) => Some(value),
+        Err(error) => {
+            failures.push(error.message);
+            None
+        }
+    }
 }

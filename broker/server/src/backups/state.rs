@@ -16,13 +16,13 @@ impl Backups {
     /// the store.
     pub fn describe_store(&self) -> Option<StoreState> {
         let Some(bucket) = bucket_of(self) else {
-            return self
-                .partitions
-                .leads_offloaded_log()
-                .then(|| StoreState { is_absent: true, ..StoreState::default() });
+            if !self.partitions.leads_offloaded_log() {
+                return None;
+            }
+            return Some(StoreState { is_absent: true, ..StoreState::default() });
         };
         let config = self.node.config();
-        let led = self.partitions.describe_uploads(&BTreeSet::new(), |_| true);
+        let uploads = self.partitions.describe_uploads(&BTreeSet::new(), |_| true);
         let lag_max = WAITING_REMOTE_SEGMENTS_MAX * config.remote.object_bytes as i64;
         Some(StoreState {
             is_absent: false,
@@ -33,16 +33,19 @@ impl Backups {
             damaged_partitions: self.node.image().remote().damaged_partitions().len() as i64,
             backup_age_ms: self.backup_age_ms().filter(|_| bucket.is_confirmed()),
             backup_interval_ms: config.remote.backup_interval.as_millis() as i64,
-            local_bytes: led.iter().map(|it| it.local_bytes).sum(),
-            remote_bytes: led.iter().filter_map(|it| it.remote_bytes).sum(),
-            lag_bytes: led.iter().map(|it| it.lag_bytes).sum(),
-            partitions_behind: led.iter().filter(|it| it.lag_bytes > lag_max).count() as i64,
+            local_bytes: uploads.iter().map(|partition| partition.local_bytes).sum(),
+            remote_bytes: uploads.iter().filter_map(|partition| partition.remote_bytes).sum(),
+            lag_bytes: uploads.iter().map(|partition| partition.lag_bytes).sum(),
+            partitions_behind: uploads
+                .iter()
+                .filter(|partition| partition.lag_bytes > lag_max)
+                .count() as i64,
         })
     }
 
     /// Returns the age of the newest consistent backup, if this broker is the backup coordinator.
     pub(super) fn backup_age_ms(&self) -> Option<i64> {
-        let current_at = *self.current_at.lock();
-        current_at.map(|at| self.node.date().get().saturating_sub(at.get()).max(0))
+        let up_to_date_at = *self.up_to_date_at.lock();
+        up_to_date_at.map(|at| self.node.date().get().saturating_sub(at.get()).max(0))
     }
 }

@@ -56,7 +56,7 @@ pub(super) const MUTATIONS: &[Mutation] = &[
         description: "a broker trusts a folder that is not mounted",
         by: By::TieredFeatures,
         file: "broker/server/src/backups/confirmation.rs",
-        place: "let is_own = «backup.is_some()» &&",
+        place: "let is_confirmed = «backup.is_some()» &&",
         wrong: "true",
     },
     Mutation {
@@ -67,7 +67,7 @@ pub(super) const MUTATIONS: &[Mutation] = &[
         wrong: "let (this, backup_generation) = (&*self, self.backups.node.image().remote().last_number().cast_signed()); \
                 let all = [Step::Hold, Step::Offsets, Step::Ends, Step::Compare]; \
                 if step == Step::Hold { join_all(this.brokers.iter().map(|to| async move { for step in all { \
-                let request = TakeBackup { step: step as i8, attempt: this.number, series: Uuid::nil(), backup_generation }; \
+                let request = TakeBackup { step: step as i8, attempt: this.id, series: Uuid::nil(), backup_generation }; \
                 drop(this.call(*to, step, &request).await); } })).await; }",
     },
     Mutation {

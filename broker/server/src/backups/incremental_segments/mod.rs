@@ -7,9 +7,9 @@
 //!
 //! All partitions of a broker share the objects, and an incremental series writes each batch once.
 
-mod sent;
-mod unsent;
+mod pending_batches;
 mod writer;
+mod written_sequence;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -20,8 +20,8 @@ use storage::remote::{IncrementalSegmentDirectory, IncrementalSegmentName, Slice
 use tokio::time::timeout;
 use uuid::Uuid;
 
-use self::sent::Sent;
-use self::unsent::Unsent;
+use self::pending_batches::PendingBatches;
+use self::written_sequence::WrittenSequence;
 use crate::logs::Partitions;
 use crate::logs::hosted::Key;
 use crate::logs::remote::log_snapshot::LogSnapshot;
@@ -29,10 +29,10 @@ use crate::logs::remote::upload::Uploader;
 
 /// The time limit for writing. The backup omits the unfinished partitions. The backup coordinator
 /// waits longer, so that it still gets the result for the others.
-const WRITE_LIMIT: Duration = Duration::from_secs(240);
+const WRITE_TIMEOUT: Duration = Duration::from_secs(240);
 
 /// The number of partitions from which planning takes too long for a network thread.
-const LONG_PLAN: usize = 1_000;
+const INLINE_PARTITIONS_MAX: usize = 1_000;
 
 /// The incremental segments that this process has written for the current incremental series.
 #[derive(Debug, Default)]
@@ -41,7 +41,7 @@ pub(super) struct IncrementalSegments {
     names: Vec<IncrementalSegmentName>,
     /// The slice sequence of the partitions that had records after their remote segments in the
     /// last snapshot.
-    sent: BTreeMap<Key, Sent>,
+    sequences: BTreeMap<Key, WrittenSequence>,
 }
 
 impl IncrementalSegments {
@@ -54,17 +54,18 @@ impl IncrementalSegments {
         series: Uuid,
         snapshots: Vec<LogSnapshot>,
     ) -> (Vec<LogBackup>, Vec<IncrementalSegmentName>) {
+        // A garbage collection may have deleted the objects of an earlier series.
         if self.series != series {
             *self = Self { series, ..Self::default() };
         }
         let workers = &partitions.node.platform.workers;
-        let is_long = snapshots.len() >= LONG_PLAN;
-        let (mut logs, unsent) =
+        let is_long = snapshots.len() >= INLINE_PARTITIONS_MAX;
+        let (mut logs, pending) =
             workers.block_in_place_if(is_long, || self.plan(partitions, snapshots));
         if let Some(uploader) = Uploader::of(partitions)
-            && !unsent.is_empty()
+            && !pending.is_empty()
         {
-            let written = Box::pin(timeout(WRITE_LIMIT, writer::run(&uploader, self, unsent)));
+            let written = Box::pin(timeout(WRITE_TIMEOUT, writer::run(&uploader, self, pending)));
             tokio::select! {
                 biased;
                 () = uploader.await_outage() => {}
@@ -72,7 +73,9 @@ impl IncrementalSegments {
             }
         }
         // A backup must not name records that the store lacks.
-        logs.retain(|log| self.sent.get(&log.partition).is_none_or(|sent| sent.end >= log.end));
+        logs.retain(|log| {
+            self.sequences.get(&log.partition).is_none_or(|sequence| sequence.end >= log.end)
+        });
         (logs, self.names.clone())
     }
 
@@ -82,44 +85,44 @@ impl IncrementalSegments {
         &mut self,
         partitions: &Partitions,
         snapshots: Vec<LogSnapshot>,
-    ) -> (Vec<LogBackup>, Vec<Unsent>) {
+    ) -> (Vec<LogBackup>, Vec<PendingBatches>) {
         let series = self.series;
         let node = &partitions.node;
-        let mut earlier = std::mem::take(&mut self.sent);
+        let mut earlier = std::mem::take(&mut self.sequences);
         let mut logs = Vec::with_capacity(snapshots.len());
-        let mut unsent = Vec::new();
+        let mut pending = Vec::new();
         for LogSnapshot { mut log, incremental_segment, last_stable, .. } in snapshots {
-            if let Some((hosted, excerpt)) = incremental_segment {
-                let origin = (log.leader_epoch, excerpt.truncations());
+            if let Some((hosted, tail)) = incremental_segment {
+                let log_version = (log.leader_epoch, tail.truncations());
                 let start = log.incremental_start;
-                let sent = match earlier.remove(&log.partition) {
-                    Some(sent) if sent.continues(origin, start) => sent,
-                    _ => Sent::new(node.platform.random.seed(), origin, start),
+                let sequence = match earlier.remove(&log.partition) {
+                    Some(sequence) if sequence.continues(log_version, start) => sequence,
+                    _ => WrittenSequence::new(node.platform.random.seed(), log_version, start),
                 };
                 log.slice_sequence =
-                    Some(SliceSequence { series, node: node.id, number: sent.number });
-                if sent.end < log.end {
-                    unsent.push(Unsent::new(
+                    Some(SliceSequence { series, node: node.id, number: sequence.number });
+                if sequence.end < log.end {
+                    pending.push(PendingBatches::new(
                         hosted,
-                        excerpt,
-                        sent.number,
-                        sent.end..log.end,
+                        tail,
+                        sequence.number,
+                        sequence.end..log.end,
                         last_stable,
                     ));
                 }
-                self.sent.insert(log.partition, sent);
+                self.sequences.insert(log.partition, sequence);
             }
             logs.push(log);
         }
-        (logs, unsent)
+        (logs, pending)
     }
 
     /// Records that the store has an incremental segment.
     fn add(&mut self, name: IncrementalSegmentName, directory: &IncrementalSegmentDirectory) {
         self.names.push(name);
         for slice in &directory.0 {
-            if let Some(sent) = self.sent.get_mut(&slice.partition) {
-                sent.add(slice.first..slice.end);
+            if let Some(sequence) = self.sequences.get_mut(&slice.partition) {
+                sequence.add(slice.first..slice.end);
             }
         }
     }

@@ -14,7 +14,7 @@ use storage::remote::{IncrementalSegmentDirectory, IncrementalSegmentName, Incre
 use tokio::sync::SemaphorePermit;
 
 use super::IncrementalSegments;
-use super::unsent::{Unsent, drop_behind};
+use super::pending_batches::{PendingBatches, drop_behind};
 use crate::logs::Partitions;
 use crate::logs::dirs::LogDirId;
 use crate::logs::reads::{joined, run_cold};
@@ -32,7 +32,7 @@ struct Writer<'a> {
     uploader: &'a Uploader,
     incremental_segments: Mutex<&'a mut IncrementalSegments>,
     /// Locked by the worker that reads. It is sorted by log dir.
-    waiting: tokio::sync::Mutex<VecDeque<Unsent>>,
+    waiting: tokio::sync::Mutex<VecDeque<PendingBatches>>,
 }
 
 /// The content of an incremental segment.
@@ -48,7 +48,7 @@ struct Chunk {
     slices: Vec<IncrementalSlice>,
     batches: Bytes,
     /// The partitions of its group that have more.
-    rest: VecDeque<Unsent>,
+    rest: VecDeque<PendingBatches>,
 }
 
 /// Writes the batches of the partitions that are not behind, until a PUT fails. It skips a
@@ -56,11 +56,11 @@ struct Chunk {
 pub(super) async fn run(
     uploader: &Uploader,
     incremental_segments: &mut IncrementalSegments,
-    unsent: Vec<Unsent>,
+    pending: Vec<PendingBatches>,
 ) {
-    let mut located = locate(&uploader.partitions, unsent).await;
-    drop_behind(&mut located, Unsent::stable_bytes, object_bytes(&uploader.partitions));
-    located.sort_by_cached_key(Unsent::bytes);
+    let mut located = locate(&uploader.partitions, pending).await;
+    drop_behind(&mut located, PendingBatches::stable_bytes, object_bytes(&uploader.partitions));
+    located.sort_by_cached_key(PendingBatches::bytes);
     let waiting = tokio::sync::Mutex::new(by_log_dir(located));
     let writer =
         Writer { uploader, incremental_segments: Mutex::new(incremental_segments), waiting };
@@ -106,17 +106,17 @@ impl Writer<'_> {
             return None;
         }
         let bytes_max = object_bytes(partitions);
-        let bytes = waiting.iter().map(Unsent::bytes).sum::<u64>().min(bytes_max);
+        let bytes = waiting.iter().map(PendingBatches::bytes).sum::<u64>().min(bytes_max);
         let reserved = self.uploader.reserve(bytes).await;
         let mut content = Content::default();
         while content.bytes < bytes_max {
             let Some((log_dir, group)) = take_group(&mut waiting) else { break };
             let headroom = CHUNK_BYTES.min(bytes_max - content.bytes);
             let read = move |partitions: &Partitions| read_chunk(partitions, group, headroom);
-            let Some(chunk) = await_sequentially(partitions, log_dir, read).await else { continue };
+            let Some(chunk) = read_from_disk(partitions, log_dir, read).await else { continue };
             content.add(chunk.slices, chunk.batches);
-            for unsent in chunk.rest.into_iter().rev() {
-                waiting.push_front(unsent);
+            for pending in chunk.rest.into_iter().rev() {
+                waiting.push_front(pending);
             }
         }
         Some((content, reserved))
@@ -141,59 +141,65 @@ impl Content {
 }
 
 fn object_bytes(partitions: &Partitions) -> u64 {
-    partitions.config().remote.object_bytes as u64
+    partitions.node.config().remote.object_bytes as u64
 }
 
 /// Finds the first batches, so that their sizes are known.
-async fn locate(partitions: &Arc<Partitions>, unsent: Vec<Unsent>) -> Vec<Unsent> {
-    let mut waiting = by_log_dir(unsent);
+async fn locate(partitions: &Arc<Partitions>, pending: Vec<PendingBatches>) -> Vec<PendingBatches> {
+    let mut waiting = by_log_dir(pending);
     let mut located = Vec::new();
     while let Some((log_dir, group)) = take_group(&mut waiting) {
         let locate_all = move |partitions: &Partitions| {
-            Vec::from_iter(group.into_iter().filter_map(|unsent| unsent.locate(partitions)))
+            Vec::from_iter(group.into_iter().filter_map(|pending| pending.locate(partitions)))
         };
-        located
-            .extend(await_sequentially(partitions, log_dir, locate_all).await.unwrap_or_default());
+        located.extend(read_from_disk(partitions, log_dir, locate_all).await.unwrap_or_default());
     }
     located
 }
 
-fn by_log_dir(mut unsent: Vec<Unsent>) -> VecDeque<Unsent> {
-    unsent.sort_by_key(|it| it.log_dir);
-    unsent.into()
+fn by_log_dir(mut pending: Vec<PendingBatches>) -> VecDeque<PendingBatches> {
+    pending.sort_by_key(|pending| pending.log_dir);
+    pending.into()
 }
 
 /// Takes the first partitions, as far as they are in one log dir.
-fn take_group(waiting: &mut VecDeque<Unsent>) -> Option<(LogDirId, VecDeque<Unsent>)> {
+fn take_group(
+    waiting: &mut VecDeque<PendingBatches>,
+) -> Option<(LogDirId, VecDeque<PendingBatches>)> {
     let log_dir = waiting.front()?.log_dir;
-    let count = waiting.iter().take(GROUP_MAX).take_while(|it| it.log_dir == log_dir).count();
+    let count =
+        waiting.iter().take(GROUP_MAX).take_while(|pending| pending.log_dir == log_dir).count();
     Some((log_dir, waiting.drain(..count).collect()))
 }
 
 /// Runs reads in the queue of a disk, as the tenant of the uploads. Returns `None` if the disk does
 /// not respond.
-async fn await_sequentially<T: Send + 'static>(
+async fn read_from_disk<T: Send + 'static>(
     partitions: &Arc<Partitions>,
     log_dir: LogDirId,
     read: impl FnOnce(&Partitions) -> T + Send + 'static,
 ) -> Option<T> {
     let tenant = Tenant::Principal(TENANT.into());
-    let held = Arc::clone(partitions);
-    run_cold(partitions, &tenant, log_dir, move || read(&held)).await.ok()
+    let shared = Arc::clone(partitions);
+    run_cold(partitions, &tenant, log_dir, move || read(&shared)).await.ok()
 }
 
 /// Reads one partition after the other, until the batches fill `headroom`. Blocks.
-fn read_chunk(partitions: &Partitions, mut rest: VecDeque<Unsent>, mut headroom: u64) -> Chunk {
+fn read_chunk(
+    partitions: &Partitions,
+    mut rest: VecDeque<PendingBatches>,
+    mut headroom: u64,
+) -> Chunk {
     let mut slices = Vec::new();
     let mut chunks = Vec::new();
     while headroom > 0 {
-        let Some(mut unsent) = rest.pop_front() else { break };
-        let Some((slice, batches)) = unsent.read(partitions, headroom) else { continue };
+        let Some(mut pending) = rest.pop_front() else { break };
+        let Some((slice, batches)) = pending.read(partitions, headroom) else { continue };
         headroom = headroom.saturating_sub(slice.bytes);
         slices.push(slice);
         chunks.push(batches);
-        if !unsent.is_empty() {
-            rest.push_front(unsent);
+        if !pending.is_empty() {
+            rest.push_front(pending);
         }
     }
     Chunk { slices, batches: joined(chunks), rest }

@@ -445,8 +445,8 @@ async fn blocking<T: Send + 'static>(
     })
 }
 
-/// Runs jobs that block on a disk, several at a time. It waits for all of them even after an error, so that none
-/// keeps the dirs locked.
+/// Runs jobs that block on a disk, several at a time. It waits for all of them even after an error,
+/// so that none keeps the dirs locked.
 async fn in_parallel<T: Send + 'static>(
     workers: &Workers,
     jobs: Vec<impl FnOnce() -> Result<T, RestoreError> + Send + 'static>,

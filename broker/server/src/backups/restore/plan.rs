@@ -50,8 +50,8 @@ pub(super) struct Plan {
     pub(super) chunks: Vec<Chunk>,
     /// The offsets whose objects are missing.
     pub(super) gaps: Vec<Range<Offset>>,
-    /// True if the log is compacted or includes its remote segments, and so continues after a gap. Any
-    /// other log ends at its first gap.
+    /// True if the log is compacted or includes its remote segments, and so continues after a gap.
+    /// Any other log ends at its first gap.
     pub(super) skips_gaps: bool,
 }
 

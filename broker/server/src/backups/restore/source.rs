@@ -323,8 +323,8 @@ async fn verify(
     }
 }
 
-/// Describes the way past the first gap in a remote log. A trim beyond it would delete intact records;
-/// `doctor` names the next gap.
+/// Describes the way past the first gap in a remote log. A trim beyond it would delete intact
+/// records; `doctor` names the next gap.
 fn remedy(topic: &str, index: PartitionIndex, gap: Range<Offset>) -> String {
     let Range { start, end } = gap;
     let trim = command_line("sapwood topic trim", topic, &format!("-p {index} -o {end}"));

@@ -116,7 +116,8 @@ pub(super) struct Transfer<'a> {
 }
 
 impl Transfer<'_> {
-    /// Performs the tasks. After each window, `report` gets those that it has finished, and its size.
+    /// Performs the tasks. After each window, `report` gets those that it has finished, and its
+    /// size.
     pub(super) async fn run(
         &self,
         tasks: Vec<CopyTask>,

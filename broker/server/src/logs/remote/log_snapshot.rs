@@ -22,14 +22,14 @@ pub(crate) struct LogSnapshot {
     pub(crate) incremental_segment: Option<(Arc<HostedPartition>, TailSnapshot)>,
     /// No remote segment can pass this offset.
     pub(crate) last_stable: Offset,
-    held: Vec<ProducerId>,
+    awaiting_markers: Vec<ProducerId>,
 }
 
 impl LogSnapshot {
     /// Returns the transactions that still lacked their markers from the history of an undeleted
     /// topic.
-    pub(crate) fn held(&self) -> impl Iterator<Item = (Key, ProducerId)> {
-        self.held.iter().map(|producer| (self.log.partition, *producer))
+    pub(crate) fn awaiting_markers(&self) -> impl Iterator<Item = (Key, ProducerId)> {
+        self.awaiting_markers.iter().map(|producer| (self.log.partition, *producer))
     }
 }
 
@@ -103,7 +103,7 @@ impl Partitions {
                 log,
                 incremental_segment: None,
                 last_stable,
-                held: Vec::new(),
+                awaiting_markers: Vec::new(),
             });
         }
         if partition.log().suspect_from().is_some() {
@@ -126,7 +126,7 @@ impl Partitions {
             },
             incremental_segment: excerpt.map(|excerpt| (Arc::clone(hosted), excerpt)),
             last_stable,
-            held: partition.blocked_producers().to_vec(),
+            awaiting_markers: partition.blocked_producers().to_vec(),
         })
     }
 }

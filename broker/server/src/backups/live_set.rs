@@ -1,5 +1,7 @@
-//! The objects that some backups need. Their memory grows with the epoch ranges and the incremental
-//! segments, not with the remote segments.
+//! The live set of a garbage collection: the objects that the metadata and the backups need.
+//!
+//! It has offset ranges instead of the names of remote segments, so its size does not grow with
+//! their number.
 
 use std::collections::BTreeSet;
 
@@ -11,17 +13,18 @@ use storage::remote::IncrementalSegmentName;
 
 use super::Backups;
 use super::compute;
-use super::listing::{Listing, Read};
+use super::listing::{Listing, ReadResult};
 use crate::logs::remote::bucket::Bucket;
 use crate::logs::remote::damage::ObjectName;
 
-/// The union over the backups that were read.
+/// The union of the objects that the metadata needs, and those of the backups that were read.
 #[derive(Clone, Debug, Default)]
 pub(super) struct LiveSet {
     pub(super) remote_segments: RemoteOffsetRanges,
     pub(super) incremental_segments: BTreeSet<IncrementalSegmentName>,
     /// The backups that cannot be read. They need nothing, since they cannot be restored.
     pub(super) damaged: Vec<BackupName>,
+    /// The backups that were added.
     read: BTreeSet<BackupName>,
 }
 
@@ -35,12 +38,13 @@ impl LiveSet {
         name: &BackupName,
         retries: Retries,
     ) -> Result<(), ApiError> {
-        if self.read.contains(name) {
+        if self.has_read(name) {
             return Ok(());
         }
         match listing.read(backups, bucket, name, retries).await? {
-            Read::Intact(backup) => {
+            ReadResult::Intact(backup) => {
                 self.incremental_segments.extend(&backup.incremental_segments);
+                // The merge works on a copy, so a failed attempt leaves the set intact.
                 let mut remote_segments = self.remote_segments.clone();
                 let merge = move || {
                     remote_segments.extend(backup.offset_ranges());
@@ -48,14 +52,20 @@ impl LiveSet {
                 };
                 self.remote_segments = compute(backups, merge).await?;
             }
-            Read::Damaged => self.damaged.push(name.clone()),
-            Read::Expired => {}
+            ReadResult::Damaged => self.damaged.push(name.clone()),
+            ReadResult::Expired => {}
         }
         self.read.insert(name.clone());
         Ok(())
     }
 
-    pub(super) fn has(&self, name: &ObjectName) -> bool {
+    /// Returns whether a backup was added.
+    pub(super) fn has_read(&self, name: &BackupName) -> bool {
+        self.read.contains(name)
+    }
+
+    /// Returns whether an object is needed.
+    pub(super) fn contains(&self, name: &ObjectName) -> bool {
         match name {
             ObjectName::RemoteSegment(remote_segment) => {
                 self.remote_segments.overlaps(RemoteOffsetRange::of_remote_segment(remote_segment))

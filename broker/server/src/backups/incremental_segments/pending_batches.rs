@@ -14,44 +14,44 @@ use crate::logs::dirs::LogDirId;
 use crate::logs::hosted::HostedPartition;
 use crate::logs::remote::upload::check_chunk;
 
-/// The number of remote segments that each partition may fill with unsent batches.
+/// The number of remote segments that each partition may fill with pending batches.
 const OWN_REMOTE_SEGMENTS: u64 = 2;
 
-/// The size of the unsent batches beyond those remote segments, for all partitions together.
+/// The size of the pending batches beyond those remote segments, for all partitions together.
 const SHARED_BYTES: u64 = 1 << 30;
 
 /// The batches of a snapshot that are still to be read.
 #[derive(Debug)]
-pub(super) struct Unsent {
+pub(super) struct PendingBatches {
     hosted: Arc<HostedPartition>,
     pub(super) log_dir: LogDirId,
-    excerpt: TailSnapshot,
+    tail: TailSnapshot,
     slice_sequence: u64,
     offsets: Range<Offset>,
     last_stable: Offset,
 }
 
-impl Unsent {
+impl PendingBatches {
     pub(super) fn new(
         hosted: Arc<HostedPartition>,
-        excerpt: TailSnapshot,
+        tail: TailSnapshot,
         slice_sequence: u64,
         offsets: Range<Offset>,
         last_stable: Offset,
     ) -> Self {
-        Self { log_dir: hosted.log_dir(), hosted, excerpt, slice_sequence, offsets, last_stable }
+        Self { log_dir: hosted.log_dir(), hosted, tail, slice_sequence, offsets, last_stable }
     }
 
     /// Finds the first batch. Returns `None` if the log cannot be read. Blocks.
     pub(super) fn locate(mut self, partitions: &Partitions) -> Option<Self> {
-        let skipped = self.excerpt.skip_to(self.offsets.start);
-        self.accept(partitions, skipped)?;
+        let skipped = self.tail.skip_to(self.offsets.start);
+        self.check_read(partitions, skipped)?;
         Some(self)
     }
 
     /// Returns the size of the batches, once they are [located](Self::locate).
     pub(super) fn bytes(&self) -> u64 {
-        self.excerpt.bytes_left()
+        self.tail.bytes_left()
     }
 
     /// Estimates the part of that size that can go into remote segments. The rest waits for an open
@@ -72,9 +72,9 @@ impl Unsent {
         partitions: &Partitions,
         max_bytes: u64,
     ) -> Option<(IncrementalSlice, Bytes)> {
-        let read = self.excerpt.read(max_bytes);
+        let read = self.tail.read(max_bytes);
         let first = self.offsets.start;
-        let chunk = self.accept(partitions, read)?;
+        let chunk = self.check_read(partitions, read)?;
         let batches = check_chunk(partitions, &self.hosted, first, &chunk)?;
         let end = match batches.last().map(|batch| batch.header().next_offset()) {
             // No checksum covers the offsets.
@@ -96,7 +96,7 @@ impl Unsent {
     }
 
     /// Returns the result of a read that has ended. A failure alerts the scrubber.
-    fn accept<T>(&self, partitions: &Partitions, read: io::Result<T>) -> Option<T> {
+    fn check_read<T>(&self, partitions: &Partitions, read: io::Result<T>) -> Option<T> {
         // A new topic with the same name may have files at the same paths.
         if self.hosted.is_retired() {
             return None;
