@@ -162,14 +162,17 @@ impl Log {
             let header = *batch.header();
             let found = header.base_offset;
             let epoch = header.partition_leader_epoch;
-            let is_first = || stamped.is_empty() && self.size_bytes() == 0;
-            let follows = found >= end || (is_first() && header.next_offset() > end);
+            let spans_start_of_empty_log =
+                || stamped.is_empty() && self.size_bytes() == 0 && header.next_offset() > end;
+            let follows = found >= end || spans_start_of_empty_log();
             if !follows || epoch < latest {
                 return Err(AppendError::OutOfOrder { found, epoch, end, latest });
             }
-            (end, latest) = (header.next_offset(), epoch);
-            let same = Stamp { base_offset: found, leader_epoch: epoch, log_append_time: None };
-            stamped.push(batch.stamped(same));
+            end = header.next_offset();
+            latest = epoch;
+            let unchanged =
+                Stamp { base_offset: found, leader_epoch: epoch, log_append_time: None };
+            stamped.push(batch.stamped(unchanged));
             originals.push(batch);
         }
         let bytes = stamped.iter().map(StampedBatch::size_in_bytes).sum();
@@ -193,8 +196,8 @@ impl Log {
         self.active_since.map(|since| self.config.young_until(since))
     }
 
-    /// Rolls if the disk has room for a new segment. Otherwise the active one stays, and the next
-    /// check tries again.
+    /// Rolls if the disk has space for a new segment, and returns whether it did. Otherwise the
+    /// active one stays, and the next check tries again.
     pub fn try_roll(&mut self) -> Result<bool, AppendError> {
         if self.active.size() == 0 || self.is_failed() {
             return Ok(false);
@@ -216,27 +219,35 @@ impl Log {
     /// Assigns offsets to the batches.
     fn stamp(&self, batches: &[RecordBatch], append: &LeaderAppend) -> Vec<StampedBatch> {
         let mut base_offset = self.offsets.end;
-        let stamp = |batch: &RecordBatch| {
-            let log_append_time = self.log_append_time(append.now);
+        let log_append_time = self.log_append_time(append.now);
+        let mut all_stamped = Vec::with_capacity(batches.len());
+        for batch in batches {
             let stamp = Stamp { base_offset, leader_epoch: append.epoch, log_append_time };
             let stamped = batch.stamped(stamp);
             base_offset = stamped.header.next_offset();
-            stamped
-        };
-        batches.iter().map(stamp).collect()
+            all_stamped.push(stamped);
+        }
+        all_stamped
     }
 
     fn check_sizes(&self, batches: &[StampedBatch]) -> Result<(), AppendError> {
-        let max = self.config.max_message_bytes;
-        let sizes = || batches.iter().map(StampedBatch::size_in_bytes);
-        if let Some(size) = sizes().find(|size| *size > max as usize) {
-            return Err(AppendError::MessageTooLarge { size, max });
+        let batch_bytes_max = self.config.max_message_bytes;
+        let mut total_bytes = 0;
+        for batch in batches {
+            let size = batch.size_in_bytes();
+            if size > batch_bytes_max as usize {
+                return Err(AppendError::MessageTooLarge { size, max: batch_bytes_max });
+            }
+            total_bytes += size as u64;
         }
-        let size = sizes().sum::<usize>() as u64;
-        let max = self.config.limits().segment_bytes;
-        if size > max { Err(AppendError::RecordListTooLarge { size, max }) } else { Ok(()) }
+        let segment_bytes = self.config.limits().segment_bytes;
+        if total_bytes > segment_bytes {
+            return Err(AppendError::RecordListTooLarge { size: total_bytes, max: segment_bytes });
+        }
+        Ok(())
     }
 
+    /// Returns the result of the original append if these batches are a retry of it.
     fn check_producers(
         &self,
         batches: &[ProducedBatch],
@@ -254,24 +265,34 @@ impl Log {
         }
     }
 
+    /// Writes the batches to the active segment, or to a new one. The log end offset stays
+    /// unchanged until [`Self::update_state`].
     fn write(&mut self, batches: &[StampedBatch], now: TimestampMs) -> Result<(), AppendError> {
         let bytes = batches.iter().map(|batch| batch.size_in_bytes() as u64).sum();
         let (first, last) = first_and_last_offset(batches);
         if self.active.size() > 0 && self.must_roll(bytes, last, batches, now) {
             self.roll(self.offsets.end)?;
         }
+        // A follower's batches may begin before the base of an empty segment, or far beyond it.
         if self.active.size() == 0 && !self.active.can_index(first, last) {
-            // Count this as a truncation, or a flush in progress would mistake the new segment for
-            // a synced one.
-            let replaced = self.begin_truncation().and_then(|()| self.replace_newest(first));
-            replaced.map_err(|error| self.space_error(error))?;
-            self.unsynced.record_name_change();
-            if self.sealed.is_empty() {
-                self.offsets.start = self.offsets.start.max(first);
-            }
+            self.rebase_empty_segment(first).map_err(|error| self.space_error(error))?;
         }
         self.active.reserve(bytes).map_err(|error| self.space_error(error))?;
         self.active.append(batches).map_err(|error| self.disk_error(error))
+    }
+
+    /// Replaces the empty active segment with one that begins at `base`.
+    fn rebase_empty_segment(&mut self, base: Offset) -> io::Result<()> {
+        assert_eq!(self.active.size(), 0, "the replaced segment has no records");
+        // This counts as a truncation, or a flush in progress would mistake the new segment for a
+        // synced one.
+        self.begin_truncation()?;
+        self.replace_newest(base)?;
+        self.unsynced.record_name_change();
+        if self.sealed.is_empty() {
+            self.offsets.start = self.offsets.start.max(base);
+        }
+        Ok(())
     }
 
     fn must_roll(
@@ -286,11 +307,9 @@ impl Log {
         }
         // A segment's age is based on the timestamps of its records, so that records replayed in
         // bulk are divided into segments as if they had arrived at their original times (KIP-32).
-        let youngest = batches.iter().map(|batch| batch.header.max_timestamp).max();
-        match (self.active.first_timestamp(), youngest) {
-            (Some(first), Some(youngest)) if first.get() >= 0 => {
-                self.config.is_old(first, youngest)
-            }
+        let largest = batches.iter().map(|batch| batch.header.max_timestamp).max();
+        match (self.active.first_timestamp(), largest) {
+            (Some(first), Some(largest)) if first.get() >= 0 => self.config.is_old(first, largest),
             _ => self.active_since.is_some_and(|since| self.config.is_old(since, now)),
         }
     }
@@ -298,16 +317,19 @@ impl Log {
     /// Seals the active segment, and begins the next one at `base`.
     pub(super) fn roll(&mut self, base: Offset) -> Result<(), AppendError> {
         let segment = Segment::new(&self.files, &self.dir, base, 0, 0);
-        let made = segment.create();
-        made.map_err(|error| self.space_error(error))?;
+        // Only this step can fail, so a failed roll changes nothing.
+        segment.create().map_err(|error| self.space_error(error))?;
         segment.record_nothing_aborted();
         let next = self.active.successor(segment);
         let mut full: Writer = std::mem::replace(&mut self.active, next);
         let file = full.seal();
         let segment = full.segment().clone();
+        // The next flush syncs the old segment and the new name, and writes the producer snapshot.
         self.unsynced.sealed.push((segment.clone(), file));
         self.unsynced.record_name_change();
-        self.unsynced.snapshot = self.producers.snapshot().or(self.unsynced.snapshot.take());
+        if let Some(snapshot) = self.producers.snapshot() {
+            self.unsynced.snapshot = Some(snapshot);
+        }
         if let Some(snapshot) = &self.unsynced.snapshot {
             self.active.segment().set_snapshot_bytes(snapshot.bytes.len() as u64);
         }
@@ -342,9 +364,9 @@ impl Log {
         for batch in batches {
             let header = &batch.header;
             // A follower's log may start within its first batch.
-            let began = header.base_offset.max(self.offsets.start);
+            let epoch_start = header.base_offset.max(self.offsets.start);
             if header.partition_leader_epoch.get() >= 0
-                && self.epochs.assign(header.partition_leader_epoch, began)
+                && self.epochs.assign(header.partition_leader_epoch, epoch_start)
             {
                 self.unsynced.record_epoch_change();
             }
@@ -355,7 +377,8 @@ impl Log {
                 self.active.segment().record_aborted(aborted);
             }
         }
-        self.offsets.end = first_and_last_offset(batches).1.next();
+        let (_, last_offset) = first_and_last_offset(batches);
+        self.offsets.end = last_offset.next();
         self.offsets.check();
         self.producers.advance_end(self.offsets.end);
         self.active_since.get_or_insert(now);
@@ -381,7 +404,9 @@ fn produced_by(
     }
     let mut produced = Vec::with_capacity(batches.len());
     for (batch, stamped) in batches.iter().zip(stamped) {
-        produced.extend(produced::of_batch(&stamped.header, batch)?);
+        if let Some(produced_batch) = produced::of_batch(&stamped.header, batch)? {
+            produced.push(produced_batch);
+        }
     }
     Ok(produced)
 }

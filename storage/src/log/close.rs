@@ -5,7 +5,7 @@ use std::io;
 use protocol::ids::Offset;
 
 use super::{Log, SyncError};
-use crate::disk::{Disk, DiskFile, write_file};
+use crate::disk::{Disk, write_file};
 use crate::producer::snapshot::file_name;
 
 /// The reason why a log was not closed cleanly. The log dir must not be marked as clean.
@@ -44,6 +44,7 @@ impl Log {
             self.disk().sync_dir(&self.dir)?;
         }
         self.save_manifest();
+        // A later append would make the recovery point and the clean shutdown marker wrong.
         self.fence();
         Ok(self.offsets.end)
     }
@@ -58,8 +59,7 @@ impl Log {
         // A failed sync must not be repeated.
         self.fence();
         self.active.trim()?;
-        let sealed = self.unsynced.sealed.iter().filter_map(|(_, file)| file.clone());
-        sealed.chain(self.active.file()).try_for_each(|file| file.sync())?;
+        self.sync_dirty_segments()?;
         Ok(self.disk().sync_dir(&self.dir)?)
     }
 

@@ -28,7 +28,7 @@ use crate::segment::Segment;
 use crate::segment::writer::Prefault;
 
 /// A segment, and its file if it was written to since the last sync.
-pub(super) type Dirty = (Arc<Segment>, Option<Arc<AnyFile>>);
+pub(super) type DirtySegment = (Arc<Segment>, Option<Arc<AnyFile>>);
 
 /// Everything that must reach the disk to make the log durable up to an offset.
 #[must_use = "nothing is durable until the flush has run"]
@@ -36,12 +36,15 @@ pub struct FlushTask {
     disk: AnyDisk,
     dir: Arc<Path>,
     /// The sealed segments, which are first truncated to their size.
-    sealed: Vec<Dirty>,
-    active: Dirty,
-    ahead: Option<Prefault>,
-    names: bool,
+    sealed: Vec<DirtySegment>,
+    active: DirtySegment,
+    prefault: Option<Prefault>,
+    /// True if files were created or renamed, so that the directory must be synced.
+    has_name_changes: bool,
+    /// The new content of the leader epoch checkpoint, if it has changed.
     epochs: Option<String>,
     snapshot: Option<Snapshot>,
+    /// The result to return after a success.
     done: Flushed,
     truncations: Arc<Mutex<u64>>,
     failed: Arc<AtomicBool>,
@@ -60,7 +63,9 @@ pub struct Flushed {
     newest_size: u64,
     /// The id that the flush creates, so that later appends can use the journal.
     new_id: Option<LogId>,
+    /// The log's number of truncations when the flush was created.
     truncations: u64,
+    /// Its number of changes to file names and epochs at that time.
     changes: u64,
     snapshot: Option<Snapshot>,
 }
@@ -100,9 +105,9 @@ impl Log {
             dir: self.dir.clone(),
             sealed: unsynced.sealed.clone(),
             active: (self.active.segment().clone(), self.active.file()),
-            ahead: self.active.prefault_task(),
-            names: unsynced.names,
-            epochs: unsynced.epochs.then(|| self.epochs.to_text()),
+            prefault: self.active.prefault_task(),
+            has_name_changes: unsynced.has_name_changes,
+            epochs: unsynced.has_epoch_changes.then(|| self.epochs.to_text()),
             snapshot: unsynced.snapshot.clone(),
             done: Flushed {
                 up_to: self.offsets.end,
@@ -121,9 +126,11 @@ impl Log {
     /// Returns whether a flush would have nothing to do. Even if every record is durable, there may
     /// be indexes to save, or changed file names to sync.
     pub fn is_flushed(&self) -> bool {
-        let Unsynced { sealed, names, epochs, snapshot, .. } = &self.unsynced;
-        let is_saved = sealed.is_empty() && !names && !epochs && snapshot.is_none();
-        self.offsets.flushed == self.offsets.end && is_saved
+        self.offsets.flushed == self.offsets.end
+            && self.unsynced.sealed.is_empty()
+            && !self.unsynced.has_name_changes
+            && !self.unsynced.has_epoch_changes
+            && self.unsynced.snapshot.is_none()
     }
 
     /// Updates the log's state after a flush.
@@ -136,11 +143,14 @@ impl Log {
         self.offsets.flushed = self.offsets.flushed.max(flushed.up_to);
         self.advance_durable(flushed.up_to, (flushed.newest, flushed.newest_size));
         if let Some(id) = flushed.new_id {
-            (self.journaling.id, self.journaling.next_id) = (Some(id), Some(id.next()));
+            self.journaling.id = Some(id);
+            self.journaling.next_id = Some(id.next());
         }
         self.unsynced.sealed.retain(|(segment, _)| segment.base() >= flushed.newest);
+        // A change during the flush needs another flush.
         if flushed.changes == self.unsynced.changes {
-            (self.unsynced.names, self.unsynced.epochs) = (false, false);
+            self.unsynced.has_name_changes = false;
+            self.unsynced.has_epoch_changes = false;
         }
         if let Some(snapshot) = flushed.snapshot {
             self.producers.saved(&snapshot);
@@ -167,15 +177,15 @@ impl Unsynced {
         }
     }
 
-    /// Notes that a file was created or renamed.
-    pub(super) fn names(&mut self) {
-        self.names = true;
+    /// Records that a file was created or renamed.
+    pub(super) fn record_name_change(&mut self) {
+        self.has_name_changes = true;
         self.changes += 1;
     }
 
-    /// Notes that a new leader epoch has begun.
-    pub(super) fn epochs(&mut self) {
-        self.epochs = true;
+    /// Records that the leader epoch cache has changed.
+    pub(super) fn record_epoch_change(&mut self) {
+        self.has_epoch_changes = true;
         self.changes += 1;
     }
 }
@@ -183,18 +193,23 @@ impl Unsynced {
 impl FlushTask {
     /// Runs the flush. This blocks.
     pub fn run(mut self) -> Result<Flushed, SyncError> {
-        let result = self.sync_segments().and_then(|names| {
-            self.names |= names;
-            self.sync_small_files()
-        });
-        if let Err(SyncError::Final { .. }) = result {
-            self.failed.store(true, Ordering::Release);
+        if let Err(error) = self.sync_all() {
+            if matches!(error, SyncError::Final { .. }) {
+                self.failed.store(true, Ordering::Release);
+            }
+            return Err(error);
         }
-        result?;
-        if let Some(ahead) = &self.ahead {
-            ahead.populate();
+        if let Some(prefault) = &self.prefault {
+            prefault.populate();
         }
         Ok(self.done)
+    }
+
+    /// Syncs the records first, so that no producer snapshot is ever ahead of them.
+    fn sync_all(&mut self) -> Result<(), SyncError> {
+        let has_created_files = self.sync_segments()?;
+        self.has_name_changes |= has_created_files;
+        self.sync_small_files()
     }
 
     /// Syncs the segments and saves their indexes. Returns whether a file was created.
@@ -202,35 +217,40 @@ impl FlushTask {
         let save_aborted = |segment: &Segment| {
             segment.save_aborted().map_err(small_file_error("an index of aborted transactions"))
         };
-        let mut names = false;
+        let mut has_created_files = false;
         for (segment, file) in &self.sealed {
-            let cut = segment.trim().map_err(opening_error("truncating a segment to its size"))?;
-            if let Some(file) = cut.as_ref().or(file.as_ref()) {
+            let trimmed =
+                segment.trim().map_err(opening_error("truncating a segment to its size"))?;
+            if let Some(file) = trimmed.as_ref().or(file.as_ref()) {
                 file.sync().map_err(final_error("the sync of a segment"))?;
             }
-            names |= save_aborted(segment)?;
+            has_created_files |= save_aborted(segment)?;
             save_indexes(segment, true);
         }
         let (segment, file) = &self.active;
         if let Some(file) = file {
             file.sync().map_err(final_error("the sync of a segment"))?;
-            names |= save_aborted(segment)?;
+            has_created_files |= save_aborted(segment)?;
             save_indexes(segment, false);
         }
-        Ok(names)
+        Ok(has_created_files)
     }
 
+    /// Writes the leader epoch checkpoint, the producer snapshot and the journal id, and syncs the
+    /// directory.
     fn sync_small_files(&mut self) -> Result<(), SyncError> {
+        // The lock excludes a truncation until the end. After one, these files would describe
+        // records that are gone, and `Log::flushed` ignores the result anyway.
         let truncations = lock(&self.truncations);
         if *truncations != self.done.truncations {
             return Ok(());
         }
-        let mut names = self.names;
+        let mut needs_dir_sync = self.has_name_changes;
         if let Some(text) = &self.epochs {
             let path = self.dir.join(epoch::FILE_NAME);
             write_file(&self.disk, &path, text.as_bytes())
                 .map_err(small_file_error(epoch::FILE_NAME))?;
-            names = true;
+            needs_dir_sync = true;
         }
         if let Some(snapshot) = &self.snapshot {
             let path = self.dir.join(snapshot::file_name(snapshot.end));
@@ -242,11 +262,15 @@ impl FlushTask {
                 }
                 written => written.map_err(small_file_error("a producer snapshot"))?,
             }
-            names = true;
+            needs_dir_sync = true;
         }
         // Without its id, the log only misses the journal until the next flush.
-        self.done.new_id.take_if(|id| id.create(&self.disk, &self.dir).is_err());
-        if names || self.done.new_id.is_some() {
+        if let Some(id) = self.done.new_id
+            && id.create(&self.disk, &self.dir).is_err()
+        {
+            self.done.new_id = None;
+        }
+        if needs_dir_sync || self.done.new_id.is_some() {
             self.disk.sync_dir(&self.dir).map_err(opening_error("the sync of a directory"))?;
         }
         Ok(())

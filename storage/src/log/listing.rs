@@ -40,11 +40,13 @@ pub(super) struct Listing {
     pub(super) leftovers: Vec<String>,
     pub(super) has_partition_metadata: bool,
     pub(super) topic_id: Option<TopicId>,
-    pub(super) epochs: bool,
+    pub(super) has_epoch_checkpoint: bool,
+    /// The log's latest id in the journal.
     pub(super) id: Option<LogId>,
+    /// The offsets in the names of the [`suspect`] markers.
     pub(super) suspects: Vec<Offset>,
     /// True if there was no segment, and thus nothing to recover.
-    pub(super) fresh: bool,
+    pub(super) is_new: bool,
 }
 
 /// A segment that was found in the directory.
@@ -59,20 +61,14 @@ impl Listing {
         let mut listing = Self::default();
         for entry in disk.list(dir)?.into_iter().filter(|entry| !entry.is_dir) {
             let Some(name) = FileName::parse(&entry.name) else {
-                listing.has_partition_metadata |= entry.name == partition_metadata::FILE_NAME;
-                listing.suspects.extend(suspect::parse(&entry.name));
-                listing.epochs |= entry.name == epoch::FILE_NAME;
-                // Later ids sort last.
-                let earlier = LogId::parse(&entry.name).and_then(|id| listing.id.replace(id));
-                listing.leftovers.extend(earlier.map(LogId::file_name));
-                if entry.name.ends_with(".tmp") {
-                    listing.leftovers.push(entry.name);
-                }
+                listing.add_other_file(entry.name);
                 continue;
             };
             let len = || disk.info(&dir.join(&entry.name)).map(|info| info.len);
             match (name.state, name.kind) {
-                (FileState::Live, FileKind::Log) => drop(listing.logs.insert(name.base, len()?)),
+                (FileState::Live, FileKind::Log) => {
+                    listing.logs.insert(name.base, len()?);
+                }
                 (FileState::Live, FileKind::OffsetIndex) => {
                     listing.offset_indexes.insert(name.base, len()?);
                 }
@@ -94,14 +90,37 @@ impl Listing {
             }
         }
         listing.orphaned_txn_files.retain(|name| !listing.logs.contains_key(&name.base));
-        let indexes = listing.offset_indexes.keys().map(|base| (FileKind::OffsetIndex, *base));
-        let times = listing.time_indexes.keys().map(|base| (FileKind::TimeIndex, *base));
-        let orphans = indexes.chain(times).filter(|(_, base)| !listing.logs.contains_key(base));
-        let orphans: Vec<_> = orphans.map(|(kind, base)| kind.path(Path::new(""), base)).collect();
-        listing.leftovers.extend(
-            orphans.into_iter().filter_map(|path| path.into_os_string().into_string().ok()),
-        );
+        // An interrupted removal of a segment leaves its indexes behind.
+        for (kind, indexes) in [
+            (FileKind::OffsetIndex, &listing.offset_indexes),
+            (FileKind::TimeIndex, &listing.time_indexes),
+        ] {
+            for base in indexes.keys() {
+                if !listing.logs.contains_key(base) {
+                    let name = kind.path(Path::new(""), *base);
+                    listing.leftovers.push(name.to_string_lossy().into_owned());
+                }
+            }
+        }
         Ok(listing)
+    }
+
+    /// Adds a file that belongs to no segment.
+    fn add_other_file(&mut self, name: String) {
+        self.has_partition_metadata |= name == partition_metadata::FILE_NAME;
+        self.has_epoch_checkpoint |= name == epoch::FILE_NAME;
+        if let Some(offset) = suspect::parse(&name) {
+            self.suspects.push(offset);
+        }
+        // The names are sorted, so a later id replaces an earlier one.
+        if let Some(id) = LogId::parse(&name)
+            && let Some(earlier) = self.id.replace(id)
+        {
+            self.leftovers.push(earlier.file_name());
+        }
+        if name.ends_with(".tmp") {
+            self.leftovers.push(name);
+        }
     }
 
     /// Returns whether there is a segment to open.
@@ -145,12 +164,12 @@ fn create_dir(disk: &AnyDisk, dir: &Path) -> io::Result<Listing> {
 }
 
 /// Creates the directory if necessary, removes leftover files, and checks or writes the topic ID. A
-/// new log gets the id `fresh`.
+/// new log gets the id `new_id`.
 pub(super) fn prepare(
     disk: &AnyDisk,
     dir: &Path,
     context: &OpenContext,
-    fresh: Option<LogId>,
+    new_id: Option<LogId>,
 ) -> Result<Listing, OpenError> {
     let found = match Listing::read(disk, dir) {
         Err(OpenError::Io(error)) if error.kind() == io::ErrorKind::NotFound => None,
@@ -183,18 +202,26 @@ pub(super) fn prepare(
         return Err(OpenError::TopicId { expected, found });
     }
     listing.topic_id = found.or(context.topic_id);
-    listing.fresh = listing.logs.is_empty();
-    if listing.fresh {
+    listing.is_new = listing.logs.is_empty();
+    if listing.is_new {
         let base = context.log_start_offset;
         disk.open(&FileKind::Log.path(dir, base), OpenMode::Create)?;
         listing.logs.insert(base, 0);
-        listing.id = listing.id.or_else(|| fresh.filter(|id| id.create(disk, dir).is_ok()));
+        // Without an id, the log only misses the journal until its first flush.
+        if listing.id.is_none()
+            && let Some(id) = new_id
+            && id.create(disk, dir).is_ok()
+        {
+            listing.id = Some(id);
+        }
     }
-    match (context.topic_id, found) {
+    if let Some(topic_id) = context.topic_id
+        && found.is_none()
+    {
         // This also syncs the directory.
-        (Some(id), None) => partition_metadata::write(disk, dir, id)?,
-        _ if listing.fresh => disk.sync_dir(dir)?,
-        _ => {}
+        partition_metadata::write(disk, dir, topic_id)?;
+    } else if listing.is_new {
+        disk.sync_dir(dir)?;
     }
     Ok(listing)
 }

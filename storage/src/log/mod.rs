@@ -7,15 +7,15 @@
 //! owner's lock and run without it:
 //!
 //! ```text
-//!   log.read(..)        ─► ReadPlan         try_resident(), load()     bytes for a fetch
-//!   log.tail_snapshot(..)     ─► TailSnapshot          skip_to(), read()          the end of the log, for a backup
-//!   log.unflushed()     ─► FlushTask        run() ─► log.flushed(..)   makes appends durable
-//!   log.journal_task(..) ─► JournalTask     ─► log.journaled(..)       the same for small appends, with a shared sync
-//!   log.offset_for_timestamp(..) ─► TimestampSearch   run()            ListOffsets
-//!   log.delete_before_start() ─► Removal    run()                      removes files
-//!   log.compaction(..)  ─► Compaction       run() ─► log.swap_in(..)   keeps the last record of every key
-//!   log.segment_snapshots() ─► SegmentSnapshot  repair() ─► log.swap_in(..) rewrites damaged segments
-//!   log.copy_source()   ─► LogCopy          advance() ─► log.relocate(..) moves the log to another disk
+//! log.read(..)                 ─► ReadPlan         try_resident(), load()
+//! log.tail_snapshot(..)        ─► TailSnapshot     skip_to(), read()
+//! log.unflushed()              ─► FlushTask        run()           ─► log.flushed(..)
+//! log.journal_task(..)         ─► JournalTask      Journal::append ─► log.journaled(..)
+//! log.offset_for_timestamp(..) ─► TimestampSearch  run()
+//! log.delete_before_start()    ─► Removal          run()
+//! log.compaction(..)           ─► Compaction       run()           ─► log.swap_in(..)
+//! log.segment_snapshots()      ─► SegmentSnapshot  repair()        ─► log.swap_in(..)
+//! log.copy_source()            ─► LogCopy          advance()       ─► log.relocate(..)
 //! ```
 //!
 //! Only rare operations block the owner, such as opening, truncation, closing, and swapping in a
@@ -133,7 +133,7 @@ pub struct Log {
     eviction_cursor: usize,
     /// True if a segment was handed to a reader since the last call of [`Log::evict_idle`].
     was_read: AtomicBool,
-    /// The number of further calls of [`Log::evict_idle`] after which a quiet log has released
+    /// The number of further calls of [`Log::evict_idle`] after which an idle log has released
     /// everything.
     evictions_left: usize,
     /// Set when a sync or a write fails; never cleared.
@@ -156,14 +156,14 @@ const EVICTED_AT_ONCE: usize = 1000;
 #[derive(Debug, Default)]
 struct Unsynced {
     /// The segments sealed since the last flush, and those whose indexes a reader had to rebuild.
-    sealed: Vec<flush::Dirty>,
+    sealed: Vec<flush::DirtySegment>,
     /// True if files were created or renamed in the directory.
-    names: bool,
-    /// True if an epoch began.
-    epochs: bool,
+    has_name_changes: bool,
+    /// True if the leader epoch cache has changed.
+    has_epoch_changes: bool,
     /// The state of the producers when the active segment began.
     snapshot: Option<Snapshot>,
-    /// The number of producers that are forgotten, but that a replay would bring back.
+    /// The number of producers that have expired or were evicted, but that a replay would restore.
     forgotten_producers: usize,
     /// The number of truncations and relocations. If it changes during a flush, the result of that
     /// flush is ignored. Locked while a flush writes small files, so that none of them refers to
@@ -283,9 +283,10 @@ impl Log {
     /// segments close their index files, and release the entries that are saved there.
     pub fn evict_idle(&mut self) {
         let synced = self.offsets.flushed == self.offsets.end;
-        let is_cold = self.active.evict_idle(synced);
-        // A reader may open its indexes after this call, so another full turn must follow.
-        self.evictions_left = if std::mem::take(self.was_read.get_mut()) || !is_cold {
+        let is_idle = self.active.evict_idle(synced);
+        // A reader may open its indexes after this call, so all segments must be visited once more.
+        let was_read = std::mem::take(self.was_read.get_mut());
+        self.evictions_left = if was_read || !is_idle {
             self.sealed.len() / EVICTED_AT_ONCE + 1
         } else {
             self.evictions_left.saturating_sub(1)
@@ -301,7 +302,8 @@ impl Log {
         }
     }
 
-    /// Returns whether a log that has not changed since [`Log::evict_idle`] needs another call.
+    /// Returns whether [`Log::evict_idle`] has more to release, even if the log has not changed
+    /// since the last call.
     pub fn is_warm(&self) -> bool {
         self.evictions_left > 0 || self.was_read.load(Ordering::Relaxed)
     }
@@ -312,7 +314,7 @@ impl Log {
         if self.is_failed() { Ok(()) } else { self.active.trim() }
     }
 
-    /// Keeps the log warm, because a reader may open index files, or rebuild an index.
+    /// Schedules another idle eviction, because a reader may open index files, or rebuild an index.
     fn record_read(&self) {
         self.was_read.store(true, Ordering::Relaxed);
     }

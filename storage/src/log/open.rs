@@ -5,6 +5,7 @@
 //! content. In both cases the directory is cleaned up first. Every step can be repeated, so after a
 //! crash at any point, startup can simply run again.
 
+use std::collections::BTreeMap;
 use std::io;
 use std::path::Path;
 use std::sync::Arc;
@@ -64,26 +65,37 @@ impl Log {
         let config = &config;
         let context = &context;
         let replayed = Replayed::default();
-        Loader { files, dir, config, context, fresh: None, replayed, scans_all: false }.open()
+        Loader { files, dir, config, context, new_id: None, replayed, scans_all: false }.open()
     }
 
     /// Like [`Log::open`], for a log that uses the journal of its log dir. It first replays the
-    /// log's entries. `fresh` must be random.
+    /// log's entries. `new_id` must be random, and is used if the log has no id.
     pub fn open_journaled<T: Clone>(
         files: &OpenFiles,
         dir: &Path,
         config: LogConfig,
         context: OpenContext,
-        (journal, fresh): (&Journal<T>, LogId),
+        (journal, new_id): (&Journal<T>, LogId),
     ) -> Result<(Self, Recovery), OpenError> {
-        let times = (!context.clean_shutdown).then(|| times_after(files.disk(), dir, context.now));
+        // The replay and the recovery write to segments, which sets their times to the current one.
+        let future_times = if context.clean_shutdown {
+            BTreeMap::new()
+        } else {
+            times_after(files.disk(), dir, context.now)
+        };
         let replayed = journal.replay(files, dir)?;
-        let dir = &dir.into();
-        let config = &config;
-        let context = &context;
-        let loader =
-            Loader { files, dir, config, context, fresh: Some(fresh), replayed, scans_all: false };
-        loader.open().inspect(|(log, _)| log.keep_write_times(&times.unwrap_or_default()))
+        let loader = Loader {
+            files,
+            dir: &dir.into(),
+            config: &config,
+            context: &context,
+            new_id: Some(new_id),
+            replayed,
+            scans_all: false,
+        };
+        let (log, recovery) = loader.open()?;
+        log.keep_write_times(&future_times);
+        Ok((log, recovery))
     }
 
     /// Makes the epochs as durable as the data that recovery has kept.
@@ -109,7 +121,8 @@ pub(super) struct Loader<'a> {
     pub(super) config: &'a LogConfig,
     pub(super) context: &'a OpenContext,
     /// An unused id, if the log has a journal.
-    fresh: Option<LogId>,
+    new_id: Option<LogId>,
+    /// The result of the journal's replay, which precedes the loading.
     replayed: Replayed,
     /// True if recovery begins with the oldest segment.
     pub(super) scans_all: bool,
@@ -130,45 +143,54 @@ impl Loader<'_> {
     }
 
     fn load(&self) -> Result<(Log, Recovery), OpenError> {
-        let listing = prepare(self.files.disk(), self.dir, self.context, self.fresh)?;
-        let epochs = load_epochs(self.files.disk(), self.dir, listing.epochs)?;
-        let stored = epochs.clone();
+        let listing = prepare(self.files.disk(), self.dir, self.context, self.new_id)?;
+        let epochs = load_epochs(self.files.disk(), self.dir, listing.has_epoch_checkpoint)?;
+        let stored_epochs = epochs.clone();
         let segments = listing.segments(self.files, self.dir);
-        let loaded = if (self.context.clean_shutdown || listing.fresh) && !self.scans_all {
+        let is_clean = self.context.clean_shutdown || listing.is_new;
+        let loaded = if is_clean && !self.scans_all {
             self.load_clean(segments, epochs)?
         } else {
             self.recover(segments, epochs)?
         };
-        self.finish(loaded, &listing, stored.as_ref())
+        self.finish(loaded, &listing, stored_epochs.as_ref())
     }
 
-    /// Trusts the files, except for the data after the last index entry.
+    /// Trusts the files, except for the data after the last index entry. Falls back on a recovery
+    /// at any sign that they have changed since the shutdown.
     fn load_clean(
         &self,
         mut segments: Vec<FoundSegment>,
         epochs: Option<EpochCache>,
     ) -> Result<Recovered, OpenError> {
-        let Some(last) = segments.last() else { return self.recover(segments, epochs) };
-        let Some(epochs) = epochs.or_else(|| (last.len == 0).then(EpochCache::default)) else {
-            return self.recover(segments, None);
+        let Some(newest) = segments.last() else { return self.recover(segments, epochs) };
+        let epochs = match epochs {
+            Some(epochs) => epochs,
+            // A log that has never had a record has no leader epoch checkpoint.
+            None if newest.len == 0 => EpochCache::default(),
+            None => return self.recover(segments, None),
         };
-        match find_end(last) {
-            // No checksum covers the epochs, in their file or in the batches.
-            Ok((_, Some(last))) if epochs.contradicts(&last) => self.recover(segments, None),
-            Ok((found, batch)) => {
-                let end = batch.map_or(last.segment.base(), |batch| batch.next_offset());
-                if ![Offset::ZERO, end].contains(&self.context.recovery_point) {
-                    return self.recover(segments, Some(epochs));
-                }
-                let active = segments.pop().expect("there is a last one");
-                let sealed = segments.into_iter().map(FoundSegment::into_sealed).collect();
-                let active = Writer::new(active.segment, self.config.limits(), found);
-                Ok(Recovered { sealed, active, end, epochs, report: Recovery::default() })
-            }
-            Err(WalkError::Io(error)) => Err(error.into()),
+        let (writer_state, last_batch) = match find_end(newest) {
+            Ok(found) => found,
+            Err(WalkError::Io(error)) => return Err(error.into()),
             // The shutdown was not clean after all.
-            Err(_) => self.recover(segments, Some(epochs)),
+            Err(_) => return self.recover(segments, Some(epochs)),
+        };
+        // No checksum covers the epochs, in their file or in the batches.
+        if last_batch.is_some_and(|batch| epochs.contradicts(&batch)) {
+            return self.recover(segments, None);
         }
+        // A clean shutdown stores the log end offset as the recovery point. Zero means that the
+        // checkpoint has no entry for this log.
+        let end = last_batch.map_or(newest.segment.base(), |batch| batch.next_offset());
+        let recovery_point = self.context.recovery_point;
+        if recovery_point != Offset::ZERO && recovery_point != end {
+            return self.recover(segments, Some(epochs));
+        }
+        let newest = segments.pop().expect("the log has a segment");
+        let sealed = segments.into_iter().map(FoundSegment::into_sealed).collect();
+        let active = Writer::new(newest.segment, self.config.limits(), writer_state);
+        Ok(Recovered { sealed, active, end, epochs, report: Recovery::default() })
     }
 
     /// Assembles the log, and loads the state of its producers.
@@ -176,7 +198,7 @@ impl Loader<'_> {
         &self,
         loaded: Recovered,
         listing: &Listing,
-        stored: Option<&EpochCache>,
+        stored_epochs: Option<&EpochCache>,
     ) -> Result<(Log, Recovery), OpenError> {
         let Recovered { sealed, active, end, epochs, mut report } = loaded;
         let first = sealed.front().map_or(active.base(), |first| first.segment.base());
@@ -190,7 +212,7 @@ impl Loader<'_> {
             journaling: Journaling {
                 topic: listing.topic_id.unwrap_or(TopicId::ZERO),
                 id: listing.id,
-                next_id: self.fresh.map(|fresh| listing.id.unwrap_or(fresh).next()),
+                next_id: self.new_id.map(|new_id| listing.id.unwrap_or(new_id).next()),
                 durable_end: Some((active.base(), active.size())),
             },
             sealed: super::SealedList::new(sealed),
@@ -209,7 +231,7 @@ impl Loader<'_> {
         };
         log.epochs.truncate_from_end(end);
         log.epochs.truncate_from_start(log.offsets.start);
-        if log.epochs != stored.cloned().unwrap_or_default() {
+        if log.epochs != stored_epochs.cloned().unwrap_or_default() {
             log.save_recovered_epochs()?;
         }
         log.load_producers(&listing.snapshots, self.context.clean_shutdown, self.context.now)?;
@@ -220,12 +242,16 @@ impl Loader<'_> {
             // as lost records.
             log.truncate_fully_and_start_at(start, |_| Ok(())).map_err(io::Error::other)?;
         }
-        let unknown = self.replayed.is_incomplete.then_some(log.offsets.end);
-        if let Some(from) = self.lost(first, end).map(|lost| lost.from).or(unknown) {
-            log.mark_suspect(from)?;
+        let lost = self.lost(first, end);
+        if let Some(lost) = lost {
+            log.mark_suspect(lost.from)?;
+        } else if self.replayed.is_incomplete {
+            // The journal may have had later records, so the log may end too early.
+            log.mark_suspect(log.offsets.end)?;
         }
-        log.lost = report.lost.or(self.lost(first, end));
-        (report.end_offset, report.lost) = (log.offsets.end, log.lost);
+        log.lost = report.lost.or(lost);
+        report.end_offset = log.offsets.end;
+        report.lost = log.lost;
         Ok((log, report))
     }
 
@@ -233,16 +259,22 @@ impl Loader<'_> {
     /// at `first` and end at `end`.
     fn lost(&self, first: Offset, end: Offset) -> Option<Lost> {
         let OpenContext { clean_shutdown, log_start_offset: start, .. } = *self.context;
-        let behind = Lost { from: end.max(start), up_to: self.durable() };
+        let lost_tail = Lost { from: end.max(start), up_to: self.durable() };
+        if lost_tail.from < lost_tail.up_to {
+            return Some(lost_tail);
+        }
         // The checkpointed start offset is reliable only after a clean shutdown, since retention
         // may have advanced it after the last checkpoint. A start offset of 0 means that the
         // checkpoint has no entry for this log.
         let is_start_known = clean_shutdown && start > Offset::ZERO;
-        let before = Lost { from: start, up_to: if is_start_known { first } else { start } };
-        [behind, before].into_iter().find(|lost| lost.from < lost.up_to)
+        if is_start_known && start < first {
+            return Some(Lost { from: start, up_to: first });
+        }
+        None
     }
 }
 
+/// Reads the leader epoch checkpoint. Returns `None` if it is missing or damaged.
 fn load_epochs(disk: &AnyDisk, dir: &Path, exists: bool) -> Result<Option<EpochCache>, OpenError> {
     if !exists {
         return Ok(None);
@@ -270,29 +302,33 @@ pub(super) fn find_end(
     let last_time: Option<TimeEntry> =
         last_entry(segment, FileKind::TimeIndex, segment.times().saved_len())?;
     let from = entry.map_or(0, |entry| entry.position);
+    // This indexer adds no entries. It only tracks the largest timestamp.
     let mut indexer = Indexer::new(u64::MAX);
     indexer.largest = last_time;
     let mut walk = Walk::new(segment, from, *len, Access::Blocking);
     let mut size = from;
     let mut last = None;
     while let Some(batch) = walk.next()? {
-        if let Some(entry) = entry.filter(|entry| entry.position == batch.position) {
-            let same = entry.last_offset == batch.header.last_offset();
-            same.then_some(()).ok_or(WalkError::WrongIndex)?;
+        if let Some(entry) = entry
+            && entry.position == batch.position
+            && entry.last_offset != batch.header.last_offset()
+        {
+            return Err(WalkError::WrongIndex);
         }
         indexer.add(&batch);
-        (size, last) = (batch.end(), Some(batch.header));
+        size = batch.end();
+        last = Some(batch.header);
     }
+    // The index entry points beyond the last batch.
     if size == from && entry.is_some() {
         return Err(WalkError::WrongIndex);
     }
-    let first_timestamp = match size {
-        0 => None,
-        _ => Walk::new(segment, 0, *len, Access::Blocking)
-            .next()?
-            .map(|first| first.header.max_timestamp),
-    };
-    let found = WriterState {
+    let mut first_timestamp = None;
+    if size > 0 {
+        let first = Walk::new(segment, 0, *len, Access::Blocking).next()?;
+        first_timestamp = first.map(|first| first.header.max_timestamp);
+    }
+    let writer_state = WriterState {
         size,
         allocated: *len,
         since_entry: size - from,
@@ -300,7 +336,7 @@ pub(super) fn find_end(
         last_time_entry: last_time,
         first_timestamp,
     };
-    Ok((found, last))
+    Ok((writer_state, last))
 }
 
 /// Reads the last entry of an index file that should have this number of entries.

@@ -8,10 +8,11 @@
 //! reappear after a power cut, the files are deleted again, since the start offset is in a
 //! checkpoint.
 //!
-//! Retention must be able to make room on a full disk, so it works without any free space.
+//! Retention must be able to free space on a full disk, so it works without any free space.
 
 use std::io;
 use std::path::PathBuf;
+use std::sync::Arc;
 use std::time::Duration;
 
 use super::append::AppendError;
@@ -19,7 +20,7 @@ use super::{Log, Sealed};
 use crate::disk::{AnyDisk, Disk, if_exists, is_resource_exhausted};
 use crate::segment::name::{FileKind, FileState};
 
-/// The result of retention.
+/// The segments that retention has deleted.
 #[derive(Debug)]
 pub struct DeletedSegments {
     /// The number of deleted segments.
@@ -49,7 +50,10 @@ impl Removal {
 
     /// Removes the files. This blocks. Files that are already gone are ignored.
     pub fn run(self) -> io::Result<()> {
-        self.paths.iter().try_for_each(|path| if_exists(self.disk.remove_file(path)).map(drop))
+        for path in &self.paths {
+            if_exists(self.disk.remove_file(path))?;
+        }
+        Ok(())
     }
 }
 
@@ -64,27 +68,36 @@ impl Log {
         let mut paths = Vec::new();
         let mut segments = 0;
         let mut bytes = 0;
-        let mut space = 0;
+        let mut footprint_bytes = 0;
+        // A segment ends where the next one begins. The oldest is deleted first, so that a crash
+        // leaves no gap.
         while self.segments().nth(1).is_some_and(|next| next.base_offset <= self.offsets.start) {
-            let oldest = self.sealed.pop_front().expect("it has a successor");
+            let oldest = self.sealed.pop_front().expect("a segment with a successor is sealed");
             let renamed = self.rename_to_deleted(&oldest);
             paths.extend(renamed.map_err(|error| self.disk_error(error))?);
             segments += 1;
             bytes += oldest.size;
-            space += self.space_of(&oldest);
+            footprint_bytes += self.space_of(&oldest);
         }
         if segments > 0 {
             self.unsynced.record_name_change();
         }
-        let removal =
-            Removal::new(self.disk().clone(), paths, space, self.config.file_delete_delay());
-        let removal = Some(removal).filter(|removal| !removal.paths.is_empty());
+        let mut removal = None;
+        if !paths.is_empty() {
+            let delay = self.config.file_delete_delay();
+            removal = Some(Removal::new(self.disk().clone(), paths, footprint_bytes, delay));
+        }
         Ok(DeletedSegments { segments, bytes, removal })
     }
 
+    /// Renames the files of a segment that was just removed from the front of the log. Returns
+    /// their new paths.
     fn rename_to_deleted(&mut self, sealed: &Sealed) -> io::Result<Vec<PathBuf>> {
+        let first_kept = self.segments().next().expect("a log has a segment").base_offset;
+        assert!(first_kept <= self.offsets.start, "retention deletes no readable record");
         let segment = &sealed.segment;
-        self.unsynced.sealed.retain(|(unsynced, _)| !std::sync::Arc::ptr_eq(unsynced, segment));
+        self.unsynced.sealed.retain(|(unsynced, _)| !Arc::ptr_eq(unsynced, segment));
+        // A flush in progress must not create the segment's index files again.
         segment.retire();
         let mut paths = Vec::new();
         for kind in FileKind::ALL {
@@ -93,7 +106,7 @@ impl Log {
             match self.disk().rename(&live, &deleted) {
                 Ok(()) => paths.push(deleted),
                 Err(error) if error.kind() == io::ErrorKind::NotFound => {}
-                // The directory has no room for a longer name. Readers that have not opened the
+                // The directory has no space for a longer name. Readers that have not opened the
                 // file yet retry their read.
                 Err(error) if is_resource_exhausted(&error) => self.disk().remove_file(&live)?,
                 Err(error) => return Err(error),

@@ -1,5 +1,5 @@
-//! Salvage: tells a torn tail from damage, and removes damaged bytes without losing the batches
-//! after them.
+//! Salvage: distinguishes a torn write from damage, and removes damaged bytes without losing the
+//! batches after them.
 //!
 //! Appends go to space that holds zeros. A write that did not complete therefore leaves a *hole*:
 //! zeros up to the end of a sector or of the batch, or the end of the file. An invalid batch
@@ -16,7 +16,7 @@ use protocol::crc32c::crc32c;
 use protocol::ids::Offset;
 
 use super::listing::FoundSegment;
-use super::scan::BatchBounds;
+use super::scan::{BatchBounds, ScanPoint};
 use crate::disk::{AnyFile, Disk, DiskFile, OpenMode, read_exact_at};
 use crate::files::OpenFiles;
 use crate::segment::name::FileKind;
@@ -36,29 +36,34 @@ pub(super) struct DamagedRange {
     pub(super) resumes_at: Option<Offset>,
 }
 
-/// Examines the invalid batch at position `at`. Returns `None` if it is torn. A batch that
-/// `was_durable` cannot be torn.
+/// Examines an invalid batch. Returns the damaged bytes, or `None` if the batch is a torn write. A
+/// batch that `was_durable` cannot be torn.
 pub(super) fn find_damage(
     file: &Arc<AnyFile>,
-    at: u64,
-    bounds: BatchBounds,
+    invalid: ScanPoint,
     was_durable: bool,
 ) -> io::Result<Option<DamagedRange>> {
+    let ScanPoint { position: start, bounds } = invalid;
     let len = file.size()?;
-    let hole = first_hole(file, at..len, bounds.expected)?;
-    let searched = at + 1..if was_durable { len } else { hole };
-    if let Some((position, offset)) = next_batch(file, searched, len, bounds)? {
-        return Ok(Some(DamagedRange { bytes: at..position, resumes_at: Some(offset) }));
+    let hole = first_hole(file, start..len, bounds.expected)?;
+
+    // An intact batch before the first hole proves that the invalid one was written completely.
+    // One after the hole does not, because a power cut may keep any subset of the unsynced pages.
+    let search_end = if was_durable { len } else { hole };
+    if let Some((position, offset)) = next_batch(file, start + 1..search_end, len, bounds)? {
+        return Ok(Some(DamagedRange { bytes: start..position, resumes_at: Some(offset) }));
     }
-    let header = BatchHeader::read(&read(file, at..len.min(at + HEADER_LEN as u64))?);
-    let end = at + header.map_or(HEADER_LEN, |header| header.size_in_bytes()) as u64;
-    let is_torn = end > hole || is_zeros(&read(file, end - TRAILING_ZEROS..end)?);
+
+    // No batch follows, so only the invalid batch itself can show whether its write was complete.
+    let header = BatchHeader::read(&read(file, start..len.min(start + HEADER_LEN as u64))?);
+    let end = start + header.map_or(HEADER_LEN, |header| header.size_in_bytes()) as u64;
+    let looks_torn = end > hole || is_zeros(&read(file, end - TRAILING_ZEROS..end)?);
     // A lost sector that ends within the length can clear a single bit of it, too.
-    let has_length = hole >= at + LOG_OVERHEAD as u64;
-    let is_damage = !is_torn
-        || (was_durable && hole > at)
-        || (has_length && has_flipped_length(file, at..len.min(hole + SECTOR))?);
-    Ok(is_damage.then_some(DamagedRange { bytes: at..hole, resumes_at: None }))
+    let has_length = hole >= start + LOG_OVERHEAD as u64;
+    let is_damage = !looks_torn
+        || (was_durable && hole > start)
+        || (has_length && has_flipped_length(file, start..len.min(hole + SECTOR))?);
+    Ok(is_damage.then_some(DamagedRange { bytes: start..hole, resumes_at: None }))
 }
 
 /// Returns whether the range begins with an intact batch that only looks torn, because a bit of its
@@ -102,7 +107,8 @@ fn next_batch(
         let end = range.end.min(start + CHUNK);
         let chunk = read(file, start..len.min(end + HEADER_LEN as u64))?;
         for (position, header) in (start..end).zip(chunk.windows(HEADER_LEN)) {
-            if let Some(header) = BatchHeader::read(header).ok().filter(|it| bounds.allow(it))
+            if let Ok(header) = BatchHeader::read(header)
+                && bounds.allow(&header)
                 && Batches::new(Arc::clone(file), position, len).next_intact().is_ok()
             {
                 return Ok(Some((position, header.base_offset)));
@@ -128,10 +134,12 @@ impl DamagedRange {
         dir: &Arc<Path>,
     ) -> io::Result<()> {
         let FoundSegment { segment, len } = found;
-        let rest = self.bytes.end..self.resumes_at.map_or(self.bytes.end, |_| *len);
+        let rest_end = if self.resumes_at.is_some() { *len } else { self.bytes.end };
+        let rest = self.bytes.end..rest_end;
         let path = segment.path(FileKind::Log);
         let temporary = path.with_extension("tmp");
         copy(segment, &[0..self.bytes.start, rest.clone()], &temporary)?;
+        // The positions change, so the old indexes must be gone before the new file appears.
         segment.remove_file(FileKind::OffsetIndex)?;
         segment.remove_file(FileKind::TimeIndex)?;
         files.disk().sync_dir(dir)?;

@@ -15,7 +15,7 @@ use super::open_error::OpenError;
 use crate::disk::{AnyFile, DiskFile};
 use crate::segment::{Batches, PositionedHeader, ScanItem};
 
-/// The rules for the next batch.
+/// The offsets and leader epochs that the next batch may have.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct BatchBounds {
     /// The lowest valid base offset.
@@ -24,6 +24,13 @@ pub(super) struct BatchBounds {
     pub(super) limit: Offset,
     /// The lowest valid leader epoch.
     pub(super) epoch: LeaderEpoch,
+}
+
+/// A position in a segment, and the bounds for the batch that begins there.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct ScanPoint {
+    pub(super) position: u64,
+    pub(super) bounds: BatchBounds,
 }
 
 /// The reason why a segment's data ends.
@@ -43,10 +50,10 @@ pub(super) struct Scan {
     position: u64,
     bounds: BatchBounds,
     end: ScanEnd,
-    /// The position and the rules of the last batch, if it skipped offsets or raised the epoch.
-    last_jump: Option<(u64, BatchBounds)>,
-    /// The same, once the next batch has contradicted that leap.
-    contradicted_jump: Option<(u64, BatchBounds)>,
+    /// The start of the last batch, if it *jumped*: it skipped offsets, or raised the epoch.
+    last_jump: Option<ScanPoint>,
+    /// The same, if the next batch would have been valid without that jump.
+    contradicted_jump: Option<ScanPoint>,
 }
 
 impl Scan {
@@ -76,10 +83,14 @@ impl Scan {
         self.bounds
     }
 
-    /// Returns the position and the rules of the batch that has broken the scan. No checksum covers
-    /// the offset and the epoch of a batch, so one that is too high shows only in the next batch.
-    pub(super) fn invalid_batch(&self) -> (u64, BatchBounds) {
-        self.contradicted_jump.unwrap_or((self.position, self.bounds))
+    /// Returns the start of the batch that has broken the scan. No checksum covers the offset and
+    /// the epoch of a batch, so one that is too high shows only in the next batch.
+    pub(super) fn invalid_batch(&self) -> ScanPoint {
+        self.contradicted_jump.unwrap_or(self.point())
+    }
+
+    fn point(&self) -> ScanPoint {
+        ScanPoint { position: self.position, bounds: self.bounds }
     }
 
     /// Returns the reason why there is no next batch.
@@ -90,7 +101,7 @@ impl Scan {
     /// Returns the next batch, or `None` at the end of the log.
     ///
     /// # Errors
-    /// Fails on an I/O error, or on data in an older or a later format. If that were cut off as
+    /// Fails on an I/O error, or on data in an older or a later format. If that were truncated as
     /// damage, an adoption or a downgrade would lose records.
     pub(super) fn next(&mut self) -> Result<Option<PositionedHeader>, OpenError> {
         let batch = match self.batches.next()? {
@@ -101,7 +112,7 @@ impl Scan {
                 if is_later(magic) =>
             {
                 let offsets = self.bounds.expected..=self.bounds.limit;
-                if self.batches.offset_at(position)?.is_some_and(|it| offsets.contains(&it)) {
+                if self.batches.offset_at(position)?.is_some_and(|base| offsets.contains(&base)) {
                     let what = "a record batch".to_owned();
                     return Err(OpenError::Newer { what, version: magic.to_string() });
                 }
@@ -122,14 +133,19 @@ impl Scan {
             None | Some(ScanItem::Zeros { .. }) => return Ok(None),
             Some(_) => None,
         };
-        let header = batch.map(|batch| *batch.header());
-        let Some(header) = header.filter(|header| self.bounds.allow(header)) else {
-            self.contradicted_jump =
-                self.last_jump.filter(|(_, bounds)| header.is_some_and(|it| bounds.allow(&it)));
+        let Some(intact) = batch else {
+            self.contradicted_jump = None;
             self.end = ScanEnd::Broken;
             return Ok(None);
         };
-        self.last_jump = self.bounds.is_jump(&header).then_some((self.position, self.bounds));
+        let header = *intact.header();
+        if !self.bounds.allow(&header) {
+            // If this batch fits the bounds from before a jump, it is the jump that was wrong.
+            self.contradicted_jump = self.last_jump.filter(|jump| jump.bounds.allow(&header));
+            self.end = ScanEnd::Broken;
+            return Ok(None);
+        }
+        self.last_jump = self.bounds.is_jump(&header).then_some(self.point());
         let batch = PositionedHeader { position: self.position, header };
         self.position = batch.end();
         self.bounds.expected = header.next_offset();
@@ -139,7 +155,7 @@ impl Scan {
 }
 
 impl BatchBounds {
-    /// Returns the rules for the first batch of a segment.
+    /// Returns the bounds for the first batch of a segment.
     pub(super) fn new(base: Offset, epoch: LeaderEpoch) -> Self {
         Self { expected: base, limit: Offset(base.get().saturating_add(i32::MAX.into())), epoch }
     }

@@ -1,9 +1,8 @@
-//! The evidence of damage: a log that may lack records from some offset on says so until it has
-//! been compared with other replicas.
-//!
-//! The evidence is an empty file, `<offset>.suspect`, so it needs no free block and cannot be torn.
-//! It is durable before anything is cut and before a checkpoint is lowered, because a second crash
-//! would otherwise leave a short log that looks complete.
+//! A *suspect* log may lack records from some offset on. It keeps a marker of that until it has
+//! been compared with other replicas. The marker is an empty file, `<offset>.suspect`, so it needs
+//! no free block and cannot be torn. It is durable before anything is truncated and before a
+//! checkpoint is lowered, because a second crash would otherwise leave a short log that looks
+//! complete.
 
 use std::io::{self, IoSlice};
 use std::path::Path;
@@ -22,7 +21,7 @@ pub(super) fn parse(name: &str) -> Option<Offset> {
     name.strip_suffix(SUFFIX)?.parse().ok().map(Offset)
 }
 
-/// Lowers `known` to `from`, and stores the evidence.
+/// Lowers `known` to `from`, and stores the marker.
 pub(super) fn mark(
     disk: &AnyDisk,
     dir: &Path,
@@ -44,12 +43,12 @@ impl Log {
         self.suspect
     }
 
-    /// Notes durably that records may be missing or wrong from this offset on. This blocks.
+    /// Records durably that records may be missing or wrong from this offset on. This blocks.
     pub fn mark_suspect(&mut self, from: Offset) -> io::Result<()> {
         mark(self.files.disk(), &self.dir, &mut self.suspect, from)
     }
 
-    /// Notes that a segment is damaged, and that no other replica can help.
+    /// Records that a segment is damaged, and that no other replica has an intact copy.
     pub fn mark_beyond_repair(&mut self, segment: &SegmentSnapshot) {
         self.beyond_repair.retain(|range| range.start != segment.base());
         self.beyond_repair.push(segment.base()..segment.end());
@@ -67,11 +66,15 @@ impl Log {
     pub fn revert_last_epoch(&mut self) -> io::Result<bool> {
         let last = self.offsets.end.plus(-1);
         let view = self.views_from(last).next().expect("a log has a segment");
-        let found = view.locate(last, Access::Blocking)?.zip(self.epochs.latest());
-        let alone = found.filter(|(batch, epoch)| batch.header.base_offset <= epoch.start_offset);
-        let Some((batch, wrong)) = alone else { return Ok(false) };
-        let previous =
-            self.epochs.starts().iter().nth_back(1).map_or(LeaderEpoch(0), |it| it.epoch);
+        let Some(batch) = view.locate(last, Access::Blocking)? else { return Ok(false) };
+        let Some(wrong) = self.epochs.latest() else { return Ok(false) };
+        let is_alone = batch.header.base_offset <= wrong.start_offset;
+        if !is_alone {
+            return Ok(false);
+        }
+        let previous_start = self.epochs.starts().iter().nth_back(1);
+        let previous = previous_start.map_or(LeaderEpoch(0), |start| start.epoch);
+        // The journal's copy of the batch still has the wrong epoch.
         self.revoke_entries()?;
         let file = view.segment.log().file()?;
         let bytes = previous.get().to_be_bytes();
@@ -83,7 +86,7 @@ impl Log {
         Ok(true)
     }
 
-    /// Accepts the log as it is. This blocks.
+    /// Accepts the log as it is, and removes its markers. This blocks.
     pub fn clear_suspect(&mut self) -> io::Result<()> {
         if self.suspect.is_some() {
             for entry in self.disk().list(&self.dir)? {
@@ -109,16 +112,26 @@ impl Log {
             return Err(TruncateError::Fenced);
         }
         let bases = self.segments().map(|segment| segment.base_offset);
-        let base = bases.take_while(|base| *base <= from).last();
-        let base = base.filter(|base| *base > self.offsets.start).unwrap_or(Offset::ZERO);
+        let suspect_base = bases.take_while(|base| *base <= from).last();
+        let base = match suspect_base {
+            Some(base) if base > self.offsets.start => base,
+            // No readable record would remain, and the log start offset may be wrong too.
+            _ => Offset::ZERO,
+        };
         lower_checkpoints(base).map_err(TruncateError::Checkpoints)?;
         self.remove_segments_from(base).inspect_err(|_| self.fence())?;
+        // The marker is removed last, so that the log is still suspect after a crash in between.
         self.clear_suspect()?;
         self.lost = None;
         Ok(base)
     }
 
+    /// Replaces the segments from `base` on with an empty one, removing the newest first.
     fn remove_segments_from(&mut self, base: Offset) -> Result<(), TruncateError> {
+        assert!(
+            self.suspect.is_some(),
+            "only a suspect log discards segments without reading them"
+        );
         self.begin_truncation()?;
         self.active.segment().remove()?;
         while let Some(newest) = self.sealed.pop_back_if(|sealed| sealed.segment.base() >= base) {
@@ -127,7 +140,8 @@ impl Log {
         }
         let segment = Segment::new(&self.files, &self.dir, base, 0, 0);
         segment.create()?;
-        (self.active, self.active_since) = (self.active.successor(segment), None);
+        self.active = self.active.successor(segment);
+        self.active_since = None;
         self.truncate_state_to(base)
     }
 }

@@ -1,9 +1,9 @@
 //! Truncation: removes the end or the start of a log.
 //!
-//! A follower removes what its leader does not have. The file is not shortened, because readers may
-//! hold slices of its map. Instead, the removed part is zeroed, so that no stale batch can be
-//! mistaken for a valid one when the log grows again. A truncation is durable when it returns: it
-//! is rare, and old data must not reappear after later appends.
+//! A follower removes the records that diverge from its leader's log (KIP-101). The file is not
+//! shortened, because readers may hold slices of its map. Instead, the removed part is zeroed, so
+//! that no stale batch can be mistaken for a valid one when the log grows again. A truncation is
+//! durable when it returns: it is rare, and old data must not reappear after later appends.
 //!
 //! Checkpoints describe the log as it was before the truncation: the recovery point says that
 //! everything below it was durable. After a truncation, recovery would wrongly assume that new
@@ -15,6 +15,7 @@
 //! begin, and then the data.
 
 use std::io;
+use std::sync::Arc;
 
 use protocol::ids::Offset;
 
@@ -22,7 +23,7 @@ use super::listing::FoundSegment;
 use super::open::find_end;
 use super::open_error::OpenError;
 use super::{Log, Sealed, Unsynced};
-use crate::disk::{AnyFile, Disk};
+use crate::disk::{AnyFile, Disk, DiskFile};
 use crate::producer::snapshot::file_name;
 use crate::segment::name::{FileKind, FileName, FileState};
 use crate::segment::writer::{Writer, WriterState};
@@ -55,7 +56,7 @@ pub enum TruncateError {
     Fenced,
 }
 
-/// The place at which a log is truncated.
+/// The point at which a log is truncated.
 #[derive(Clone, Copy, Debug)]
 struct TruncationPoint {
     /// The base of the segment that becomes the active one.
@@ -92,10 +93,11 @@ impl Log {
             self.truncate_fully_and_start_at(offset, lower_checkpoints)?;
             return Ok(offset);
         }
-        let at = self.find_truncation_point(offset)?;
-        lower_checkpoints(at.end).map_err(TruncateError::Checkpoints)?;
-        self.truncate_at(at).inspect_err(|_| self.fence())?;
-        Ok(at.end)
+        let point = self.find_truncation_point(offset)?;
+        lower_checkpoints(point.end).map_err(TruncateError::Checkpoints)?;
+        // After a partial truncation, the files may not match the state in memory.
+        self.truncate_at(point).inspect_err(|_| self.fence())?;
+        Ok(point.end)
     }
 
     /// Returns the number of truncations and relocations since the log was opened. When it changes,
@@ -140,11 +142,12 @@ impl Log {
         self.producers.advance_start(offset);
     }
 
-    /// Finds the place at which to truncate the log to remove `offset` and everything after it.
+    /// Finds the point at which to truncate the log to remove `offset` and everything after it.
     fn find_truncation_point(&self, offset: Offset) -> Result<TruncationPoint, TruncateError> {
         let view = self.views_from(offset).next().expect("a log has a segment");
         let segment = view.segment.base();
         Ok(match view.locate(offset, Access::Blocking)? {
+            // A batch is never split, so the log may end before `offset`.
             Some(batch) => {
                 let end = offset.min(batch.header.base_offset);
                 TruncationPoint { segment, position: batch.position, end }
@@ -154,25 +157,35 @@ impl Log {
         })
     }
 
-    fn truncate_at(&mut self, at: TruncationPoint) -> Result<(), TruncateError> {
+    /// Removes all data from this point on. The checkpoints must have been lowered.
+    fn truncate_at(&mut self, point: TruncationPoint) -> Result<(), TruncateError> {
+        assert!(point.end < self.offsets.end, "a truncation shortens the log");
         self.begin_truncation()?;
-        if self.active.base() > at.segment {
-            while self.active.base() > at.segment {
+        if self.active.base() > point.segment {
+            // Newest first, so that a crash leaves a prefix of the log.
+            while self.active.base() > point.segment {
                 self.remove_active()?;
             }
             // Without this sync, the removed segments could reappear, and a recovery that starts in
             // them would miss the gap.
             self.disk().sync_dir(&self.dir)?;
         }
-        self.active.truncate(at.end, at.position)?;
-        let found = FoundSegment { segment: self.active.segment().clone(), len: at.position };
-        let (found, _) = find_end(&found)?;
-        self.active.reset(&found);
-        // Reset the age of an empty segment. Otherwise it could be rolled for its age, and the next
-        // segment would have the same name.
-        self.active_since =
-            self.active_since.or(self.active.first_timestamp()).filter(|_| at.position > 0);
-        self.truncate_state_to(at.end)
+        assert_eq!(self.active.base(), point.segment, "the position refers to the active segment");
+        self.active.truncate(point.end, point.position)?;
+
+        // The writer's timestamps and its distance from the last index entry cannot be rolled back.
+        let remainder =
+            FoundSegment { segment: self.active.segment().clone(), len: point.position };
+        let (writer_state, _) = find_end(&remainder)?;
+        self.active.reset(&writer_state);
+        if point.position == 0 {
+            // An empty segment has no age. Otherwise it could be rolled for its age, and the next
+            // segment would have the same name.
+            self.active_since = None;
+        } else if self.active_since.is_none() {
+            self.active_since = self.active.first_timestamp();
+        }
+        self.truncate_state_to(point.end)
     }
 
     /// Removes the active segment, and makes the previous one active.
@@ -180,13 +193,14 @@ impl Log {
         let Sealed { segment, size } =
             self.sealed.pop_back().expect("an older segment holds the offset");
         segment.unseal();
-        let allocated = crate::disk::DiskFile::size(&*segment.log().file()?)?;
-        let found = WriterState { size, allocated, ..WriterState::default() };
-        let file = self.unsynced.remove_sealed(&segment);
-        let mut writer = Writer::new(segment, self.config.limits(), found);
-        writer.pin(file);
-        let gone = std::mem::replace(&mut self.active, writer);
-        gone.segment().remove()?;
+        let allocated = segment.log().file()?.size()?;
+        let writer_state = WriterState { size, allocated, ..WriterState::default() };
+        // An unsynced file must stay open until it is synced.
+        let unsynced_file = self.unsynced.remove_sealed(&segment);
+        let mut writer = Writer::new(segment, self.config.limits(), writer_state);
+        writer.pin(unsynced_file);
+        let removed = std::mem::replace(&mut self.active, writer);
+        removed.segment().remove()?;
         Ok(())
     }
 
@@ -200,6 +214,8 @@ impl Log {
         self.beyond_repair.retain(|range| range.start < end);
         self.epochs.truncate_from_end(end);
         self.unsynced.record_epoch_change();
+        // A producer snapshot beyond the end would be loaded once the log has grown past it again,
+        // with other records.
         self.unsynced.snapshot.take_if(|snapshot| snapshot.end > end);
         let snapshots = self.snapshots()?;
         for snapshot in snapshots.iter().filter(|snapshot| **snapshot > end) {
@@ -212,24 +228,34 @@ impl Log {
 
     /// Reloads the state of the producers, since it cannot be rolled back.
     fn reload_producers(&mut self, snapshots: &[Offset]) -> Result<(), TruncateError> {
+        // The log has no clock, so the latest append of a producer stands for the current time.
         let now = self.producers.iter().map(|(_, state)| state.touched).max().unwrap_or_default();
         Ok(self.load_producers(snapshots, false, now)?)
     }
 
+    /// Returns the end offsets of the producer snapshots on disk.
     pub(super) fn snapshots(&self) -> io::Result<Vec<Offset>> {
-        let entries = self.disk().list(&self.dir)?;
-        let names = entries.iter().filter_map(|entry| FileName::parse(&entry.name));
-        // The snapshots of deleted segments stay for a while, under other names.
-        let live = names.filter(|name| name.state == FileState::Live);
-        let snapshots = live.filter(|name| name.kind == FileKind::ProducerSnapshot);
-        Ok(snapshots.map(|name| name.base).collect())
+        let mut snapshots = Vec::new();
+        for entry in self.disk().list(&self.dir)? {
+            // The snapshots of deleted segments stay for a while, under other names.
+            if let Some(name) = FileName::parse(&entry.name)
+                && name.state == FileState::Live
+                && name.kind == FileKind::ProducerSnapshot
+            {
+                snapshots.push(name.base);
+            }
+        }
+        Ok(snapshots)
     }
 
+    /// Removes all records, and continues at `offset`. The checkpoints must have been lowered.
     fn restart_at(&mut self, offset: Offset) -> Result<(), TruncateError> {
         self.begin_truncation()?;
         // A crash must leave a log without a hole, and with an end that the checkpoints do not
-        // exceed. Segments below the offset therefore go oldest first, and the others newest first.
-        let obsolete = self.segments().skip(1).take_while(|it| it.base_offset <= offset).count();
+        // exceed. Segments below the offset are therefore removed oldest first, and the others
+        // newest first.
+        let obsolete =
+            self.segments().skip(1).take_while(|next| next.base_offset <= offset).count();
         for Sealed { segment, .. } in self.sealed.drain(..obsolete) {
             segment.remove()?;
         }
@@ -239,6 +265,7 @@ impl Log {
         self.disk().sync_dir(&self.dir)?;
         self.empty_last_segment(offset)?;
         self.active_since = None;
+        // The pending work concerns removed segments. The counter is shared with running flushes.
         let truncations = self.unsynced.truncations.clone();
         self.unsynced = Unsynced { truncations, ..Unsynced::default() };
         self.offsets =
@@ -249,6 +276,7 @@ impl Log {
 
     /// Replaces the only segment with an empty one at `base`.
     fn empty_last_segment(&mut self, base: Offset) -> io::Result<()> {
+        assert!(self.sealed.is_empty(), "only the active segment is left");
         if self.active.base() == base {
             self.active.truncate(base, 0)?;
             self.active.reset(&WriterState::default());
@@ -263,19 +291,17 @@ impl Log {
         let segment = Segment::new(&self.files, &self.dir, base, 0, 0);
         segment.create()?;
         let next = self.active.successor(segment);
-        std::mem::replace(&mut self.active, next).segment().remove()
+        let replaced = std::mem::replace(&mut self.active, next);
+        replaced.segment().remove()
     }
 }
 
 impl Unsynced {
     /// Removes a segment from the sealed ones. Returns its file if it is unsynced.
-    pub(super) fn remove_sealed(
-        &mut self,
-        segment: &std::sync::Arc<Segment>,
-    ) -> Option<std::sync::Arc<AnyFile>> {
-        let at =
-            self.sealed.iter().position(|(sealed, _)| std::sync::Arc::ptr_eq(sealed, segment))?;
-        self.sealed.remove(at).1
+    pub(super) fn remove_sealed(&mut self, segment: &Arc<Segment>) -> Option<Arc<AnyFile>> {
+        let index = self.sealed.iter().position(|(sealed, _)| Arc::ptr_eq(sealed, segment))?;
+        let (_, file) = self.sealed.remove(index);
+        file
     }
 }
 

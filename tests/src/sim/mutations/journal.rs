@@ -28,8 +28,8 @@ pub(super) const MUTATIONS: &[Mutation] = &[
         description: "the journal replays an entry into a recreated topic",
         by: By::Journal,
         file: "storage/src/log/open.rs",
-        place: "self.context, «self.fresh»)?;",
-        wrong: "self.fresh.map(|_| LogId(crc32fast::hash(self.dir.as_os_str().as_encoded_bytes()).into()))",
+        place: "self.context, «self.new_id»)?;",
+        wrong: "self.new_id.map(|_| LogId(crc32fast::hash(self.dir.as_os_str().as_encoded_bytes()).into()))",
     },
     Mutation {
         description: "a log revokes its entries in the journal before it has synced them",
