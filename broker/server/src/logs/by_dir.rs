@@ -1,4 +1,4 @@
-//! The hosted partitions by log dir: their number, and those that the next checkpoint must visit.
+//! The hosted partitions by log dir: their number, and those that the next checkpoint must include.
 //! The partitions keep both up to date, so that neither a new log nor a checkpoint scans the
 //! registry.
 

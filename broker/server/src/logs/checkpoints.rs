@@ -1,9 +1,10 @@
 //! Writes the checkpoints with the offsets of the partitions, so that a restart reads only the
 //! records after them.
 //!
-//! The first and the last checkpoint of a process visit every partition, and so does one in an
-//! hour. The others visit [those that have changed](super::by_dir).
+//! The first and the last checkpoint of a process are full: they include every partition, and so
+//! does one in an hour. The others include only [those that have changed](super::by_dir).
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use engine::partition::Following;
@@ -37,7 +38,7 @@ impl Partitions {
         // The next start keeps such a replica if it has been assigned to this broker again.
         for hosted in std::mem::take(&mut *self.retired.lock()).values() {
             all_closed &= hosted.unverified_reason().is_none()
-                && hosted.close_retired().is_some_and(|(_, closure)| closure == CloseState::Clean);
+                && hosted.close_retired().is_some_and(|(_, state)| state == CloseState::Clean);
         }
         for log_dir in self.dirs.ids() {
             all_closed &= self.checkpoint(log_dir, true);
@@ -57,20 +58,27 @@ impl Partitions {
         let mut due = self.by_dir.take_changed(log_dir);
         if is_last || guard.wants_full_checkpoint() {
             due.extend(self.registry.partitions_in(log_dir));
-            let live = due.iter().filter(|it| !it.is_retired()).map(|it| it.id.clone());
-            guard.begin_full_checkpoint(&live.chain(self.dirs.unopened()).collect());
+            // An unopened log keeps its offsets, which its recovery still needs.
+            let mut kept = BTreeSet::new();
+            for hosted in &due {
+                if !hosted.is_retired() {
+                    kept.insert(hosted.id.clone());
+                }
+            }
+            kept.extend(self.dirs.unopened());
+            guard.begin_full_checkpoint(&kept);
         }
         if is_last {
             guard.stop_appending();
         }
-        let mut moved = Vec::new();
+        let mut new_starts = Vec::new();
         for hosted in &due {
             // A partition that is out of service keeps its previous offsets.
             let Ok(partition) = hosted.lock_blocking() else { continue };
             let offsets = partition.take_checkpoint();
             guard.record(&hosted.id, &offsets);
             if partition.has_unwritten_start() {
-                moved.push((hosted, offsets.local_start));
+                new_starts.push((hosted, offsets.local_start));
             }
         }
         if self.dirs[log_dir].has_failed() {
@@ -85,10 +93,11 @@ impl Partitions {
             }
             return false;
         }
-        if !moved.is_empty() {
+        // Only now may a leader report that these starts are durable.
+        if !new_starts.is_empty() {
             self.want_retention();
         }
-        for (hosted, start) in moved.iter() {
+        for (hosted, start) in new_starts.iter() {
             self.start_written(hosted, *start);
         }
         true

@@ -6,11 +6,11 @@
 //! | after a change | every maintenance task | its [guard](super::hosted::PartitionGuard) was used mutably |
 //! | after a read | idle eviction | its log is still warm when the guard is dropped |
 //! | at a deadline | one maintenance task | the last [`WorkItem`] has named that time |
-//! | after a [review](HostedPartition::force_dirty) | every maintenance task | it is new, has moved, or has new settings |
+//! | when it is [forced](HostedPartition::force_dirty) | every maintenance task | it is new, has moved, or has new settings |
 //!
-//! The dirty set only chooses whom to visit: each visit decides from the partition's own state, so
-//! a needless one does no harm. Deadlines are dates, and therefore follow a jump of the clock. A
-//! slow [round of reviews](run_resync) limits the delay that a missed event could cause.
+//! The dirty set only selects partitions. Each task decides from the partition's own state, so a
+//! needless work item does no harm. Deadlines are dates, and therefore follow a jump of the clock.
+//! A slow [resync](run_resync) of all partitions limits the delay that a missed event could cause.
 
 use std::cell::Cell;
 use std::collections::BTreeMap;
@@ -27,10 +27,10 @@ use super::Partitions;
 use super::dirs::LogDirId;
 use super::hosted::HostedPartition;
 
-/// The pause between two rounds of reviews.
+/// The pause between two resyncs.
 const PASS_PAUSE: Duration = Duration::from_secs(600);
 
-/// The number of partitions that a round reviews at once.
+/// The number of partitions that a resync marks as dirty at once.
 const RESYNC_BATCH_SIZE: usize = 128;
 
 /// The pause after each of those batches.
@@ -45,13 +45,13 @@ pub(crate) struct DirtySets {
     tasks: u16,
 }
 
-/// The partitions of one log dir that each maintenance task must visit. No other lock is taken
+/// The partitions of one log dir that each maintenance task must process. No other lock is taken
 /// under these.
 #[derive(Debug, Default)]
 struct DirtySet {
     listed: Mutex<[Listed; TASKS]>,
     deadlines: Mutex<[Deadlines; TASKS]>,
-    /// The maintenance tasks whose next pass must review every partition.
+    /// The maintenance tasks whose next pass must process every partition.
     outdated: AtomicU16,
 }
 
@@ -77,7 +77,7 @@ pub(super) enum MaintenanceTask {
     Upload,
     /// Tells the backups whether a log has changed, if the broker has a store.
     Backup,
-    /// Reports the replicas that are unverified or poisoned. Only a review makes it due.
+    /// Reports the replicas that are unverified or poisoned. Ordinary changes do not make it due.
     Condition,
 }
 
@@ -107,15 +107,16 @@ struct Deadlines {
 #[derive(Debug)]
 pub(super) struct Membership {
     dirty_sets: Arc<DirtySets>,
-    /// Orders the visits, and tells the partition from an earlier one with the same id.
+    /// Orders the work items, and distinguishes the partition from an earlier one with the same id.
     number: u64,
     pub(super) hosted: Weak<HostedPartition>,
-    /// The maintenance tasks that need not hear of a change: they have listed or dismissed the
+    /// The maintenance tasks for which changes are ignored: they have listed or dismissed the
     /// partition.
     suppressed: AtomicU16,
 }
 
-/// A maintenance task's visit to a partition. Unless the visit is ended, the partition stays due.
+/// A partition that a maintenance task has to process. Unless the item is ended, the partition
+/// stays due.
 #[derive(Debug)]
 pub(super) struct WorkItem {
     pub(super) hosted: Arc<HostedPartition>,
@@ -148,7 +149,7 @@ impl DirtySets {
             || !dirty_set.listed.lock()[task as usize].is_empty()
     }
 
-    /// Returns whether a maintenance task must review all partitions of a log dir. The caller then
+    /// Returns whether a maintenance task must process all partitions of a log dir. The caller then
     /// does so.
     fn take_outdated(&self, task: MaintenanceTask, log_dir: LogDirId) -> bool {
         let outdated = &self.by_dir[log_dir.index()].outdated;
@@ -216,7 +217,7 @@ impl Drop for Membership {
 
 impl HostedPartition {
     /// Makes the partition due after a change. This only reads a flag until a maintenance task has
-    /// visited it.
+    /// taken it.
     pub(crate) fn record_change(&self) {
         self.mark_dirty(LOG_TASKS);
     }
@@ -263,8 +264,8 @@ impl WorkItem {
         Self { hosted, config, task, has_ended: Cell::new(false) }
     }
 
-    /// Ends the visit. The maintenance task has no more work here before a change, or before the
-    /// deadline.
+    /// Ends the work item. The maintenance task has no more work here before a change, or before
+    /// the deadline.
     pub(super) fn end(&self, deadline: Option<TimestampMs>) {
         self.has_ended.set(true);
         if let Some(at) = deadline {
@@ -273,7 +274,8 @@ impl WorkItem {
         }
     }
 
-    /// Ends the visit, and ignores changes until a review, because the maintenance task does not
+    /// Ends the work item, and ignores changes until the partition is
+    /// [forced](HostedPartition::force_dirty) to be dirty, because the maintenance task does not
     /// apply.
     pub(super) fn dismiss(&self) {
         self.has_ended.set(true);
@@ -290,7 +292,7 @@ impl Drop for WorkItem {
 }
 
 impl Partitions {
-    /// Begins the visits that are due in a log dir.
+    /// Takes the work items that are due in a log dir.
     pub(super) fn take_work_items(
         &self,
         task: MaintenanceTask,
@@ -302,7 +304,7 @@ impl Partitions {
             }
         }
         let due = self.dirty_sets.take(task, log_dir, self.dirty_set_date());
-        // Loaded afterwards, so that newer settings are always followed by another visit.
+        // Loaded afterwards, so that newer settings are always followed by another work item.
         let topics = self.registry.topics();
         let mut work_items = Vec::with_capacity(due.len());
         for hosted in due {
@@ -318,18 +320,18 @@ impl Partitions {
         work_items
     }
 
-    /// Returns the date that deadlines are compared with. Some work goes by this node's clock, and
-    /// some by the time of the majority.
+    /// Returns the date that deadlines are compared with. Some tasks use this node's clock, and
+    /// others the time of the majority.
     pub(super) fn dirty_set_date(&self) -> TimestampMs {
         self.node.platform.clock.wall().max(self.node.peers.date())
     }
 
-    /// Begins the visits that are due in any log dir.
+    /// Takes the work items that are due in any log dir.
     pub(super) fn take_all_work_items(&self, task: MaintenanceTask) -> Vec<WorkItem> {
         self.dirs.ids().flat_map(|log_dir| self.take_work_items(task, log_dir)).collect()
     }
 
-    /// Lets each maintenance task review every partition in its next pass. Call it after the
+    /// Makes each maintenance task process every partition in its next pass. Call it after the
     /// broker's settings have changed, once the registry has the new defaults.
     pub(crate) fn force_all_dirty(&self) {
         for dirty_set in &self.dirty_sets.by_dir {
@@ -338,7 +340,7 @@ impl Partitions {
     }
 }
 
-/// Reviews all partitions at a fixed rate, until it is aborted.
+/// Marks all partitions as dirty at a fixed rate, until it is aborted.
 pub(super) async fn run_resync(partitions: Arc<Partitions>) {
     loop {
         sleep(PASS_PAUSE).await;

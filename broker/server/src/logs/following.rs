@@ -36,7 +36,7 @@ struct Placement {
     placed: BTreeMap<Key, Arc<Source>>,
 }
 
-/// The sources of one leader and log dir. They get new partitions in turn: a hash of the index
+/// The sources of one leader and log dir. They get new partitions round-robin: a hash of the index
 /// could put all partitions that a leader has of a topic on one source, because their indexes are
 /// evenly spaced.
 #[derive(Debug, Default)]
@@ -122,8 +122,8 @@ impl Following {
         }
     }
 
-    /// Gives a partition to the source whose turn it is. It leaves its old one first, so that two
-    /// fetchers never have it at once.
+    /// Gives a partition to the next source. It leaves its old one first, so that two fetchers
+    /// never have it at once.
     fn assign(&self, placement: &mut Placement, leader: NodeId, hosted: &Arc<HostedPartition>) {
         let key = hosted.key();
         let log_dir = hosted.log_dir();

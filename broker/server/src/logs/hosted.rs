@@ -61,7 +61,7 @@ pub struct HostedPartition {
     pub(crate) verification: Mutex<ReadVerification>,
     pub(crate) producer_reservations: Mutex<ProducerReservations>,
     pub(super) oversized: Oversized,
-    /// True if the cleaner has warned that its history prevents its compaction.
+    /// True if the cleaner has warned that its remote-only records prevent its compaction.
     pub(super) has_remote_only_warning: AtomicBool,
     pub(super) upload: UploadProgress,
     /// The start and the end of its log when the backups last asked for changes.
@@ -93,7 +93,7 @@ pub struct PartitionGuard<'a> {
 pub(crate) enum CloseState {
     /// They can be trusted without a recovery.
     Clean,
-    /// The segments have all records, but there was no room for the other files.
+    /// The segments have all records, but there was no space for the other files.
     Recoverable,
     /// They may lack records.
     Incomplete,
@@ -117,8 +117,9 @@ impl PartitionGuard<'_> {
         self.partition.offsets()
     }
 
-    /// Returns the partition for a periodic task, whose visit must not cause the next one. Only the
-    /// dirty set misses its changes, so the task calls [`HostedPartition::record_change`] itself.
+    /// Returns the partition for a periodic task, whose own access must not make the partition
+    /// dirty again. Only the dirty set misses its changes, so the task calls
+    /// [`HostedPartition::record_change`] itself.
     pub(super) fn untracked_mut(&mut self) -> &mut Partition {
         self.access = self.access.max(Access::MaintenanceTask);
         &mut self.partition
@@ -142,7 +143,9 @@ impl DerefMut for PartitionGuard<'_> {
 
 impl Drop for PartitionGuard<'_> {
     fn drop(&mut self) {
-        if let Some(poisoned) = self.poisoned.filter(|_| panicking()) {
+        if let Some(poisoned) = self.poisoned
+            && panicking()
+        {
             poisoned.store(true, Ordering::Relaxed);
             self.hosted.subscribers.release_all();
             self.hosted.force_dirty();
@@ -287,8 +290,13 @@ impl HostedPartition {
     }
 
     fn lock_with(&self, max_wait: LockTimeout) -> Result<PartitionGuard<'_>, ErrorCode> {
-        match self.monitor().lock(&self.partition, max_wait) {
-            _ if self.is_retired() => Err(ErrorCode::UnknownTopicOrPartition),
+        let locked = self.monitor().lock(&self.partition, max_wait);
+        // This check follows the lock, so that no guard is created after `finish_retirement` has
+        // returned.
+        if self.is_retired() {
+            return Err(ErrorCode::UnknownTopicOrPartition);
+        }
+        match locked {
             Some(partition) if !self.is_poisoned() => Ok(PartitionGuard {
                 checkpointed: partition.checkpointed_offsets(),
                 partition,
@@ -324,8 +332,8 @@ impl HostedPartition {
         self.retired.load(Ordering::Relaxed)
     }
 
-    /// Takes the partition out of service for good, because its directory is about to be renamed.
-    /// Never waits for the disk.
+    /// Takes the partition out of service permanently, because its directory is about to be
+    /// renamed. Never waits for the disk.
     pub(crate) fn retire(&self) {
         let mut counts = self.by_dir.counts();
         if !self.retired.swap(true, Ordering::Relaxed) {
@@ -346,11 +354,15 @@ impl HostedPartition {
     pub(crate) fn close_retired(&self) -> Option<(partition::Offsets, CloseState)> {
         let partition = self.monitor().lock(&self.partition, LockTimeout::Endless);
         let mut partition = partition.filter(|_| !self.is_poisoned())?;
-        let state = match partition.close() {
-            _ if partition.log().suspect_from().is_some() => CloseState::Incomplete,
-            Ok(_) => CloseState::Clean,
-            Err(_) if partition.log_mut().close_for_recovery().is_ok() => CloseState::Recoverable,
-            Err(_) => CloseState::Incomplete,
+        let closed = partition.close();
+        let state = if partition.log().suspect_from().is_some() {
+            CloseState::Incomplete
+        } else if closed.is_ok() {
+            CloseState::Clean
+        } else if partition.log_mut().close_for_recovery().is_ok() {
+            CloseState::Recoverable
+        } else {
+            CloseState::Incomplete
         };
         Some((partition.offsets(), state))
     }
@@ -363,7 +375,9 @@ impl HostedPartition {
 
     fn release_waiters(&self, max_wait: LockTimeout) {
         let partition = self.monitor().lock(&self.partition, max_wait);
-        if let Some(mut partition) = partition.filter(|_| !self.is_poisoned()) {
+        if let Some(mut partition) = partition
+            && !self.is_poisoned()
+        {
             partition.go_offline(ErrorCode::UnknownTopicOrPartition);
         }
         self.subscribers.release_all();

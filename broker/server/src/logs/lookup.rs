@@ -38,8 +38,8 @@ impl Partitions {
         let topics = self.registry.topics();
         let is_served = |topic: TopicId, index| {
             let hosted = topics.by_id(topic).and_then(|topic| topic.partition(index));
-            let held = hosted.and_then(|hosted| self.observe(hosted));
-            held.is_some_and(|held| held.leader().is_ok())
+            let partition = hosted.and_then(|hosted| self.observe(hosted));
+            partition.is_some_and(|partition| partition.leader().is_ok())
         };
         let partitions = image.topics().iter().flat_map(|topic| {
             topic.numbered().map(|(index, partition)| (topic.id, index, partition.leader))

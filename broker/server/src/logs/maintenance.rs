@@ -135,13 +135,13 @@ impl Partitions {
             let Ok(partition) = hosted.lock() else { continue };
             // A closed log rejects appends like a failed log, but that is not a failure.
             let has_failed = partition.is_in_service() && partition.log().is_failed();
-            let is_left = !partition.log().is_flushed();
+            let is_unsynced = !partition.log().is_flushed();
             drop(partition);
             if has_failed {
                 // Some writers, such as a group coordinator, cannot report the failure themselves.
                 let why = std::io::Error::other("a write to one of its logs failed");
                 self.fail_log_dir(hosted.log_dir(), "append", &why);
-            } else if is_left {
+            } else if is_unsynced {
                 self.flush_queue.enqueue(hosted);
             } else {
                 work_item.end(None);
@@ -157,7 +157,8 @@ impl Partitions {
             return;
         }
         let hosted = self.registry.partitions_in(log_dir);
-        let sizes = hosted.into_iter().filter_map(|one| Some(one.lock().ok()?.log().size_bytes()));
+        let sizes =
+            hosted.into_iter().filter_map(|hosted| Some(hosted.lock().ok()?.log().size_bytes()));
         space.record_size(now, sizes.sum());
     }
 }

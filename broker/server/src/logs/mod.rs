@@ -4,11 +4,11 @@
 //! |---|---|
 //! | [`hosted`] | one partition with its lock, and the registry in which requests find it |
 //! | [`dirs`] | the log dirs: their checkpoints, free space and health, and the moves between them |
-//! | `dirty_set` | the partitions that each periodic task must visit |
+//! | `dirty_set` | the partitions that each periodic task must process |
 //! | `sync` | making appends durable |
 //! | `space` | everything that deletes records: retention, budgets, disk pressure, the trash and compaction |
 //! | `remote` | the part of the logs that is in an object store: uploads, reads, and the incremental segments of backups |
-//! | `damage` | finding and repairing damage, and the conditions that the controller hears of |
+//! | `damage` | finding and repairing damage, and the conditions that are reported to the controller |
 //!
 //! This module does not depend on requests, coordinators or links. It reaches the rest of the node
 //! only through the `NodeContext`.
@@ -110,7 +110,7 @@ pub struct Partitions {
 /// The events for which tasks wait.
 #[derive(Debug, Default)]
 pub(crate) struct Events {
-    /// The controller should hear of a replica's condition before the next regular report.
+    /// A replica's condition should be sent to the controller before the next regular report.
     pub(crate) conditions_changed: Notify,
     pub(crate) verification_began: Notify,
     pub(crate) verification_ended: Notify,
@@ -164,7 +164,7 @@ impl Partitions {
             });
         }
         tasks.spawn_restartable("the lazy syncs", &self.flush_queue, FlushQueue::run_lazy_syncs);
-        tasks.spawn_restartable("the reviews of partitions", self, dirty_set::run_resync);
+        tasks.spawn_restartable("the resync of the dirty sets", self, dirty_set::run_resync);
         tasks.spawn_restartable("the eviction of producers", self, producer_eviction::run);
         tasks.spawn_restartable("the mover", self, dirs::mover::run);
         space::start(self, tasks, stored);
@@ -198,10 +198,10 @@ impl Partitions {
         self.node.platform.workers.run(move || work(&partitions)).await
     }
 
-    /// Like [`Self::blocking`], for a round of a periodic task. A panic ends only that round.
+    /// Like [`Self::blocking`], for one pass of a periodic task. A panic ends only that pass.
     async fn run_pass(self: &Arc<Self>, work: impl FnOnce(&Self) + Send + 'static) {
         if self.blocking(|partitions| work(partitions)).await.is_err() {
-            tracing::warn!("a round of housekeeping failed");
+            tracing::warn!("a pass of a maintenance task failed");
         }
     }
 

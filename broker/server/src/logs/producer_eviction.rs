@@ -2,8 +2,8 @@
 //! (docs/decisions/abandoned-state.md).
 //!
 //! An evicted producer is like an expired one: its next batch may have any sequence (KIP-360). Only
-//! a retry of its last batches would no longer be recognized, so the ids that may still retry go
-//! last. A producer with an open transaction always stays.
+//! a retry of its last batches would no longer be recognized, so the ids that may still retry are
+//! evicted last. A producer with an open transaction always stays.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -18,7 +18,7 @@ use super::hosted::{HostedPartition, Partition};
 use super::producer_reservations::PRODUCER_BYTES;
 use crate::scheduling::Tenant;
 
-/// The pause between two rounds.
+/// The pause between two passes.
 const PASS_PAUSE: Duration = Duration::from_millis(500);
 
 /// A set of producer ids that may be evicted, and the usage at which they are.
@@ -68,14 +68,14 @@ impl Partitions {
         }
         let now = self.node.platform.clock.instant();
         let stored = &self.node.stored_state;
-        hosted.producer_reservations.lock().settle(stored, log.producers(), forgotten > 0, now);
+        hosted.producer_reservations.lock().reconcile(stored, log.producers(), forgotten > 0, now);
     }
 
     fn evict_producers(&self, tenants: &BTreeSet<Tenant>) {
         let mut by_tenant: BTreeMap<&Tenant, Vec<Arc<HostedPartition>>> = BTreeMap::new();
         for hosted in self.registry.partitions() {
-            for payer in hosted.producer_reservations.lock().payers() {
-                if let Some(tenant) = tenants.get(payer.tenant()) {
+            for pool in hosted.producer_reservations.lock().memory_pools() {
+                if let Some(tenant) = tenants.get(pool.tenant()) {
                     by_tenant.entry(tenant).or_default().push(Arc::clone(&hosted));
                 }
             }
@@ -99,7 +99,7 @@ impl Partitions {
         let now = self.node.peers.date();
         let evictable = |hosted: &HostedPartition, partition: &Partition| {
             let producers = partition.log().producers();
-            let ids = hosted.producer_reservations.lock().paid_by(tenant, producers);
+            let ids = hosted.producer_reservations.lock().charged_to(tenant, producers);
             stage.evictable(&ids, producers, now)
         };
 
@@ -120,10 +120,11 @@ impl Partitions {
             let Ok(mut partition) = hosted.lock_briefly() else { continue };
             let mut evicted = 0;
             for (idle_ms, id) in evictable(hosted, &partition) {
-                if idle_ms >= idle_ms_min && evicted < left {
-                    evicted +=
-                        usize::from(partition.untracked_mut().log_mut().producers_mut().evict(id));
+                if idle_ms < idle_ms_min || evicted >= left {
+                    continue;
                 }
+                let was_evicted = partition.untracked_mut().log_mut().producers_mut().evict(id);
+                evicted += usize::from(was_evicted);
             }
             left -= evicted;
             self.node.metrics.totals.producers_evicted.add(evicted as u64);

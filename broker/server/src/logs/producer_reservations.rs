@@ -1,11 +1,11 @@
-//! The reservations for the producers of one partition. A tenant pays for each producer id that it
-//! brings to the leader, until the id expires or is [evicted](super::producer_eviction). The
-//! others, which were copied from a leader or loaded from the disk, are inherited.
+//! The reservations for the producers of one partition. A tenant is charged for each producer id
+//! that it brings to the leader, until the id expires or is [evicted](super::producer_eviction).
+//! The others, which were copied from a leader or loaded from the disk, are inherited.
 //!
 //! A partition accepts any sequence from a producer that it does not know. So after a refusal, the
-//! batches that are in flight behind the refused one must fail too, even if there is room by then.
-//! A note for each refused producer would be state that nobody pays for. Instead, all new producers
-//! of the tenant must begin with the sequence 0 for a while.
+//! batches that are in flight behind the refused one must fail too, even if memory is free by then.
+//! An entry for each refused producer would use memory outside any limit. Instead, all new
+//! producers of the tenant must begin with the sequence 0 for a while.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -20,7 +20,7 @@ use crate::telemetry::choices::MemoryCategory;
 const CATEGORY: MemoryCategory = MemoryCategory::Producers;
 /// The memory of a producer's state, with its entries here and in the log.
 pub(super) const PRODUCER_BYTES: usize = 256;
-/// The time after a lack of room in which batches may still be in flight behind a refused one.
+/// The time after a lack of headroom in which batches may still be in flight behind a refused one.
 const IN_FLIGHT_MAX: Duration = Duration::from_secs(30);
 /// The time after which a client has retried a refused batch, or given up.
 const RETRY_MAX: Duration = Duration::from_secs(300);
@@ -43,7 +43,7 @@ struct Owner {
 
 #[derive(Clone, Copy, Debug)]
 struct Refusal {
-    /// The last time that the tenant had no room.
+    /// The last time that the tenant had no headroom.
     at: Instant,
     /// The producer that was refused last, and its first refused sequence.
     producer: ProducerId,
@@ -84,7 +84,7 @@ impl ProducerReservations {
 
     /// Releases the producers that are gone, and inherits those without a tenant. `has_forgotten`
     /// is true if some have just expired.
-    pub(super) fn settle(
+    pub(super) fn reconcile(
         &mut self,
         stored: &StoredState,
         producers: &Producers,
@@ -117,8 +117,8 @@ impl ProducerReservations {
         }
     }
 
-    /// Returns the memory pools that pay for producers here.
-    pub(super) fn payers(&self) -> impl Iterator<Item = &MemoryPool> {
+    /// Returns the memory pools that are charged for producers here.
+    pub(super) fn memory_pools(&self) -> impl Iterator<Item = &MemoryPool> {
         let inherited = self.inherited.iter().filter(|reservation| reservation.bytes() > 0);
         self.owners
             .iter()
@@ -127,8 +127,8 @@ impl ProducerReservations {
             .map(StoredReservation::memory_pool)
     }
 
-    /// Returns the producers for which a tenant pays.
-    pub(super) fn paid_by(&self, tenant: &Tenant, producers: &Producers) -> Vec<ProducerId> {
+    /// Returns the producers for which a tenant is charged.
+    pub(super) fn charged_to(&self, tenant: &Tenant, producers: &Producers) -> Vec<ProducerId> {
         if self
             .inherited
             .as_ref()

@@ -70,8 +70,8 @@ pub(crate) async fn load_cold(
     }
 }
 
-/// Runs reads on the blocking pool, in a tenant's turn at a disk. Fails if the disk does not
-/// respond.
+/// Runs reads on the blocking pool, in a disk's queue, which is fair among tenants. Fails if the
+/// disk does not respond.
 pub(crate) async fn run_cold<T: Send + 'static>(
     partitions: &Partitions,
     tenant: &Tenant,
@@ -138,7 +138,8 @@ pub(super) fn cache_for<'a>(
             &format_args!("no remote segment has offset {}", plan.from),
         );
     } else if remote.bucket.is_confirmed() && !remote.uploads.has_failed_listing() {
-        // The listing is on its way. Otherwise the store is away, which empty responses would hide.
+        // The listing is in progress. Otherwise the store is unavailable, which empty responses
+        // would hide.
         return Err(NotRead::Pending(LoadCompletion::default()));
     }
     Err(ErrorCode::KafkaStorageError.into())
@@ -184,15 +185,12 @@ pub(crate) async fn try_read(
     bytes_max: usize,
     isolation: Isolation,
 ) -> Result<Chunk, NotRead> {
-    let leader_epoch = LeaderEpoch::NONE;
-    let last_fetched_epoch = LeaderEpoch::NONE;
-    let synced = Offset::ZERO;
     let wanted = PartitionRequest {
         from,
         bytes_max,
-        leader_epoch,
-        last_fetched_epoch,
-        synced,
+        leader_epoch: LeaderEpoch::NONE,
+        last_fetched_epoch: LeaderEpoch::NONE,
+        synced: Offset::ZERO,
         start: None,
         start_on_disk: None,
     };

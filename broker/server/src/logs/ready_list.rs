@@ -27,7 +27,7 @@ pub(crate) struct Changes {
     pub(crate) wakes: u64,
 }
 
-/// The place of a partition in a session.
+/// The slot of a partition in a session.
 #[derive(Debug)]
 pub(crate) struct Subscription<'a> {
     pub(crate) list: &'a Arc<ReadyList>,

@@ -64,7 +64,7 @@ impl HostedTopic {
 pub struct Registry {
     topics: ArcSwap<Topics>,
     /// The topics without overrides share this, so that a change of the broker's values need not
-    /// visit them.
+    /// update each of them.
     defaults: ConfigCell,
     /// Incremented after each pass of the reconciler, so that tasks can wait for a topic.
     pub(crate) changed: watch::Sender<u64>,
@@ -135,9 +135,9 @@ impl Registry {
         partitions
     }
 
-    /// Adds partitions that are now open, all at once. `own` returns the configuration of a new
-    /// topic that has overrides. A known topic keeps its configuration until [`Self::configure`],
-    /// whose caller must see what changes.
+    /// Adds partitions that are now open, all at once. `overridden` returns the configuration of a
+    /// new topic that has overrides. A known topic keeps its configuration until
+    /// [`Self::configure`], whose caller must see what changes.
     ///
     /// `is_current` returns whether the metadata has the partition's topic under its name. If not,
     /// it never displaces one that is.
@@ -145,10 +145,10 @@ impl Registry {
         &self,
         opened: &[Arc<HostedPartition>],
         is_current: impl Fn(&HostedPartition) -> bool,
-        own: impl Fn(&TopicName) -> Option<Arc<TopicConfig>>,
+        overridden: impl Fn(&TopicName) -> Option<Arc<TopicConfig>>,
     ) {
         let (current, outdated): (Vec<_>, Vec<_>) = opened.iter().partition(|it| is_current(it));
-        let config = |name: &TopicName| self.cell(own(name));
+        let config = |name: &TopicName| self.cell(overridden(name));
         self.change(|topics| {
             for topic in topics.extended(&current, config) {
                 topics.put(topic);
@@ -161,13 +161,14 @@ impl Registry {
 
     /// Changes the configuration of a topic in the current snapshot. With `None`, the topic follows
     /// the defaults.
-    pub(crate) fn configure(&self, topic: &HostedTopic, own: Option<Arc<TopicConfig>>) {
+    pub(crate) fn configure(&self, topic: &HostedTopic, overridden: Option<Arc<TopicConfig>>) {
         let follows_defaults = Arc::ptr_eq(&topic.config, &self.defaults);
-        match own {
+        match overridden {
             None if follows_defaults => {}
-            Some(own) if !follows_defaults => topic.config.store(own),
-            own => {
-                let changed = Arc::new(HostedTopic { config: self.cell(own), ..topic.clone() });
+            Some(overridden) if !follows_defaults => topic.config.store(overridden),
+            overridden => {
+                let changed =
+                    Arc::new(HostedTopic { config: self.cell(overridden), ..topic.clone() });
                 self.change(|topics| topics.put(Arc::clone(&changed)));
             }
         }
@@ -178,14 +179,21 @@ impl Registry {
         self.defaults.swap(defaults)
     }
 
-    fn cell(&self, own: Option<Arc<TopicConfig>>) -> ConfigCell {
-        own.map_or_else(|| Arc::clone(&self.defaults), |own| Arc::new(ArcSwap::new(own)))
+    fn cell(&self, overridden: Option<Arc<TopicConfig>>) -> ConfigCell {
+        overridden.map_or_else(
+            || Arc::clone(&self.defaults),
+            |overridden| Arc::new(ArcSwap::new(overridden)),
+        )
     }
 
     /// Removes retired partitions, all at once.
     pub(crate) fn remove(&self, retired: &[Arc<HostedPartition>]) {
         if !retired.is_empty() {
-            self.change(|topics| retired.iter().for_each(|it| topics.remove(&it.id, it.topic_id)));
+            self.change(|topics| {
+                for hosted in retired {
+                    topics.remove(&hosted.id, hosted.topic_id);
+                }
+            });
         }
     }
 
@@ -308,9 +316,9 @@ mod tests {
         let dir = TempDir::new().expect("a directory");
         let registry = Registry::new(TopicConfig::default());
         registry.add(&[hosted(&dir)], |_| true, |_| None);
-        let own = Arc::new(TopicConfig { retention_ms: 1, ..TopicConfig::default() });
+        let overridden = Arc::new(TopicConfig { retention_ms: 1, ..TopicConfig::default() });
         let second = hosted_as(&dir, "brief", (TopicId::ZERO, PartitionIndex(1)));
-        registry.add(&[second], |_| true, |_| Some(Arc::clone(&own)));
+        registry.add(&[second], |_| true, |_| Some(Arc::clone(&overridden)));
         let retention = registry.topics().by_name("brief").map(|it| it.config().retention_ms);
         assert_eq!(retention, Some(TopicConfig::default().retention_ms));
     }

@@ -1,7 +1,8 @@
-//! Searches by timestamp in a whole log: in its history first, and then in its segments.
+//! Searches by timestamp in a whole log: in its remote-only records first, and then in its local
+//! segments.
 //!
 //! The names of the remote segments tell which one has the record, so a search normally reads one
-//! index and one piece.
+//! index and one chunk.
 
 use std::ops::ControlFlow;
 use std::sync::Arc;
@@ -40,7 +41,7 @@ pub(crate) struct Search<'a> {
 /// Charges the time of a job to the client that has caused it.
 pub(crate) type QuotaCharge = Arc<dyn Fn(Duration) + Send + Sync>;
 
-/// The place at which a search continues.
+/// The part of the log in which a search continues.
 enum SearchTarget {
     RemoteSegment(RemotePlan),
     Segments(TimestampSearch),
@@ -52,7 +53,7 @@ impl Search<'_> {
     /// Finds the first record with at least this timestamp.
     ///
     /// While the store fails, a result within the local log is enough if an older record precedes
-    /// it there. It is wrong only if the history has a later timestamp than that record.
+    /// it there. It is wrong only if a remote-only record has a later timestamp than that one.
     pub(crate) async fn first_at(&self, time: TimestampMs) -> Found {
         if !self.as_leader(Partition::has_remote_only_records)? {
             return Box::pin(self.first_in_whole_log(time)).await;
@@ -112,7 +113,10 @@ impl Search<'_> {
         while low <= high {
             match self.first_in_whole_log(TimestampMs(guess)).await? {
                 Some(found) if found.timestamp.get() >= high => return Ok(Some(found)),
-                Some(found) => (best, low) = (Some(found), found.timestamp.get() + 1),
+                Some(found) => {
+                    low = found.timestamp.get() + 1;
+                    best = Some(found);
+                }
                 None => high = guess - 1,
             }
             guess = low.midpoint(high);
@@ -159,8 +163,8 @@ impl Search<'_> {
         self.run(move || search.run()).await.map_err(|error| self.failed(&error))
     }
 
-    /// Runs a job in the tenant's turn. The job charges its own time, because it continues if the
-    /// client disconnects.
+    /// Runs a job in the tenant's share of the queue. The job charges its own time, because it
+    /// continues if the client disconnects.
     async fn run<T: Send + 'static>(&self, job: impl FnOnce() -> T + Send + 'static) -> T {
         let time_charge = self.time_charge.clone();
         let clock = self.partitions.node.platform.clock;

@@ -43,8 +43,8 @@ struct SubscriptionKey {
 }
 
 impl Subscribers {
-    /// Subscribes a slot of a list. It does not hear of the changes that the caller has made under
-    /// this lock of the partition.
+    /// Subscribes a slot of a list. It is not notified of the changes that the caller has made
+    /// under this lock of the partition.
     pub(super) fn add(
         &self,
         locked: &Partition,
@@ -61,7 +61,7 @@ impl Subscribers {
         }
     }
 
-    /// Wakes `alarm` at the next change, instead of an earlier alarm.
+    /// Wakes `waker` at the next change. It replaces any earlier one.
     pub(crate) fn set_waker(&self, locked: &Partition, waker: Waker) {
         let mut state = self.0.lock();
         state.publish(locked);
@@ -100,11 +100,13 @@ impl State {
     }
 
     fn release(&mut self, is_met: impl Fn(Interest) -> bool) {
-        self.waker.take().into_iter().for_each(Waker::wake);
+        if let Some(waker) = self.waker.take() {
+            waker.wake();
+        }
         for interest in Interest::ALL.into_iter().filter(|interest| is_met(*interest)) {
             while let Some((slot, list)) = self.pop(interest) {
                 list.push(slot);
-                // The other changes bring no records. They go with the next response.
+                // The other changes bring no records. They are sent with the next response.
                 if interest != Interest::Any {
                     list.wake();
                 }

@@ -1,4 +1,5 @@
-//! Ticks: the periodic tasks share one rhythm, so that an idle broker wakes once for all of them.
+//! Timer coalescing: the periodic tasks align their intervals, so that an idle broker wakes once
+//! for all of them.
 
 use std::sync::OnceLock;
 use std::time::Duration;

@@ -80,13 +80,13 @@ impl LogSettings {
         } else {
             topic.segment_ms
         };
-        // Only whole segments leave the disk, so a short tail needs small ones. A batch must still
-        // fit.
+        // Only whole segments are deleted, so a short local retention needs small ones. A batch
+        // must still fit.
         let LocalRetention { ms, bytes } = local_retention(topic).unwrap_or_default();
         let segment_ms =
             segment_ms.min(ms.map_or(i64::MAX, |ms| TIERED_SEGMENT_MS_MIN.max(ms / 4)));
-        let least = BUDGET_SEGMENT_BYTES_MIN.max(topic.max_message_bytes);
-        let quarter = bytes.map_or(usize::MAX, |bytes| least.max(bytes as usize / 4));
+        let min_bytes = BUDGET_SEGMENT_BYTES_MIN.max(topic.max_message_bytes);
+        let quarter = bytes.map_or(usize::MAX, |bytes| min_bytes.max(bytes as usize / 4));
         let common = LogConfig {
             segment_bytes: size(topic.segment_bytes.min(quarter)),
             segment_ms,
@@ -115,8 +115,8 @@ pub(crate) fn log_config(topic: &TopicConfig, id: &TopicPartition, image: &Image
     let system_topic = SystemTopic::named(&id.topic);
     let budget = budget.filter(|_| system_topic.is_none());
     // A batch must fit into a segment.
-    let least = BUDGET_SEGMENT_BYTES_MIN.max(common.max_message_bytes as usize);
-    let share = budget.map_or(usize::MAX, |budget| (budget / 10 / partitions).max(least));
+    let min_bytes = BUDGET_SEGMENT_BYTES_MIN.max(common.max_message_bytes as usize);
+    let share = budget.map_or(usize::MAX, |budget| (budget / 10 / partitions).max(min_bytes));
     let own_batch = match id.topic.as_str() {
         // The snapshot of a share-partition is one record.
         TopicName::SHARE_GROUP_STATE => BATCH_BYTES_MAX,

@@ -62,7 +62,8 @@ impl TrafficMeter {
         }
         let current = self.read(now);
         if now.since(window.next.at) >= PERIOD {
-            (window.start, window.next) = (window.next, current);
+            window.start = window.next;
+            window.next = current;
         }
         let start = window.start;
         window.is_quiet =

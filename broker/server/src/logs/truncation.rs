@@ -36,7 +36,9 @@ impl Partitions {
             truncated
         };
         let truncated = self.blocking(work).await.map_err(|error| error.to_string())?;
-        if let Some(failure) = truncated.as_ref().err().and_then(TruncationError::disk_failure) {
+        if let Err(error) = &truncated
+            && let Some(failure) = error.disk_failure()
+        {
             self.fail_log_dir(hosted.log_dir(), "truncate", failure);
         }
         if let Err(TruncationError::Log(storage::log::TruncateError::Damaged(_))) = truncated {

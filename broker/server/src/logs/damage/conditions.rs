@@ -46,13 +46,19 @@ impl Partitions {
     pub(crate) fn replica_conditions(&self) -> Vec<(Key, Condition)> {
         let image = self.image();
         let dirs = Vec::from_iter(self.dirs.iter().map(LogDir::condition));
-        let condition = |hosted: &HostedPartition| match hosted.unverified_reason() {
-            _ if hosted.is_poisoned() => Condition::Failed,
-            Some(_) => dirs[hosted.log_dir().index()].max(Condition::Unverified),
-            None if dirs[hosted.log_dir().index()] == Condition::Full && is_draining(hosted) => {
+        let condition = |hosted: &HostedPartition| {
+            let is_unverified = hosted.unverified_reason().is_some();
+            let dir_condition = dirs[hosted.log_dir().index()];
+            if hosted.is_poisoned() {
+                Condition::Failed
+            } else if is_unverified {
+                dir_condition.max(Condition::Unverified)
+            } else if dir_condition == Condition::Full && is_draining(hosted) {
+                // It keeps leading until its followers have its records.
                 Condition::Healthy
+            } else {
+                dir_condition
             }
-            None => dirs[hosted.log_dir().index()],
         };
         let hosted = if dirs.iter().all(|dir| *dir == Condition::Healthy) {
             self.unhealthy_partitions()
@@ -64,14 +70,14 @@ impl Partitions {
         let pending = self.pending_folders.lock();
         // A log that is leaving the trash has not failed. If it left the ISR, the other replicas
         // would not compare their logs with it.
-        let is_returning = |id: &TopicPartition| {
+        let is_being_restored = |id: &TopicPartition| {
             pending.contains_key(id)
                 && image
                     .topic(&id.topic)
                     .is_some_and(|topic| image.trash().restored(topic.id).is_some())
         };
         let mut closed = self.dirs.unopened();
-        closed.retain(|id| !is_returning(id));
+        closed.retain(|id| !is_being_restored(id));
         for (id, folder) in &*pending {
             if folder.has_failed || dirs[folder.log_dir.index()] == Condition::Failed {
                 closed.push(id.clone());
@@ -87,22 +93,24 @@ impl Partitions {
     /// Returns the partitions that are unverified or poisoned. They stay on the dirty set until
     /// that ends.
     fn unhealthy_partitions(&self) -> Vec<Arc<HostedPartition>> {
-        let mut troubled = Vec::new();
+        let mut unhealthy = Vec::new();
         for work_item in self.take_all_work_items(MaintenanceTask::Condition) {
             if work_item.hosted.unverified_reason().is_some() || work_item.hosted.is_poisoned() {
-                troubled.push(Arc::clone(&work_item.hosted))
+                unhealthy.push(Arc::clone(&work_item.hosted))
             } else {
                 work_item.end(None)
             }
         }
-        troubled
+        unhealthy
     }
 }
 
 /// Returns whether a leader has records that its followers lack, and that it may have acknowledged
 /// with `acks=1`.
 fn is_draining(hosted: &HostedPartition) -> bool {
-    let leading = hosted.lock_briefly().ok().filter(|partition| partition.leader().is_ok());
-    let offsets = leading.map(|partition| partition.offsets());
-    !hosted.id.topic.is_internal() && offsets.is_some_and(|it| it.high_watermark < it.end)
+    let Ok(partition) = hosted.lock_briefly() else { return false };
+    let offsets = partition.offsets();
+    partition.leader().is_ok()
+        && !hosted.id.topic.is_internal()
+        && offsets.high_watermark < offsets.end
 }

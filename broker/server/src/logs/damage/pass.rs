@@ -1,6 +1,6 @@
-//! A round of the scrubber through one log dir: its order, its pace and its stored position.
+//! A pass of the scrubber through one log dir: its order, its rate and its stored position.
 //!
-//! A round begins at the stored position, and wraps around. So after a restart, the segments that
+//! A pass begins at the stored position, and wraps around. So after a restart, the segments that
 //! have waited the longest come first.
 
 use std::ops::Range;
@@ -18,19 +18,19 @@ use crate::logs::hosted::HostedPartition;
 /// The offsets of a whole log.
 pub(super) const ALL_OFFSETS: Range<Offset> = Offset::ZERO..Offset(i64::MAX);
 
-/// The rate of a round that has plenty of time, in bytes per second.
+/// The rate of a pass that has plenty of time, in bytes per second.
 const RATE_MIN: f64 = 1024.0 * 1024.0;
-/// The part of the interval that a round plans to take. The rest is for repairs and new records.
+/// The part of the interval that a pass plans to take. The rest is for repairs and new records.
 const PLANNED_SHARE: f64 = 0.75;
-/// The minimum time between two writes of the position, unless rounds are more frequent.
+/// The minimum time between two writes of the position, unless passes are more frequent.
 const SAVE_INTERVAL: Duration = Duration::from_secs(10);
-/// The minimum time between two measurements of the logs, which may grow during a round.
+/// The minimum time between two measurements of the logs, which may grow during a pass.
 const MEASURE_INTERVAL: Duration = Duration::from_secs(3_600);
 
 /// A replica, and the offsets whose segments are checked next.
 pub(super) type ScrubRange = (Arc<HostedPartition>, Range<Offset>);
 
-/// A round in progress.
+/// A pass in progress.
 #[derive(Debug)]
 pub(super) struct ScrubPass {
     partitions: Arc<Partitions>,
@@ -44,7 +44,7 @@ pub(super) struct ScrubPass {
 }
 
 impl ScrubPass {
-    /// Begins a round, and returns it with its turns.
+    /// Begins a pass, and returns it with the ranges to check, in order.
     pub(super) async fn begin(
         partitions: &Arc<Partitions>,
         log_dir: LogDirId,
@@ -62,7 +62,7 @@ impl ScrubPass {
         ))
     }
 
-    /// Notes the next segment, and stores its position from time to time.
+    /// Stores the position of the next segment, unless one was stored recently.
     pub(super) async fn record_position(&mut self, position: ScrubPosition) {
         let interval = SAVE_INTERVAL.min(self.partitions.config().log.verify_interval);
         if self.saved_at.elapsed() < interval {
@@ -99,7 +99,7 @@ impl ScrubPass {
 
 /// Returns the size of the logs. This blocks.
 fn bytes_of(hosted: &[Arc<HostedPartition>]) -> u64 {
-    hosted.iter().filter_map(|one| Some(one.lock().ok()?.log().size_bytes())).sum()
+    hosted.iter().filter_map(|replica| Some(replica.lock().ok()?.log().size_bytes())).sum()
 }
 
 /// Returns the rate at which this number of bytes is read in time, in bytes per second.
@@ -117,12 +117,14 @@ fn ranges(
     mut hosted: Vec<Arc<HostedPartition>>,
     position: Option<ScrubPosition>,
 ) -> Vec<ScrubRange> {
-    hosted.sort_by(|one, other| one.id.cmp(&other.id));
-    let mut ranges = Vec::from_iter(hosted.into_iter().map(|one| (one, ALL_OFFSETS)));
+    hosted.sort_by(|replica, other| replica.id.cmp(&other.id));
+    let mut ranges = Vec::from_iter(hosted.into_iter().map(|replica| (replica, ALL_OFFSETS)));
     let Some(ScrubPosition { partition, offset }) = position else { return ranges };
-    let earlier = ranges.partition_point(|(one, _)| one.id < partition);
+    let earlier = ranges.partition_point(|(replica, _)| replica.id < partition);
     ranges.rotate_left(earlier);
-    if let Some((first, offsets)) = ranges.first_mut().filter(|(one, _)| one.id == partition) {
+    if let Some((first, offsets)) =
+        ranges.first_mut().filter(|(replica, _)| replica.id == partition)
+    {
         offsets.start = offset;
         let last = (Arc::clone(first), Offset::ZERO..offset);
         ranges.push(last);

@@ -1,5 +1,5 @@
 //! Checks the records that fetches read, so that damage is repaired when a reader meets it, and not
-//! only by the scrubber's next round.
+//! only by the scrubber's next pass.
 //!
 //! Fetches normally do not touch the records. Every read is checked for a gap at its start, but
 //! checksums only within a budget.
@@ -65,23 +65,38 @@ impl ReadChecks {
         };
         let mut next = from;
         let mut epoch = LeaderEpoch::NONE;
-        let mut checked = batches(records.clone()).take(if is_thorough { usize::MAX } else { 1 });
         let mut size = 0;
+        // The offset before a gap that precedes the last batch.
         let mut last_gap = None;
-        let are_intact = checked.all(|batch| {
-            let Ok(batch) = batch else { return false };
+        let mut are_intact = true;
+        for batch in batches(records.clone()).take(if is_thorough { usize::MAX } else { 1 }) {
+            let Ok(batch) = batch else {
+                are_intact = false;
+                break;
+            };
+            // No checksum covers the base offset and the leader epoch, so they are compared with
+            // those of the previous batch. Only the first batch may begin before `next`.
             let header = batch.header();
-            let follows = (is_compacted || header.base_offset <= next)
-                && (size == 0 || header.base_offset >= next)
-                && header.partition_leader_epoch >= epoch;
-            last_gap = (size > 0 && header.base_offset > next).then(|| next.plus(-1));
-            (next, epoch) = (header.next_offset(), header.partition_leader_epoch);
+            let is_first = size == 0;
+            let has_gap = header.base_offset > next;
+            let overlaps = !is_first && header.base_offset < next;
+            let follows =
+                (is_compacted || !has_gap) && !overlaps && header.partition_leader_epoch >= epoch;
+            if !follows || (is_thorough && batch.verify_crc().is_err()) {
+                are_intact = false;
+                break;
+            }
+            last_gap = (!is_first && has_gap).then(|| next.plus(-1));
+            next = header.next_offset();
+            epoch = header.partition_leader_epoch;
             size += batch.size_in_bytes();
-            follows && (!is_thorough || batch.verify_crc().is_ok())
-        });
+        }
         // Only the end of the segment can contradict the offset of the last batch.
         let fits = |before| {
-            hosted.lock_briefly().ok().is_none_or(|it| next <= it.log().segment_end(before))
+            hosted
+                .lock_briefly()
+                .ok()
+                .is_none_or(|partition| next <= partition.log().segment_end(before))
         };
         let passes = are_intact
             && last_gap.is_none_or(fits)
@@ -104,7 +119,7 @@ impl ReadChecks {
             && self.spent.fetch_add(bytes, Relaxed) < BYTES_PER_SECOND
     }
 
-    /// Asks the scrubber to inspect the segment with this offset, unless it has found a flaw that
+    /// Asks the scrubber to inspect the segment with this offset, unless it has found damage that
     /// it cannot repair.
     pub(crate) fn request_inspection(&self, hosted: &Arc<HostedPartition>, offset: Option<Offset>) {
         let verification = *hosted.verification.lock();

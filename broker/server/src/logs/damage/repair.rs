@@ -130,13 +130,16 @@ pub(crate) fn has_source(partitions: &Partitions, hosted: &HostedPartition) -> b
 fn sources(partitions: &Partitions, hosted: &HostedPartition) -> Vec<Source> {
     let image = partitions.image();
     let partition = image.partition(&hosted.id.topic, hosted.id.partition);
-    let Some(partition) = partition.filter(|it| it.leader.is_some()) else { return Vec::new() };
-    let is_other = |id: &NodeId| *id != partitions.node.id && image.brokers().is_active(*id);
-    let source =
-        |id| Source { id, leads: partition.leader == Some(id), epoch: partition.leader_epoch };
-    let mut all: Vec<_> = partition.isr.iter().copied().filter(is_other).map(source).collect();
-    all.sort_by_key(|source| !source.leads);
-    all
+    let Some(partition) = partition else { return Vec::new() };
+    let Some(leader) = partition.leader else { return Vec::new() };
+    let mut sources = Vec::new();
+    for &id in partition.isr.iter() {
+        if id != partitions.node.id && image.brokers().is_active(id) {
+            sources.push(Source { id, leads: id == leader, epoch: partition.leader_epoch });
+        }
+    }
+    sources.sort_by_key(|source| !source.leads);
+    sources
 }
 
 /// Copies the next chunk.
@@ -200,6 +203,9 @@ fn request(
 }
 
 /// Replaces a segment with its rewritten copy, unless the log has changed. Blocks.
+///
+/// The caller pauses the compaction of the log. That cannot be asserted: a shutdown aborts the
+/// scrubber, which ends its pause while this still runs on another thread.
 pub(crate) fn swap_in(
     partitions: &Partitions,
     hosted: &HostedPartition,
@@ -207,16 +213,14 @@ pub(crate) fn swap_in(
     truncations: u64,
 ) -> Result<(), RepairError> {
     let mut partition = hosted.lock().map_err(RepairError::Refused)?;
+    // After a truncation, the copy could bring back the records that were removed.
     let is_same = partition.log().truncations() == truncations && partition.is_in_service();
     let removal = if is_same { partition.log_mut().swap_in(swap)? } else { None };
     let Some(removal) = removal else {
         swap.discard(partition.log().disk()).map_err(SegmentRepairError::from)?;
         return Err(RepairError::Changed);
     };
-    partitions.dirs[hosted.log_dir()].removals.schedule(
-        partitions.node.platform.clock.instant(),
-        &hosted.id.topic,
-        removal,
-    );
+    let now = partitions.node.platform.clock.instant();
+    partitions.dirs[hosted.log_dir()].removals.schedule(now, &hosted.id.topic, removal);
     Ok(())
 }

@@ -2,7 +2,7 @@
 //! suspicious.
 //!
 //! An old segment may not be read for months. Without the scrubber, its replicas could become
-//! corrupt one by one, and nobody would notice until the last one is needed.
+//! corrupt one by one, unnoticed until the last one is needed.
 //!
 //! A sealed segment with a bad batch is replaced with a copy from another replica. After any other
 //! damage, the replica is [unverified](UnverifiedReason): it gives up its role, and copies its log
@@ -15,6 +15,7 @@ use std::time::Duration;
 use engine::controller::Condition;
 use engine::partition::UnverifiedReason;
 use platform::Tasks;
+use protocol::ErrorCode;
 use protocol::ids::Offset;
 use storage::dir::ScrubPosition;
 use storage::disk::is_resource_exhausted;
@@ -29,8 +30,8 @@ use crate::logs::Partitions;
 use crate::logs::dirs::LogDirId;
 use crate::logs::hosted::HostedPartition;
 
-/// The delay of the first round after a start, unless the configured interval is shorter.
-const FIRST: Duration = Duration::from_secs(600);
+/// The delay of the first pass after a start, unless the configured interval is shorter.
+const FIRST_PASS_DELAY: Duration = Duration::from_secs(600);
 
 /// The interval at which the configuration is checked for changes.
 const CONFIG_CHECK: Duration = Duration::from_secs(60);
@@ -46,7 +47,16 @@ struct Scrubber {
     partitions: Arc<Partitions>,
 }
 
-/// Starts its tasks. Each log dir has its own rounds, so that a slow disk does not delay the
+/// The result of checking one segment.
+enum Diagnosis {
+    /// It is intact, or could not be checked this time.
+    NothingToRepair,
+    /// It lacks offsets that no in-sync replica can supply.
+    GapInAllReplicas,
+    Damaged(Damage),
+}
+
+/// Starts its tasks. Each log dir has its own passes, so that a slow disk does not delay the
 /// others.
 pub(in crate::logs) fn start(partitions: &Arc<Partitions>, tasks: &Tasks) {
     let scrubber = Scrubber { partitions: Arc::clone(partitions) };
@@ -57,7 +67,7 @@ pub(in crate::logs) fn start(partitions: &Arc<Partitions>, tasks: &Tasks) {
 }
 
 async fn scrub_suspects(scrubber: Scrubber) {
-    // A panic drops the suspicions that this task has taken, and reads do not raise them again.
+    // A panic drops the suspects that this task has taken, and reads do not raise them again.
     for hosted in scrubber.partitions.registry.partitions() {
         if *hosted.verification.lock() == ReadVerification::All {
             scrubber.partitions.read_checks.force_inspection(&hosted, None);
@@ -75,13 +85,13 @@ async fn scrub_suspects(scrubber: Scrubber) {
 }
 
 async fn scrub_regularly(scrubber: Scrubber, log_dir: LogDirId) {
-    let mut next = Instant::now() + FIRST.min(scrubber.interval());
+    let mut next = Instant::now() + FIRST_PASS_DELAY.min(scrubber.interval());
     loop {
         let interval = scrubber.interval();
         let check_at = Instant::now() + CONFIG_CHECK;
-        // If the interval is zero, no round is due.
-        tokio::time::sleep_until(if interval.is_zero() { check_at } else { next.min(check_at) })
-            .await;
+        // If the interval is zero, no pass is due.
+        let wake_at = if interval.is_zero() { check_at } else { next.min(check_at) };
+        tokio::time::sleep_until(wake_at).await;
         if interval.is_zero() || Instant::now() < next {
             continue;
         }
@@ -100,8 +110,8 @@ impl Scrubber {
         self.partitions.config().log.verify_interval
     }
 
-    /// Checks the segments with these offsets, at once or in a round. Returns whether a flaw
-    /// remains for good.
+    /// Checks the segments with these offsets, at once or in a pass. Returns whether any damage is
+    /// beyond repair.
     async fn scrub(
         &self,
         hosted: &Arc<HostedPartition>,
@@ -110,7 +120,7 @@ impl Scrubber {
     ) -> bool {
         let Some((mut segments, truncations)) = self.segments(hosted) else { return false };
         self.repair_txn_indexes(hosted, segments.clone()).await;
-        segments.retain(|one| offsets.start < one.end() && one.base() < offsets.end);
+        segments.retain(|segment| offsets.start < segment.end() && segment.base() < offsets.end);
         let mut is_beyond_repair = false;
         for segment in segments {
             if let Some(pass) = pass.as_deref_mut() {
@@ -120,23 +130,16 @@ impl Scrubber {
                 })
                 .await;
             }
-            let damage = match self.inspect(&segment, pass.as_deref_mut()).await {
-                Ok(None) => continue,
-                Ok(Some(gap)) => match repair::has_records(&self.partitions, hosted, &gap).await {
-                    Ok(true) => Damage::Missing(gap.start),
-                    Ok(false) | Err(RepairError::NoOtherReplica) => {
-                        let partition = &hosted.id;
-                        let from = gap.start.get();
-                        let to = gap.end.get();
-                        warn!(%partition, from, to, "no in-sync replica has these offsets; unless the topic was compacted once, their records are lost");
-                        is_beyond_repair = true;
-                        continue;
-                    }
-                    Err(_) => continue,
-                },
-                Err(Damage::Unreadable(error)) if is_resource_exhausted(&error) => continue,
-                Err(damage) => damage,
+            let damage = match self.diagnose(hosted, &segment, pass.as_deref_mut()).await {
+                Diagnosis::NothingToRepair => continue,
+                Diagnosis::GapInAllReplicas => {
+                    is_beyond_repair = true;
+                    continue;
+                }
+                Diagnosis::Damaged(damage) => damage,
             };
+            // A truncation during the read looks like damage, and makes the other snapshots
+            // outdated.
             if self.segments(hosted).is_none_or(|(_, now)| now != truncations) {
                 return false;
             }
@@ -154,6 +157,36 @@ impl Scrubber {
         is_beyond_repair
     }
 
+    /// Reads a segment, and asks another replica about any gap in its offsets.
+    async fn diagnose(
+        &self,
+        hosted: &HostedPartition,
+        segment: &SegmentSnapshot,
+        pass: Option<&mut ScrubPass>,
+    ) -> Diagnosis {
+        let gap = match self.inspect(segment, pass).await {
+            Ok(None) => return Diagnosis::NothingToRepair,
+            Ok(Some(gap)) => gap,
+            // A lack of resources, such as file descriptors, says nothing about the segment.
+            Err(Damage::Unreadable(error)) if is_resource_exhausted(&error) => {
+                return Diagnosis::NothingToRepair;
+            }
+            Err(damage) => return Diagnosis::Damaged(damage),
+        };
+        // Compaction leaves gaps too, so a gap is damage only if another replica has records in it.
+        match repair::has_records(&self.partitions, hosted, &gap).await {
+            Ok(true) => Diagnosis::Damaged(Damage::Missing(gap.start)),
+            Ok(false) | Err(RepairError::NoOtherReplica) => {
+                let partition = &hosted.id;
+                let from = gap.start.get();
+                let to = gap.end.get();
+                warn!(%partition, from, to, "no in-sync replica has these offsets; unless the topic was compacted once, their records are lost");
+                Diagnosis::GapInAllReplicas
+            }
+            Err(_) => Diagnosis::NothingToRepair,
+        }
+    }
+
     /// Rebuilds the damaged transaction indexes. A fetch may need those of all later segments.
     async fn repair_txn_indexes(
         &self,
@@ -163,12 +196,13 @@ impl Scrubber {
         let hosted = Arc::clone(hosted);
         let repair = move |_: &Arc<Partitions>| {
             for segment in segments.iter().filter(|segment| segment.has_damaged_txn_index()) {
-                let Some(mut held) = hosted.lock().ok().filter(|it| it.is_in_service()) else {
+                let Ok(mut locked) = hosted.lock() else { return };
+                if !locked.is_in_service() {
                     return;
-                };
+                }
                 let partition = &hosted.id;
                 let base = segment.base();
-                match held.log_mut().rebuild_aborted(base) {
+                match locked.log_mut().rebuild_aborted(base) {
                     Ok(()) => {
                         warn!(%partition, %base, "rebuilt a transaction index that failed its check")
                     }
@@ -183,12 +217,17 @@ impl Scrubber {
 
     /// Returns the segments of a replica that serves, and the number of truncations of its log.
     fn segments(&self, hosted: &HostedPartition) -> Option<(Vec<SegmentSnapshot>, u64)> {
-        let works = self.partitions.dirs[hosted.log_dir()].condition() != Condition::Failed;
-        let partition = hosted.lock_briefly().ok().filter(|it| works && it.is_in_service())?;
-        let log = Some(partition.log()).filter(|log| log.suspect_from().is_none())?;
-        let used =
-            log.segment_snapshots().filter(|one| one.end() > one.base().max(log.start_offset()));
-        Some((used.collect(), log.truncations()))
+        let has_dir_failed =
+            self.partitions.dirs[hosted.log_dir()].condition() == Condition::Failed;
+        let partition = hosted.lock_briefly().ok()?;
+        let log = partition.log();
+        if has_dir_failed || !partition.is_in_service() || log.suspect_from().is_some() {
+            return None;
+        }
+        let live = log
+            .segment_snapshots()
+            .filter(|segment| segment.end() > segment.base().max(log.start_offset()));
+        Some((live.collect(), log.truncations()))
     }
 
     /// Reads a segment, and returns its first gap.
@@ -232,11 +271,12 @@ impl Scrubber {
         let base = segment.base().get();
         partitions.node.metrics.totals.damaged_segments.increment();
         warn!(%partition, base, %damage, "found a damaged segment");
-        let Some(_reserved) = partitions.compactions.pause(hosted) else {
-            info!(%partition, base, "the log is being compacted or moved; the next round repairs it");
+        let Some(_pause) = partitions.compactions.pause(hosted) else {
+            info!(%partition, base, "the log is being compacted or moved; the next pass repairs it");
             return true;
         };
-        // Otherwise the segment's other files or the leader epochs may be affected too.
+        // Only a bad batch in a sealed segment can be repaired in place. Other damage may affect
+        // the segment's other files or the leader epochs too.
         let is_confined = segment.is_sealed() && matches!(damage, Damage::Batch { .. });
         if !is_confined && repair::has_source(partitions, hosted) {
             self.mark_unverified(hosted, segment.base()).await;
@@ -252,15 +292,15 @@ impl Scrubber {
                 partitions.node.metrics.totals.failed_repairs.increment();
                 error!(
                     %partition, base, %why,
-                    "cannot repair a damaged segment: its records are lost here. `sapwood log verify` shows which; the next round tries again"
+                    "cannot repair a damaged segment: its records are lost here. `sapwood log verify` shows which; the next pass tries again"
                 );
-                use protocol::ErrorCode::KafkaStorageError;
-                !matches!(
+                let is_permanent = matches!(
                     why,
                     RepairError::NoOtherReplica
                         | RepairError::Rewrite(_)
-                        | RepairError::Refused(KafkaStorageError)
-                )
+                        | RepairError::Refused(ErrorCode::KafkaStorageError)
+                );
+                !is_permanent
             }
         }
     }

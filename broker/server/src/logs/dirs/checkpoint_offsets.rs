@@ -87,9 +87,15 @@ impl CheckpointOffsets {
         self.set_log(id, offsets.local_start, offsets.flushed, offsets.high_watermark);
     }
 
-    fn set_log(&mut self, id: &TopicPartition, start: Offset, flushed: Offset, visible: Offset) {
+    fn set_log(
+        &mut self,
+        id: &TopicPartition,
+        start: Offset,
+        flushed: Offset,
+        high_watermark: Offset,
+    ) {
         self.set(Checkpoint::LogStart, id, (start > Offset::ZERO).then_some(start));
         self.set(Checkpoint::RecoveryPoint, id, Some(flushed));
-        self.set(Checkpoint::HighWatermark, id, Some(visible));
+        self.set(Checkpoint::HighWatermark, id, Some(high_watermark));
     }
 }

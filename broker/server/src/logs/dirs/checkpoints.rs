@@ -39,7 +39,7 @@ pub(super) struct Checkpoints {
     points: Mutex<CheckpointOffsets>,
     /// Their files, in [`ORDER`]. Only the holder of `write_lock` uses them.
     files: Mutex<[CheckpointFile; 4]>,
-    /// True if the next checkpoint must visit every log, and replace the files.
+    /// True if the next checkpoint must include every log, and replace the files.
     wants_full_checkpoint: AtomicBool,
     /// True if the last checkpoint of the partitions' offsets has failed.
     is_failing: AtomicBool,
@@ -152,8 +152,11 @@ impl CheckpointGuard<'_> {
     pub(crate) fn begin_full_checkpoint(&self, kept: &BTreeSet<TopicPartition>) {
         self.dir.points().keep_only(kept);
         let mut files = self.dir.checkpoints.files.lock();
-        let needed = files.iter_mut().filter(|file| file.checkpoint() != Checkpoint::Cleaner);
-        needed.for_each(CheckpointFile::outdate);
+        for file in files.iter_mut() {
+            if file.checkpoint() != Checkpoint::Cleaner {
+                file.outdate();
+            }
+        }
         self.dir.checkpoints.wants_full_checkpoint.store(false, Ordering::Relaxed);
     }
 
@@ -164,7 +167,9 @@ impl CheckpointGuard<'_> {
 
     /// Makes every later save leave the files in Kafka's format.
     pub(crate) fn stop_appending(&self) {
-        self.dir.checkpoints.files.lock().iter_mut().for_each(CheckpointFile::stop_appending);
+        for file in self.dir.checkpoints.files.lock().iter_mut() {
+            file.stop_appending();
+        }
     }
 
     /// Writes the changes, including those that an earlier call has failed to write.
@@ -194,7 +199,7 @@ impl LogDir {
         self.checkpoints.wanted.notify_one();
     }
 
-    /// Makes the next checkpoint visit every log, and replace the files.
+    /// Makes the next checkpoint include every log, and replace the files.
     pub(crate) fn request_full_checkpoint(&self) {
         self.checkpoints.wants_full_checkpoint.store(true, Ordering::Relaxed);
     }
@@ -256,6 +261,7 @@ impl LogDirs {
     pub(crate) fn lock_checkpoints_of(&self, hosted: &HostedPartition) -> CheckpointGuard<'_> {
         loop {
             let guard = self[hosted.log_dir()].lock_checkpoints();
+            // The partition may have moved while this thread waited for the lock.
             if guard.dir.id == hosted.log_dir() {
                 return guard;
             }
@@ -265,6 +271,7 @@ impl LogDirs {
     /// Locks the checkpoints of two different dirs, in ascending order to prevent deadlocks.
     pub(crate) fn lock_both_checkpoints(&self, dirs: [LogDirId; 2]) -> [CheckpointGuard<'_>; 2] {
         let [one, other] = dirs;
+        assert_ne!(one, other, "the lock is not reentrant");
         let [low, high] = [one.min(other), one.max(other)].map(|id| self[id].lock_checkpoints());
         if one < other { [low, high] } else { [high, low] }
     }

@@ -22,7 +22,8 @@ use crate::logs::space::removals::Removals;
 use crate::logs::sync::flush_queue::DirQueue;
 use crate::scheduling::work_queue::WorkQueue;
 
-/// The number of reads that may wait for one disk at once. Further ones take turns by tenant.
+/// The number of reads that may wait for one disk at once. Further ones are queued round-robin by
+/// tenant.
 const COLD_READS_MAX: usize = 32;
 
 /// Identifies one of this broker's log dirs, for as long as the process runs.
@@ -55,8 +56,8 @@ pub struct LogDir {
     pub(crate) retention: Mutex<()>,
     /// The files of deleted segments.
     pub(crate) removals: Removals,
-    /// The topics that must give up their spare space, because it exceeds a storage quota. The
-    /// maintenance takes them.
+    /// The topics that must release their spare space, because it exceeds a storage quota. The
+    /// maintenance task empties this set.
     pub(crate) over_quota: ArcSwap<BTreeSet<TopicName>>,
     pub(super) checkpoints: Checkpoints,
     /// Its state, compared with how the last process left it.

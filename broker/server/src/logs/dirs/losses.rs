@@ -32,13 +32,19 @@ impl LogDirs {
         for stored in stored.iter() {
             known.merge(stored);
         }
-        let freshness =
-            |(dir, own): (&LogDir, &Generations)| match dir.freshness(process.registered)? {
-                _ if own.of(dir) < known.of(dir) => Ok(Freshness::Outdated),
-                Freshness::Blank if !has_replicas => Ok(Freshness::Current),
-                freshness => io::Result::Ok(freshness),
-            };
-        let found = self.stores().zip(&stored).map(freshness).collect::<Result<Vec<_>, _>>()?;
+        let mut found = Vec::new();
+        for (dir, own) in self.stores().zip(&stored) {
+            let freshness = dir.freshness(process.registered)?;
+            if own.of(dir) < known.of(dir) {
+                // A sibling has seen a later generation of this dir, so it was restored from a
+                // copy.
+                found.push(Freshness::Outdated);
+            } else if freshness == Freshness::Blank && !has_replicas {
+                found.push(Freshness::Current);
+            } else {
+                found.push(freshness);
+            }
+        }
         for (dir, freshness) in self.dirs.iter_mut().zip(found) {
             dir.freshness = freshness;
         }
@@ -74,7 +80,10 @@ impl LogDirs {
         process: Process,
         freshness: impl Fn(Freshness) -> Freshness,
     ) -> io::Result<()> {
-        self.iter().try_for_each(|dir| dir.store.record_process(process, freshness(dir.freshness)))
+        for dir in self.iter() {
+            dir.store.record_process(process, freshness(dir.freshness))?;
+        }
+        Ok(())
     }
 
     /// Begins the next generation of a dir, if it has sibling dirs that can record the generation.
@@ -94,8 +103,8 @@ impl LogDirs {
     }
 
     /// Makes every earlier copy of a dir detectable as outdated. Increments each dir's generation
-    /// twice, so that in the second round each dir stores the generations that the others reached
-    /// in the first.
+    /// twice, so that in the second pass each dir stores the generations that the others reached in
+    /// the first.
     pub(crate) fn outdate_copies(&self) {
         self.outdate_copies_of(self.ids());
     }

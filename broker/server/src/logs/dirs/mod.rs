@@ -175,44 +175,61 @@ impl LogDirs {
     pub(crate) fn find(&self) -> io::Result<Found> {
         let mut found = Vec::<FoundLog>::new();
         let mut moves = Vec::new();
-        let mut places = HashMap::new();
+        let mut dir_by_partition = HashMap::new();
         let folders = dir::recover_moves(&self.stores().collect::<Vec<_>>())?;
-        for (&LogDir { id: log_dir, store: ref dir, .. }, folders) in self.iter().zip(folders) {
+        for (dir, folders) in self.iter().zip(folders) {
+            let log_dir = dir.id;
             for folder in folders {
                 match folder {
                     Folder::Partition(partition) => {
-                        if self[log_dir].is_outdated() && places.contains_key(&partition) {
-                            dir.retire(&partition, RetireReason::Stray, self.random.uuid())?;
-                            continue;
-                        }
-                        if let Some(other) = places.insert(partition.clone(), log_dir) {
-                            if self[other].is_outdated() {
-                                self[other].store.retire(
-                                    &partition,
-                                    RetireReason::Stray,
-                                    self.random.uuid(),
-                                )?;
-                                found.retain(|found| found.partition != partition);
-                                found.push(FoundLog { partition, log_dir });
+                        if let Some(&first) = dir_by_partition.get(&partition) {
+                            if self.set_aside_duplicate(&partition, first, log_dir)? == log_dir {
                                 continue;
                             }
-                            let [first, second] =
-                                [other, log_dir].map(|id| self[id].store.path().display());
-                            return Err(io::Error::other(format!(
-                                "partition {partition} is in two log dirs, {first} and {second}: move one of its directories away"
-                            )));
+                            found.retain(|log| log.partition != partition);
                         }
+                        dir_by_partition.insert(partition.clone(), log_dir);
                         found.push(FoundLog { partition, log_dir });
                     }
-                    Folder::Deleting(_) => dir.remove(&folder)?,
-                    Folder::Future(_) => moves.extend(Move::of(&folder).map(|one| (one, log_dir))),
-                    Folder::Trash(name) => TrashedLog::parse(&name)
-                        .map_or(Ok(()), |log| self.found_in_trash(log_dir, log))?,
+                    Folder::Deleting(_) => dir.store.remove(&folder)?,
+                    Folder::Future(_) => {
+                        if let Some(unfinished) = Move::of(&folder) {
+                            moves.push((unfinished, log_dir));
+                        }
+                    }
+                    Folder::Trash(name) => {
+                        if let Some(log) = TrashedLog::parse(&name) {
+                            self.found_in_trash(log_dir, log)?;
+                        }
+                    }
                     Folder::Stray(_) => {}
                 }
             }
         }
         Ok(Found { logs: found, moves })
+    }
+
+    /// Renames one of the two directories of a partition to a stray, and returns its log dir. That
+    /// is the outdated one, or the second if both are. If neither is, only an operator can choose.
+    fn set_aside_duplicate(
+        &self,
+        partition: &TopicPartition,
+        first: LogDirId,
+        second: LogDirId,
+    ) -> io::Result<LogDirId> {
+        let outdated = if self[second].is_outdated() {
+            second
+        } else if self[first].is_outdated() {
+            first
+        } else {
+            let first = self[first].path().display();
+            let second = self[second].path().display();
+            return Err(io::Error::other(format!(
+                "partition {partition} is in two log dirs, {first} and {second}: move one of its directories away"
+            )));
+        };
+        self[outdated].store.retire(partition, RetireReason::Stray, self.random.uuid())?;
+        Ok(outdated)
     }
 
     /// Opens a log that was found. If that fails, the log is remembered with the reason.
@@ -232,15 +249,20 @@ impl LogDirs {
             now,
         };
         let opened = self.open_log(dir, config, opening, &found.partition).and_then(|mut log| {
-            // Either the oldest segments are missing, or the checkpoint is damaged, or a crash has
-            // interrupted a deletion.
-            let explained = dir
-                .checkpoints
-                .are_starts_intact
-                .map(|is| if is { opening.log_start_offset } else { Offset::ZERO });
-            if let Some(start) = explained.filter(|start| *start < log.start_offset()) {
+            let explained_start = match dir.checkpoints.are_starts_intact {
+                Some(true) => Some(opening.log_start_offset),
+                Some(false) => Some(Offset::ZERO),
+                // Kafka has written the checkpoint, so there is no checksum to rely on.
+                None => None,
+            };
+            // The log begins later than the checkpoint explains. Either the oldest segments are
+            // missing, or the checkpoint is damaged, or a crash has interrupted a deletion.
+            if let Some(start) = explained_start
+                && start < log.start_offset()
+            {
                 log.mark_suspect(start)?;
             }
+            // Otherwise new records at the lost offsets would count as durable.
             if log.lost().is_some() {
                 dir.lock_checkpoints().lower(&found.partition, log.end_offset())?;
             }
@@ -252,12 +274,8 @@ impl LogDirs {
     /// Returns the id of the topic that a log belongs to, if its directory names it.
     pub(crate) fn topic_id(&self, found: &FoundLog) -> Option<TopicId> {
         let dir = &self[found.log_dir].store;
-        storage::checkpoint::partition_metadata::read(
-            dir.disk(),
-            &dir.partition_path(&found.partition),
-        )
-        .ok()
-        .flatten()
+        let path = dir.partition_path(&found.partition);
+        storage::checkpoint::partition_metadata::read(dir.disk(), &path).ok().flatten()
     }
 
     /// Creates a log in this log dir, or in the dir of an earlier, unfinished attempt.
@@ -269,16 +287,16 @@ impl LogDirs {
         now: TimestampMs,
         log_dir: LogDirId,
     ) -> Result<(LogDirId, Log), OpenError> {
-        let works = |id: &LogDirId| !self[*id].has_failed();
-        let id = match self.begun(partition) {
-            Some(id) if works(&id) => id,
+        let is_online = |id: &LogDirId| !self[*id].has_failed();
+        let id = match self.dir_containing(partition) {
+            Some(id) if is_online(&id) => id,
             // A second directory with the same name would prevent the next start.
             Some(id) => {
                 let dir = self[id].path().display();
                 let why = format!("its directory is in the failed log dir {dir}");
                 return Err(io::Error::other(why).into());
             }
-            None if works(&log_dir) => log_dir,
+            None if is_online(&log_dir) => log_dir,
             None => return Err(io::Error::other("every log dir has failed").into()),
         };
         // Taking the lock ensures that no checkpoint write in progress can later store the offsets
@@ -296,7 +314,7 @@ impl LogDirs {
     }
 
     /// Returns the dir that has a directory for this partition.
-    fn begun(&self, partition: &TopicPartition) -> Option<LogDirId> {
+    fn dir_containing(&self, partition: &TopicPartition) -> Option<LogDirId> {
         let is_there = |dir: &dir::LogDir| dir.disk().list(&dir.partition_path(partition)).is_ok();
         self.iter().find(|dir| is_there(&dir.store)).map(LogDir::id)
     }
@@ -312,7 +330,7 @@ impl LogDirs {
         // An operator may have moved the partition to another log dir since the crash.
         let mut others = self.dirs.iter().filter(|other| other.path() != dir.path());
         let origin = others.find(|other| other.journal.has_entries_for(dir.disk(), &path));
-        let journal = (origin.map_or(journal, |it| &it.journal), LogId(self.random.seed()));
+        let journal = (origin.map_or(journal, |origin| &origin.journal), LogId(self.random.seed()));
         let (log, recovery) = Log::open_journaled(&self.files, &path, config, opening, journal)?;
         if let Some(cut) = &recovery.truncated {
             tracing::warn!(%partition, ?cut, end = log.end_offset().get(), "truncated a log that was not closed cleanly");
@@ -329,11 +347,11 @@ impl LogDirs {
     /// Marks the dirs as cleanly closed, except for those that have failed, or have a log that was
     /// never opened and may still need recovery.
     pub(crate) fn close(&self, broker_epoch: i64) {
-        let is_whole = |id| self.unopened.lock().values().all(|why| why.log_dir != id);
+        let are_all_logs_open = |id| self.unopened.lock().values().all(|why| why.log_dir != id);
         for LogDir { id, store: dir, journal, .. } in self.iter() {
             let path = dir.path().to_owned();
             if dir.health().failure().is_none()
-                && is_whole(*id)
+                && are_all_logs_open(*id)
                 && let Err(error) = journal.discard(dir).and_then(|()| dir.close(broker_epoch))
             {
                 tracing::warn!(log_dir = %path.display(), %error, "cannot mark the log dir as closed; the next start will recover it");

@@ -1,4 +1,4 @@
-//! The disk monitor: notices a hung disk, and limits the threads that it can take with it
+//! The disk monitor: notices a hung disk, and limits the threads that it can block
 //! (docs/decisions/partial-failures.md).
 //!
 //! A hung disk reports no error. Appends, probes and cold reads therefore register their threads
@@ -7,7 +7,7 @@
 //! computation, or the wait for a lock or a thread, and so make a healthy disk look hung.
 //!
 //! The threads read no clock. A call is timed from the moment at which it is first seen, and the
-//! disk watchdog looks at least twice a second.
+//! disk watchdog checks at least twice a second.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
@@ -21,7 +21,7 @@ use tokio::time::Instant;
 
 use crate::scheduling::blocking::block_in_place;
 
-/// The time for which a thread waits for a lock before it steps aside.
+/// The time for which a thread waits for a lock before it hands its other tasks to another thread.
 const INLINE_WAIT: Duration = Duration::from_millis(10);
 /// The interval at which a waiting thread checks the disk.
 const CHECK_INTERVAL: Duration = Duration::from_millis(100);
@@ -51,7 +51,7 @@ pub(crate) type Monitors = Arc<[Arc<DiskMonitor>]>;
 pub(crate) struct DiskMonitor {
     /// One for each network thread, so that appends rarely share a lock.
     shards: Box<[Shard]>,
-    /// True if the last look has found a stalled call. Until then, a request need not look itself.
+    /// True if the last check has found a stalled call. Until then, requests skip the check.
     is_stalled: AtomicBool,
     /// True in a simulation, which has no watchdog to notice a stall.
     is_simulated: AtomicBool,
@@ -64,8 +64,8 @@ pub(crate) struct DiskMonitor {
 #[repr(align(128))]
 struct Shard(Mutex<Operations>);
 
-/// The writes that run without stepping aside. All log dirs share their limit, because several
-/// disks may hang at once.
+/// The writes that block a network thread without handing its tasks to another one. All log dirs
+/// share their limit, because several disks may hang at once.
 #[derive(Debug)]
 struct InlineWrites {
     running: AtomicUsize,
@@ -151,7 +151,7 @@ impl DiskMonitor {
         self.shards.iter().any(|shard| !shard.0.lock().watched.is_empty())
     }
 
-    /// Looks at the calls in progress, and returns the age of the oldest.
+    /// Checks the calls in progress, and returns the age of the oldest.
     pub(super) fn check_calls(&self) -> Option<Duration> {
         let check_calls = |shard: &Shard| {
             shard.0.lock().watched.iter_mut().filter_map(Watched::check_calls).max()
@@ -197,11 +197,18 @@ impl DiskMonitor {
         if guard.is_some() || (self.may_be_stuck() && self.is_stuck_for(limit)) {
             return guard;
         }
-        mutex.try_lock_for(INLINE_WAIT).or_else(|| {
-            let began = Instant::now();
-            let attempts =
-                (0_u64..).take_while(|_| began.elapsed() < limit && !self.is_stuck_for(limit));
-            block_in_place(|| attempts.into_iter().find_map(|_| mutex.try_lock_for(CHECK_INTERVAL)))
+        if let Some(guard) = mutex.try_lock_for(INLINE_WAIT) {
+            return Some(guard);
+        }
+        // The wait may be long, so the other tasks of this thread move to another one.
+        let began = Instant::now();
+        block_in_place(|| {
+            while began.elapsed() < limit && !self.is_stuck_for(limit) {
+                if let Some(guard) = mutex.try_lock_for(CHECK_INTERVAL) {
+                    return Some(guard);
+                }
+            }
+            None
         })
     }
 }
@@ -210,9 +217,9 @@ impl DiskMonitor {
 fn thread_number() -> usize {
     static NEXT: AtomicUsize = AtomicUsize::new(0);
     thread_local! {
-        static OWN: usize = NEXT.fetch_add(1, Relaxed);
+        static NUMBER: usize = NEXT.fetch_add(1, Relaxed);
     }
-    OWN.with(|number| *number)
+    NUMBER.with(|number| *number)
 }
 
 impl InlineWrites {

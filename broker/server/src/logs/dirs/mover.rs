@@ -6,7 +6,6 @@
 
 use std::io;
 use std::sync::Arc;
-use std::task::Waker;
 use std::time::Duration;
 
 use protocol::ErrorCode;
@@ -48,15 +47,19 @@ async fn execute(partitions: &Arc<Partitions>, pending: &Arc<PendingMove>) -> io
     let is_pending = || partitions.moves.is_pending(pending);
     // A compaction would rewrite segments that are already copied. A move that begins during a
     // pause does not hold it up yet.
-    let _reserved = loop {
-        match rate(partitions).and_then(|_| partitions.compactions.pause(&pending.hosted)) {
-            Some(reserved) => break reserved,
-            None if is_pending() => sleep(RETRY_DELAY).await,
-            None => return Ok(()),
+    let _pause = loop {
+        if rate(partitions).is_some()
+            && let Some(pause) = partitions.compactions.pause(&pending.hosted)
+        {
+            break pause;
         }
+        if !is_pending() {
+            return Ok(());
+        }
+        sleep(RETRY_DELAY).await;
     };
-    let begun = Arc::clone(pending);
-    let mut job = partitions.blocking(|partitions| Job::begin(partitions, begun)).await??;
+    let job_move = Arc::clone(pending);
+    let mut job = partitions.blocking(|partitions| Job::begin(partitions, job_move)).await??;
     while is_pending() {
         let Some(rate) = rate(partitions) else {
             job.backlog.reset();
@@ -72,7 +75,10 @@ async fn execute(partitions: &Arc<Partitions>, pending: &Arc<PendingMove>) -> io
                 let switched = job.switch();
                 drop(paused);
                 job.report_sync();
-                (switched.map(|original| job.clean_up(original)), job)
+                if let Ok(Some(original)) = &switched {
+                    job.remove_original(original);
+                }
+                (switched, job)
             };
             let switched;
             (switched, job) = partitions.blocking(switch).await?;
@@ -170,22 +176,25 @@ impl Job {
         let partitions = Arc::clone(&self.partitions);
         let pending = Arc::clone(&self.pending);
         let id = &pending.hosted.id;
-        let guard = partitions.moves.try_lock(&pending);
-        let Some(guard) = guard.filter(|_| partitions.dirs[pending.target].is_responsive()) else {
+        let Some(guard) = partitions.moves.try_lock(&pending) else { return Ok(None) };
+        if !partitions.dirs[pending.target].is_responsive() {
             return Ok(None);
-        };
+        }
         // Do as much as possible before the partition is locked.
         let flush = lock(&partitions, &pending)?.unflushed();
-        if let Some(flushed) =
-            flush.map(|flush| flush.run()).transpose().map_err(io::Error::other)?
-        {
+        if let Some(flush) = flush {
+            let flushed = flush.run().map_err(io::Error::other)?;
             let released = lock(&partitions, &pending)?.flushed(flushed);
-            released.into_iter().for_each(Waker::wake);
+            for waker in released {
+                waker.wake();
+            }
         }
         // While these locks are held, the log is not truncated and no new log start offset is
         // acknowledged.
         let [source, target] = partitions.dirs.lock_both_checkpoints([self.source, pending.target]);
         let switched = self.switch_locked(&guard, [&source, &target]);
+        // Unless the switch has happened or its outcome is unknown, the target must not list the
+        // log.
         if pending.hosted.log_dir() != pending.target && !partitions.dirs.is_unopened(id) {
             target.record_gone(id);
         }
@@ -205,6 +214,7 @@ impl Job {
         target.copy_from(source, id, &offsets)?;
         self.step(4 * STEP_BYTES_MAX)?;
         let mut partition = lock(&partitions, &pending)?;
+        // Requests wait while the rest is copied, so a large rest is left for another attempt.
         if self.copy.missing_bytes(&partition.log().copy_source())? > STEP_BYTES_MAX {
             return Ok(None);
         }
@@ -262,8 +272,12 @@ impl Job {
     }
 
     /// Removes the original after a switch.
-    fn clean_up(&self, original: Option<Folder>) {
-        let Some(original) = original else { return };
+    fn remove_original(&self, original: &Folder) {
+        assert_eq!(
+            self.pending.hosted.log_dir(),
+            self.pending.target,
+            "the replica must use its copy before the original is removed"
+        );
         let dirs = &self.partitions.dirs;
         let partition = &self.pending.hosted.id;
         let both = [self.source, self.pending.target];
@@ -271,7 +285,7 @@ impl Job {
         dirs.outdate_copies_of(both.into_iter());
         let [from, to] = both.map(|dir| dirs[dir].store.path().display());
         info!(%partition, %from, %to, "moved a replica to another log dir");
-        if let Err(error) = dirs[self.source].store.remove(&original) {
+        if let Err(error) = dirs[self.source].store.remove(original) {
             warn!(%partition, log_dir = %from, %error, "cannot remove the original of a moved replica; the next start removes it");
         }
     }

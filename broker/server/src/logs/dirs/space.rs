@@ -2,8 +2,8 @@
 //!
 //! Below `storage.min.free.bytes` produce requests are refused, with an error that clients retry.
 //! The remaining space is reserved for offsets, metadata and deletions, which free space again.
-//! Produce requests are accepted again once free space is 25% above the limit, to avoid flapping. A
-//! file system without inodes is full too.
+//! Produce requests are accepted again once free space is 25% above the limit (hysteresis), to
+//! avoid flapping. A file system without inodes is full too.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -107,18 +107,18 @@ impl DiskSpace {
                 percent_max,
             },
         ];
-        let is = capacities.iter().any(Capacity::is_short);
-        let was = self.is_under_pressure.swap(is, Ordering::Relaxed);
+        let is_under_pressure = capacities.iter().any(Capacity::is_short);
+        let was_under_pressure = self.is_under_pressure.swap(is_under_pressure, Ordering::Relaxed);
         self.is_nearly_full
             .store(capacities.iter().any(Capacity::is_nearly_full), Ordering::Relaxed);
-        self.is_deleting_early.fetch_and(is, Ordering::Relaxed);
+        self.is_deleting_early.fetch_and(is_under_pressure, Ordering::Relaxed);
         let path = self.path.display();
-        if is && !was {
+        if is_under_pressure && !was_under_pressure {
             info!(log_dir = %path, free_bytes, free_inodes, "a disk is under pressure: if it helps, deleted topics are purged, and topics with retention.min.ms lose their oldest records");
-        } else if was && !is {
+        } else if was_under_pressure && !is_under_pressure {
             tracing::debug!(log_dir = %path, free_bytes, "a disk is no longer under pressure");
         }
-        is.then_some(capacities)
+        is_under_pressure.then_some(capacities)
     }
 
     /// Checks whether the dir has `free_bytes_min` left, and logs when space runs low and when

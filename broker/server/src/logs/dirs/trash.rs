@@ -67,6 +67,7 @@ impl LogDirs {
 
     /// Moves a closed log into the trash. Blocks.
     pub(crate) fn move_to_trash(&self, log_dir: LogDirId, log: TrashedLog) -> io::Result<()> {
+        // The trash of a dir has at most one copy of a partition, so an earlier one is replaced.
         self.erase(log_dir, log.key())?;
         let moved = self[log_dir].store.trash(&log);
         // The rename may have succeeded although its sync has failed.
@@ -107,7 +108,13 @@ impl LogDirs {
     /// Deletes a partition's log in the trash of a log dir, if there is one. Blocks.
     pub(crate) fn erase(&self, log_dir: LogDirId, key: Key) -> io::Result<()> {
         let Some(copy) = self.set_trashed(log_dir, key, None) else { return Ok(()) };
+        assert_eq!(
+            (copy.log.key(), copy.log_dir),
+            (key, log_dir),
+            "a copy is listed under its own key"
+        );
         let erased = self[log_dir].store.erase(&copy.log, self.random.uuid());
+        // If the files are still in the trash, a later call must find them.
         if erased.is_err() && self[log_dir].store.trashed_files(&copy.log).is_ok() {
             self.set_trashed(log_dir, key, Some(copy));
         }
@@ -118,9 +125,16 @@ impl LogDirs {
     /// erased. Blocks.
     pub(crate) fn erase_strays(&self, log_dir: LogDirId, trash: &Trash) -> io::Result<()> {
         let dir = &self[log_dir].store;
-        for folder in dir.folders()?.iter().filter(|folder| matches!(folder, Folder::Stray(_))) {
-            let id = partition_metadata::read(dir.disk(), &dir.path().join(folder.name()));
-            if id.ok().flatten().is_some_and(|id| trash.is_purged(id)) {
+        for folder in &dir.folders()? {
+            if !matches!(folder, Folder::Stray(_)) {
+                continue;
+            }
+            // A directory without a readable topic id stays, because it may have the last copy of a
+            // live topic.
+            let path = dir.path().join(folder.name());
+            if let Ok(Some(topic_id)) = partition_metadata::read(dir.disk(), &path)
+                && trash.is_purged(topic_id)
+            {
                 dir.remove(folder)?;
             }
         }
@@ -136,13 +150,14 @@ impl LogDirs {
         (config, now): (LogConfig, TimestampMs),
     ) -> Result<Log, OpenError> {
         let dir = &self[*log_dir];
-        // Held throughout, because a sweep of the checkpoints would drop the offsets of a log that
-        // is neither hosted nor unopened.
+        // Held throughout, because a full checkpoint would drop the offsets of a log that is
+        // neither hosted nor unopened.
         let guard = dir.lock_checkpoints();
         guard.restore(partition, log)?;
-        match self.begun(partition) {
+        match self.dir_containing(partition) {
             None => dir.store.restore(log, partition)?,
-            Some(number) if number == *log_dir && dir.store.trashed_files(log).is_err() => {}
+            // An earlier attempt has already renamed the directory.
+            Some(existing) if existing == *log_dir && dir.store.trashed_files(log).is_err() => {}
             Some(_) => return Err(io::Error::other("another directory has its name").into()),
         }
         self.mark_unopened(partition, *log_dir);
@@ -158,6 +173,7 @@ impl LogDirs {
         if opened.end_offset() < log.end {
             dir.lock_checkpoints().lower(partition, opened.end_offset())?;
         }
+        // This comes last, so that a retry still finds the copy after a failure.
         self.set_trashed(*log_dir, log.key(), None);
         Ok(opened)
     }

@@ -21,8 +21,8 @@ impl LogDirs {
     pub(super) fn record_unopened(&self, found: &FoundLog, error: &OpenError) {
         let is_transient = matches!(error, OpenError::Io(_) | OpenError::Gone { .. });
         let is_damaged = !matches!(error, OpenError::Io(_) | OpenError::OldFormat { .. });
-        let why = Unopened { log_dir: found.log_dir, is_transient, is_damaged };
-        self.unopened.lock().insert(found.partition.clone(), why);
+        let entry = Unopened { log_dir: found.log_dir, is_transient, is_damaged };
+        self.unopened.lock().insert(found.partition.clone(), entry);
     }
 
     /// Returns all logs that could not be opened.
@@ -32,7 +32,7 @@ impl LogDirs {
 
     /// Returns whether a log could not be opened because of its files.
     pub(crate) fn is_damaged(&self, partition: &TopicPartition) -> bool {
-        self.unopened.lock().get(partition).is_some_and(|why| why.is_damaged)
+        self.unopened.lock().get(partition).is_some_and(|entry| entry.is_damaged)
     }
 
     /// Returns whether a log was found but could not be opened.
@@ -43,20 +43,20 @@ impl LogDirs {
     /// Returns the logs that could not be opened, but are worth retrying.
     pub(crate) fn to_open_again(&self) -> Vec<FoundLog> {
         let unopened = self.unopened.lock();
-        let transient = unopened.iter().filter(|(_, why)| why.is_transient);
+        let transient = unopened.iter().filter(|(_, entry)| entry.is_transient);
         transient
-            .map(|(id, why)| FoundLog { partition: id.clone(), log_dir: why.log_dir })
+            .map(|(id, entry)| FoundLog { partition: id.clone(), log_dir: entry.log_dir })
             .collect()
     }
 
     /// Returns the dirs of the logs that could not be opened, once for each log.
     pub(crate) fn unopened_dirs(&self) -> Vec<LogDirId> {
-        self.unopened.lock().values().map(|why| why.log_dir).collect()
+        self.unopened.lock().values().map(|entry| entry.log_dir).collect()
     }
 
     /// Returns the dir of a log that could not be opened.
     pub(crate) fn dir_of_unopened(&self, partition: &TopicPartition) -> Option<LogDirId> {
-        self.unopened.lock().get(partition).map(|why| why.log_dir)
+        self.unopened.lock().get(partition).map(|entry| entry.log_dir)
     }
 
     /// Treats a log in a dir as unopened until the next start, so that the dir's checkpoints keep

@@ -1,4 +1,4 @@
-//! Counts the visits that the dirty set asks for.
+//! Counts the work items that the dirty set produces.
 
 use protocol::ids::Offset;
 use tempfile::TempDir;
@@ -6,7 +6,7 @@ use tempfile::TempDir;
 use super::*;
 use crate::logs::hosted::tests::hosted;
 
-/// A partition that a maintenance task has just visited.
+/// A partition that a maintenance task has just processed.
 struct Fixture {
     task: MaintenanceTask,
     hosted: Arc<HostedPartition>,
@@ -17,19 +17,19 @@ impl Fixture {
     fn new(task: MaintenanceTask) -> Self {
         let dir = TempDir::new().expect("a directory");
         let fixture = Self { task, hosted: hosted(&dir), _dir: dir };
-        assert!(fixture.visit(0, |work_item| work_item.end(None)), "a new partition is due");
+        assert!(fixture.process(0, |work_item| work_item.end(None)), "a new partition is due");
         fixture
     }
 
-    /// Visits the partition if it is due at this time, and returns whether it was.
-    fn visit(&self, now: i64, work: impl FnOnce(&WorkItem)) -> bool {
+    /// Processes the partition if it is due at this time, and returns whether it was.
+    fn process(&self, now: i64, work: impl FnOnce(&WorkItem)) -> bool {
         let dirty_sets = &self.hosted.membership.dirty_sets;
         let due = dirty_sets.take(self.task, LogDirId(0), TimestampMs(now)).pop();
         due.map(|hosted| work(&WorkItem::new(self.task, hosted, Arc::default()))).is_some()
     }
 
     fn is_due(&self, now: i64) -> bool {
-        self.visit(now, |work_item| work_item.end(None))
+        self.process(now, |work_item| work_item.end(None))
     }
 
     fn change(&self) {
@@ -38,7 +38,7 @@ impl Fixture {
 }
 
 #[test]
-fn many_changes_cause_one_visit_and_a_look_causes_none() {
+fn many_changes_cause_one_work_item_and_a_read_causes_none() {
     let fixture = Fixture::new(MaintenanceTask::Retention);
     fixture.hosted.lock().expect("the lock").offsets();
     fixture.hosted.lock().expect("the lock").untracked_mut().advance_and_wake();
@@ -50,11 +50,11 @@ fn many_changes_cause_one_visit_and_a_look_causes_none() {
 }
 
 #[test]
-fn a_change_during_a_visit_and_an_unfinished_visit_keep_the_partition_due() {
+fn a_concurrent_change_and_an_unfinished_work_item_keep_the_partition_due() {
     let fixture = Fixture::new(MaintenanceTask::Sync);
     fixture.change();
-    assert!(fixture.visit(0, |_| ()));
-    assert!(fixture.visit(0, |work_item| {
+    assert!(fixture.process(0, |_| ()));
+    assert!(fixture.process(0, |work_item| {
         fixture.change();
         work_item.end(None);
     }));
@@ -62,20 +62,20 @@ fn a_change_during_a_visit_and_an_unfinished_visit_keep_the_partition_due() {
 }
 
 #[test]
-fn the_earliest_deadline_causes_one_visit() {
+fn the_earliest_deadline_causes_one_work_item() {
     let fixture = Fixture::new(MaintenanceTask::Retention);
     for deadline in [300, 100, 200] {
         fixture.change();
-        assert!(fixture.visit(0, |work_item| work_item.end(Some(TimestampMs(deadline)))));
+        assert!(fixture.process(0, |work_item| work_item.end(Some(TimestampMs(deadline)))));
     }
     assert_eq!([99, 100, 300].map(|now| fixture.is_due(now)), [false, true, false]);
 }
 
 #[test]
-fn only_a_review_brings_back_a_dismissed_partition() {
+fn only_force_dirty_brings_back_a_dismissed_partition() {
     let fixture = Fixture::new(MaintenanceTask::Compaction);
     fixture.change();
-    assert!(fixture.visit(0, WorkItem::dismiss));
+    assert!(fixture.process(0, WorkItem::dismiss));
     fixture.change();
     assert!(!fixture.is_due(0));
     fixture.hosted.force_dirty();
@@ -93,24 +93,24 @@ fn a_broker_without_a_store_lists_nothing_for_uploads_or_backups() {
 }
 
 #[test]
-fn a_log_that_was_read_is_cooled_twice() {
+fn a_log_that_was_read_gets_two_passes_of_idle_eviction() {
     let fixture = Fixture::new(MaintenanceTask::IdleEviction);
     let evict_idle = |work_item: &WorkItem| {
         work_item.hosted.lock().expect("the lock").untracked_mut().log_mut().evict_idle();
         work_item.end(None);
     };
-    let coolings = || (0..10).filter(|_| fixture.visit(0, evict_idle)).count();
+    let evictions = || (0..10).filter(|_| fixture.process(0, evict_idle)).count();
     fixture.change();
-    assert!(coolings() <= 2);
+    assert!(evictions() <= 2);
     drop(fixture.hosted.lock().expect("the lock").log().first_unread(Offset::ZERO, Offset::ZERO));
-    assert_eq!(coolings(), 2);
+    assert_eq!(evictions(), 2);
 }
 
 #[test]
 fn a_partition_that_is_gone_leaves_no_entry() {
     let fixture = Fixture::new(MaintenanceTask::Retention);
     fixture.change();
-    assert!(fixture.visit(0, |work_item| work_item.end(Some(TimestampMs(i64::MAX)))));
+    assert!(fixture.process(0, |work_item| work_item.end(Some(TimestampMs(i64::MAX)))));
     let dirty_sets = Arc::clone(&fixture.hosted.membership.dirty_sets);
     drop(fixture);
     let dirty_set = &dirty_sets.by_dir[0];

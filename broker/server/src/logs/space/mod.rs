@@ -41,7 +41,7 @@ pub(super) const SPACE_CHECK: Duration = Duration::from_secs(1);
 /// Starts the tasks. Retention is a part of the [maintenance](super::maintenance) of each log dir.
 pub(super) fn start(partitions: &Arc<Partitions>, tasks: &Tasks, stored: &StoredBytes) {
     for log_dir in partitions.dirs.ids() {
-        tasks.spawn_restartable("the relief of a disk", partitions, move |it| {
+        tasks.spawn_restartable("the handling of disk pressure", partitions, move |it| {
             pressure::run(it, log_dir)
         });
     }
@@ -49,7 +49,7 @@ pub(super) fn start(partitions: &Arc<Partitions>, tasks: &Tasks, stored: &Stored
     tasks.spawn_restartable("the trash", partitions, move |partitions| {
         trash::run(partitions, stored.clone())
     });
-    tasks.spawn_restartable("the settling of undeleted partitions", partitions, undeleted::run);
+    tasks.spawn_restartable("the transactions of undeleted partitions", partitions, undeleted::run);
     tasks.spawn_restartable("the budgets", partitions, budgets::run);
     if partitions.config().log.cleaner_enable {
         tasks.spawn_restartable("the cleaner", partitions, cleaner::run);
