@@ -19,7 +19,8 @@ use self::location::Location;
 
 /// Returns the store at `remote.store.url`, if that is set.
 ///
-/// This checks the settings, but does not contact the store: a broker must start while it is away.
+/// This checks the settings, but does not contact the store: a broker must start while it is
+/// unavailable.
 pub fn open(config: &BrokerConfig) -> Result<Option<Arc<dyn Store>>, OpenError> {
     let remote = &config.remote;
     let Some(url) = &remote.store_url else { return Ok(None) };
@@ -38,7 +39,7 @@ pub fn open(config: &BrokerConfig) -> Result<Option<Arc<dyn Store>>, OpenError> 
     Ok(Some(store))
 }
 
-/// A fault in the settings of the store. Its message names the key, but never a credential.
+/// An error in the settings of the store. Its message names the key, but never a credential.
 #[derive(Clone, Debug, thiserror::Error)]
 #[error("{0}")]
 pub struct OpenError(String);

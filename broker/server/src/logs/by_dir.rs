@@ -37,7 +37,11 @@ impl ByDir {
     pub(super) fn take_changed(&self, log_dir: LogDirId) -> Vec<Arc<HostedPartition>> {
         let changed = std::mem::take(&mut *self.changed[log_dir.index()].lock());
         // One that has moved away is in the list of its new dir too.
-        changed.iter().filter_map(Weak::upgrade).filter(|it| it.log_dir() == log_dir).collect()
+        changed
+            .iter()
+            .filter_map(Weak::upgrade)
+            .filter(|hosted| hosted.log_dir() == log_dir)
+            .collect()
     }
 }
 
@@ -55,16 +59,16 @@ mod tests {
     fn a_checkpoint_visits_only_the_partitions_whose_offsets_have_changed() {
         let dir = TempDir::new().expect("a directory");
         let hosted = hosted(&dir);
-        let visits = || {
+        let take_changed = || {
             let changed = hosted.by_dir.take_changed(LogDirId(0));
             for one in &changed {
                 one.lock().expect("in service").take_checkpoint();
             }
             changed.len()
         };
-        assert_eq!([visits(), visits()], [1, 0], "a new partition is visited once");
+        assert_eq!([take_changed(), take_changed()], [1, 0], "a new partition is visited once");
         hosted.lock().expect("in service").advance_and_wake();
-        assert_eq!(visits(), 0);
+        assert_eq!(take_changed(), 0);
         for _ in 0..3 {
             let mut batch = BatchBuilder::new(BatchOptions::default());
             batch.append(TimestampMs(0), None, Some(b"x"), &[]);
@@ -73,7 +77,7 @@ mod tests {
             let mut partition = hosted.lock().expect("in service");
             partition.append(batches, TimestampMs(0), origin).expect("it is written");
         }
-        assert_eq!([visits(), visits()], [1, 0]);
+        assert_eq!([take_changed(), take_changed()], [1, 0]);
 
         assert_eq!(*hosted.by_dir.counts(), [1]);
         hosted.retire();

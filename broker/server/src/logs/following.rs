@@ -153,7 +153,8 @@ impl Following {
 
     /// Records that a partition has synced more records than it has reported to its leader.
     pub(crate) fn has_synced(&self, leader: NodeId, hosted: &HostedPartition) {
-        if let Some(source) = self.source_of(hosted.key()).filter(|it| it.leader == leader) {
+        if let Some(source) = self.source_of(hosted.key()).filter(|source| source.leader == leader)
+        {
             source.report(hosted.key());
         }
     }

@@ -156,11 +156,11 @@ impl Partitions {
     /// needed before that.
     pub(crate) fn start(self: &Arc<Self>, tasks: &Tasks, stored: &StoredBytes) {
         for log_dir in self.dirs.ids() {
-            tasks.spawn_restartable("the maintenance of a log dir", self, move |it| {
-                maintenance::run(it, log_dir)
+            tasks.spawn_restartable("the maintenance of a log dir", self, move |partitions| {
+                maintenance::run(partitions, log_dir)
             });
-            tasks.spawn_restartable("the probe of a disk", self, move |it| {
-                dirs::probe::run(it, log_dir)
+            tasks.spawn_restartable("the probe of a disk", self, move |partitions| {
+                dirs::probe::run(partitions, log_dir)
             });
         }
         tasks.spawn_restartable("the lazy syncs", &self.flush_queue, FlushQueue::run_lazy_syncs);

@@ -61,7 +61,9 @@ impl ProducerReservations {
     ) -> bool {
         let owner = self.owner(stored, tenant);
         let has_headroom = stored.admits_new(owner.reservation.memory_pool(), PRODUCER_BYTES);
-        let earlier = owner.refusal.filter(|it| it.producer == producer && it.sequence < sequence);
+        let earlier = owner
+            .refusal
+            .filter(|refusal| refusal.producer == producer && refusal.sequence < sequence);
         let may_overtake = |refusal: &Refusal| {
             earlier.is_some() || (sequence.get() > 0 && now.since(refusal.at) < IN_FLIGHT_MAX)
         };
@@ -152,8 +154,9 @@ impl ProducerReservations {
     }
 
     fn owner(&mut self, stored: &StoredState, tenant: &Tenant) -> &mut Owner {
-        let found =
-            self.owners.binary_search_by(|it| it.reservation.memory_pool().tenant().cmp(tenant));
+        let found = self
+            .owners
+            .binary_search_by(|owner| owner.reservation.memory_pool().tenant().cmp(tenant));
         let index = found.unwrap_or_else(|index| {
             let reservation =
                 StoredReservation::new(&stored.memory_pool(tenant), CATEGORY, size_of::<Owner>());

@@ -99,7 +99,7 @@ pub(crate) fn check(
 ) -> Result<(), ErrorCode> {
     let topics = partitions.registry.topics();
     let is_compacted =
-        topics.by_id(hosted.topic_id).is_none_or(|it| it.config().cleanup_policy.compact);
+        topics.by_id(hosted.topic_id).is_none_or(|topic| topic.config().cleanup_policy.compact);
     let passes =
         bytes.is_empty() || partitions.read_checks.verify(hosted, (from, bytes), is_compacted);
     if passes || !has_source(partitions, hosted) {
@@ -202,7 +202,7 @@ pub(crate) async fn try_read(
     };
     let (plan, search, in_store) = match hosted.lock_briefly()?.fetch(&fetch) {
         Err(ErrorCode::OffsetOutOfRange) => (None, None, None),
-        fetched => fetched.map(|it| (it.plan, it.aborted, it.remote))?,
+        fetched => fetched.map(|fetched| (fetched.plan, fetched.aborted, fetched.remote))?,
     };
     if let Some(plan) = in_store {
         return remote(partitions, tenant, hosted, &plan);

@@ -106,7 +106,8 @@ impl Topics {
 
     /// Returns whether it has this very partition, and not another one with the same id.
     pub(super) fn contains(&self, hosted: &Arc<HostedPartition>) -> bool {
-        let known = self.by_id(hosted.topic_id).and_then(|it| it.partition(hosted.id.partition));
+        let known =
+            self.by_id(hosted.topic_id).and_then(|topic| topic.partition(hosted.id.partition));
         known.is_some_and(|known| Arc::ptr_eq(known, hosted))
     }
 }
@@ -147,7 +148,8 @@ impl Registry {
         is_current: impl Fn(&HostedPartition) -> bool,
         overridden: impl Fn(&TopicName) -> Option<Arc<TopicConfig>>,
     ) {
-        let (current, outdated): (Vec<_>, Vec<_>) = opened.iter().partition(|it| is_current(it));
+        let (current, outdated): (Vec<_>, Vec<_>) =
+            opened.iter().partition(|hosted| is_current(hosted));
         let config = |name: &TopicName| self.cell(overridden(name));
         self.change(|topics| {
             for topic in topics.extended(&current, config) {
@@ -269,7 +271,8 @@ mod tests {
         registry.add(&[hosted(&dir)], |_| true, |_| None);
         let keeping =
             |retention_ms| Arc::new(TopicConfig { retention_ms, ..TopicConfig::default() });
-        let retention = || registry.topics().by_name("brief").map(|it| it.config().retention_ms);
+        let retention =
+            || registry.topics().by_name("brief").map(|topic| topic.config().retention_ms);
 
         let snapshot = registry.topics.load_full();
         registry.swap_defaults(keeping(1));
@@ -294,7 +297,7 @@ mod tests {
                 let live = hosted_as(&dir, "live", (new, PartitionIndex(0)));
                 let late = [hosted_as(&dir, name, (topic_id, PartitionIndex(1)))];
                 let add = |opened: &[Arc<HostedPartition>]| {
-                    registry.add(opened, |it| it.id == live.id, |_| None)
+                    registry.add(opened, |hosted| hosted.id == live.id, |_| None)
                 };
                 if is_one_batch {
                     add(&[Arc::clone(&late[0]), Arc::clone(&live)]);
@@ -302,7 +305,7 @@ mod tests {
                     add(std::slice::from_ref(&live));
                     add(&late);
                 }
-                let holder = |name: &str| registry.topics().by_name(name).map(|it| it.id);
+                let holder = |name: &str| registry.topics().by_name(name).map(|topic| topic.id);
                 assert_eq!(holder("live"), Some(new));
                 registry.remove(&late);
                 assert_eq!([holder("live"), holder("former")], [Some(new), None]);
@@ -319,7 +322,7 @@ mod tests {
         let overridden = Arc::new(TopicConfig { retention_ms: 1, ..TopicConfig::default() });
         let second = hosted_as(&dir, "brief", (TopicId::ZERO, PartitionIndex(1)));
         registry.add(&[second], |_| true, |_| Some(Arc::clone(&overridden)));
-        let retention = registry.topics().by_name("brief").map(|it| it.config().retention_ms);
+        let retention = registry.topics().by_name("brief").map(|topic| topic.config().retention_ms);
         assert_eq!(retention, Some(TopicConfig::default().retention_ms));
     }
 }

@@ -64,8 +64,9 @@ impl Search<'_> {
             Ok(found) => return found,
             Err(_) => None,
         };
-        let (search, offsets) =
-            self.as_leader(|it| (it.log().offset_for_timestamp(time), it.offsets()))?;
+        let (search, offsets) = self.as_leader(|partition| {
+            (partition.log().offset_for_timestamp(time), partition.offsets())
+        })?;
         let found = self.in_segments(search).await?;
         if found.map_or(offsets.end, |found| found.offset) > offsets.local_start {
             return Ok(found);
@@ -102,10 +103,11 @@ impl Search<'_> {
         if let Some(found) = self.first_in_whole_log(TimestampMs(i64::MAX)).await? {
             return Ok(Some(found));
         }
-        let (local, bound) =
-            self.as_leader(|it| (it.log().max_timestamp_offset(), it.max_remote_timestamp()))?;
+        let (local, bound) = self.as_leader(|partition| {
+            (partition.log().max_timestamp_offset(), partition.max_remote_timestamp())
+        })?;
         let mut best = self.in_segments(local).await?;
-        let mut low = best.map_or(0, |it| it.timestamp.get());
+        let mut low = best.map_or(0, |found| found.timestamp.get());
         let mut high = bound.map_or(-1, TimestampMs::get);
         // The first guess is right unless that record was deleted, or its remote segment has no
         // timestamps. Then the range is halved.

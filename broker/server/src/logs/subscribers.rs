@@ -116,7 +116,7 @@ impl State {
 
     fn pop(&mut self, interest: Interest) -> Option<(usize, Arc<ReadyList>)> {
         let first = self.lists.range(SubscriptionKey { interest, list: 0, slot: 0 }..).next();
-        let key = first.map(|(key, _)| *key).filter(|it| it.interest == interest)?;
+        let key = first.map(|(key, _)| *key).filter(|key| key.interest == interest)?;
         Some((key.slot as usize, self.lists.remove(&key)?))
     }
 }

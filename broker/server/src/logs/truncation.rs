@@ -23,16 +23,16 @@ impl Partitions {
     where
         F: FnOnce(&mut Partition, Lower<'_>) -> Result<Offset, TruncationError> + Send + 'static,
     {
-        let held = Arc::clone(hosted);
+        let replica = Arc::clone(hosted);
         let work = move |partitions: &Arc<Self>| -> Result<Offset, TruncationError> {
             // Must be taken before the partition's lock, in the same order as when checkpoints are
             // written.
-            let guard = partitions.dirs.lock_checkpoints_of(&held);
-            let lower = |end| guard.lower(&held.id, end);
-            let mut partition = held.lock().map_err(TruncationError::NotFollowing)?;
+            let guard = partitions.dirs.lock_checkpoints_of(&replica);
+            let lower = |end| guard.lower(&replica.id, end);
+            let mut partition = replica.lock().map_err(TruncationError::NotFollowing)?;
             let truncated = truncate(&mut partition, &lower);
             // A linked leader that starts over has a new log start.
-            partitions.propose_update(&held, &partition);
+            partitions.propose_update(&replica, &partition);
             truncated
         };
         let truncated = self.blocking(work).await.map_err(|error| error.to_string())?;

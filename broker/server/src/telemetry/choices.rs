@@ -49,7 +49,7 @@ choices! {
         /// broker was close to its connection limit.
         NoRequest = "no_request",
         /// It made no progress for `connection.stall.timeout.ms`, while connection slots were
-        /// scarce or its tenant had no room.
+        /// scarce or its tenant had no headroom.
         Stalled = "stalled",
         /// The data was not valid in Kafka's protocol, or larger than `socket.request.max.bytes`.
         Malformed = "malformed",

@@ -113,8 +113,12 @@ impl Metrics {
     /// Lists the queues with failures first, and then the busiest ones.
     fn write_queues(&self, listed_max: usize, page: &mut Page) {
         let mut all = self.queues.all();
-        all.sort_by_cached_key(|(_, it)| {
-            Reverse((it.dead_letter_failures.get(), it.abandoned.total(), it.delivered.get()))
+        all.sort_by_cached_key(|(_, queue)| {
+            Reverse((
+                queue.dead_letter_failures.get(),
+                queue.abandoned.total(),
+                queue.delivered.get(),
+            ))
         });
         for (name, metrics) in all.iter().take(listed_max) {
             if let Some((topic, group)) = name.split_once(':') {

@@ -1,6 +1,6 @@
 //! The sums of the topics that a page does not list.
 //!
-//! A counter must neither fall nor jump when a topic enters or leaves the list. So the sum has
+//! A counter must neither fall nor jump when a topic enters or leaves the list. So the sum includes
 //! everything that was counted while its topic was not listed.
 
 use std::collections::BTreeMap;

@@ -10,7 +10,7 @@ counted! {
     /// The counters of a share group in a topic, for the partitions that this broker leads.
     QueueMetrics, &["group", "topic"];
 
-    /// Records that were delivered to members of share groups, including repetitions.
+    /// Records that were delivered to members of share groups, including redeliveries.
     delivered: Counter = "sapwood_share_delivered_records_total";
     /// Records that members of share groups have acknowledged, by type.
     acknowledged: ByChoice<Acknowledgement, Counter> = "sapwood_share_acknowledged_records_total";
@@ -21,8 +21,8 @@ counted! {
     abandoned: ByChoice<AbandonReason, Counter> = "sapwood_share_abandoned_records_total";
     /// Records that were written to a dead letter topic.
     dead_letters: Counter = "sapwood_share_dead_letters_total";
-    /// Dead letters that were written without the key, the value and the headers of their record,
-    /// although their group copies records.
+    /// Dead-letter records that were written without the key, the value and the headers of the
+    /// original, although their group copies records.
     dead_letters_without_content: Counter = "sapwood_share_dead_letters_without_content_total";
     /// Failed attempts to write to a dead letter topic.
     dead_letter_failures: Counter = "sapwood_share_dead_letter_failures_total";
@@ -36,7 +36,8 @@ counted! {
 observed! {
     /// The sessions that members of share groups have with this broker.
     SHARE_SESSIONS: Gauge [] = "sapwood_share_sessions", jmx("kafka_server_sharesessioncache_sharesessionscount");
-    /// Records that members of a share group hold, in the partitions that this broker leads.
+    /// Records that members of a share group have acquired, in the partitions that this broker
+    /// leads.
     SHARE_HELD: Gauge ["group", "topic"] = "sapwood_share_acquired_records";
     /// Records that wait for the end of a retry backoff or a delivery delay.
     SHARE_WAITING: Gauge ["group", "topic"] = "sapwood_share_waiting_records";

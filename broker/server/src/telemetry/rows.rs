@@ -112,7 +112,7 @@ counted! {
     /// Idle producer ids that partitions have forgotten before `producer.id.expiration.ms`, because
     /// their tenant was short of memory.
     producers_evicted: Counter = "sapwood_producer_ids_evicted_total";
-    /// The number of times that a connection was paused because its tenant had no room within
+    /// The number of times that a connection was paused because its tenant had no headroom within
     /// `client.memory.max.bytes`.
     reads_paused: Counter = "sapwood_network_reads_paused_total";
     /// Produce requests that are waiting for replicas or for the disk.
@@ -127,10 +127,10 @@ counted! {
     /// Small appends that needed a sync of their own, usually because the journal was full or the
     /// limit of open files was too low.
     journal_misses: Counter = "sapwood_journal_misses_total";
-    /// The number of times that a fetch has looked at a partition. A fetch session does not look at
+    /// The number of times that a fetch has checked a partition for records. A fetch session skips
     /// idle partitions.
     fetch_partition_checks: ShardedCounter = "sapwood_fetch_partition_checks_total";
-    /// Attempts to read from the object store that found their piece or index in the cache.
+    /// Attempts to read from the object store that found their chunk or index in the cache.
     remote_cache_hits: Counter = "sapwood_remote_cache_hits_total";
     /// Attempts to read from the object store that had to wait for a load, or found that it had
     /// failed.
@@ -154,15 +154,15 @@ counted! {
     /// was under pressure.
     records_deleted_early: Counter = "sapwood_records_deleted_early_total";
     /// Deleted topics that this broker has purged before `topic.delete.delay.ms`, because live
-    /// topics needed their room.
+    /// topics needed their space.
     topics_purged_early: Counter = "sapwood_topics_purged_early_total";
     /// Segments deleted by retention.
     segments_deleted: Counter = "sapwood_segments_deleted_total";
-    /// Visits to partitions by periodic tasks, such as retention and the cleaner. They skip idle
-    /// partitions.
+    /// The number of times that a maintenance task, such as retention or the cleaner, has checked a
+    /// partition. These tasks skip idle partitions.
     maintenance_partition_checks: Counter = "sapwood_maintenance_partition_checks_total";
-    /// Segments that were found damaged on disk. A segment counts again in each round of
-    /// verification until it is repaired.
+    /// Segments that were found damaged on disk. A segment counts again in each pass of the
+    /// scrubber until it is repaired.
     damaged_segments: Counter = "sapwood_damaged_segments_total";
     /// Damaged segments that were restored from another replica.
     repaired_segments: Counter = "sapwood_repaired_segments_total";
@@ -184,7 +184,7 @@ counted! {
     remote_delete_requests: Counter = "sapwood_remote_delete_requests_total", jmx("kafka_server_brokertopicmetrics_remotedeleterequests_total");
     /// Requests that failed to delete an object.
     remote_delete_errors: Counter = "sapwood_remote_delete_errors_total", jmx("kafka_server_brokertopicmetrics_remotedeleteerrors_total");
-    /// Listings of the object store. Each takes one request per thousand objects.
+    /// Listings of the object store. Each needs one request per thousand objects.
     remote_list_requests: Counter = "sapwood_remote_list_requests_total";
     /// Listings of the object store that failed.
     remote_list_errors: Counter = "sapwood_remote_list_errors_total";
@@ -331,7 +331,8 @@ observed! {
     PREFERRED_IMBALANCE: Gauge [] = "sapwood_cluster_preferred_replica_imbalance", jmx("kafka_controller_kafkacontroller_preferredreplicaimbalancecount");
     /// Brokers that are registered and not fenced.
     BROKERS: Gauge [] = "sapwood_cluster_brokers", jmx("kafka_controller_kafkacontroller_activebrokercount"), exporter("kafka_brokers");
-    /// Brokers that are fenced: they are down, starting, or cut off from the active controller.
+    /// Brokers that are fenced: they are down, starting, or disconnected from the active
+    /// controller.
     FENCED_BROKERS: Gauge [] = "sapwood_cluster_fenced_brokers", jmx("kafka_controller_kafkacontroller_fencedbrokercount");
     /// A registered broker, with its address as a label; always 1.
     BROKER_INFO: Gauge ["id", "address"] = "sapwood_cluster_broker_info", exporter("kafka_broker_info");
@@ -411,7 +412,7 @@ observed! {
     QUOTA_LIMIT: Gauge ["quota", "user", "client_id", "address", "topic"] = "sapwood_quota_limit";
     /// The use of a quota, in the same unit. A rate covers the last 10 to 15 seconds.
     QUOTA_USED: Gauge ["quota", "user", "client_id", "address", "topic"] = "sapwood_quota_used";
-    /// The time for which a quota has held its clients back.
+    /// The time for which a quota has throttled its clients.
     QUOTA_THROTTLED: Counter ["quota", "user", "client_id", "address", "topic"] = "sapwood_quota_throttled_seconds_total";
     /// 1 if the file system of a log directory is fuller than `log.dir.usage.max.percent` allows.
     DIR_PRESSURE: Gauge ["directory"] = "sapwood_log_dir_under_pressure";

@@ -1,4 +1,4 @@
-//! Counters that report when they move, so that the sampling of traffic visits no idle topic.
+//! Counters that report when they change, so that the sampling of traffic skips idle topics.
 
 use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, Ordering};

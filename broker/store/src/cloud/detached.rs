@@ -23,7 +23,7 @@ const THREADS_MAX: usize = 4;
 pub(crate) struct Detached {
     store: Arc<dyn Store>,
     handle: Handle,
-    /// Only the drop takes it.
+    /// `None` only while the store is dropped.
     runtime: Option<Runtime>,
 }
 

@@ -79,7 +79,7 @@ fn reason(error: &object_store::Error) -> String {
 }
 
 fn is_temporary(status: StatusCode, code: &str) -> bool {
-    let is_passing = matches!(
+    let is_transient = matches!(
         status,
         StatusCode::REQUEST_TIMEOUT | StatusCode::CONFLICT | StatusCode::TOO_MANY_REQUESTS
     );
@@ -88,7 +88,7 @@ fn is_temporary(status: StatusCode, code: &str) -> bool {
         code,
         "RequestTimeout" | "BadDigest" | "Md5Mismatch" | "XAmzContentSHA256Mismatch"
     );
-    is_passing || is_in_transit || status.is_server_error()
+    is_transient || is_in_transit || status.is_server_error()
 }
 
 fn remedy(provider: Provider, operation: Operation, status: StatusCode, code: &str) -> String {

@@ -56,7 +56,7 @@ impl Cloud {
         let options = self.service.put_options(&payload).await;
         let options = options.map_err(|error| self.diagnose(Operation::Put, &error))?;
         let bytes = payload.content_length() as u64;
-        let written = within(bytes, self.service.objects().put_opts(&path, payload, options));
+        let written = with_timeout(bytes, self.service.objects().put_opts(&path, payload, options));
         written.await?.map(drop).map_err(|error| self.diagnose(Operation::Put, &error))
     }
 
@@ -66,7 +66,7 @@ impl Cloud {
             return Ok(Bytes::new());
         }
         let bytes = range.end - range.start;
-        let read = within(bytes, self.service.objects().get_range(&path, range)).await?;
+        let read = with_timeout(bytes, self.service.objects().get_range(&path, range)).await?;
         read.or_else(|error| match diagnosis::status(&error) {
             // The object ends before the range.
             Some(StatusCode::RANGE_NOT_SATISFIABLE) => Ok(Bytes::new()),
@@ -82,7 +82,8 @@ impl Cloud {
             Cursor::Token(token) => options.page_token = Some(token.clone()),
         }
         let prefix = format!("{path}/");
-        let listed = within(0, self.service.pages().list_paginated(Some(&prefix), options)).await?;
+        let listed =
+            with_timeout(0, self.service.pages().list_paginated(Some(&prefix), options)).await?;
         let listed = listed.map_err(|error| self.diagnose(Operation::List, &error))?;
         let mut objects = Vec::new();
         for entry in listed.result.objects {
@@ -97,7 +98,7 @@ impl Cloud {
     }
 
     async fn remove(&self, path: Path) -> Result<(), Failure> {
-        let deleted = within(0, self.service.objects().delete(&path)).await?;
+        let deleted = with_timeout(0, self.service.objects().delete(&path)).await?;
         match deleted.map_err(|error| self.diagnose(Operation::Delete, &error)) {
             Err(failure) if failure.kind == StoreErrorKind::NotFound => Ok(()),
             outcome => outcome,
@@ -113,8 +114,9 @@ impl Cloud {
     ) -> Result<T, StoreError> {
         let failed = |failure: Failure| failure.into_error(operation, &self.url.text, key);
         let path = self.path_of(key).map_err(failed)?;
-        // The library keeps the credentials. Asking first tells their errors from the bucket's.
-        let found = within(0, self.service.find_credentials()).await.map_err(failed)?;
+        // The library caches the credentials. Fetching them first distinguishes their errors from
+        // the bucket's.
+        let found = with_timeout(0, self.service.find_credentials()).await.map_err(failed)?;
         found.map_err(|error| failed(diagnosis::of_credentials(self.url.provider, &error)))?;
         request(path).await.map_err(failed)
     }
@@ -171,7 +173,7 @@ impl fmt::Debug for Cloud {
 }
 
 /// Waits for a request that transfers up to this many bytes, and cancels it if it takes too long.
-async fn within<T>(bytes: u64, request: impl Future<Output = T>) -> Result<T, Failure> {
+async fn with_timeout<T>(bytes: u64, request: impl Future<Output = T>) -> Result<T, Failure> {
     let limit = (TIMEOUT_MIN + Duration::from_secs(bytes / BYTES_PER_SECOND_MIN)).min(TIMEOUT_MAX);
     tokio::time::timeout(limit, request).await.map_err(|_| {
         Failure::unavailable(format!(

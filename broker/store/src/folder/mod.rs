@@ -19,7 +19,7 @@ use self::threads::Threads;
 use self::tree::Tree;
 use crate::failure::{Failure, Operation};
 
-/// The maximum number of threads that a hung mount can hold.
+/// The maximum number of threads that a hung mount can block.
 const THREADS_MAX: usize = 16;
 
 /// The time limit for an operation, including its wait for a thread.
@@ -78,7 +78,7 @@ impl Store for Folder {
             }
             check_mounted(tree, key)?;
             tree.write(key, &parts)?;
-            // The mount may have gone in between.
+            // The folder may have been unmounted in between.
             check_mounted(tree, key)
         })
     }
@@ -139,8 +139,8 @@ impl fmt::Display for Folder {
 
 /// Refuses all keys except those of backups, unless the folder already has a backup.
 ///
-/// A folder that is not mounted looks empty. It must not take records, which the mount would hide,
-/// nor report any as missing.
+/// A folder that is not mounted looks empty. It must not accept records, which the mount would
+/// hide, nor report any as missing.
 fn check_mounted(tree: &Tree, key: &str) -> Result<(), Failure> {
     if key.starts_with(BACKUPS_PREFIX) { Ok(()) } else { require_backup(tree) }
 }

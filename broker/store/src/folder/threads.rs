@@ -19,7 +19,8 @@ impl Threads {
         Self { free: Arc::new(Semaphore::new(count)), timeout }
     }
 
-    /// Runs `work` once a thread is free. It counts until it returns, even if nobody waits for it.
+    /// Runs `work` once a thread is free. It occupies that thread until it returns, even after a
+    /// timeout.
     pub(super) async fn run<T: Send + 'static>(
         &self,
         work: impl FnOnce() -> Result<T, Failure> + Send + 'static,

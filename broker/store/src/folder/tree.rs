@@ -48,6 +48,7 @@ impl Tree {
     pub(super) fn write(&self, key: &str, parts: &[Bytes]) -> io::Result<()> {
         let path = self.path_of(key)?;
         let existing = self.root.ancestors().find(|dir| dir.exists()).unwrap_or(&self.root);
+        // Write, sync, rename: a reader sees either the whole object or none.
         let temporary = path.with_file_name(format!("{TEMPORARY_PREFIX}{}", Uuid::new_v4()));
         let written =
             self.write_file(&temporary, parts).and_then(|()| fs::rename(&temporary, &path));
@@ -57,7 +58,10 @@ impl Tree {
             return written;
         }
         // Another write may have created any of these directories, and not yet have synced it.
-        path.ancestors().skip(1).take_while(|dir| dir.starts_with(existing)).try_for_each(sync_dir)
+        for dir in path.ancestors().skip(1).take_while(|dir| dir.starts_with(existing)) {
+            sync_dir(dir)?;
+        }
+        Ok(())
     }
 
     /// Reads the part of the range that the object has, or returns `None` if it does not exist.
@@ -126,7 +130,7 @@ impl Tree {
             let Ok(name) = entry.file_name().into_string() else { continue };
             if name.starts_with(TEMPORARY_PREFIX)
                 && !self.is_read_only
-                && entry.metadata().is_ok_and(|it| is_stale(&it))
+                && entry.metadata().is_ok_and(|metadata| is_stale(&metadata))
             {
                 // The listing is right even if the file stays.
                 let _ = self.remove_file(&entry.path());
@@ -148,9 +152,11 @@ impl Tree {
 
     /// Removes a file durably, and then the directories below the root that have become empty.
     fn remove_file(&self, path: &Path) -> io::Result<()> {
+        assert!(path.starts_with(&self.root), "only files below the root are removed");
         if_present(fs::remove_file(path))?;
         if_present(path.parent().map_or(Ok(()), sync_dir))?;
         for dir in path.ancestors().skip(1).take_while(|dir| *dir != self.root) {
+            // This fails for the first directory that is not empty.
             if if_present(fs::remove_dir(dir)).is_err() {
                 break;
             }
@@ -193,10 +199,14 @@ impl Tree {
             self.has_root.store(true, Ordering::Relaxed);
         }
         let below_root = Vec::from_iter(dir.ancestors().take_while(|dir| *dir != self.root));
-        below_root.into_iter().rev().try_for_each(|dir| match fs::create_dir(dir) {
-            Err(error) if error.kind() == ErrorKind::AlreadyExists => Ok(()),
-            outcome => outcome,
-        })
+        for dir in below_root.into_iter().rev() {
+            if let Err(error) = fs::create_dir(dir)
+                && error.kind() != ErrorKind::AlreadyExists
+            {
+                return Err(error);
+            }
+        }
+        Ok(())
     }
 
     /// Returns the path of a key, which is always below the root.

@@ -238,7 +238,7 @@ pub(super) const MUTATIONS: &[Mutation] = &[
         description: "a truncation does not lower the recovery point",
         by: By::Cluster,
         file: "broker/server/src/logs/truncation.rs",
-        place: "let lower = |end| «guard.lower(&held.id, end)»;",
+        place: "let lower = |end| «guard.lower(&replica.id, end)»;",
         wrong: "Ok(())",
     },
     Mutation {

@@ -82,7 +82,9 @@ impl ScrubPass {
     pub(super) async fn throttle(&mut self, bytes: u64) {
         if self.measured_at.elapsed() >= MEASURE_INTERVAL {
             let log_dir = self.log_dir;
-            let measure = move |it: &Arc<Partitions>| bytes_of(&it.registry.partitions_in(log_dir));
+            let measure = move |partitions: &Arc<Partitions>| {
+                bytes_of(&partitions.registry.partitions_in(log_dir))
+            };
             self.bytes = self.partitions.blocking(measure).await.unwrap_or(self.bytes);
             self.measured_at = Instant::now();
         }

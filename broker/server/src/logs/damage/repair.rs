@@ -96,10 +96,10 @@ async fn repair_from(
             }
         }
     }
-    let held = Arc::clone(hosted);
+    let hosted = Arc::clone(hosted);
     let finish = move |partitions: &Arc<Partitions>| {
         let swap = rewrite.finish().map_err(SegmentRepairError::from)?;
-        swap_in(partitions, &held, &swap, truncations)
+        swap_in(partitions, &hosted, &swap, truncations)
     };
     partitions.blocking(finish).await??;
     Ok(source.id)

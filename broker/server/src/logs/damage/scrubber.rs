@@ -5,7 +5,7 @@
 //! corrupt one by one, unnoticed until the last one is needed.
 //!
 //! A sealed segment with a bad batch is replaced with a copy from another replica. After any other
-//! damage, the replica is [unverified](UnverifiedReason): it gives up its role, and copies its log
+//! damage, the replica is [unverified](UnverifiedReason): it stops serving, and copies its log
 //! again from that segment on.
 
 use std::ops::Range;
@@ -61,7 +61,9 @@ enum Diagnosis {
 pub(in crate::logs) fn start(partitions: &Arc<Partitions>, tasks: &Tasks) {
     let scrubber = Scrubber { partitions: Arc::clone(partitions) };
     for log_dir in partitions.dirs.ids() {
-        tasks.spawn_restartable("the scrubber", &scrubber, move |it| scrub_regularly(it, log_dir));
+        tasks.spawn_restartable("the scrubber", &scrubber, move |scrubber| {
+            scrub_regularly(scrubber, log_dir)
+        });
     }
     tasks.spawn_restartable("the inspection of suspicious reads", &scrubber, scrub_suspects);
 }

@@ -96,7 +96,7 @@ impl Checkpoints {
 #[derive(Debug)]
 pub(crate) struct CheckpointGuard<'a> {
     dir: &'a LogDir,
-    _held: MutexGuard<'a, ()>,
+    _write_guard: MutexGuard<'a, ()>,
 }
 
 impl CheckpointGuard<'_> {
@@ -190,7 +190,7 @@ impl CheckpointGuard<'_> {
 impl LogDir {
     /// Acquires the lock needed to read the offsets of its logs and write them to its checkpoints.
     pub(crate) fn lock_checkpoints(&self) -> CheckpointGuard<'_> {
-        CheckpointGuard { dir: self, _held: self.checkpoints.write_lock.lock() }
+        CheckpointGuard { dir: self, _write_guard: self.checkpoints.write_lock.lock() }
     }
 
     /// Requests an early write of the checkpoints, because a leader is waiting for a log start

@@ -313,7 +313,7 @@ impl LogDirs {
         Ok((id, self.open_log(&self[id], config, opening, partition)?))
     }
 
-    /// Returns the dir that has a directory for this partition.
+    /// Returns the log dir that has a directory for this partition.
     fn dir_containing(&self, partition: &TopicPartition) -> Option<LogDirId> {
         let is_there = |dir: &dir::LogDir| dir.disk().list(&dir.partition_path(partition)).is_ok();
         self.iter().find(|dir| is_there(&dir.store)).map(LogDir::id)
@@ -332,8 +332,8 @@ impl LogDirs {
         let origin = others.find(|other| other.journal.has_entries_for(dir.disk(), &path));
         let journal = (origin.map_or(journal, |origin| &origin.journal), LogId(self.random.seed()));
         let (log, recovery) = Log::open_journaled(&self.files, &path, config, opening, journal)?;
-        if let Some(cut) = &recovery.truncated {
-            tracing::warn!(%partition, ?cut, end = log.end_offset().get(), "truncated a log that was not closed cleanly");
+        if let Some(truncation) = &recovery.truncated {
+            tracing::warn!(%partition, ?truncation, end = log.end_offset().get(), "truncated a log that was not closed cleanly");
         }
         if let Some(Lost { from, up_to }) = recovery.lost {
             tracing::error!(

@@ -45,13 +45,15 @@ impl Partitions {
             self.moves.prefer(id, target);
             return Err(ErrorCode::ReplicaNotAvailable);
         };
-        let _held = loop {
-            let held = self.moves.change_lock.lock();
-            let Some(earlier) = self.moves.pending.lock().get(id).cloned() else { break held };
+        let _change_guard = loop {
+            let change_guard = self.moves.change_lock.lock();
+            let Some(earlier) = self.moves.pending.lock().get(id).cloned() else {
+                break change_guard;
+            };
             if earlier.target == target && Arc::ptr_eq(&earlier.hosted, &hosted) {
                 return Ok(());
             }
-            drop(held);
+            drop(change_guard);
             self.cancel_move(&earlier);
         };
         if hosted.log_dir() == target {
@@ -116,12 +118,12 @@ impl Partitions {
     pub(crate) fn cancel_move(&self, pending: &PendingMove) {
         let id = &pending.hosted.id;
         let dir = &self.dirs[pending.target].store;
-        let held = self.moves.change_lock.lock();
+        let change_guard = self.moves.change_lock.lock();
         if !self.moves.is_pending(pending) {
             return;
         }
         self.moves.pending.lock().shift_remove(id);
-        drop(held);
+        drop(change_guard);
         let retired = pending.folders.abandon(dir, RetireReason::Delete);
         if let Err(error) = retired.and_then(|folder| dir.remove(&folder)) {
             warn!(partition = %id, log_dir = %dir.path().display(), %error, "cannot remove the copy of a cancelled move");

@@ -105,8 +105,9 @@ fn rate(partitions: &Partitions) -> Option<u64> {
 /// Cancels a move after an error.
 fn abort(partitions: &Partitions, pending: &PendingMove, error: &io::Error) {
     let hosted = &pending.hosted;
-    let has_failed =
-        hosted.lock_blocking().map(|held| held.is_in_service() && held.log().is_failed());
+    let has_failed = hosted
+        .lock_blocking()
+        .map(|partition| partition.is_in_service() && partition.log().is_failed());
     if has_failed == Ok(true) {
         partitions.fail_log_dir(hosted.log_dir(), "sync", error);
     }

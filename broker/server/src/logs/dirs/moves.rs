@@ -52,7 +52,7 @@ pub(crate) struct Progress {
 pub(crate) struct MoveGuard<'a> {
     moves: &'a Moves,
     pending: &'a PendingMove,
-    _held: MutexGuard<'a, ()>,
+    _change_guard: MutexGuard<'a, ()>,
 }
 
 impl Moves {
@@ -76,11 +76,15 @@ impl Moves {
         self.pending.lock().get(&pending.hosted.id).is_some_and(|one| std::ptr::eq(&**one, pending))
     }
 
-    /// Prepares to end a move. Returns `None` if it was cancelled, or if another move is just
-    /// beginning or ending.
+    /// Locks a move in order to end it. Returns `None` if it was cancelled, or if another move is
+    /// just beginning or ending.
     pub(crate) fn try_lock<'a>(&'a self, pending: &'a PendingMove) -> Option<MoveGuard<'a>> {
-        let held = self.change_lock.try_lock()?;
-        self.is_pending(pending).then_some(MoveGuard { moves: self, pending, _held: held })
+        let change_guard = self.change_lock.try_lock()?;
+        self.is_pending(pending).then_some(MoveGuard {
+            moves: self,
+            pending,
+            _change_guard: change_guard,
+        })
     }
 
     /// Remembers the log dir for a replica that does not exist yet.

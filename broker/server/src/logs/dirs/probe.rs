@@ -34,7 +34,8 @@ pub(in crate::logs) async fn run(partitions: Arc<Partitions>, log_dir: LogDirId)
             // A simulated disk hangs by delaying the workers. Real ones may only be busy.
             let is_simulated = partitions.node.platform.workers.are_simulated();
             let _waiting = is_simulated.then(|| dir.monitor.begin_simulated());
-            if let Ok(Err(error)) = partitions.blocking(move |it| probe(&it.dirs[log_dir])).await
+            if let Ok(Err(error)) =
+                partitions.blocking(move |partitions| probe(&partitions.dirs[log_dir])).await
                 && !is_resource_exhausted(&error)
             {
                 partitions.fail_log_dir(log_dir, "probe", &error);

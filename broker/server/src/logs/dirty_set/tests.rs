@@ -115,6 +115,7 @@ fn a_partition_that_is_gone_leaves_no_entry() {
     drop(fixture);
     let dirty_set = &dirty_sets.by_dir[0];
     assert!(dirty_set.listed.lock().iter().all(BTreeMap::is_empty));
-    let is_empty = |it: &Deadlines| it.by_time.is_empty() && it.by_number.is_empty();
+    let is_empty =
+        |deadlines: &Deadlines| deadlines.by_time.is_empty() && deadlines.by_number.is_empty();
     assert!(dirty_set.deadlines.lock().iter().all(is_empty));
 }

@@ -34,12 +34,13 @@ impl LogSnapshot {
 }
 
 impl Partitions {
-    /// Returns whether the start or the end of any log has moved since the last call. It visits
+    /// Returns whether the start or the end of any log has moved since the last call. It checks
     /// only the partitions on the dirty set. Blocks.
     pub(crate) fn take_changes(&self) -> bool {
         let mut has_moved = false;
         for work_item in self.take_all_work_items(MaintenanceTask::Backup) {
-            let Ok(offsets) = work_item.hosted.lock_briefly().map(|it| it.offsets()) else {
+            let Ok(offsets) = work_item.hosted.lock_briefly().map(|partition| partition.offsets())
+            else {
                 continue;
             };
             let bounds = (offsets.start, offsets.end);
@@ -84,7 +85,7 @@ impl Partitions {
         let key = hosted.key();
         let offsets = partition.offsets();
         let leader_epoch = current_epoch(&image, hosted, &partition)?;
-        let remote = image.remote().log(key).filter(|it| !partition.diverges_from(it));
+        let remote = image.remote().log(key).filter(|log| !partition.diverges_from(log));
         let mut remote = remote.cloned().unwrap_or_default();
         if remote.start < offsets.start {
             remote.apply(&remote.admit(RemoteUpdate::start_at(offsets.start)));
@@ -110,7 +111,7 @@ impl Partitions {
             return None;
         }
         let incremental_start = remote.end().max(offsets.local_start);
-        let excerpt =
+        let tail =
             (incremental_start < end).then(|| partition.log().tail_snapshot(incremental_start));
         let slice_sequence = None;
         let coverage = Coverage::Complete;
@@ -124,7 +125,7 @@ impl Partitions {
                 slice_sequence,
                 coverage,
             },
-            incremental_segment: excerpt.map(|excerpt| (Arc::clone(hosted), excerpt)),
+            incremental_segment: tail.map(|tail| (Arc::clone(hosted), tail)),
             last_stable,
             awaiting_markers: partition.blocked_producers().to_vec(),
         })

@@ -82,7 +82,10 @@ pub(in crate::logs) async fn run(partitions: Arc<Partitions>) {
             queue.added.notified().await;
         }
         let began = Instant::now();
-        let proposals = partitions.blocking(|it| it.collect_proposals()).await.unwrap_or_default();
+        let proposals = partitions
+            .blocking(|partitions| partitions.collect_proposals())
+            .await
+            .unwrap_or_default();
         if proposals.is_empty() && queue.is_empty() {
             continue;
         }

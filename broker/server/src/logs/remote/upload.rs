@@ -102,8 +102,8 @@ impl Uploads {
 pub(super) fn start(partitions: &Arc<Partitions>, remote: &Arc<Remote>, tasks: &Tasks) {
     let uploader = Uploader { partitions: Arc::clone(partitions), remote: Arc::clone(remote) };
     for log_dir in partitions.dirs.ids() {
-        tasks.spawn_restartable("the selection of uploads", &uploader, move |it| {
-            it.examine_regularly(log_dir)
+        tasks.spawn_restartable("the selection of uploads", &uploader, move |uploader| {
+            uploader.examine_regularly(log_dir)
         });
     }
     tasks.spawn_restartable("the uploads", &uploader, transfer::run);

@@ -44,11 +44,12 @@ impl DeletedLogs {
     /// Returns the bytes and the inodes of the log dir as they will be when the obsolete logs are
     /// erased.
     pub(super) fn after_erasure(&self, [bytes, inodes]: [Capacity; 2]) -> [Capacity; 2] {
-        [(bytes, self.obsolete.bytes), (inodes, self.obsolete.inodes)].map(|(it, freed)| Capacity {
-            used: it.used.saturating_sub(freed),
-            free: it.free.saturating_add(freed),
-            ..it
-        })
+        let after_freeing = |capacity: Capacity, freed: u64| Capacity {
+            used: capacity.used.saturating_sub(freed),
+            free: capacity.free.saturating_add(freed),
+            ..capacity
+        };
+        [after_freeing(bytes, self.obsolete.bytes), after_freeing(inodes, self.obsolete.inodes)]
     }
 
     /// Returns the space that a purge of a topic would free.
@@ -62,8 +63,14 @@ impl DeletedLogs {
         image: &'a Image,
         amount: impl Fn(DiskUsage) -> u64,
     ) -> Vec<TrashUsage<'a>> {
-        let all = image.trash().oldest_first().into_iter();
-        all.map(|it| (it, amount(self.of(it.topic.id)))).filter(|(_, held)| *held > 0).collect()
+        let mut usages = Vec::new();
+        for trashed in image.trash().oldest_first() {
+            let used = amount(self.of(trashed.topic.id));
+            if used > 0 {
+                usages.push((trashed, used));
+            }
+        }
+        usages
     }
 }
 
@@ -80,11 +87,11 @@ impl Partitions {
             let Ok(files) = store.disk().list(&path) else { continue };
             let infos =
                 files.iter().filter_map(|file| store.disk().info(&path.join(&file.name)).ok());
-            let bytes = infos.map(|it| it.len).sum();
+            let bytes = infos.map(|info| info.len).sum();
             let written = hosted.retired_bytes().unwrap_or(bytes);
             let usage = DiskUsage { bytes, inodes: files.len() as u64 + 1, written };
-            let is_given_up = image.trash().is_purged(id) || self.has_dropped(&image, id);
-            logs.insert((id, hosted.id.partition), (usage, !is_given_up));
+            let is_dropped = image.trash().is_purged(id) || self.has_dropped(&image, id);
+            logs.insert((id, hosted.id.partition), (usage, !is_dropped));
         }
         // The trash comes second, so that it has the logs that have moved meanwhile.
         for copy in self.dirs.trashed().iter().filter(|copy| copy.log_dir == log_dir) {
@@ -107,13 +114,14 @@ mod tests {
     fn nothing_more_is_purged_while_purged_logs_will_free_enough() {
         let nearly_full = Capacity { used: 39_000, free: 1_000, reserve: 64, percent_max: 85 };
         let usage = DiskUsage { bytes: 400, inodes: 400, written: 400 };
-        let relief =
-            |it: &DeletedLogs| it.after_erasure([nearly_full; 2]).map(|it| it.amount_to_free(400));
+        let to_free = |logs: &DeletedLogs| {
+            logs.after_erasure([nearly_full; 2]).map(|capacity| capacity.amount_to_free(400))
+        };
         let mut deleted_logs = DeletedLogs::default();
         deleted_logs.add(TopicId::ZERO, usage, true);
-        assert_eq!(relief(&deleted_logs), [400; 2]);
+        assert_eq!(to_free(&deleted_logs), [400; 2]);
         deleted_logs.add(TopicId(uuid::Uuid::from_u128(7)), usage, false);
-        assert_eq!(relief(&deleted_logs), [0; 2]);
+        assert_eq!(to_free(&deleted_logs), [0; 2]);
         assert_eq!(deleted_logs.of(TopicId::ZERO), usage);
     }
 }

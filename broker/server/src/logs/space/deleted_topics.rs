@@ -31,7 +31,8 @@ impl Partitions {
         let image = self.image();
         let delay = self.config().topics.topic_delete_delay_ms;
         let sizes = self.trash_usages(&image, |copy| copy.bytes).into_iter();
-        let sizes = BTreeMap::from_iter(sizes.map(|(it, bytes)| (it.topic.id, bytes as i64)));
+        let sizes =
+            BTreeMap::from_iter(sizes.map(|(trashed, bytes)| (trashed.topic.id, bytes as i64)));
         let describe = |trashed: &std::sync::Arc<TrashedTopic>| DeletedTopic {
             id: trashed.topic.id.0,
             name: trashed.topic.name.to_string(),
@@ -67,7 +68,10 @@ impl Partitions {
 
     /// Returns whether this broker has dropped its copies from the last deletion of a topic.
     pub(crate) fn has_dropped(&self, image: &Image, id: TopicId) -> bool {
-        image.trash().history(id).is_some_and(|it| it.state.dropped.contains(&self.node.id))
+        image
+            .trash()
+            .history(id)
+            .is_some_and(|history| history.state.dropped.contains(&self.node.id))
     }
 
     /// Returns the logs in the trash of a log dir that no topic needs any more.
@@ -89,7 +93,7 @@ impl Partitions {
     pub(super) fn is_needed(&self, image: &Image, copy: &TrashedCopy) -> bool {
         let (id, index) = copy.log.key();
         let known = image.topics().by_id(id).and_then(|topic| topic.partition(index));
-        let is_assigned = known.is_some_and(|it| it.replicas.contains(&self.node.id));
+        let is_assigned = known.is_some_and(|partition| partition.replicas.contains(&self.node.id));
         let is_restored = image.trash().restored(id).is_some() && is_assigned;
         (image.trash().get(id).is_some() || is_restored) && !self.has_dropped(image, id)
     }

@@ -41,8 +41,8 @@ pub(super) const SPACE_CHECK: Duration = Duration::from_secs(1);
 /// Starts the tasks. Retention is a part of the [maintenance](super::maintenance) of each log dir.
 pub(super) fn start(partitions: &Arc<Partitions>, tasks: &Tasks, stored: &StoredBytes) {
     for log_dir in partitions.dirs.ids() {
-        tasks.spawn_restartable("the handling of disk pressure", partitions, move |it| {
-            pressure::run(it, log_dir)
+        tasks.spawn_restartable("the handling of disk pressure", partitions, move |partitions| {
+            pressure::run(partitions, log_dir)
         });
     }
     let stored = stored.clone();

@@ -78,7 +78,9 @@ impl Partitions {
             let hosted = &work_item.hosted;
             if storage.limits(&hosted.id.topic).is_empty() {
                 work_item.dismiss();
-            } else if let Ok(footprint) = hosted.lock_briefly().map(|it| it.log().footprint()) {
+            } else if let Ok(footprint) =
+                hosted.lock_briefly().map(|partition| partition.log().footprint())
+            {
                 changed.extend(storage.record(&hosted.id, Some(footprint)));
                 work_item.end(None);
             }
@@ -87,13 +89,16 @@ impl Partitions {
             changed.extend(storage.record_trash(&self.trash_usages(&self.image(), trashed_bytes)));
         }
         if is_new {
-            stored.replace(storage.usages.iter().map(|(entity, it)| (entity.clone(), it.needed)));
+            stored.replace(
+                storage.usages.iter().map(|(entity, usage)| (entity.clone(), usage.needed)),
+            );
         }
         for entity in &changed {
-            if storage.usages.get(entity).is_some_and(|it| it.logs == 0 && it.trashed == 0) {
+            if storage.usages.get(entity).is_some_and(|usage| usage.logs == 0 && usage.trashed == 0)
+            {
                 storage.usages.remove(entity);
             }
-            stored.update(entity, storage.usages.get(entity).map(|it| it.needed));
+            stored.update(entity, storage.usages.get(entity).map(|usage| usage.needed));
         }
         stored.end_pass();
         let removals = self.dirs.iter().flat_map(|dir| dir.removals.pending_bytes());

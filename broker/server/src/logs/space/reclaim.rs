@@ -125,7 +125,8 @@ impl Partitions {
         let topic = self.registry.topics().by_id(TopicId(topic_id)).cloned()?;
         let hosted = topic.partition(PartitionIndex(partition))?;
         let prefix = hosted.lock_briefly().ok()?.log().prefix(Offset(start));
-        let shared = prefix.shared.and_then(|it| it.live_bytes().ok().map(|live| (it, live)));
+        let shared =
+            prefix.shared.and_then(|segment| segment.live_bytes().ok().map(|live| (segment, live)));
         let kept = shared.as_ref().map_or(0, |(_, live)| live.start);
         let effect = TrimEffect {
             topic_id,

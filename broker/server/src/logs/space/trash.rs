@@ -104,13 +104,13 @@ impl Expiry {
     /// Records the current deletions.
     fn update(&mut self, deletions: Vec<DatedDeletion>, now: Instant) {
         self.ages.update(now, deletions.iter().map(|(deletion, _)| *deletion));
-        let seen_ms = |it: &Deletion| self.ages.first_seen[it].0.as_millis() as i64;
-        let inherited = deletions.iter().filter(|(it, _)| self.inherited.contains(it));
-        let observed = deletions.iter().filter(|(it, _)| !self.inherited.contains(it));
+        let seen_ms = |deletion: &Deletion| self.ages.first_seen[deletion].0.as_millis() as i64;
+        let inherited = deletions.iter().filter(|(deletion, _)| self.inherited.contains(deletion));
+        let observed = deletions.iter().filter(|(deletion, _)| !self.inherited.contains(deletion));
         let earliest = [
-            deletions.iter().min_by_key(|(it, _)| seen_ms(it)),
+            deletions.iter().min_by_key(|(deletion, _)| seen_ms(deletion)),
             inherited.min_by_key(|(_, at)| *at),
-            observed.min_by_key(|(it, at)| at.get().saturating_sub(seen_ms(it))),
+            observed.min_by_key(|(deletion, at)| at.get().saturating_sub(seen_ms(deletion))),
         ];
         self.earliest = earliest.into_iter().flatten().copied().collect();
         self.deletions = deletions;
@@ -170,13 +170,17 @@ impl Expiry {
 
 fn deletions(image: &Image) -> Vec<DatedDeletion> {
     let deleted = image.trash().oldest_first().into_iter();
-    deleted.map(|it| ((it.topic.id, it.deleted_at), image.trash().kept_from(it))).collect()
+    deleted
+        .map(|trashed| ((trashed.topic.id, trashed.deleted_at), image.trash().kept_from(trashed)))
+        .collect()
 }
 
 fn unfinished_undeletes(image: &Image) -> impl Iterator<Item = Deletion> {
-    let waits = |id| image.trash().history(id).is_some_and(|it| it.state.is_undelete_unfinished());
+    let waits = |id| {
+        image.trash().history(id).is_some_and(|history| history.state.is_undelete_unfinished())
+    };
     let restored = image.trash().all_restored().filter(move |(id, _)| waits(*id));
-    restored.map(|(id, it)| (id, it.deleted_at))
+    restored.map(|(id, restored)| (id, restored.deleted_at))
 }
 
 /// Runs until it is aborted.
@@ -248,7 +252,7 @@ pub(super) async fn run(partitions: Arc<Partitions>, stored: StoredBytes) {
 
 /// Keeps the trash within the storage quotas. Returns whether it may still exceed one.
 ///
-/// `first_seen_in_pass` remembers [`StoredBytes::rounds`] from when each deleted topic was first
+/// `first_seen_in_pass` remembers [`StoredBytes::passes`] from when each deleted topic was first
 /// seen.
 async fn limit_storage(
     partitions: &Partitions,
@@ -267,7 +271,9 @@ async fn limit_storage(
     }
     // Until a whole pass of measurements has followed its deletion, a topic may also count as live.
     // Counted twice, it would be purged although it fits.
-    trash_usages.retain(|(it, _)| passes >= first_seen_in_pass[&(it.topic.id, it.deleted_at)] + 2);
+    trash_usages.retain(|(trashed, _)| {
+        passes >= first_seen_in_pass[&(trashed.topic.id, trashed.deleted_at)] + 2
+    });
     let has_unmeasured = trash_usages.len() < first_seen_in_pass.len();
     let used = |entity: &QuotaEntity| stored.of(entity).unwrap_or(0);
     let excess = eviction::beyond_quotas(&image, QuotaKey::Storage, &trash_usages, used);
@@ -292,7 +298,7 @@ async fn limit_partitions(partitions: &Partitions) -> bool {
 }
 
 fn keys(trash_usages: &[TrashUsage<'_>]) -> Vec<Deletion> {
-    trash_usages.iter().map(|(it, _)| (it.topic.id, it.deleted_at)).collect()
+    trash_usages.iter().map(|(trashed, _)| (trashed.topic.id, trashed.deleted_at)).collect()
 }
 
 /// Asks the controller to purge topics, and returns those that it has purged. Each comes with the

@@ -46,8 +46,8 @@ impl CachedChunk {
         let all = verified_batches(bytes.clone()).map_err(|error| error.to_string())?;
         // No checksum covers the base offsets.
         let Range { start, end: limit } = extent.offsets;
-        let begins_within = all.first().is_some_and(|it| it.header().next_offset() > start);
-        let end = all.last().map_or(start, |it| it.header().next_offset());
+        let begins_within = all.first().is_some_and(|batch| batch.header().next_offset() > start);
+        let end = all.last().map_or(start, |batch| batch.header().next_offset());
         if !begins_within || end > limit || (limit == remote_segment.end && end < limit) {
             return Err(format!("the batches do not have the offsets from {start} to {limit}"));
         }
@@ -102,7 +102,7 @@ impl CachedChunk {
             let overlapping = self
                 .aborted
                 .iter()
-                .filter(|it| it.first_offset < end && it.marker_offset >= plan.from);
+                .filter(|aborted| aborted.first_offset < end && aborted.marker_offset >= plan.from);
             chunk.aborted = overlapping.copied().collect();
         }
         chunk

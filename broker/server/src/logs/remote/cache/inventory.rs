@@ -89,7 +89,7 @@ struct TenantItems<K> {
     /// The ready items for each priority, oldest first.
     ready: [BTreeSet<(Instant, K)>; 4],
     /// The memory that counts against its share.
-    held: usize,
+    charged_bytes: usize,
     /// The step at which its last load has started.
     last_load_step: u64,
 }
@@ -236,7 +236,9 @@ impl<K: Copy + Ord, V> Inventory<K, V> {
         Limits { capacity, share }: Limits,
         now: Instant,
     ) -> EvictionOutcome {
-        while let Some(own) = self.tenants.get(tenant).filter(|it| exceeds(it.held, bytes, share)) {
+        while let Some(own) =
+            self.tenants.get(tenant).filter(|items| exceeds(items.charged_bytes, bytes, share))
+        {
             let victim = own.stale(now).or_else(|| own.least_needed().filter(|_| is_awaited));
             let Some((_, key)) = victim else { return EvictionOutcome::Refused };
             self.unlink(key);
@@ -249,11 +251,12 @@ impl<K: Copy + Ord, V> Inventory<K, V> {
         while exceeds(self.used, bytes, capacity) {
             let all = || self.tenants.values();
             let of_largest = || {
-                let yielding = all().filter(|it| is_awaited || it.held > share);
-                let offers = yielding.filter_map(|it| Some((it.held, it.least_needed()?)));
-                offers.max().map(|(_, victim)| victim)
+                let eligible = all().filter(|items| is_awaited || items.charged_bytes > share);
+                let candidates =
+                    eligible.filter_map(|items| Some((items.charged_bytes, items.least_needed()?)));
+                candidates.max().map(|(_, victim)| victim)
             };
-            let victim = all().filter_map(|it| it.stale(now)).min().or_else(of_largest);
+            let victim = all().filter_map(|items| items.stale(now)).min().or_else(of_largest);
             let Some((_, key)) = victim else {
                 return if is_awaited {
                     EvictionOutcome::Blocking
@@ -287,7 +290,7 @@ impl<K: Copy + Ord, V> Inventory<K, V> {
     fn link(&mut self, key: K, item: Item<V>) {
         let tenant_items = self.tenants.entry(item.owner.clone()).or_insert_with(TenantItems::new);
         tenant_items.items += 1;
-        tenant_items.held += item.held_bytes();
+        tenant_items.charged_bytes += item.charged_bytes();
         self.used += item.used_bytes();
         match item.stage {
             Stage::Queued => {
@@ -306,7 +309,7 @@ impl<K: Copy + Ord, V> Inventory<K, V> {
         let item = self.items.remove(&key)?;
         let tenant_items = self.tenants.get_mut(&item.owner).expect("each item has a holder");
         tenant_items.items -= 1;
-        tenant_items.held -= item.held_bytes();
+        tenant_items.charged_bytes -= item.charged_bytes();
         self.used -= item.used_bytes();
         match item.stage {
             Stage::Queued => {
@@ -333,7 +336,7 @@ impl<V> Item<V> {
         if self.stage == Stage::Queued { 0 } else { self.bytes }
     }
 
-    fn held_bytes(&self) -> usize {
+    fn charged_bytes(&self) -> usize {
         if self.priority == Priority::Consumed { 0 } else { self.used_bytes() }
     }
 }
@@ -344,7 +347,7 @@ impl<K: Copy + Ord> TenantItems<K> {
             items: 0,
             queued: BTreeSet::new(),
             ready: Default::default(),
-            held: 0,
+            charged_bytes: 0,
             last_load_step: 0,
         }
     }

@@ -71,8 +71,9 @@ impl Load {
     /// Checks the response. Returns the item and its memory, or a description of the damage.
     pub(super) fn decode(&self, mut bytes: Bytes) -> Result<(Content, usize), String> {
         let name = self.name();
-        let index_in =
-            |bytes: &[u8]| RemoteSegmentIndex::decode(name, bytes).map_err(|it| it.to_string());
+        let index_in = |bytes: &[u8]| {
+            RemoteSegmentIndex::decode(name, bytes).map_err(|error| error.to_string())
+        };
         let (chunk, index_bytes) = match self {
             Self::Index(_) => {
                 let index = index_in(&bytes)?;

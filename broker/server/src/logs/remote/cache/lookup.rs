@@ -146,9 +146,10 @@ impl Lookup<'_> {
     /// for the item if it is absent.
     fn locate(&mut self, name: &RemoteSegmentName, at: Offset, priority: Priority) -> Key {
         let [index_key, here, last] =
-            [None, Some(at), Some(name.remote_segment.end)].map(|it| Key::new(name, it));
+            [None, Some(at), Some(name.remote_segment.end)].map(|chunk| Key::new(name, chunk));
         let before = self.inventory.range(index_key..=here).next_back();
-        let before = before.map(|(key, slot)| (key, slot.extent.as_ref().map(|it| it.offsets.end)));
+        let before =
+            before.map(|(key, slot)| (key, slot.extent.as_ref().map(|extent| extent.offsets.end)));
         let after = self.inventory.range(here..=last).next();
         let limit = after.and_then(|(_, slot)| Some(slot.extent.as_ref()?.positions.start));
         match before {
@@ -206,7 +207,7 @@ impl Lookup<'_> {
     fn request(&mut self, load: Load, priority: Priority) -> Key {
         let extent = load.extent();
         let bytes = load.expected_bytes();
-        let key = Key::new(load.name(), extent.as_ref().map(|it| it.offsets.start));
+        let key = Key::new(load.name(), extent.as_ref().map(|extent| extent.offsets.start));
         let (_sender, completion) = LoadCompletion::new_pending();
         let content = Content::Pending { load: Box::new(load), completion, _sender };
         self.inventory.request(
@@ -323,7 +324,7 @@ mod tests {
 
     #[test]
     fn a_reader_gets_each_batch_once_across_gaps_and_chunks_of_any_size() {
-        let offsets = Vec::from_iter((0..100).map(|it| 3 * it + 2));
+        let offsets = Vec::from_iter((0..100).map(|index| 3 * index + 2));
         let mut reader = Reader::new(&offsets);
         assert_eq!(reader.read(150, 300, SMALL).expect("it is intact")[0], 152);
         let mut read = Vec::new();
@@ -354,7 +355,8 @@ mod tests {
 
     #[test]
     fn a_damaged_or_short_object_gives_a_retriable_error() {
-        let damages: [fn(&mut Vec<u8>); 2] = [|it| it[5_000] ^= 1, |it| it.truncate(15_000)];
+        let damages: [fn(&mut Vec<u8>); 2] =
+            [|object| object[5_000] ^= 1, |object| object.truncate(15_000)];
         for damage in damages {
             let mut reader = Reader::new(&[0, 1, 2]);
             let mut object = reader.object.to_vec();

@@ -181,12 +181,13 @@ mod tests {
     #[test]
     fn the_windows_of_many_partitions_fit_into_the_share_and_still_read_ahead() {
         let mut streams = Streams::default();
-        let mut round =
-            |from| Vec::from_iter((0..200).map(|it| read(&mut streams, "ada", it, from)));
-        round(0);
-        let windows = round(10);
-        assert!(windows.iter().all(|it| it.ahead_bytes >= 2 * it.chunk_bytes));
-        let total: u64 = windows.iter().map(|it| it.chunk_bytes + it.ahead_bytes).sum();
+        let mut read_all = |from| {
+            Vec::from_iter((0..200).map(|partition| read(&mut streams, "ada", partition, from)))
+        };
+        read_all(0);
+        let windows = read_all(10);
+        assert!(windows.iter().all(|window| window.ahead_bytes >= 2 * window.chunk_bytes));
+        let total: u64 = windows.iter().map(|window| window.chunk_bytes + window.ahead_bytes).sum();
         assert!(total <= SHARE as u64);
     }
 }

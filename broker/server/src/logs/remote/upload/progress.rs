@@ -256,7 +256,7 @@ impl Partitions {
         };
         let Upload { epoch, from, up_to, .. } = upload;
         let state = hosted.upload.with(|state| *state);
-        let first_seen = state.first_seen.filter(|it| it.epoch == epoch);
+        let first_seen = state.first_seen.filter(|first_seen| first_seen.epoch == epoch);
         let log = partition.log();
         let size = log.size_bytes();
         let uploaded_prefix = log.prefix(from);

@@ -29,8 +29,11 @@ impl Partitions {
         for topic in wanted {
             if !topic.name.is_internal() && may_describe(topic.name.as_str()) {
                 let config = topic.config();
-                let hosted = topic.partitions.iter().flatten();
-                described.extend(hosted.filter_map(|it| self.uploads_of(it, &config)));
+                for hosted in topic.partitions.iter().flatten() {
+                    if let Some(uploads) = self.uploads_of(hosted, &config) {
+                        described.push(uploads);
+                    }
+                }
             }
         }
         described
@@ -50,7 +53,7 @@ impl Partitions {
         hosted: &HostedPartition,
         config: &TopicConfig,
     ) -> Option<PartitionUploads> {
-        let partition = self.observe(hosted).filter(|it| it.leader().is_ok())?;
+        let partition = self.observe(hosted).filter(|partition| partition.leader().is_ok())?;
         let is_backed_up = self.backs_up(hosted, config);
         let local_bytes = partition.log().size_bytes();
         let lag_bytes = hosted.upload_lag_bytes();
@@ -67,8 +70,8 @@ impl Partitions {
         };
         let offsets = partition.offsets();
         let image = self.image();
-        let history = tier.filter(|tier| tier.log().may_have_history());
-        let damaged = history
+        let offloading_tier = tier.filter(|tier| tier.log().may_have_history());
+        let damaged = offloading_tier
             .and_then(|tier| image.remote().damage().in_log(hosted.key(), tier.log()).next());
         let lost = damaged
             .map(|range| range.epoch_range)
