@@ -3,7 +3,7 @@
 //! ```text
 //!              RegisterBroker                caught up               is told to stop
 //!  (unknown) ────────────────► fenced ──────────────────► active ──────────────────► stopping
-//!                                ▲                          │ silent for a session       │ has handed over
+//!                                ▲                          │ session expires            │ has handed over
 //!                                └──────────────────────────┴────────────────────────────┘
 //! ```
 //!
@@ -78,7 +78,7 @@ pub struct Heartbeat {
     pub want_fence: bool,
     /// True if it is about to stop, so that it should hand over its partitions where it can.
     pub is_stopping: bool,
-    /// True if it wants to be fenced for good, once those handovers have ended.
+    /// True if it wants to be fenced permanently, once those handovers have ended.
     pub want_shut_down: bool,
     /// True if its disks are not writable, so that other replicas should lead.
     pub read_only: bool,
@@ -127,8 +127,8 @@ impl Controller {
             fenced: request.fenced,
         });
         match before {
-            Some(before) if is_emptied(&before, &log_dirs) => {
-                update_leaders(ClusterEvent::Emptied(id), draft)
+            Some(before) if has_lost_log_dirs(&before, &log_dirs) => {
+                update_leaders(ClusterEvent::ReplicaLost(id), draft)
             }
             // A broker that was unregistered may also have lost its page cache, so treat it as
             // restarted.
@@ -206,17 +206,19 @@ impl Controller {
         if !broker.fenced {
             self.sessions.record_heartbeat(now.instant, heartbeat.id);
         }
-        let stopping = broker.shutting_down || heartbeat.is_stopping || heartbeat.want_shut_down;
-        let changes = self.next_status(now, broker, heartbeat, false) != Status::of(broker);
+        let is_stopping = broker.shutting_down || heartbeat.is_stopping || heartbeat.want_shut_down;
+        let changes_status = self.next_status(now, broker, heartbeat, false) != Status::of(broker);
         let is_committed = committed.brokers().get(heartbeat.id) == Some(broker);
-        let is_fetched =
-            self.conditions.stalled_followers(broker.id, self.image.brokers()).is_empty();
-        (!stopping
-            && !changes
-            && is_committed
-            && is_fetched
-            && self.postponed_reassignments.is_empty())
-        .then_some(HeartbeatReply { fenced: broker.fenced, should_shut_down: false })
+        if is_stopping || changes_status || !is_committed {
+            return None;
+        }
+        // Stalled fetches and postponed reassignments are decided when a heartbeat proves that a
+        // broker is alive.
+        let stalled = self.conditions.stalled_followers(broker.id, self.image.brokers());
+        if !stalled.is_empty() || !self.postponed_reassignments.is_empty() {
+            return None;
+        }
+        Some(HeartbeatReply { fenced: broker.fenced, should_shut_down: false })
     }
 
     pub(super) fn heartbeat(
@@ -278,8 +280,11 @@ impl Controller {
     /// Fences the brokers whose session has expired. A standalone broker sends no heartbeats and is
     /// never fenced: nothing could replace it.
     pub(super) fn fence_expired_brokers(&mut self, now: Now, draft: &mut Draft) {
-        let has_others = draft.image().brokers().len() > 1;
-        for id in self.sessions.expire(now.instant).into_iter().filter(|_| has_others) {
+        let expired = self.sessions.expire(now.instant);
+        if draft.image().brokers().len() <= 1 {
+            return;
+        }
+        for id in expired {
             let Some(broker) = draft.image().brokers().get(id).cloned() else {
                 continue;
             };
@@ -353,12 +358,12 @@ fn hand_over(broker: &Broker, request: &Heartbeat, draft: &mut Draft) -> bool {
     if is_new_stage {
         draft.conditions.set_shutdown_stage(broker, stage);
     }
-    // Before the broker goes, look once more for partitions that have gained a successor.
-    let may_go = stage == Condition::ShuttingDown;
-    if is_new_stage || (may_go && !is_handing_over(broker.id, draft)) {
+    // Before the broker shuts down, look once more for partitions that can be handed over now.
+    let may_shut_down = stage == Condition::ShuttingDown;
+    if is_new_stage || (may_shut_down && !is_handing_over(broker.id, draft)) {
         update_leaders(ClusterEvent::StatusChanged(broker.id), draft);
     }
-    may_go && !is_handing_over(broker.id, draft)
+    may_shut_down && !is_handing_over(broker.id, draft)
 }
 
 fn is_handing_over(id: NodeId, draft: &Draft) -> bool {
@@ -367,7 +372,7 @@ fn is_handing_over(id: NodeId, draft: &Draft) -> bool {
 }
 
 /// Returns whether a broker has none of its previous log dirs.
-fn is_emptied(before: &Broker, log_dirs: &[Uuid]) -> bool {
+fn has_lost_log_dirs(before: &Broker, log_dirs: &[Uuid]) -> bool {
     !before.log_dirs.is_empty() && !before.log_dirs.iter().any(|dir| log_dirs.contains(dir))
 }
 

@@ -1,8 +1,8 @@
 //! The deletion of topics, at once or by way of the [trash](crate::metadata::Trash).
 //!
 //! A topic returns from the trash with its ISR, like a topic whose brokers were all down. A broker
-//! that has lost its copy meanwhile reports that before it creates a log, and therefore never leads
-//! without the records.
+//! that has lost its replica meanwhile reports that before it creates a log, and therefore never
+//! leads without the records.
 
 use std::sync::Arc;
 
@@ -14,11 +14,11 @@ use super::leaders::{ClusterEvent, update_leaders_of};
 use super::{ApiError, Controller, Duplicates, eligible, links, quotas, topics};
 use crate::metadata::codec::structs;
 use crate::metadata::{
-    MissedMarker, MissedMarkerRecord, Partition, RemoveTopicRecord, RestoreTopicRecord, TopicRef,
-    TrashState, TrashStateRecord, TrashTopicRecord,
+    Image, MissedMarker, MissedMarkerRecord, Partition, RemoveTopicRecord, RestoreTopicRecord,
+    Topic, TopicRef, TrashState, TrashStateRecord, TrashTopicRecord,
 };
 
-/// A request to delete topics for good.
+/// A request to delete topics permanently.
 #[derive(Clone, Debug, PartialEq)]
 pub struct DeleteTopics {
     /// The topics. Each succeeds or fails on its own.
@@ -26,7 +26,7 @@ pub struct DeleteTopics {
 }
 
 /// A request to delete topics so that they can be undeleted. Internal topics and the copies of a
-/// link are deleted for good.
+/// link are deleted permanently.
 #[derive(Clone, Debug, PartialEq)]
 pub struct TrashTopics {
     /// The topics. Each succeeds or fails on its own.
@@ -65,8 +65,8 @@ pub struct PurgeTopics {
     pub topics: Vec<(TopicId, TimestampMs)>,
 }
 
-/// A broker needs the room of its copies of deleted topics. A topic is purged if that would leave a
-/// partition without a complete copy.
+/// A broker's request to free the disk space of its replicas of deleted topics. A topic is purged
+/// if that would leave a partition without a complete replica.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DropCopies {
     /// The broker.
@@ -75,7 +75,7 @@ pub struct DropCopies {
     pub topics: Vec<(TopicId, TimestampMs)>,
 }
 
-/// A coordinator has ended a transaction whose markers [some topics
+/// A coordinator's request to store the markers of a transaction that [some topics
 /// lack](crate::metadata::Image::lacking_marker).
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct KeepMarkers {
@@ -83,14 +83,15 @@ pub struct KeepMarkers {
     pub markers: Vec<(TopicName, MissedMarker)>,
 }
 
-/// Topics have been back from the trash for longer than any transaction lasts.
+/// A request to finish the undeletes of topics that have been back from the trash for longer than
+/// any transaction lasts. Retention applies to them again.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct FinishUndeletes {
     /// The topics, as in [`PurgeTopics`].
     pub topics: Vec<(TopicId, TimestampMs)>,
 }
 
-/// A broker has seen that deletions happened later than their times say.
+/// A request to correct the times of deletions that a clock dated too early.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RedateDeletions {
     /// The topics, as in [`PurgeTopics`], each with the true time.
@@ -118,11 +119,15 @@ impl Controller {
         draft: &mut Draft,
     ) -> Vec<Result<DeletedTopic, ApiError>> {
         let duplicates = Duplicates::among(topics.iter());
-        let delete = |topic: &TopicRef| {
-            duplicates.check(topic, || topic.to_string())?;
-            self.delete_topic(topic, trash, draft)
-        };
-        topics.iter().map(delete).collect()
+        let mut results = Vec::new();
+        for topic in topics {
+            let result = match duplicates.check(topic, || topic.to_string()) {
+                Ok(()) => self.delete_topic(topic, trash, draft),
+                Err(error) => Err(error),
+            };
+            results.push(result);
+        }
+        results
     }
 
     fn delete_topic(
@@ -149,37 +154,36 @@ impl Controller {
             );
             return Err(ApiError::new(ErrorCode::PolicyViolation, message));
         }
-        let can_return = !name.is_internal() && image.links().topic(id).is_none();
+
+        let can_be_undeleted = !name.is_internal() && image.links().topic(id).is_none();
+        let Some(request) = trash.filter(|_| can_be_undeleted) else {
+            draft.add(RemoveTopicRecord { id });
+            return Ok(DeletedTopic { name, id });
+        };
+
         // The time identifies a deletion, so it must differ from the last one, whatever the clocks
         // say.
         let earliest = TimestampMs(image.trash().deleted_at(id).map_or(0, TimestampMs::get) + 1);
-        let epoch = topic
-            .partitions
-            .iter()
-            .map(|partition| partition.leader_epoch.get() + 1)
-            .max()
-            .unwrap_or(0);
-        match trash.filter(|_| can_return) {
-            Some(request) => {
-                draft.add(TrashTopicRecord { id, deleted_at: request.at.max(earliest) });
-                change_state(id, draft, |state| {
-                    state.deleted_by = Arc::clone(&request.by);
-                    state.redated = None;
-                    state.dropped.clear();
-                    state.names.retain(|former| *former != name);
-                    state.names.push(name.clone());
-                    state.epoch = LeaderEpoch(epoch);
-                });
-            }
-            None => draft.add(RemoveTopicRecord { id }),
-        }
+        // The partitions return with this leader epoch, so it must be above all of theirs.
+        let next_epochs = topic.partitions.iter().map(|partition| partition.leader_epoch.get() + 1);
+        let epoch = LeaderEpoch(next_epochs.max().unwrap_or(0));
+        draft.add(TrashTopicRecord { id, deleted_at: request.at.max(earliest) });
+        change_state(id, draft, |state| {
+            state.deleted_by = Arc::clone(&request.by);
+            state.redated = None;
+            state.dropped.clear();
+            state.names.retain(|former| *former != name);
+            state.names.push(name.clone());
+            state.epoch = epoch;
+        });
         Ok(DeletedTopic { name, id })
     }
 }
 
 /// Changes the state of a topic's last deletion.
 fn change_state(id: TopicId, draft: &mut Draft, change: impl FnOnce(&mut TrashState)) {
-    let before = draft.image().trash().history(id).map(|it| it.state.clone()).unwrap_or_default();
+    let before =
+        draft.image().trash().history(id).map(|history| history.state.clone()).unwrap_or_default();
     let mut state = before.clone();
     change(&mut state);
     if state != before {
@@ -215,62 +219,75 @@ pub(super) fn restore(request: &RestoreTopic, draft: &mut Draft) -> Result<(), A
     quotas::check_partitions(&name, trashed.topic.partitions.len(), draft)?;
     draft.add(RestoreTopicRecord { id, name, restored_at: request.at });
     change_state(id, draft, |state| state.is_retention_paused = true);
+    // The partitions have no leaders, and have missed all changes of brokers and settings.
     eligible::clear_if_isr_suffices(draft);
     update_leaders_of(
         trashed.topic.numbered().map(|(index, _)| (id, index)),
-        ClusterEvent::TakenOver,
+        ClusterEvent::ControllerChanged,
         draft,
     );
     Ok(())
 }
 
+/// Deletes topics in the trash permanently, and returns them.
 pub(super) fn purge(request: &PurgeTopics, draft: &mut Draft) -> Vec<DeletedTopic> {
-    let purge = |&(id, deleted_at): &(TopicId, TimestampMs)| {
-        let name = draft
-            .image()
-            .trash()
-            .get(id)
-            .filter(|it| it.deleted_at == deleted_at)?
-            .topic
-            .name
-            .clone();
-        draft.add(RemoveTopicRecord { id });
-        Some(DeletedTopic { name, id })
-    };
-    request.topics.iter().filter_map(purge).collect()
+    let mut purged = Vec::new();
+    for &(id, deleted_at) in &request.topics {
+        let Some(topic) = find_in_trash(id, deleted_at, draft.image()) else { continue };
+        let name = topic.name.clone();
+        purge_topic(id, draft);
+        purged.push(DeletedTopic { name, id });
+    }
+    purged
 }
 
-/// Returns the topics that the broker has given up.
+fn purge_topic(id: TopicId, draft: &mut Draft) {
+    // The same record deletes a live topic.
+    assert!(draft.image().trash().get(id).is_some(), "only a topic in the trash may be purged");
+    draft.add(RemoveTopicRecord { id });
+}
+
+/// Returns a topic in the trash, unless it has been undeleted and deleted again since `deleted_at`.
+fn find_in_trash(id: TopicId, deleted_at: TimestampMs, image: &Image) -> Option<&Arc<Topic>> {
+    let trashed = image.trash().get(id)?;
+    (trashed.deleted_at == deleted_at).then_some(&trashed.topic)
+}
+
+/// Returns the topics whose replicas the broker may delete.
 pub(super) fn drop_copies(request: &DropCopies, draft: &mut Draft) -> Vec<DeletedTopic> {
-    let drop_copy = |&(id, deleted_at): &(TopicId, TimestampMs)| {
+    let mut dropped_topics = Vec::new();
+    for &(id, deleted_at) in &request.topics {
         let image = draft.image();
-        let topic = &image.trash().get(id).filter(|it| it.deleted_at == deleted_at)?.topic;
-        let dropped = image.trash().history(id).map_or(&[][..], |it| &it.state.dropped);
-        if dropped.contains(&request.broker) {
-            return None;
+        let Some(topic) = find_in_trash(id, deleted_at, image) else { continue };
+        let dropped_by =
+            image.trash().history(id).map_or(&[][..], |history| &history.state.dropped);
+        if dropped_by.contains(&request.broker) {
+            continue;
         }
-        let keeps = |other: &NodeId| {
+        let keeps_replica = |other: &NodeId| {
             *other != request.broker
-                && !dropped.contains(other)
+                && !dropped_by.contains(other)
                 && image.brokers().get(*other).is_some()
         };
-        let survives = |it: &Arc<Partition>| {
-            !it.replicas.contains(&request.broker) || it.isr.iter().chain(&*it.eligible).any(keeps)
+        let survives = |partition: &Arc<Partition>| {
+            let mut complete_replicas = partition.isr.iter().chain(&*partition.eligible);
+            !partition.replicas.contains(&request.broker) || complete_replicas.any(keeps_replica)
         };
         let name = topic.name.clone();
         if topic.partitions.iter().all(survives) {
             change_state(id, draft, |state| state.dropped.push(request.broker));
         } else {
-            draft.add(RemoveTopicRecord { id });
+            // An undelete would bring the topic back without some of its records.
+            purge_topic(id, draft);
         }
-        Some(DeletedTopic { name, id })
-    };
-    request.topics.iter().filter_map(drop_copy).collect()
+        dropped_topics.push(DeletedTopic { name, id });
+    }
+    dropped_topics
 }
 
 pub(super) fn redate(request: &RedateDeletions, draft: &mut Draft) {
     for &((id, deleted_at), at) in &request.topics {
-        if draft.image().trash().get(id).is_some_and(|it| it.deleted_at == deleted_at) {
+        if find_in_trash(id, deleted_at, draft.image()).is_some() {
             change_state(id, draft, |state| state.redated = state.redated.max(Some(at)));
         }
     }
@@ -286,7 +303,12 @@ pub(super) fn keep_markers(request: &KeepMarkers, draft: &mut Draft) {
 
 pub(super) fn finish_undeletes(request: &FinishUndeletes, draft: &mut Draft) {
     for &(id, deleted_at) in &request.topics {
-        if draft.image().trash().restored(id).is_some_and(|it| it.deleted_at == deleted_at) {
+        if draft
+            .image()
+            .trash()
+            .restored(id)
+            .is_some_and(|restored| restored.deleted_at == deleted_at)
+        {
             change_state(id, draft, |state| {
                 state.names.clear();
                 state.finished_epoch = state.epoch;

@@ -17,6 +17,7 @@ pub(super) struct Draft {
     image: Image,
     records: Vec<Record>,
     rules: Arc<dyn ConfigRules>,
+    /// The brokers that have proved during this decision that they are alive.
     live: BTreeSet<NodeId>,
     postponed_reassignments: BTreeSet<(TopicId, PartitionIndex)>,
     pub(super) conditions: Conditions,
@@ -35,8 +36,8 @@ impl Draft {
         }
     }
 
-    /// Returns the condition of a replica, or `None` if its broker is gone, fenced or shutting
-    /// down.
+    /// Returns the condition of a replica, or `None` if its broker is unregistered, fenced or
+    /// shutting down.
     pub(super) fn condition(&self, id: NodeId, key: PartitionKey) -> Option<Condition> {
         let broker = self.image.brokers().get(id).filter(|broker| broker.may_lead())?;
         Some(self.conditions.of(broker, key))
@@ -70,11 +71,11 @@ impl Draft {
 
     /// Returns the settings of a topic on which decisions depend.
     pub(super) fn topic_rules(&self, topic: &TopicName) -> TopicRules {
-        let nothing = ConfigValues::new();
-        self.rules.topic(self.image.configs().of_topic(topic).map_or(&nothing, |values| values))
+        let no_values = ConfigValues::new();
+        self.rules.topic(self.image.configs().of_topic(topic).map_or(&no_values, |values| values))
     }
 
-    /// Returns the least size of a partition's ISR for `acks=all`.
+    /// Returns the minimum size of a partition's ISR for `acks=all`.
     pub(super) fn required_in_sync(&self, topic: &TopicName, partition: &Partition) -> usize {
         required_in_sync(
             self.topic_rules(topic).min_insync_replicas,

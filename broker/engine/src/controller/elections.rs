@@ -12,9 +12,9 @@ use super::leaders::LeaderAndIsr;
 use super::{ApiError, Controller};
 use crate::machine::Instant;
 use crate::metadata::codec::structs;
-use crate::metadata::{Anomaly, LeaderChange, Partition, Topic};
+use crate::metadata::{Anomaly, LeaderChange, Partition};
 
-/// The number of balancing intervals for which a broker is passed over after it could not
+/// The number of balancing intervals for which a broker is skipped after it could not
 /// replicate.
 const SUSPENDED_INTERVALS: u32 = 12;
 
@@ -67,11 +67,12 @@ structs! {
 impl Controller {
     pub(super) fn elect_leaders(&self, request: ElectLeaders, draft: &mut Draft) -> Vec<Election> {
         let partitions = request.partitions.unwrap_or_else(|| all_partitions(draft));
-        let elect = |(topic, partition): (String, PartitionIndex)| {
+        let mut elections = Vec::new();
+        for (topic, partition) in partitions {
             let outcome = elect(&topic, partition, draft, elect_preferred);
-            Election { topic, partition, outcome }
-        };
-        partitions.into_iter().map(elect).collect()
+            elections.push(Election { topic, partition, outcome });
+        }
+        elections
     }
 
     pub(super) fn elect_unclean(
@@ -80,17 +81,18 @@ impl Controller {
         draft: &mut Draft,
     ) -> Vec<Election> {
         let UncleanElections { partitions, only_if_enabled } = request;
-        let elect = |UncleanElection { topic, partition, replicas }| {
-            let outcome = elect(&topic, partition, draft, |found, key, draft| {
+        let mut elections = Vec::new();
+        for UncleanElection { topic, partition, replicas } in partitions {
+            let outcome = elect(&topic, partition, draft, |current, key, draft| {
                 if only_if_enabled && !allows_unclean(&topic, draft) {
                     let message = "unclean.leader.election.enable is false for this topic";
                     return Err(ApiError::new(ErrorCode::EligibleLeadersNotAvailable, message));
                 }
-                elect_unclean(found, &replicas, key, draft)
+                elect_unclean(current, &replicas, key, draft)
             });
-            Election { topic, partition, outcome }
-        };
-        partitions.into_iter().map(elect).collect()
+            elections.push(Election { topic, partition, outcome });
+        }
+        elections
     }
 
     /// Periodically returns leadership to the preferred replicas, which placement spreads evenly
@@ -100,10 +102,10 @@ impl Controller {
             return;
         }
         let image = draft.image().clone();
-        self.unbalanced_until.retain(|_, until| *until > now);
+        self.balancing_suspended_until.retain(|_, until| *until > now);
         for (topic, index, partition) in image.topics().with_anomaly(Anomaly::NotPreferred) {
-            if !self.unbalanced_until.contains_key(&partition.replicas[0]) {
-                prefer((topic.id, index), draft);
+            if !self.balancing_suspended_until.contains_key(&partition.replicas[0]) {
+                try_elect_preferred((topic.id, index), draft);
             }
         }
     }
@@ -114,7 +116,7 @@ impl Controller {
     pub(super) fn suspend_balancing_to(&mut self, id: NodeId, now: Instant) {
         if let Some(interval) = self.options.balance_interval {
             let pause = interval.saturating_mul(SUSPENDED_INTERVALS);
-            self.unbalanced_until.insert(id, now.after(pause));
+            self.balancing_suspended_until.insert(id, now.after(pause));
         }
     }
 
@@ -129,31 +131,36 @@ impl Election {
     /// Returns whether the election waits for the leader to hand over. The controller completes it
     /// later.
     pub fn is_pending(&self) -> bool {
-        self.outcome.as_ref().is_err_and(|why| why.code == ErrorCode::RequestTimedOut)
+        self.outcome.as_ref().is_err_and(|error| error.code == ErrorCode::RequestTimedOut)
     }
 }
 
 /// Elects the preferred leader of a partition, if that is possible.
-fn prefer((topic, index): PartitionKey, draft: &mut Draft) {
+fn try_elect_preferred((topic, index): PartitionKey, draft: &mut Draft) {
     if let Some((_, partition)) = draft.partition(topic, index)
-        && let Ok(settled) = elect_preferred(&partition, (topic, index), draft)
+        && let Ok(elected) = elect_preferred(&partition, (topic, index), draft)
     {
-        draft.add(settled.record(topic, index, &partition));
+        draft.add(elected.record(topic, index, &partition));
     }
 }
 
-fn allows_unclean(topic: &str, draft: &Draft) -> bool {
-    let topic = draft.image().topic(topic).filter(|_| !draft.image().is_registry_topic(topic));
-    topic.is_some_and(|topic| draft.topic_rules(&topic.name).allows_unclean)
+/// Returns whether an automatic election may lose records of this topic.
+fn allows_unclean(name: &str, draft: &Draft) -> bool {
+    // The schema registry would assign the ids of lost schemas again.
+    if draft.image().is_registry_topic(name) {
+        return false;
+    }
+    draft.image().topic(name).is_some_and(|topic| draft.topic_rules(&topic.name).allows_unclean)
 }
 
 fn all_partitions(draft: &Draft) -> Vec<(String, PartitionIndex)> {
-    let topics = draft.image().topics().iter();
-    let partitions = |topic: &Arc<Topic>| {
-        let name = topic.name.to_string();
-        (0..topic.partitions.len() as i32).map(move |index| (name.clone(), PartitionIndex(index)))
-    };
-    topics.flat_map(partitions).collect()
+    let mut partitions = Vec::new();
+    for topic in draft.image().topics().iter() {
+        for (index, _) in topic.numbered() {
+            partitions.push((topic.name.to_string(), index));
+        }
+    }
+    partitions
 }
 
 /// Finds a partition and applies the election result of `choose`.
@@ -170,10 +177,10 @@ fn elect(
         return Err(ApiError::new(ErrorCode::UnknownTopicOrPartition, message));
     };
     let key = (topic, index);
-    let settled = choose(partition, key, draft)?;
-    let leader = settled.leader;
+    let elected = choose(partition, key, draft)?;
+    let leader = elected.leader;
     let is_clean = leader.is_some_and(|id| partition.isr.contains(&id) && draft.can_lead(id, key));
-    let mut record = settled.record(topic, index, partition);
+    let mut record = elected.record(topic, index, partition);
     if !is_clean && draft.image().is_registry_topic(name) {
         // As after a restore, the jump tells the registry that it may have forgotten schema ids.
         record.leader = Some(LeaderChange { leader, epoch: partition.unused_epoch() });
@@ -182,6 +189,8 @@ fn elect(
     Ok(())
 }
 
+/// Elects the first assigned replica, if it is in sync and healthy. If the leader must hand over
+/// first, this begins the handover, and returns `REQUEST_TIMED_OUT`: see [`Election::is_pending`].
 fn elect_preferred(
     partition: &Partition,
     key: PartitionKey,
@@ -233,7 +242,10 @@ fn elect_unclean(
         });
     }
     let is_replica = |id: &NodeId| partition.replicas.contains(id);
-    let works = |id: &NodeId| draft.condition(*id, key).is_some_and(|it| it < Condition::Failed);
+    // An unverified replica qualifies too, because this election accepts the loss of records.
+    let works = |id: &NodeId| {
+        draft.condition(*id, key).is_some_and(|condition| condition < Condition::Failed)
+    };
     let Some(leader) = ranked.iter().copied().filter(is_replica).find(works) else {
         let message = "no live replica has reported its log end offset";
         return Err(ApiError::new(ErrorCode::EligibleLeadersNotAvailable, message));

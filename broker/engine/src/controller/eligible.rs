@@ -10,6 +10,7 @@ use std::sync::Arc;
 use protocol::ids::{NodeId, TopicName};
 use protocol::replication::required_in_sync;
 
+use super::completion::is_complete;
 use super::draft::Draft;
 use crate::metadata::{Anomaly, Partition, PartitionChangeRecord};
 
@@ -45,11 +46,12 @@ pub(super) fn eligible(
                 original_replica_count,
             )
     };
+    // Records are committed without the other replicas, which therefore fall behind.
     if isr.len() >= original_replica_count || is_enough() {
         return Arc::default();
     }
-    let has_all = |id: &NodeId| was.isr.contains(id) || was.eligible.contains(id);
-    replicas.iter().copied().filter(|id| has_all(id) && !isr.contains(id)).collect()
+    // Nothing is committed from now on, so each replica that is complete now stays complete.
+    replicas.iter().copied().filter(|id| is_complete(was, *id) && !isr.contains(id)).collect()
 }
 
 /// Clears the eligible replicas if a change of `min.insync.replicas` makes the ISR large enough.

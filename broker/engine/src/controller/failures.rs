@@ -29,7 +29,7 @@ pub enum Condition {
     /// Its broker stops as soon as it has handed over. Only one broker at a time has this
     /// condition, so that two which stop together do not hand over to each other.
     ShuttingDown,
-    /// Its disk has room only for the internal topics. It serves readers, and deletes records.
+    /// Its disk has space only for the internal topics. It serves readers, and deletes records.
     Full,
     /// Most other brokers cannot connect to its broker. Clients perhaps can.
     Unreachable,
@@ -84,7 +84,7 @@ enums! {
     }
 }
 
-/// The controller's knowledge of unhealthy replicas. Clones are cheap.
+/// The reported conditions of unhealthy replicas. Clones are cheap.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Conditions {
     reports: BTreeMap<NodeId, Arc<Report>>,
@@ -174,7 +174,7 @@ impl Controller {
         brokers::check_epoch(request.id, request.epoch, draft)?;
         update_leaders_of(
             request.partitions.iter().copied(),
-            ClusterEvent::Emptied(request.id),
+            ClusterEvent::ReplicaLost(request.id),
             draft,
         );
         Ok(())
@@ -192,9 +192,14 @@ pub(super) fn expire_reports(now: Now, draft: &mut Draft) {
 }
 
 fn replace_report(id: NodeId, report: Option<Report>, draft: &mut Draft) {
-    let before = draft.conditions.reports.remove(&id);
-    let report = report.map(Arc::new);
-    draft.conditions.reports.extend(report.clone().map(|report| (id, report)));
-    let keys = before.iter().chain(&report).flat_map(|one| one.partitions.keys().copied());
-    update_leaders_of(keys.collect::<BTreeSet<_>>(), ClusterEvent::Reported(id), draft);
+    // A replica that only the old report names has recovered, so it may lead again.
+    let mut affected = BTreeSet::new();
+    if let Some(old_report) = draft.conditions.reports.remove(&id) {
+        affected.extend(old_report.partitions.keys().copied());
+    }
+    if let Some(report) = report {
+        affected.extend(report.partitions.keys().copied());
+        draft.conditions.reports.insert(id, Arc::new(report));
+    }
+    update_leaders_of(affected, ClusterEvent::Reported(id), draft);
 }

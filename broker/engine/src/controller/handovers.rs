@@ -4,17 +4,19 @@
 //! transfer of Raft (Ongaro's dissertation, section 3.10):
 //!
 //! 1. The controller names a [successor](Partition::successor) in the metadata ([`begin`]).
-//! 2. The leader waits for its share groups, stops appending, and lets the successor catch up.
-//! 3. It sends [`CompleteHandovers`], and the controller moves the leadership.
+//! 2. The leader waits for its share groups, stops appending, and lets the successor catch up
+//!    ([`Partition::seal`](crate::partition::Partition::seal)).
+//! 3. It sends [`CompleteHandovers`], and the controller moves the leadership ([`complete`]).
 //!
 //! The request is a compare-and-swap on the partition epoch. A leader that sees a later epoch
-//! therefore knows that its request is void, and may append again.
+//! therefore knows that its request can no longer take effect, and may append again.
 //!
 //! The leader limits the wait, so the controller needs no timer. Failures never wait: the next
 //! leader is elected at once, which also ends the handover.
 
 use protocol::ids::{NodeId, PartitionIndex, TopicId, TopicName};
 
+use super::completion::is_complete;
 use super::draft::Draft;
 use super::failures::{Condition, PartitionKey};
 use super::leaders::{ClusterEvent, LeaderAndIsr, update_leaders_of};
@@ -42,8 +44,8 @@ pub struct SealedPartition {
     pub partition: PartitionIndex,
     /// The partition epoch in which the leader has stopped appending.
     pub partition_epoch: i32,
-    /// The in-sync followers that have all records. It lacks the successor only if the time limit
-    /// has passed.
+    /// The in-sync followers that have all records. The successor is missing only if the leader's
+    /// time limit has passed.
     pub caught_up: Vec<NodeId>,
 }
 
@@ -63,6 +65,7 @@ pub(super) fn is_needed(
     if topic.is_internal() {
         return false;
     }
+    // A leader in a worse condition cannot let a follower catch up, so it is replaced at once.
     let condition = partition.leader.and_then(|leader| draft.condition(leader, key));
     condition.is_some_and(|condition| condition <= Condition::Full)
 }
@@ -102,26 +105,42 @@ pub(super) fn planned_successor(
     (is_preferred || replaces_leader).then_some(successor)
 }
 
-/// Moves the leaderships that their leader has given up.
+/// Moves the leaderships of the partitions that their leader has sealed. The leader learns each
+/// outcome from the metadata.
 pub(super) fn complete(request: &CompleteHandovers, draft: &mut Draft) -> Result<(), ApiError> {
     brokers::check_epoch(request.id, request.epoch, draft)?;
     let mut moved = Vec::new();
     for sealed in &request.partitions {
         let key = (sealed.topic_id, sealed.partition);
-        let Some((topic, was)) = draft.partition(key.0, key.1) else { continue };
-        if was.leader != Some(request.id) || was.partition_epoch != sealed.partition_epoch {
+        let (topic_id, index) = key;
+        let Some((topic, partition)) = draft.partition(topic_id, index) else { continue };
+        // In a later partition epoch the seal has ended, and the leader may have appended records
+        // that the followers in `caught_up` lack.
+        if partition.leader != Some(request.id)
+            || partition.partition_epoch != sealed.partition_epoch
+        {
             continue;
         }
-        let Some(next) = next_leader(key, &was, &sealed.caught_up, draft) else {
+        let Some(new_leader) = next_leader(key, &partition, &sealed.caught_up, draft) else {
+            // The cancellation bumps the partition epoch, which ends the seal.
             set_successor(key, None, draft);
             // A reassignment tries again after a heartbeat, and a full disk with its next report.
-            draft.postpone(key.0, key.1);
+            draft.postpone(topic_id, index);
             continue;
         };
+        assert!(
+            is_complete(&partition, new_leader),
+            "a handover must keep all acknowledged records"
+        );
         // An eligible replica does not inherit the ISR, whose members may have other records.
-        let isr = if was.isr.contains(&next) { was.isr.to_vec() } else { vec![next] };
-        let elected = LeaderAndIsr::elected(&topic, &was, next, &isr, draft);
-        draft.add(elected.record(key.0, key.1, &was));
+        let isr = if partition.isr.contains(&new_leader) {
+            partition.isr.to_vec()
+        } else {
+            vec![new_leader]
+        };
+        // This record bumps the leader epoch, and so makes the old leader a follower.
+        let elected = LeaderAndIsr::elected(&topic, &partition, new_leader, &isr, draft);
+        draft.add(elected.record(topic_id, index, &partition));
         moved.push(key);
     }
     // A former leader with a full disk leaves the ISR, and a reassignment may end now.
@@ -137,19 +156,31 @@ fn next_leader(
     caught_up: &[NodeId],
     draft: &Draft,
 ) -> Option<NodeId> {
-    let successor = partition.successor.filter(|id| draft.can_lead(*id, key))?;
-    let has_all = |id: &NodeId| caught_up.contains(id) && partition.isr.contains(id);
-    if has_all(&successor) {
+    let successor = partition.successor?;
+    if !draft.can_lead(successor, key) {
+        return None;
+    }
+    let has_all_records = |id: NodeId| caught_up.contains(&id) && partition.isr.contains(&id);
+    if has_all_records(successor) {
         return Some(successor);
     }
-    let own = draft.condition(partition.leader?, key)?;
-    for id in partition.replicas.iter().copied().filter(has_all) {
-        if draft.condition(id, key).is_some_and(|condition| condition < own) {
+
+    // The successor has not caught up in time. Another follower will do if it has, and if the
+    // handover is due to the leader's condition.
+    let leader_condition = draft.condition(partition.leader?, key)?;
+    for id in partition.replicas.iter().copied() {
+        let is_better =
+            draft.condition(id, key).is_some_and(|condition| condition < leader_condition);
+        if has_all_records(id) && is_better {
             return Some(id);
         }
     }
-    // A broker that stops cannot keep the partition. It has logged which records are at risk.
-    let is_stopping = matches!(own, Condition::Stopping | Condition::ShuttingDown);
-    let is_complete = partition.isr.contains(&successor) || partition.eligible.contains(&successor);
-    (is_stopping && is_complete).then_some(successor)
+
+    // A broker that stops cannot keep the partition. The successor has all records that were
+    // acknowledged with `acks=all`, and the leader has logged which others are at risk.
+    let is_stopping = matches!(leader_condition, Condition::Stopping | Condition::ShuttingDown);
+    if is_stopping && is_complete(partition, successor) {
+        return Some(successor);
+    }
+    None
 }

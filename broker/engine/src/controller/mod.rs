@@ -181,7 +181,7 @@ pub struct Controller {
     /// When to balance leaders next.
     balance_at: Option<Instant>,
     /// The brokers to which balancing returns no leaderships, each until this time.
-    unbalanced_until: BTreeMap<NodeId, Instant>,
+    balancing_suspended_until: BTreeMap<NodeId, Instant>,
 }
 
 /// An input to the controller.
@@ -217,7 +217,7 @@ impl Controller {
             conditions: failures::Conditions::default(),
             postponed_reassignments: BTreeSet::new(),
             balance_at: None,
-            unbalanced_until: BTreeMap::new(),
+            balancing_suspended_until: BTreeMap::new(),
         }
     }
 
@@ -251,9 +251,9 @@ impl Machine for Controller {
         draft.conditions = std::mem::take(&mut self.conditions);
         draft.conditions.unreachable = self.unreachable_brokers(now);
         if self.sessions.begin(now.instant, self.image.brokers()) {
-            update_leaders(ClusterEvent::TakenOver, &mut draft);
+            update_leaders(ClusterEvent::ControllerChanged, &mut draft);
         }
-        let answer = match input {
+        let response = match input {
             Input::Request(ticket, request) => {
                 Some(Response { ticket, reply: self.decide(now, request, &mut draft) })
             }
@@ -274,8 +274,8 @@ impl Machine for Controller {
         }
         // Errors wait for the log too: "already exists" may refer to a creation that is not
         // committed yet.
-        if let Some(answer) = answer {
-            out.commit_then(answer);
+        if let Some(response) = response {
+            out.commit_then(response);
         }
     }
 

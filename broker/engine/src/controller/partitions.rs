@@ -102,7 +102,11 @@ impl Controller {
             super::check_not_registry_topic(&topic.name, "add partitions", draft.image())?;
             draft.attempt(validate_only, |draft| self.grow(topic, &mut total, draft))
         };
-        topics.iter().map(&mut grow).collect()
+        let mut results = Vec::new();
+        for topic in &topics {
+            results.push(grow(topic));
+        }
+        results
     }
 
     /// `total` counts the partitions that the whole request adds.
@@ -150,8 +154,11 @@ impl Controller {
     ) -> Result<Vec<Result<PartitionState, ApiError>>, ApiError> {
         super::brokers::check_epoch(request.broker, request.broker_epoch, draft)?;
         draft.mark_live(request.broker);
-        let alter = |change| alter_one(request.broker, change, draft);
-        Ok(request.partitions.iter().map(alter).collect())
+        let mut results = Vec::new();
+        for change in &request.partitions {
+            results.push(alter_isr(request.broker, change, draft));
+        }
+        Ok(results)
     }
 }
 
@@ -200,7 +207,7 @@ fn check_added(
 
 /// Compare and swap: accepts a proposal only if it is based on the partition's current state
 /// (KIP-497).
-fn alter_one(
+fn alter_isr(
     broker: NodeId,
     change: &IsrChange,
     draft: &mut Draft,
@@ -210,9 +217,9 @@ fn alter_one(
         let message = format!("topic {} has no partition {}", topic.name, change.partition);
         return Err(ApiError::new(ErrorCode::UnknownTopicOrPartition, message));
     };
-    check_proposal(broker, change, topic, partition)?;
+    check_proposer(broker, change, topic, partition)?;
     let change = &without_stalled_followers(broker, change, partition, draft)?;
-    check_proposed(change, &topic.name, partition, draft)?;
+    check_proposed_isr(change, &topic.name, partition, draft)?;
     let next = NextReplicas::with_isr(partition, &change.isr);
     let record = PartitionChangeRecord {
         isr: Some(change.isr.as_slice().into()),
@@ -230,13 +237,14 @@ fn alter_one(
     for (id, _) in change.joining.iter() {
         draft.mark_live(*id);
     }
+    // The new ISR may have lost the successor or gained one, and may complete a reassignment.
     update_successor((change.topic_id, change.partition), draft);
     completion::finish(change.topic_id, change.partition, draft);
     Ok(state)
 }
 
 /// Checks that the proposal comes from the leader and has the current epochs.
-fn check_proposal(
+fn check_proposer(
     broker: NodeId,
     change: &IsrChange,
     topic: &Topic,
@@ -281,19 +289,19 @@ fn without_stalled_followers(
 ) -> Result<IsrChange, ApiError> {
     let mut stalled = draft.conditions.stalled_followers(leader, draft.image().brokers());
     stalled.retain(|id| change.isr.contains(id) && !partition.isr.contains(id));
-    let mut rest = change.clone();
-    rest.isr.retain(|id| !stalled.contains(id));
-    rest.joining.retain(|(id, _)| !stalled.contains(id));
-    let is_unchanged = BTreeSet::from_iter(&rest.isr) == BTreeSet::from_iter(&*partition.isr);
+    let mut reduced = change.clone();
+    reduced.isr.retain(|id| !stalled.contains(id));
+    reduced.joining.retain(|(id, _)| !stalled.contains(id));
+    let is_unchanged = BTreeSet::from_iter(&reduced.isr) == BTreeSet::from_iter(&*partition.isr);
     if is_unchanged && let Some(id) = stalled.first() {
         let message = format!("broker {id} cannot join the ISR: its fetches have stalled");
         return Err(ApiError::new(ErrorCode::IneligibleReplica, message));
     }
-    Ok(rest)
+    Ok(reduced)
 }
 
 /// Checks whether the proposed ISR is valid.
-fn check_proposed(
+fn check_proposed_isr(
     change: &IsrChange,
     topic: &TopicName,
     partition: &Partition,
@@ -311,13 +319,13 @@ fn check_proposed(
     }
     // Only joining replicas are checked. One that stays in the ISR has every acknowledged record,
     // whatever its broker's status.
-    let staying = partition.isr.iter().filter(|id| change.isr.contains(id)).count();
-    let is_needed =
-        draft.image().is_own_topic(topic) || staying < draft.required_in_sync(topic, partition);
+    let staying_count = partition.isr.iter().filter(|id| change.isr.contains(id)).count();
+    let is_needed = draft.image().is_own_topic(topic)
+        || staying_count < draft.required_in_sync(topic, partition);
     for id in change.isr.iter().filter(|id| !partition.isr.contains(id)) {
         let brokers = draft.image().brokers();
-        let heard = change.joining.iter().find(|(joining, _)| joining == id);
-        let epoch = heard.map_or(-1, |(_, epoch)| *epoch);
+        let joining_entry = change.joining.iter().find(|(joining, _)| joining == id);
+        let epoch = joining_entry.map_or(-1, |(_, epoch)| *epoch);
         brokers.check_in_sync(*id, Some(epoch), is_needed).map_err(|why| {
             let message = format!("broker {id} cannot join the ISR: it {why}");
             ApiError::new(ErrorCode::IneligibleReplica, message)

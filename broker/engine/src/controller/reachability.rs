@@ -67,13 +67,15 @@ impl Controller {
     pub(super) fn is_unreachable(&self, now: Now, id: NodeId, epoch: i64) -> bool {
         let others = || self.image.brokers().active().filter(|other| other.id != id);
         let half = others().count() / 2;
-        // Of only two brokers, either may be at fault. But an earlier finding stands, or the broker
-        // would take `acks=1` records again that the return of a third one discards.
+        // Of only two brokers, either may be at fault. But a broker that is already marked stays
+        // marked. Otherwise it would accept `acks=1` records again, which the return of a third
+        // broker would discard.
         let is_marked = self.image.brokers().get(id).is_some_and(|broker| broker.read_only);
-        let named_max = if is_marked { half.max(1) } else { half };
+        let report_len_max = if is_marked { half.max(1) } else { half };
         let reports = others().filter_map(|other| self.unreachable.get(&other.id));
-        let valid = reports
-            .filter(|(report, expiry)| now.instant < *expiry && report.brokers.len() <= named_max);
+        let valid = reports.filter(|(report, expiry)| {
+            now.instant < *expiry && report.brokers.len() <= report_len_max
+        });
         valid.filter(|(report, _)| report.brokers.contains(&(id, epoch))).count() > half
     }
 }

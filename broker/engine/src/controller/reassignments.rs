@@ -76,19 +76,24 @@ impl Controller {
         request: AlterReassignments,
         draft: &mut Draft,
     ) -> Vec<Result<(), ApiError>> {
-        let name = |one: &Reassign| (one.topic.clone(), one.partition);
-        let names: Vec<_> = request.partitions.iter().map(name).collect();
+        let names = Vec::from_iter(
+            request.partitions.iter().map(|item| (item.topic.clone(), item.partition)),
+        );
         let duplicates = Duplicates::among(names.iter());
         let cordoned = self.cordoned(draft);
-        let reassign = |(one, name): (Reassign, _)| {
-            duplicates.check(name, || format!("partition {}-{}", one.topic, one.partition))?;
+        let mut check_and_reassign = |item: Reassign, name: &(String, PartitionIndex)| {
+            duplicates.check(name, || format!("partition {}-{}", item.topic, item.partition))?;
             if !request.may_change_factor {
-                check_factor(&one, draft)?;
+                check_factor(&item, draft)?;
             }
-            check_cordons(&one, &cordoned, draft)?;
-            reassign(one, draft)
+            check_cordons(&item, &cordoned, draft)?;
+            reassign(item, draft)
         };
-        request.partitions.into_iter().zip(&names).map(reassign).collect()
+        let mut results = Vec::new();
+        for (item, name) in request.partitions.into_iter().zip(&names) {
+            results.push(check_and_reassign(item, name));
+        }
+        results
     }
 
     /// Starts the moves of automatic balancing, unless their plan is out of date. It never
@@ -106,14 +111,15 @@ impl Controller {
             return outdated("another reassignment is in progress".to_owned());
         }
         draft.attempt(false, |draft| {
-            request.moves.into_iter().try_for_each(|(one, before)| {
-                let known = image.partition(&one.topic, one.partition);
-                if known.is_none_or(|partition| *partition.replicas != *before) {
-                    return outdated(format!("{}-{} has changed", one.topic, one.partition));
+            for (item, planned_from) in request.moves {
+                let current = image.partition(&item.topic, item.partition);
+                if current.is_none_or(|partition| *partition.replicas != *planned_from) {
+                    return outdated(format!("{}-{} has changed", item.topic, item.partition));
                 }
-                check_cordons(&one, &cordoned, draft)?;
-                reassign(one, draft)
-            })
+                check_cordons(&item, &cordoned, draft)?;
+                reassign(item, draft)?;
+            }
+            Ok(())
         })
     }
 
@@ -142,23 +148,24 @@ impl Controller {
 fn grow(topic: &str, factor: i16, cordoned: &BTreeSet<NodeId>, draft: &mut Draft) {
     let image = draft.image().clone();
     let alive: Vec<NodeId> =
-        image.brokers().iter().filter(|one| one.may_lead()).map(|one| one.id).collect();
+        image.brokers().iter().filter(|broker| broker.may_lead()).map(|broker| broker.id).collect();
     let wanted = usize::try_from(factor).unwrap_or(1).min(alive.len());
     let Some(topic) = image.topic(topic).filter(|_| !alive.is_empty()) else { return };
     for (index, partition) in topic.numbered() {
-        let held = &partition.replicas;
-        if held.len() >= wanted || !partition.reassignment.removing.is_empty() {
+        let current = &partition.replicas;
+        if current.len() >= wanted || !partition.reassignment.removing.is_empty() {
             continue;
         }
         // A reassignment cannot name an unregistered broker, so a live one replaces it.
         let is_registered = |id: &NodeId| image.brokers().get(*id).is_some();
-        let held: Vec<NodeId> = held.iter().copied().filter(is_registered).collect();
+        let current: Vec<NodeId> = current.iter().copied().filter(is_registered).collect();
         // Each partition starts with a different broker, which spreads the replicas evenly.
         let first = usize::try_from(index.get()).unwrap_or(0) % alive.len();
-        let mut in_turn = [&alive[first..], &alive[..first]].concat();
-        in_turn.sort_by_key(|id| cordoned.contains(id));
-        let more = in_turn.into_iter().filter(|id| !held.contains(id)).take(wanted - held.len());
-        let replicas = Some(held.iter().copied().chain(more).collect());
+        let mut candidates = [&alive[first..], &alive[..first]].concat();
+        candidates.sort_by_key(|id| cordoned.contains(id));
+        let more =
+            candidates.into_iter().filter(|id| !current.contains(id)).take(wanted - current.len());
+        let replicas = Some(current.iter().copied().chain(more).collect());
         let topic = topic.name.to_string();
         let grown = reassign(Reassign { topic, partition: index, replicas }, draft);
         debug_assert_eq!(grown, Ok(()), "adding replicas on live brokers is valid");
@@ -171,10 +178,10 @@ fn check_cordons(
     cordoned: &BTreeSet<NodeId>,
     draft: &Draft,
 ) -> Result<(), ApiError> {
-    let Some(held) = draft.image().partition(&request.topic, request.partition) else {
+    let Some(current) = draft.image().partition(&request.topic, request.partition) else {
         return Ok(());
     };
-    let added = request.replicas.iter().flatten().filter(|id| !held.replicas.contains(id));
+    let added = request.replicas.iter().flatten().filter(|id| !current.replicas.contains(id));
     cordons::check(added, cordoned)
 }
 
@@ -205,8 +212,8 @@ fn reassign(request: Reassign, draft: &mut Draft) -> Result<(), ApiError> {
         let message = format!("topic {name} has no partition {index}");
         return Err(ApiError::new(ErrorCode::UnknownTopicOrPartition, message));
     };
-    let under_way = &partition.reassignment;
-    let settled = without(&partition.replicas, &under_way.adding);
+    let in_progress = &partition.reassignment;
+    let original = without(&partition.replicas, &in_progress.adding);
     let target = match replicas {
         Some(replicas) => {
             assignment::check(
@@ -216,22 +223,32 @@ fn reassign(request: Reassign, draft: &mut Draft) -> Result<(), ApiError> {
             )?;
             replicas
         }
-        None if under_way.is_none() => {
+        None if in_progress.is_none() => {
             let message = format!("no reassignment of {name}-{index} is in progress");
             return Err(ApiError::new(ErrorCode::NoReassignmentInProgress, message));
         }
-        None => settled.clone(),
+        None => original.clone(),
     };
-    if under_way.is_none() && *target == *partition.replicas {
+    if in_progress.is_none() && *target == *partition.replicas {
         return Ok(());
     }
-    // A replica that was being added may be the only one left with all the records.
-    let stays = |id: &NodeId| settled.contains(id) || is_complete(partition, *id);
-    let leaves = |id: &NodeId| !target.contains(id) && stays(id);
-    let removing: Vec<NodeId> = partition.replicas.iter().copied().filter(leaves).collect();
+
+    // The replicas outside the target stay until the reassignment completes. Only one that was
+    // still being added is dropped at once, unless it is complete: it may be the only one left
+    // with all the records.
+    let mut removing = Vec::new();
+    for id in partition.replicas.iter() {
+        if !target.contains(id) && (original.contains(id) || is_complete(partition, *id)) {
+            removing.push(*id);
+        }
+    }
     let replicas = [target, removing.clone()].concat();
-    let adding = without(&replicas, &settled);
+    let adding = without(&replicas, &original);
     let isr = &partition.isr;
+    debug_assert!(
+        partition.replicas.iter().all(|id| replicas.contains(id) || !is_complete(partition, *id)),
+        "the start of a reassignment drops no complete replica: {partition:?}"
+    );
     let reassignment = Reassignment { adding: adding.into(), removing: removing.into() };
     let leader = next_leadership(partition, &replicas, isr, draft);
     let has_new_epoch = leader.is_some() && !reassignment.removing.is_empty();

@@ -1,4 +1,10 @@
-//! The requests that decide which objects in the store count (docs/decisions/tiered-storage.md).
+//! The requests that decide which objects in the store belong to the cluster
+//! (docs/decisions/tiered-storage.md).
+//!
+//! The controller never accesses the store. It commits the changes that leaders propose for their
+//! remote logs, and numbers the backups. A remote segment is deleted by leaving its remote log: the
+//! log start passes it, a full copy replaces it, or the remote log or its topic is removed. The
+//! broker's garbage collection later deletes the object ([`Image::needs_remote_segment`]).
 
 use protocol::ErrorCode;
 use protocol::ids::{LeaderEpoch, PartitionIndex, TimestampMs, TopicId};
@@ -28,7 +34,7 @@ pub struct RemoteProposal {
     pub partition: (TopicId, PartitionIndex),
     /// The leader's epoch.
     pub leader_epoch: LeaderEpoch,
-    /// `None` gives up the remote log, because the topic's settings no longer fit it and all its
+    /// `None` removes the remote log, because the topic's settings no longer fit it and all its
     /// records are local.
     pub update: Option<RemoteUpdate>,
 }
@@ -52,7 +58,7 @@ pub struct ClaimBackups {
     pub time: TimestampMs,
 }
 
-/// A broker's findings about objects in the store.
+/// A broker's report about objects in the store.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ReportDamage {
     /// The items that are missing or damaged.
@@ -73,38 +79,56 @@ structs! {
     ClaimBackups { backups, time }
 }
 
+/// Commits the proposals of current leaders, and ignores all others.
 pub(super) fn update_logs(request: &UpdateRemoteLogs, draft: &mut Draft) -> Result<(), ApiError> {
-    // Giving up needs no feature. A compacted log keeps its tombstones until then, even if the
+    // A removal needs no feature. A compacted log keeps its tombstones until then, even if the
     // store has never answered.
     if request.proposals.iter().any(|proposal| proposal.update.is_some()) {
         check_feature(draft.image())?;
     }
-    for &RemoteProposal { partition: key, leader_epoch, update } in &request.proposals {
-        let image = draft.image();
-        let (topic_id, partition) = key;
-        let Some(topic) = image.topics().by_id(topic_id) else { continue };
-        if topic.partition(partition).is_none_or(|it| it.leader_epoch != leader_epoch) {
-            continue;
-        }
-        let known = image.remote().log(key);
-        match update.map(|update| known.cloned().unwrap_or_default().admit(update)) {
-            Some(update)
-                if update.epoch_range.is_none()
-                    && known.is_some_and(|it| it.start == update.start) => {}
-            Some(update) => {
-                draft.add(RemoteLogRecord { topic_id, partition, update: Some(update) });
-            }
-            // The leader may have removed local records since it asked.
-            None if known.is_some_and(|it| !it.is_compacted)
-                && draft.topic_rules(&topic.name).is_tiered => {}
-            None => remove_log(key, leader_epoch, draft),
-        }
+    for proposal in &request.proposals {
+        update_log(proposal, draft);
     }
     Ok(())
 }
 
+fn update_log(proposal: &RemoteProposal, draft: &mut Draft) {
+    let key = proposal.partition;
+    let (topic_id, index) = key;
+    let Some((topic, partition)) = draft.partition(topic_id, index) else { return };
+    // The garbage collection relies on this: once the leader epoch has changed, it may delete the
+    // uncommitted remote segments of the earlier leader.
+    if partition.leader_epoch != proposal.leader_epoch {
+        return;
+    }
+    let current = draft.image().remote().log(key);
+
+    let Some(proposed) = proposal.update else {
+        // Tiering may have been enabled since the leader asked, and local records removed. The
+        // remote log then has their only copy.
+        let may_have_only_copy =
+            current.is_some_and(|log| !log.is_compacted) && draft.topic_rules(&topic).is_tiered;
+        if !may_have_only_copy {
+            remove_log(key, proposal.leader_epoch, draft);
+        }
+        return;
+    };
+
+    // Proposals are repeated and may be late, so only the part that moves the log forward applies.
+    let update = current.cloned().unwrap_or_default().admit(proposed);
+    if let Some(log) = current {
+        if update.epoch_range.is_none() && update.start == log.start {
+            return;
+        }
+        // The objects before the log start may have been deleted already.
+        let is_compacted = update.generation.is_some();
+        assert!(is_compacted || update.start >= log.start, "a remote log's start never decreases");
+    }
+    draft.add(RemoteLogRecord { topic_id, partition: index, update: Some(update) });
+}
+
 /// Removes a remote log. A new leader epoch fences the proposals that would bring it back, and lets
-/// the leader start afresh.
+/// the leader start with an empty tier.
 fn remove_log(key: (TopicId, PartitionIndex), epoch: LeaderEpoch, draft: &mut Draft) {
     let (topic_id, partition) = key;
     if draft.image().remote().log(key).is_some() {
@@ -113,15 +137,18 @@ fn remove_log(key: (TopicId, PartitionIndex), epoch: LeaderEpoch, draft: &mut Dr
     raise_epoch(topic_id, partition, epoch, draft);
 }
 
-/// Gives up the records that only the store has, if a topic's tiering has just been disabled. Its
-/// owner must have agreed (KIP-950).
+/// Removes the remote logs, and with them the records that only the store has, if a topic's tiering
+/// has just been disabled. Its owner must have agreed (KIP-950).
 pub(super) fn follow_config(
     resource: &ConfigResource,
     before: &ConfigValues,
     draft: &mut Draft,
 ) -> Result<(), ApiError> {
-    let topic = resource.as_topic().and_then(|name| draft.image().topic(&name).cloned());
-    let Some(topic) = topic.filter(|_| draft.rules_of(before).is_tiered) else { return Ok(()) };
+    let Some(name) = resource.as_topic() else { return Ok(()) };
+    let Some(topic) = draft.image().topic(&name).cloned() else { return Ok(()) };
+    if !draft.rules_of(before).is_tiered {
+        return Ok(());
+    }
     let after = draft.topic_rules(&topic.name);
     if after.is_tiered {
         return Ok(());
@@ -137,6 +164,7 @@ pub(super) fn follow_config(
     Ok(())
 }
 
+/// Commits the next backup generation for an incremental series, and returns its number.
 pub(super) fn begin_backup(request: &BeginBackup, draft: &mut Draft) -> Result<u64, ApiError> {
     check_feature(draft.image())?;
     let backup_generation = draft.image().remote().last_number().saturating_add(1);
@@ -144,6 +172,8 @@ pub(super) fn begin_backup(request: &BeginBackup, draft: &mut Draft) -> Result<u
     Ok(backup_generation)
 }
 
+/// Records foreign backups as this cluster's own, so that they no longer stop its garbage
+/// collection.
 pub(super) fn claim_backups(request: &ClaimBackups, draft: &mut Draft) -> Result<(), ApiError> {
     check_feature(draft.image())?;
     for &(series, backup_generation) in &request.backups {

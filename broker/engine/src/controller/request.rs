@@ -49,11 +49,11 @@ numbered! {
     36: RestoreTopic => Result<(), ApiError>;
     /// Erases deleted topics.
     37: PurgeTopics => Vec<DeletedTopic>;
-    /// A broker gives up its copies of deleted topics. The reply lists those that it still had.
+    /// A broker drops its replicas of deleted topics. The reply lists those that it still had.
     38: DropCopies => Vec<DeletedTopic>;
     /// Keeps transaction markers for deleted topics.
     39: KeepMarkers => ();
-    /// Ends the waiting of undeleted topics.
+    /// Finishes the undeletes of topics whose old transactions have all ended.
     40: FinishUndeletes => ();
     /// Corrects the times of deletions.
     41: RedateDeletions => ();
@@ -121,9 +121,9 @@ numbered! {
     33: CopyItems => Result<Vec<String>, ApiError>;
     /// A broker proposes new remote segments and log starts for the partitions that it leads.
     42: UpdateRemoteLogs => Result<(), ApiError>;
-    /// A broker begins a backup. The reply is the number of its round.
+    /// A broker begins a backup. The reply is its backup generation.
     43: BeginBackup => Result<u64, ApiError>;
-    /// An operator claims the backups of a cluster that is gone.
+    /// An operator claims the backups of a cluster that no longer exists.
     44: ClaimBackups => Result<(), ApiError>;
     /// A leader is ready for its successors to take over.
     46: CompleteHandovers => Result<(), ApiError>;

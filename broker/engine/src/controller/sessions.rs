@@ -20,9 +20,9 @@ pub struct Sessions {
     /// The brokers whose session was extended by [`Self::extend_after_pause`] since their last
     /// heartbeat.
     extended: BTreeSet<NodeId>,
-    begun: bool,
+    has_begun: bool,
     /// The node of the previous active controller, and when it was last heard from.
-    before: Option<(NodeId, Instant)>,
+    previous_controller: Option<(NodeId, Instant)>,
 }
 
 impl Sessions {
@@ -33,15 +33,15 @@ impl Sessions {
             local,
             expiry: BTreeMap::new(),
             extended: BTreeSet::new(),
-            begun: false,
-            before: None,
+            has_begun: false,
+            previous_controller: None,
         }
     }
 
     /// Records that the previous active controller was on node `id`, which was last heard from at
     /// `heard`.
     pub fn take_over(&mut self, id: NodeId, heard: Instant) {
-        self.before = Some((id, heard));
+        self.previous_controller = Some((id, heard));
     }
 
     /// Starts the sessions under a new controller. Does nothing after the first call. Returns
@@ -52,12 +52,12 @@ impl Sessions {
     /// three quarters of a session timeout to find this controller; the one on the node of the
     /// previous controller, which has probably failed, gets half.
     pub fn begin(&mut self, now: Instant, brokers: &Brokers) -> bool {
-        if std::mem::replace(&mut self.begun, true) {
+        if std::mem::replace(&mut self.has_begun, true) {
             return false;
         }
         for broker in brokers.active() {
             self.start_session(now, broker.id);
-            if let Some((previous, heard)) = self.before
+            if let Some((previous, heard)) = self.previous_controller
                 && let Some(expiry) = self.expiry.get_mut(&broker.id)
             {
                 let grace =
@@ -81,7 +81,7 @@ impl Sessions {
         self.extended.remove(&id);
     }
 
-    /// Records that the controller was busy, and could not hear heartbeats, from `since` until
+    /// Records that the controller was busy, and could not handle heartbeats, from `since` until
     /// `now`. After a long time, each broker gets half a session to send one. It gets that only
     /// once, so that a stream of costly requests cannot keep a dead broker alive.
     pub fn extend_after_pause(&mut self, since: Instant, now: Instant) {
@@ -96,7 +96,7 @@ impl Sessions {
         }
     }
 
-    /// Ends the session of a broker that is fenced or gone.
+    /// Ends the session of a broker that is fenced or unregistered.
     pub fn forget(&mut self, id: NodeId) {
         self.expiry.remove(&id);
         self.extended.remove(&id);

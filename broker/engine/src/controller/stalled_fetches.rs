@@ -51,12 +51,14 @@ impl Controller {
         let wanted = required.max(2);
         let remaining = without(&partition.isr, stalled);
         if remaining.len() < wanted
-            && let Some((next, reaching)) = self.best_connected(now, key, &partition, wanted, draft)
+            && let Some((next, connected)) =
+                self.best_connected(now, key, &partition, wanted, draft)
         {
             let mut isr = partition.isr.to_vec();
-            isr.retain(|id| reaching.contains(id));
+            isr.retain(|id| connected.contains(id));
             if stalled.contains(&next) {
-                // The link may be broken in both directions. If it is not, the replica rejoins.
+                // The connection may be broken in both directions. If it is not, the replica
+                // rejoins.
                 isr.retain(|id| *id != leader);
             }
             let elected = LeaderAndIsr::elected(&topic, &partition, next, &isr, draft);
@@ -84,10 +86,10 @@ impl Controller {
                 continue;
             }
             let stalled = draft.conditions.stalled_followers(candidate, draft.image().brokers());
-            let mut reaching = without(&partition.replicas, &stalled);
-            reaching.retain(|id| is_healthy(id) && !self.cannot_connect(now, *id, candidate));
-            if reaching.len() >= wanted && reaching.contains(&candidate) {
-                return Some((candidate, reaching));
+            let mut connected = without(&partition.replicas, &stalled);
+            connected.retain(|id| is_healthy(id) && !self.cannot_connect(now, *id, candidate));
+            if connected.len() >= wanted && connected.contains(&candidate) {
+                return Some((candidate, connected));
             }
         }
         None

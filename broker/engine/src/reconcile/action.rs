@@ -17,7 +17,7 @@ pub enum Action {
         /// The partition of its topic.
         partition: PartitionIndex,
     },
-    /// Deletes the partition's data: the topic is gone, or this broker is no longer a replica.
+    /// Deletes the partition's data: the topic is deleted, or this broker is no longer a replica.
     Delete {
         /// The partition.
         partition: TopicPartition,

@@ -78,7 +78,7 @@ impl Planner<'_> {
         for name in names {
             let local = self.local.topics.get(name);
             match self.image.topic(name) {
-                None => self.plan_gone(name, local, &mut actions),
+                None => self.plan_deleted_topic(name, local, &mut actions),
                 Some(topic) => self.plan_topic(topic, local, &mut actions),
             }
             self.plan_coordinators(name, &mut actions);
@@ -98,45 +98,55 @@ impl Planner<'_> {
         }
     }
 
-    fn plan_gone(&self, name: &TopicName, local: Option<&LocalTopic>, actions: &mut Vec<Action>) {
-        for (index, partition) in local.iter().flat_map(|local| local.partitions.iter()) {
-            actions.push(remove(name, *index, partition));
+    fn plan_deleted_topic(
+        &self,
+        name: &TopicName,
+        local: Option<&LocalTopic>,
+        actions: &mut Vec<Action>,
+    ) {
+        let Some(local) = local else { return };
+        for (index, partition) in local.partitions.iter() {
+            actions.push(removal(name, *index, partition));
         }
     }
 
     fn plan_topic(&self, topic: &Topic, local: Option<&LocalTopic>, actions: &mut Vec<Action>) {
-        let held = |index| local.and_then(|local| local.partitions.get(&index));
-        let config = self.image.configs().of_topic(&topic.name).cloned().unwrap_or_default();
         for (index, partition) in topic.numbered() {
             if partition.replicas.contains(&self.me) {
-                self.plan_partition(topic, index, partition, held(index), actions);
+                let existing = local.and_then(|local| local.partitions.get(&index));
+                self.plan_partition(topic, index, partition, existing, actions);
             }
         }
-        for (index, partition) in local.iter().flat_map(|local| local.partitions.iter()) {
-            let wanted =
-                topic.partition(*index).is_some_and(|each| each.replicas.contains(&self.me));
-            if !wanted || partition.topic_id != topic.id {
-                actions.push(remove(&topic.name, *index, partition));
+        if let Some(local) = local {
+            for (index, existing) in local.partitions.iter() {
+                // A log with another topic id belongs to a deleted topic of the same name.
+                let is_same_topic = existing.topic_id == topic.id;
+                let is_assigned = topic
+                    .partition(*index)
+                    .is_some_and(|partition| partition.replicas.contains(&self.me));
+                if !is_same_topic || !is_assigned {
+                    actions.push(removal(&topic.name, *index, existing));
+                }
             }
         }
-        self.plan_config(topic, local, config, actions);
+        self.plan_config(topic, local, actions);
     }
 
-    fn plan_config(
-        &self,
-        topic: &Topic,
-        local: Option<&LocalTopic>,
-        config: Arc<ConfigValues>,
-        actions: &mut Vec<Action>,
-    ) {
-        let is_ours = topic.partitions.iter().any(|each| each.replicas.contains(&self.me));
+    fn plan_config(&self, topic: &Topic, local: Option<&LocalTopic>, actions: &mut Vec<Action>) {
+        if !topic.partitions.iter().any(|partition| partition.replicas.contains(&self.me)) {
+            return;
+        }
+        let wanted = self.image.configs().of_topic(&topic.name).cloned().unwrap_or_default();
         // If the topic was recreated, the old topic's configuration is removed with its partitions.
-        let same = |local: &&LocalTopic| {
-            local.partitions.iter().all(|(_, each)| each.topic_id == topic.id)
+        let is_same_topic = |local: &LocalTopic| {
+            local.partitions.iter().all(|(_, partition)| partition.topic_id == topic.id)
         };
-        let has = local.filter(same).map_or_else(Arc::default, |local| local.config.clone());
-        if is_ours && has != config {
-            actions.push(Action::Configure { topic: topic.name.clone(), values: config });
+        let current: Arc<ConfigValues> = match local {
+            Some(local) if is_same_topic(local) => Arc::clone(&local.config),
+            _ => Arc::default(),
+        };
+        if current != wanted {
+            actions.push(Action::Configure { topic: topic.name.clone(), values: wanted });
         }
     }
 
@@ -146,16 +156,16 @@ impl Planner<'_> {
         topic: &Topic,
         index: PartitionIndex,
         wanted: &Partition,
-        held: Option<&LocalPartition>,
+        existing: Option<&LocalPartition>,
         actions: &mut Vec<Action>,
     ) {
         let partition = TopicPartition { topic: topic.name.clone(), partition: index };
-        let held = held.filter(|held| held.topic_id == topic.id);
-        if held.is_none() {
+        let existing = existing.filter(|existing| existing.topic_id == topic.id);
+        if existing.is_none() {
             actions.push(Action::Create { partition: partition.clone(), topic_id: topic.id });
         }
         let role = role(self.me, wanted);
-        if held.is_some_and(|held| held.role == role) {
+        if existing.is_some_and(|existing| existing.role == role) {
             return;
         }
         actions.push(match role {
@@ -185,6 +195,7 @@ impl Planner<'_> {
             let partition = self.image.partition(name, index)?;
             (partition.leader == Some(self.me)).then_some(partition.leader_epoch)
         };
+        // A coordinator is valid for one leader epoch: another broker may have written in between.
         for (index, epoch) in self.local.coordinators(kind) {
             if leads(index) != Some(epoch) {
                 actions.push(Action::UnloadCoordinator { kind, partition: index });
@@ -213,7 +224,9 @@ fn role(me: NodeId, partition: &Partition) -> Role {
     }
 }
 
-fn remove(topic: &TopicName, index: PartitionIndex, local: &LocalPartition) -> Action {
+/// Returns the action for a local partition that the image does not assign to this broker. It is
+/// deleted only if an earlier image has assigned it, which shows that the metadata knew of it.
+fn removal(topic: &TopicName, index: PartitionIndex, local: &LocalPartition) -> Action {
     let partition = TopicPartition { topic: topic.clone(), partition: index };
     let topic_id = local.topic_id;
     match local.origin {

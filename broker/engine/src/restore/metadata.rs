@@ -54,38 +54,46 @@ pub fn image(name: &BackupName, backup: &Backup, to: &Destination) -> Restored {
     let mut image = Image::default();
     image.fold(&ClusterRecord { cluster_id: to.cluster_id.as_str().into() }.into());
     for record in old.to_records() {
-        if let Some(record) = kept(record, &mut partitions) {
+        if let Some(record) = restored_record(record, &mut partitions) {
             image.fold(&record);
         }
     }
-    // A cluster that has only low ids draws its next block at random. Skipped ones would all count
-    // as ambiguous for a link.
+    assert!(partitions.is_empty(), "a restore must keep every partition of the backup");
+
+    // Producer ids that were assigned after the backup must not be assigned again, so they are
+    // skipped. A cluster that has only low ids needs no skip, because it draws its next block at
+    // random, and skipped low ids would all count as ambiguous for a link.
     if !ProducerIds::is_low(old.producer_ids().next) {
         image.fold(&ProducerIdsRecord { next: old.producer_ids().unused_id() }.into());
     }
+
+    // The records of a backup have no remote logs: those are in its list of partitions.
     for log in backup.logs.iter().filter(|log| !log.remote.epoch_ranges.is_empty()) {
         let (topic_id, partition) = log.partition;
         for update in log.remote.to_updates() {
             image.fold(&RemoteLogRecord { topic_id, partition, update: Some(update) }.into());
         }
     }
+
+    // The announcement counts as the new cluster's first backup, so it is not foreign there.
     let BackupName { series, backup_generation, time, .. } = announcement(name, to);
     image.fold(&BackupRecord { series, backup_generation, time }.into());
-    image.fold(
-        &BackupRecord {
-            series: lineage(&name.cluster_id),
-            backup_generation: name.backup_generation,
-            time,
-        }
-        .into(),
-    );
+    // This lets `is_ancestor` recognize the restored backup, and the earlier ones of its cluster.
+    let origin = BackupRecord {
+        series: lineage(&name.cluster_id),
+        backup_generation: name.backup_generation,
+        time,
+    };
+    image.fold(&origin.into());
     Restored { image, notes: notes(&old, to) }
 }
 
 impl Restored {
-    /// Makes the new cluster keep at least what the old one has kept. `own` are the defaults of the
-    /// node that is restored. Those that would delete more are overridden by cluster-wide settings.
+    /// Makes the new cluster keep at least what the old one has restored_record. `own` are the
+    /// defaults of the node that is restored. Those that would delete more are overridden by
+    /// cluster-wide settings.
     pub fn keep_retention(&mut self, old: RetentionDefaults, own: RetentionDefaults) {
+        // A negative value stands for no limit.
         let is_lower = |own: i64, old: i64| own >= 0 && (old < 0 || own < old);
         if is_lower(own.ms, old.ms) {
             self.set_default("log.retention.ms", &old.ms.to_string());
@@ -94,11 +102,14 @@ impl Restored {
             self.set_default("log.retention.bytes", &old.bytes.to_string());
         }
         if (own.compacts && !old.compacts) || (own.deletes && !old.deletes) {
-            let policies = [old.compacts.then_some("compact"), old.deletes.then_some("delete")];
-            self.set_default(
-                "log.cleanup.policy",
-                &Vec::from_iter(policies.into_iter().flatten()).join(","),
-            );
+            let mut policies = Vec::new();
+            if old.compacts {
+                policies.push("compact");
+            }
+            if old.deletes {
+                policies.push("delete");
+            }
+            self.set_default("log.cleanup.policy", &policies.join(","));
         }
     }
 
@@ -152,6 +163,7 @@ fn place(old: &Image, to: &Destination) -> Partitions {
         for ((index, was), replicas) in topic.numbered().zip(lists) {
             let record = PartitionRecord {
                 leader: None,
+                // The old cluster may have used later epochs than the backup has.
                 leader_epoch: was.epoch_after_jumps(epoch_jumps(topic, to)),
                 ..PartitionRecord::new(topic.id, index, &replicas, &replicas)
             };
@@ -174,20 +186,24 @@ fn epoch_jumps(topic: &Topic, to: &Destination) -> u8 {
 /// Returns the topics, and then those in the trash.
 fn all_topics(image: &Image) -> impl Iterator<Item = &Arc<Topic>> {
     let trashed = image.trash().oldest_first().into_iter();
-    image.topics().iter().chain(trashed.map(|it| &it.topic))
+    image.topics().iter().chain(trashed.map(|trashed| &trashed.topic))
 }
 
 /// Returns a record of the old cluster's snapshot as the new cluster has it. Each kind is named, so
 /// that a new one needs a decision.
-fn kept(record: Record, partitions: &mut Partitions) -> Option<Record> {
+fn restored_record(record: Record, partitions: &mut Partitions) -> Option<Record> {
     match record {
-        Record::Partition(it) => partitions.remove(&(it.topic_id, it.partition)).map(Record::from),
-        Record::Config(it) => (!is_dropped(&it.resource, &it.key)).then_some(it.into()),
-        Record::TrashState(mut it) => {
-            it.state.dropped.clear();
+        Record::Partition(old) => {
+            partitions.remove(&(old.topic_id, old.partition)).map(Record::from)
+        }
+        Record::Config(config) if is_dropped(&config.resource, &config.key) => None,
+        Record::Config(config) => Some(config.into()),
+        Record::TrashState(mut trash) => {
+            // These ids are those of the old brokers.
+            trash.state.dropped.clear();
             // The backup may be older than `topic.delete.delay.ms`, so that delay begins again.
-            it.state.redated = Some(TimestampMs::NONE);
-            Some(it.into())
+            trash.state.redated = Some(TimestampMs::NONE);
+            Some(trash.into())
         }
         Record::Feature(_)
         | Record::Topic(_)
@@ -203,6 +219,7 @@ fn kept(record: Record, partitions: &mut Partitions) -> Option<Record> {
         // A link cannot continue logs whose open transactions were aborted. With stopped topics, it
         // would still copy new topics and ACLs.
         Record::Link(_) | Record::LinkedTopic(_) | Record::LinkedItem(_) => None,
+        // These describe the old cluster itself. `image` adds the new id, remote logs and backups.
         Record::Cluster(_)
         | Record::Broker(_)
         | Record::BrokerChange(_)
@@ -252,9 +269,9 @@ fn notes(old: &Image, to: &Destination) -> Vec<String> {
             "Dynamic settings that are sensitive, or about the old brokers, are dropped: {keys}."
         ));
     }
-    notes.extend(old.links().iter().map(|link| {
+    for link in old.links().iter() {
         let name = &link.spec.name;
-        format!("Link {name:?} has ended, as with `sapwood link finish --force`. Its topics, ACLs and quotas are ordinary ones.")
-    }));
+        notes.push(format!("Link {name:?} has ended, as with `sapwood link finish --force`. Its topics, ACLs and quotas are ordinary ones."));
+    }
     notes
 }

@@ -38,16 +38,16 @@ impl Destination {
 /// Returns the empty backup that a restore writes first, so that the old cluster stops its garbage
 /// collections. Its incremental series identifies the restore.
 pub fn announcement(backup: &BackupName, to: &Destination) -> BackupName {
-    let mut arguments = Vec::new();
-    backup.key().put(&mut arguments);
-    to.cluster_id.put(&mut arguments);
+    let mut identity = Vec::new();
+    backup.key().put(&mut identity);
+    to.cluster_id.put(&mut identity);
     for (id, rack) in to.sorted_brokers() {
-        id.put(&mut arguments);
-        rack.put(&mut arguments);
+        id.put(&mut identity);
+        rack.put(&mut identity);
     }
     BackupName {
         backup_generation: backup.backup_generation.saturating_add(1),
-        series: Uuid::from_u128(fnv(&arguments)),
+        series: Uuid::from_u128(fnv(&identity)),
         time: backup.time,
         kind: BackupKind::Empty,
         cluster_id: to.cluster_id.clone(),
@@ -55,13 +55,13 @@ pub fn announcement(backup: &BackupName, to: &Destination) -> BackupName {
 }
 
 /// Returns whether a cluster was restored from this backup, or from a later one of the same
-/// cluster. Any other backup may have records that it has never had.
+/// cluster. Any other backup may have records that this cluster has never had.
 pub fn is_ancestor(backup: &BackupName, remote: &Remote) -> bool {
     remote.has_begun(lineage(&backup.cluster_id), backup.backup_generation)
 }
 
-/// Returns the id of an incremental series without backups, whose backup generation in a restored
-/// image is that of the restored backup of this cluster.
+/// Returns the id of a placeholder series, which has no backups. A restored image uses it to record
+/// the backup generation of `cluster_id` from which it was restored.
 fn lineage(cluster_id: &str) -> Uuid {
     Uuid::from_u128(fnv(cluster_id.as_bytes()))
 }
@@ -105,8 +105,9 @@ fn convert<M: PartitionMachine>(
     coordinator: &CoordinatorBackup,
     change: impl FnOnce(Vec<M::Record>) -> Vec<M::Record>,
 ) -> Vec<CoordinatorRecord> {
-    let decode =
-        |it: &CoordinatorRecord| M::decode(it.key.clone(), Some(it.value.clone())).ok().flatten();
+    let decode = |record: &CoordinatorRecord| {
+        M::decode(record.key.clone(), Some(record.value.clone())).ok().flatten()
+    };
     let records = change(coordinator.records.iter().filter_map(decode).collect());
     records.iter().map(M::encode).filter_map(CoordinatorRecord::of).collect()
 }

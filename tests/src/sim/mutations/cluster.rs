@@ -7,7 +7,7 @@ pub(super) const MUTATIONS: &[Mutation] = &[
         description: "a replica outside the ISR may become the leader",
         by: By::Cluster,
         file: "broker/engine/src/controller/leaders.rs",
-        place: "filter(stays).or_else(|| best(«&isr»));",
+        place: "leader = best_leader(«&isr», lost,",
         wrong: "&partition.replicas",
     },
     Mutation {
@@ -119,14 +119,14 @@ pub(super) const MUTATIONS: &[Mutation] = &[
         description: "a reassignment removes the old replicas before all new ones are in sync",
         by: By::Cluster,
         file: "broker/engine/src/controller/completion.rs",
-        place: "if !are_enough || !«without(adding, removing).iter().all(|id| confirmed.contains(&id))» {",
+        place: "= «without(adding, removing).iter().all(|id| live_isr.contains(id))»;",
         wrong: "true",
     },
     Mutation {
         description: "a replica that is removed and added again joins the ISR with the position of its deleted log (was a real bug)",
         by: By::Cluster,
         file: "broker/engine/src/controller/completion.rs",
-        place: "if stays && «!partition.replicas.iter().any(is_removed)» {",
+        place: "if keeps_leader && «keeps_replicas» {",
         wrong: "true",
     },
     Mutation {
@@ -161,7 +161,7 @@ pub(super) const MUTATIONS: &[Mutation] = &[
         description: "a reassignment deletes complete replicas in favor of one that has just lost its disk (found by a seed)",
         by: By::Cluster,
         file: "broker/engine/src/controller/completion.rs",
-        place: "if «removes_complete» && !confirmed",
+        place: "if «removes_complete» && !live_isr",
         wrong: "false",
     },
     Mutation {
@@ -189,7 +189,7 @@ pub(super) const MUTATIONS: &[Mutation] = &[
         description: "a replica that has lost its disk stays eligible (was a real bug)",
         by: By::Cluster,
         file: "broker/engine/src/controller/leaders.rs",
-        place: "without(&then, «lost.as_slice()»)",
+        place: "without(&candidates, «lost.as_slice()»)",
         wrong: "&[]",
     },
     Mutation {
@@ -203,8 +203,8 @@ pub(super) const MUTATIONS: &[Mutation] = &[
         description: "a restarted broker leaves the ISR although no leader is alive (was a real bug)",
         by: By::Cluster,
         file: "broker/engine/src/controller/leaders.rs",
-        place: "«matches!(event, ClusterEvent::Emptied(_))»",
-        wrong: "matches!(event, ClusterEvent::Emptied(_)) || (partition.isr.len() > 1 && matches!(event, ClusterEvent::Restarted(_)))",
+        place: "«matches!(event, ClusterEvent::ReplicaLost(_))»",
+        wrong: "matches!(event, ClusterEvent::ReplicaLost(_)) || (partition.isr.len() > 1 && matches!(event, ClusterEvent::Restarted(_)))",
     },
     Mutation {
         description: "recovery does not sync the name of a new segment (found by a seed)",

@@ -7,7 +7,7 @@ pub(super) const MUTATIONS: &[Mutation] = &[
         description: "the controller accepts the remote segments of a deposed leader",
         by: By::Tiers,
         file: "broker/engine/src/controller/remote.rs",
-        place: "is_none_or(|it| «it.leader_epoch != leader_epoch»)",
+        place: "if «partition.leader_epoch != proposal.leader_epoch» {",
         wrong: "false",
     },
     Mutation {
@@ -28,8 +28,8 @@ pub(super) const MUTATIONS: &[Mutation] = &[
         description: "the garbage collection deletes remote segments that the current leader may still commit",
         by: By::Tiers,
         file: "broker/engine/src/metadata/image/remote.rs",
-        place: "(is_open && «is_ahead»)",
-        wrong: "false",
+        place: "«remote_log.is_none_or(|log| log.may_still_commit(&name.remote_segment))»",
+        wrong: "{ let _ = remote_log; false }",
     },
     Mutation {
         description: "retention.bytes counts records twice that are both local and in the store (KAFKA-20732)",

@@ -1,11 +1,11 @@
 //! Splits a proposal into log entries, but only at points where committing just the first part
 //! leaves the cluster consistent.
 //!
-//! An entry is sent between controllers in one message and written in one piece, so its size must
+//! An entry is sent between controllers in one message and written at once, so its size must
 //! not grow with the cluster. The records of a request stay together, except for partition changes:
 //! a failed broker may lead thousands of partitions, and each change is complete in itself. A new
 //! controller finishes any change that its predecessor committed only in part
-//! ([`super::super::leaders::ClusterEvent::TakenOver`]).
+//! ([`super::super::leaders::ClusterEvent::ControllerChanged`]).
 
 use crate::metadata::{MetadataVersion, Record, framing};
 

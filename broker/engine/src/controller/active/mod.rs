@@ -19,7 +19,7 @@
 //! - **Heartbeats do not wait for the log.** They extend a session at once, even during a commit: a
 //!   slow disk must not make all brokers look dead. A heartbeat that changes nothing is answered at
 //!   once too.
-//! - **A proposal has limited work.** The host hears heartbeats between proposals, so it never
+//! - **A proposal has limited work.** The host handles heartbeats between proposals, so it never
 //!   decides many large requests in a row.
 //! - **No request waits forever.** Each has a deadline.
 
@@ -64,11 +64,11 @@ pub struct ActiveController<T> {
     has_begun: bool,
     /// The committed image.
     committed: Image,
-    /// The undecided requests, in order of arrival.
+    /// The undecided requests, in the order of their submission.
     waiting: BTreeMap<Ticket, Submission<T>>,
     /// The ticket (sequence number) of the next request.
     next: Ticket,
-    proposed: Option<Decided<T>>,
+    proposed: Option<DecidedBatch<T>>,
     answers: Vec<Answered<T>>,
 }
 
@@ -93,7 +93,7 @@ pub struct Proposal {
 
 /// The requests of a proposal.
 #[derive(Debug)]
-struct Decided<T> {
+struct DecidedBatch<T> {
     entries: Entries,
     /// The clients that are still waiting, with their deadlines.
     pending: BTreeMap<Ticket, (Instant, T)>,
@@ -119,13 +119,13 @@ impl<T> ActiveController<T> {
 
     /// Accepts a request.
     pub fn submit(&mut self, now: Now, submission: Submission<T>) {
-        let heard = match &submission.request {
+        let immediate_reply = match &submission.request {
             Request::Heartbeat(heartbeat) => {
                 self.controller.try_answer_heartbeat(now, heartbeat, &self.committed)
             }
             _ => None,
         };
-        match heard {
+        match immediate_reply {
             Some(reply) => {
                 self.answers.push((submission.reply_to, Ok(Reply::Heartbeat(Ok(reply)))));
             }
@@ -151,7 +151,7 @@ impl<T> ActiveController<T> {
         if self.proposed.is_some() {
             return None;
         }
-        let mut decided = Decided::new();
+        let mut decided = DecidedBatch::new();
         if !self.has_begun || self.controller.wake_at().is_some_and(|at| at <= now.instant) {
             self.has_begun = true;
             decided.decide(&mut self.controller, now, Input::Tick);
@@ -160,7 +160,7 @@ impl<T> ActiveController<T> {
         while !decided.is_full(is_short)
             && let Some((ticket, submission)) = self.waiting.pop_first()
         {
-            decided.take(&mut self.controller, now, ticket, submission);
+            decided.add(&mut self.controller, now, ticket, submission);
         }
         if decided.is_empty() {
             return None;
@@ -200,24 +200,24 @@ impl<T> ActiveController<T> {
     /// # Panics
     ///
     /// If nothing was proposed.
-    pub fn refused(&mut self, why: &SubmitError) {
+    pub fn refused(&mut self, error: &SubmitError) {
         let decided = self.proposed.take().expect("a proposal is in flight");
         self.controller = self.controller.restart_from(self.committed.clone());
         self.has_begun = false;
         let pending = decided.pending.into_values();
-        self.answers.extend(pending.map(|(_, reply_to)| (reply_to, Err(why.clone()))));
+        self.answers.extend(pending.map(|(_, reply_to)| (reply_to, Err(error.clone()))));
     }
 
     /// Fails the requests whose deadline has passed. Those in the current proposal may still take
     /// effect.
     pub fn expire(&mut self, now: Instant) {
-        let late = self.waiting.extract_if(.., |_, each| each.deadline <= now);
-        let late = late.map(|(_, each)| each.reply_to);
-        self.answers.extend(late.map(|reply_to| (reply_to, Err(SubmitError::TimedOut))));
+        let expired = self.waiting.extract_if(.., |_, submission| submission.deadline <= now);
+        let expired = expired.map(|(_, submission)| submission.reply_to);
+        self.answers.extend(expired.map(|reply_to| (reply_to, Err(SubmitError::TimedOut))));
         if let Some(decided) = &mut self.proposed {
-            let late = decided.pending.extract_if(.., |_, (deadline, _)| *deadline <= now);
-            let late = late.map(|(_, (_, reply_to))| reply_to);
-            self.answers.extend(late.map(|reply_to| (reply_to, Err(SubmitError::TimedOut))));
+            let expired = decided.pending.extract_if(.., |_, (deadline, _)| *deadline <= now);
+            let expired = expired.map(|(_, (_, reply_to))| reply_to);
+            self.answers.extend(expired.map(|reply_to| (reply_to, Err(SubmitError::TimedOut))));
         }
     }
 
@@ -230,7 +230,8 @@ impl<T> ActiveController<T> {
     pub fn wake_at(&self) -> Option<Instant> {
         let pending = self.proposed.iter().flat_map(|decided| decided.pending.values());
         let deadlines = pending.map(|(deadline, _)| *deadline);
-        let deadlines = deadlines.chain(self.waiting.values().map(|each| each.deadline));
+        let deadlines =
+            deadlines.chain(self.waiting.values().map(|submission| submission.deadline));
         // The controller's own timer has to wait until no proposal is in flight.
         let own = self.controller.wake_at().filter(|_| self.proposed.is_none());
         deadlines.chain(own).min()
@@ -238,15 +239,15 @@ impl<T> ActiveController<T> {
 
     /// Fails all open requests, because this node has lost leadership or is stopping. Requests in
     /// the current proposal may still take effect.
-    pub fn resign(self, why: &SubmitError) -> Vec<Answered<T>> {
+    pub fn resign(self, error: &SubmitError) -> Vec<Answered<T>> {
         let pending = self.proposed.into_iter().flat_map(|decided| decided.pending.into_values());
-        let open = match why {
+        let open = match error {
             SubmitError::NotController(_) => &SubmitError::Interrupted,
-            why => why,
+            error => error,
         };
         let pending = pending.map(|(_, reply_to)| (reply_to, Err(open.clone())));
         let waiting = self.waiting.into_values().map(|submission| submission.reply_to);
-        let waiting = waiting.map(|reply_to| (reply_to, Err(why.clone())));
+        let waiting = waiting.map(|reply_to| (reply_to, Err(error.clone())));
         self.answers.into_iter().chain(pending).chain(waiting).collect()
     }
 }
@@ -257,7 +258,7 @@ impl Proposal {
         self.entries.iter().map(|entry| entry.len() as u64 + FRAMING_BYTES).sum()
     }
 
-    /// Returns whether the log has room for the proposal. On a full disk, requests that add
+    /// Returns whether the log has space for the proposal. On a full disk, requests that add
     /// metadata are rejected before any part of them is written.
     pub fn fits(&self, space: LogSpace) -> bool {
         let kept = if self.may_use_headroom { FRAMING_BYTES } else { space.headroom / 2 };
@@ -265,7 +266,7 @@ impl Proposal {
     }
 }
 
-impl<T> Decided<T> {
+impl<T> DecidedBatch<T> {
     fn new() -> Self {
         Self {
             entries: Entries::default(),
@@ -291,7 +292,7 @@ impl<T> Decided<T> {
         }
     }
 
-    fn take(
+    fn add(
         &mut self,
         controller: &mut Controller,
         now: Now,

@@ -21,11 +21,11 @@ pub struct Remote {
     damage: Damage,
 }
 
-/// The last backup generation of an incremental series: of the backups that one process has taken
-/// within an hour. Its backup may not have been written.
+/// The last backup generation of an incremental series, which is the backups that one process takes
+/// within an hour. The backup of that generation may not have been written.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct BackupGeneration {
-    /// Counts the backup generations of all incremental series.
+    /// Its number. All incremental series share one sequence of numbers.
     pub number: u64,
     /// The time at which it began.
     pub time: TimestampMs,
@@ -74,15 +74,15 @@ impl Remote {
         partitions
     }
 
-    /// Returns the last backup generation of an incremental series, if the incremental series is
-    /// this cluster's.
+    /// Returns the last backup generation of an incremental series, if that series is this
+    /// cluster's.
     pub fn backup_generation(&self, series: Uuid) -> Option<BackupGeneration> {
         self.all_series.get(&series).copied()
     }
 
     /// Returns the last backup generation of all.
     pub fn last_generation(&self) -> Option<BackupGeneration> {
-        self.all_series.values().copied().max_by_key(|backup_generation| backup_generation.number)
+        self.all_series.values().copied().max_by_key(|generation| generation.number)
     }
 
     /// Returns the number of that backup generation, or 0.
@@ -101,7 +101,7 @@ impl Remote {
         other.all_series.iter().all(|(series, last)| self.has_begun(*series, last.number))
     }
 
-    /// Returns whether a remote segment counts.
+    /// Returns whether a remote segment is committed, and ends after the log start.
     pub fn contains(&self, name: &RemoteSegmentName) -> bool {
         self.log(name.partition).is_some_and(|log| log.contains(&name.remote_segment))
     }
@@ -125,7 +125,7 @@ impl Remote {
         if self.all_series.len() > SERIES_MAX {
             // A claimed incremental series may have any number.
             let others = self.all_series.iter().filter(|(series, _)| **series != record.series);
-            let oldest = others.min_by_key(|(_, backup_generation)| backup_generation.time);
+            let oldest = others.min_by_key(|(_, generation)| generation.time);
             if let Some(series) = oldest.map(|(series, _)| *series) {
                 self.all_series.remove(&series);
             }
@@ -177,17 +177,23 @@ impl Image {
         this == *other
     }
 
-    /// Returns whether a remote segment counts, or its leader may still commit it. If not, and the
-    /// remote segment was listed before this image was taken, no later image needs it either.
+    /// Returns whether a remote segment is committed, or its leader may still commit it. Otherwise
+    /// the garbage collection may delete it, unless a backup needs it.
+    ///
+    /// A result of false is final only if the object was listed before this image was taken: an
+    /// earlier image may not know its topic or its leader yet.
     pub fn needs_remote_segment(&self, name: &RemoteSegmentName) -> bool {
-        let (topic, index) = name.partition;
-        let partition = self.topics.by_id(topic).and_then(|topic| topic.partition(index));
-        let is_open =
-            partition.is_some_and(|it| it.leader_epoch <= name.remote_segment.epoch_range.epoch);
-        let is_ahead = self
-            .remote
-            .log(name.partition)
-            .is_none_or(|log| log.may_still_commit(&name.remote_segment));
-        self.remote.contains(name) || (is_open && is_ahead)
+        if self.remote.contains(name) {
+            return true;
+        }
+        // The controller accepts proposals only for a live topic, and only from its current leader.
+        let (topic_id, index) = name.partition;
+        let Some(topic) = self.topics.by_id(topic_id) else { return false };
+        let Some(partition) = topic.partition(index) else { return false };
+        if partition.leader_epoch > name.remote_segment.epoch_range.epoch {
+            return false;
+        }
+        let remote_log = self.remote.log(name.partition);
+        remote_log.is_none_or(|log| log.may_still_commit(&name.remote_segment))
     }
 }
