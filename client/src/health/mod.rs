@@ -14,10 +14,10 @@ mod problem;
 mod refusals;
 mod replicas;
 mod report;
-mod rhythm;
 mod silence;
 #[cfg(test)]
 mod tests;
+mod timing;
 mod words;
 
 pub use self::lag::{lag, unread};
@@ -29,5 +29,5 @@ pub use self::pipelines::PipelineFacts;
 pub use self::problem::{Problem, ProblemKind};
 pub use self::replicas::{Condition, Replicas};
 pub use self::report::{Finding, HealthReport, Severity};
-pub use self::rhythm::is_steady;
 pub use self::silence::SILENCE_REPORTED_MS_MAX;
+pub use self::timing::is_steady;

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use protocol::extension::Pipelines;
 
 use super::problem::Problem;
-use super::{groups, limits, refusals, rhythm, silence};
+use super::{groups, limits, refusals, silence, timing};
 use crate::wording::counted;
 
 /// The reports of the live brokers about pipelines.
@@ -48,7 +48,7 @@ impl PipelineFacts {
         }
         let topics = self.reports.iter().flat_map(|report| &report.topics);
         let busy =
-            topics.filter(|writes| !rhythm::has_ended(&writes.timing)).map(|writes| &writes.topic);
+            topics.filter(|writes| !timing::has_ended(&writes.timing)).map(|writes| &writes.topic);
         let mut summary = match BTreeSet::from_iter(busy).len() {
             0 => "No client is writing records at the moment.".to_owned(),
             busy => format!("Clients write to {}, and no group is stuck.", counted(busy, "topic")),

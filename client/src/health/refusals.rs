@@ -7,7 +7,7 @@ use protocol::{ApiKey, ErrorCode};
 
 use super::problem::{Problem, ProblemKind};
 use super::report::{Finding, Severity};
-use super::{rhythm, words};
+use super::{timing, words};
 
 /// The shortest span of refusals that is a problem.
 const SPAN_MIN_MS: i64 = 30_000;
@@ -30,7 +30,7 @@ pub(super) fn persistent(reports: &[Pipelines]) -> Vec<&Refusal> {
     let is_persistent = |Refusal { timing, .. }: &&Refusal| {
         timing.span_ms >= SPAN_MIN_MS
             && timing.active_seconds >= SECONDS_MIN
-            && !rhythm::has_ended(timing)
+            && !timing::has_ended(timing)
     };
     reports.iter().flat_map(|report| &report.refusals).filter(is_persistent).collect()
 }

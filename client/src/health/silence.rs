@@ -7,7 +7,7 @@ use protocol::extension::{ClientName, EventTiming, Pipelines, Refusal, TopicWrit
 
 use super::problem::{Problem, ProblemKind};
 use super::report::{Finding, Severity};
-use super::rhythm::{has_ended, is_steady, max_wait_ms};
+use super::timing::{has_ended, is_steady, max_wait_ms};
 use super::words;
 
 /// A silence is reported for this many times as long as the writes have lasted, so that a finished

@@ -11,9 +11,9 @@ impl Report {
     /// Extracts the outcomes from the output of a peer.
     pub fn parse(output: &str) -> Self {
         let outcomes = output.lines().filter_map(|line| {
-            let (verdict, rest) = line.split_once(' ')?;
+            let (status, rest) = line.split_once(' ')?;
             let (name, reason) = rest.split_once(' ').unwrap_or((rest, ""));
-            match verdict {
+            match status {
                 "ok" => Some((name.to_owned(), Ok(()))),
                 "fail" => Some((name.to_owned(), Err(reason.to_owned()))),
                 _ => None,

@@ -81,11 +81,11 @@ fn an_unreachable_advertised_address_is_explained() {
         );
         assert_eq!(output.code, Some(5), "{line:?}");
     }
-    for verdict in [&["cluster", "health"][..], &["doctor"]] {
+    for command in [&["cluster", "health"][..], &["doctor"]] {
         let output =
-            CmdOutput::by_sapwood(&[verdict, &["-b", &at]].concat()).expect("sapwood runs");
-        assert!(output.out.contains("advertises 127.0.0.1:1"), "{verdict:?}: {}", output.out);
-        assert_eq!(output.code, Some(10), "{verdict:?}");
+            CmdOutput::by_sapwood(&[command, &["-b", &at]].concat()).expect("sapwood runs");
+        assert!(output.out.contains("advertises 127.0.0.1:1"), "{command:?}: {}", output.out);
+        assert_eq!(output.code, Some(10), "{command:?}");
     }
 }
 

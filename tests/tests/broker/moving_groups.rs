@@ -71,14 +71,16 @@ impl Worker {
         Self { consumer, held }
     }
 
-    /// Gives these records this verdict, accepts the others, and leaves.
-    pub(crate) async fn leave(mut self, verdict: AcknowledgeType, offsets: &[i64]) {
+    /// Gives these records this acknowledgement, accepts the others, and leaves.
+    pub(crate) async fn leave(mut self, acknowledge_type: AcknowledgeType, offsets: &[i64]) {
         for delivery in &self.held {
             let is_named = offsets.contains(&delivery.record.offset.get());
-            self.consumer
-                .acknowledge(delivery, if is_named { verdict } else { AcknowledgeType::Accept });
+            self.consumer.acknowledge(
+                delivery,
+                if is_named { acknowledge_type } else { AcknowledgeType::Accept },
+            );
         }
-        self.consumer.close().await.expect("the verdicts are stored");
+        self.consumer.close().await.expect("the acknowledgements are stored");
     }
 }
 

@@ -5,7 +5,7 @@ use sapwood_tests::process::{run_sapwood, wait};
 use std::time::Duration;
 
 #[test]
-fn kafka_gets_a_verdict_and_keeps_no_topic_of_the_test() {
+fn kafka_gets_an_assessment_and_keeps_no_topic_of_the_test() {
     let kafka = ApacheKafka::start_with(|_| ()).expect("Apache Kafka");
     let bootstrap = kafka.properties().address().to_string();
     let screen = run_sapwood(&bootstrap, "bench -d 2s --max 2k --p99 1m --space 64MiB");

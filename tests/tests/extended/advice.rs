@@ -279,9 +279,9 @@ fn the_operator_gets_in_while_clients_of_all_ports_want_every_file_descriptor() 
     assert!(!log.contains("Too many open files"), "{log}");
 }
 
-/// The verdict waits for half a minute, so this test has two clients with different problems.
+/// The health report waits for half a minute, so this test has two clients with different problems.
 #[test]
-fn the_verdict_names_a_collision_and_a_group_that_its_commits_limit() {
+fn the_health_report_names_a_collision_and_a_group_that_its_commits_limit() {
     let http = SocketAddr::from((Ipv4Addr::LOCALHOST, free_port()));
     let pipeline = Pipeline::start_with(|properties| {
         properties.set("http.listener", &http.to_string());
@@ -325,8 +325,8 @@ fn the_verdict_names_a_collision_and_a_group_that_its_commits_limit() {
         }
         collision.clone().zip(slow_commits.clone())
     };
-    let (collision, slow_commits) =
-        wait::until("both findings", 3 * LIMIT, are_both_found).expect("the verdict has them");
+    let (collision, slow_commits) = wait::until("both findings", 3 * LIMIT, are_both_found)
+        .expect("the health report has them");
     assert_has(&collision, "collides with that of topic app.a_b");
     assert!(!collision.contains("topic create"), "{collision}");
 

@@ -1,4 +1,4 @@
-//! `sapwood bench` without a command: its verdict, what it leaves behind, and the loss of a broker.
+//! `sapwood bench` without a command: its summary, what it leaves behind, and the loss of a broker.
 
 use std::path::Path;
 use std::process::Command;
@@ -60,7 +60,7 @@ fn assert_has(text: &str, parts: &[&str]) {
 }
 
 #[test]
-fn the_verdict_fits_a_small_terminal_and_only_the_topics_of_others_remain() {
+fn the_summary_fits_a_small_terminal_and_only_the_topics_of_others_remain() {
     let (_broker, bootstrap, dir) = stage();
     for words in ["topic create sapwood-bench-mine trashed", "topic delete trashed -y"] {
         run_sapwood(&bootstrap, words).expect(words);
@@ -70,8 +70,8 @@ fn the_verdict_fits_a_small_terminal_and_only_the_topics_of_others_remain() {
     assert!(terminal.wait().expect("the test ends").success(), "{terminal:?}");
     let screen = terminal.screen();
     let text = terminal.text();
-    let verdict = "Sustained 2,000 records/s, and every record arrived";
-    assert!(text.starts_with(&format!("✓ {verdict}")), "{text}");
+    let headline = "Sustained 2,000 records/s, and every record arrived";
+    assert!(text.starts_with(&format!("✓ {headline}")), "{text}");
     assert_has(&text, &["the rate of --max", "At half       1,000 records/s", "End to end"]);
     assert!((0..24).all(|row| !screen.row_wrapped(row)), "{text}");
     assert_ne!(screen.cell(0, 0).expect("a cell").fgcolor(), Default::default());
@@ -79,7 +79,7 @@ fn the_verdict_fits_a_small_terminal_and_only_the_topics_of_others_remain() {
 
     let page = std::fs::read_to_string(dir.path().join("r.html")).expect("the report");
     let (opening, _) = page.split_once("<dl class=\"tiles\">").expect("the leading figures");
-    assert_has(opening, &[verdict, "--accent"]);
+    assert_has(opening, &[headline, "--accent"]);
 }
 
 #[test]
@@ -239,8 +239,8 @@ fn the_test_covers_three_brokers_and_survives_the_loss_of_the_one_that_it_was_gi
     scratch_topic(&survivor);
     cluster.brokers[0].kill();
     assert!(test.wait(LIMIT).expect("the test ends").success(), "{}", test.output());
-    let verdict = "every record arrived. Broker 1 went down";
-    let expected = ["! Sustained ", verdict, "3 brokers, 12 partitions", "Processors"];
+    let headline = "every record arrived. Broker 1 went down";
+    let expected = ["! Sustained ", headline, "3 brokers, 12 partitions", "Processors"];
     assert_has(&test.output(), &expected);
     let measured = result(dir.path())["env"]["brokerProcess"].to_string();
     assert_eq!(measured.matches("sapwood (").count(), 3, "{measured}");

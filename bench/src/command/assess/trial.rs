@@ -79,7 +79,7 @@ impl Trial {
             p99_ms: ms(p99(&self.outcome.total.stats)),
             is_sustained,
             result: if self.is_disturbed {
-                "a broker came or went".to_owned()
+                "a broker joined or left".to_owned()
             } else {
                 self.status.to_string()
             },

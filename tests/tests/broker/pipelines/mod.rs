@@ -1,11 +1,11 @@
 //! The tasks of a log pipeline's operator, done through the command line.
 
 mod clients;
+mod health_report;
 mod lag;
 mod limits;
 mod trim;
 mod undelete;
-mod verdict;
 
 use client::producer::Record;
 use protocol::ids::TimestampMs;

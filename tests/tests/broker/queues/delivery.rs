@@ -9,7 +9,7 @@ use protocol::ids::PartitionIndex;
 use super::*;
 
 #[tokio::test]
-async fn members_share_a_partition_and_each_verdict_has_its_effect() {
+async fn members_share_a_partition_and_each_acknowledgement_has_its_effect() {
     let queue = Queue::start(&[]).await;
     queue.write(10);
     let mut ada = queue.join("ada");

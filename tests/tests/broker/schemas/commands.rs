@@ -106,9 +106,9 @@ fn an_incompatible_schema_gets_every_reason_with_its_path() {
     for verb in ["check", "register"] {
         let output =
             desk.exits(1, &format!("schema {verb} orders-value incompatible.avsc -o json"));
-        let verdict: Value = serde_json::from_str(&output.out).expect("JSON");
-        let reasons = verdict["reasons"].as_array().expect("a list");
-        assert_eq!(reasons.len(), 2, "{verdict}");
+        let result: Value = serde_json::from_str(&output.out).expect("JSON");
+        let reasons = result["reasons"].as_array().expect("a list");
+        assert_eq!(reasons.len(), 2, "{result}");
         assert_ne!(reasons[0]["path"], reasons[1]["path"]);
     }
     let changed = desk.settings("orders-value --compatibility none");

@@ -48,11 +48,11 @@ fn sslyze_finds_no_weakness() {
     let address = secured.address("SASL_SSL").replace("127.0.0.1", "localhost");
     sslyze.args(["--certinfo_ca_file", &secured.authority(), &address]);
     let (_, output) = run("sslyze", &mut sslyze, LIMIT).expect("sslyze runs");
-    let (_, verdict) = output.split_once("Mozilla's \"intermediate\"").expect("a verdict");
+    let (_, rating) = output.split_once("Mozilla's \"intermediate\"").expect("a rating");
     // The certificate authority, not the broker, decides what the certificate contains.
-    let faults = verdict.lines().filter(|line| line.trim().starts_with("* "));
+    let faults = rating.lines().filter(|line| line.trim().starts_with("* "));
     let faults: Vec<_> = faults.filter(|line| !line.contains("certificate_")).collect();
-    assert!(faults.is_empty() && verdict.contains(": "), "{output}");
+    assert!(faults.is_empty() && rating.contains(": "), "{output}");
 }
 
 /// Connects with TLS 1.2 and this cipher only. Returns the type of the response record, and the

@@ -1,4 +1,4 @@
-//! The expectations of the matrix of admission are the verdicts of a live Kafka.
+//! The expectations of the matrix of admission are the decisions of a live Kafka.
 
 use sapwood_tests::admission::Matrix;
 use sapwood_tests::peers::Kind;

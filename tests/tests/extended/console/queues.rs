@@ -64,7 +64,7 @@ async fn every_tool_explains_why_a_queue_is_stuck() {
     let (mut member, taken) = take_jobs(&client).await;
     member.acknowledge(&taken[1], AcknowledgeType::Release);
     member.acknowledge(&taken[2], AcknowledgeType::Reject);
-    member.commit().await.expect("the verdicts are stored");
+    member.commit().await.expect("the acknowledgements are stored");
 
     let reasons = [
         "Dead letters cannot be written",
@@ -195,7 +195,7 @@ async fn a_button_replays_the_dead_letters_that_the_page_counts() {
     for job in taken[1..].iter() {
         member.acknowledge(job, AcknowledgeType::Reject);
     }
-    member.commit().await.expect("the verdicts are stored");
+    member.commit().await.expect("the acknowledgements are stored");
     let page = console_client.sees("/groups/workers", "Not replayed yet: 2 in dlq.jobs");
     assert!(page.contains("Replay dead letters"), "{page}");
 

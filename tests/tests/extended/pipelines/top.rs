@@ -271,7 +271,7 @@ fn a_user_without_permissions_on_the_cluster_sees_only_the_permitted_topics() {
 }
 
 #[test]
-fn once_begins_with_the_verdict_only_on_a_terminal() {
+fn once_begins_with_the_health_report_only_on_a_terminal() {
     let pipeline = Pipeline::start();
     let address = pipeline.0.address().to_string();
     assert!(pipeline.run("top --once").starts_with(&address));

@@ -14,7 +14,7 @@ use sapwood_tests::raw_client::one_record;
 use super::*;
 
 #[tokio::test]
-async fn verdicts_and_delivery_counts_survive_pruning_and_a_crash() {
+async fn acknowledgements_and_delivery_counts_survive_pruning_and_a_crash() {
     let mut queue = Queue::start_with(&[], |it| {
         _ = it.set("share.coordinator.state.topic.prune.interval.ms", "200")
     })

@@ -386,7 +386,7 @@ fn passwords_change_only_on_request_and_the_caller_keeps_access() {
             &format!("cluster apply f --yes{flags}"),
             file,
             2,
-            "User:ada could lose the right",
+            "User:ada could lose the permission",
         );
     }
     let narrower = "users: []\nacls: [{principal: ada, operations: [Alter, Describe, DescribeConfigs], resource: cluster}]";
@@ -396,7 +396,7 @@ fn passwords_change_only_on_request_and_the_caller_keeps_access() {
     ada.run("acl list", "", 4);
 
     operator.run("acl create --allow node --cluster --operation cluster-action", "", 0);
-    operator.refused("cluster apply f --yes --prune", "acls: []", 2, "the right to replicate");
+    operator.refused("cluster apply f --yes --prune", "acls: []", 2, "the permission to replicate");
 }
 
 #[test]

@@ -131,7 +131,7 @@ impl Caller {
         }
         if let Some(acl) = self.loss_of_brokers(&before, &after) {
             let why = format!("the plan changes \"{}\" for {}", describe_acl(acl), acl.principal);
-            return Err(Failure::usage("the brokers could lose the right to replicate")
+            return Err(Failure::usage("the brokers could lose the permission to replicate")
                 .because(why)
                 .advise("use --allow-lockout if no broker depends on this ACL"));
         }
@@ -140,7 +140,7 @@ impl Caller {
         }
         let Some(why) = self.loss(&before, &after) else { return Ok(()) };
         let caller = self.principal.as_deref().unwrap_or("the user who runs this command");
-        Err(Failure::usage(format!("{caller} could lose the right to change ACLs")).because(why).advise(
+        Err(Failure::usage(format!("{caller} could lose the permission to change ACLs")).because(why).advise(
             "allow this user to Alter the cluster in the file, or use --allow-lockout if that is not needed",
         ))
     }

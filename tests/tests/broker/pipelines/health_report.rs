@@ -1,4 +1,4 @@
-//! The facts behind the verdict. A test in the system tier waits until the rules find problems in
+//! The facts behind the health report. A test in the system tier waits until the rules find problems in
 //! them.
 
 use std::io::{Read, Write};
@@ -48,8 +48,8 @@ fn a_failed_login_is_listed_until_it_succeeds_but_never_with_a_name_that_no_user
     }
     assert!(!errors().contains("hunter2"), "{}", errors());
     assert!(!run("eve", "hers", &["client", "list", "--all"]).contains("SASL_AUTH"));
-    let verdict = doctor(&pipeline.0.address().to_string());
-    assert!(verdict.iter().any(|row| row.starts_with("pipelines | ok")), "{verdict:#?}");
+    let checks = doctor(&pipeline.0.address().to_string());
+    assert!(checks.iter().any(|row| row.starts_with("pipelines | ok")), "{checks:#?}");
 
     run("shipper", "right", &["topic", "list"]);
     assert!(!errors().contains("wrong password"), "{}", errors());
@@ -291,7 +291,7 @@ fn a_topic_and_a_client_show_their_last_write() {
 }
 
 #[test]
-fn on_a_terminal_doctor_opens_with_its_verdict_and_fits_80_columns() {
+fn on_a_terminal_doctor_opens_with_its_health_report_and_fits_80_columns() {
     let doctor = |address: &str| {
         let mut command = sapwood_command().expect("the binary");
         command.args(["doctor", "-b", address, "--timeout", "5s"]);

@@ -1,4 +1,4 @@
-//! The verdict names each broken pipeline, and clears when it is repaired. The rules wait for up to
+//! The health report names each broken pipeline, and clears when it is repaired. The rules wait for up to
 //! a minute, so the test takes three.
 
 use std::net::{Ipv4Addr, SocketAddr};
@@ -111,9 +111,9 @@ impl Site {
 
     /// Waits until the overview, and then `doctor`, show all these texts. Returns the rows of
     /// `doctor`.
-    fn await_verdict(&mut self, in_overview: &[&str], in_doctor: &[&str]) -> Vec<String> {
+    fn await_health_report(&mut self, in_overview: &[&str], in_doctor: &[&str]) -> Vec<String> {
         let has_all = |text: &str, parts: &[&str]| parts.iter().all(|part| text.contains(part));
-        let rows = wait::until("the verdict", LIMIT, || {
+        let rows = wait::until("the health report", LIMIT, || {
             self.tick();
             self.tick();
             has_all(&self.page("ops", "/"), in_overview)
@@ -151,7 +151,7 @@ async fn each_broken_pipeline_is_named_until_it_is_repaired() {
         site.tick();
     }
     let refused = [OLD_PASSWORD, MISSING_ACL];
-    let rows = site.await_verdict(&refused, &refused);
+    let rows = site.await_health_report(&refused, &refused);
     site.follow_advice(&rows, MISSING_ACL, "");
 
     site.is_firewall_on = false;
@@ -159,7 +159,7 @@ async fn each_broken_pipeline_is_named_until_it_is_repaired() {
     site.write("audit", 50);
     site.run("topic trim audit --offset 60 -y");
     let broken = [OLD_PASSWORD, LOSS, SILENT, HANGING];
-    let rows = site.await_verdict(&broken, &broken);
+    let rows = site.await_health_report(&broken, &broken);
     assert!(rows.iter().any(|row| row.starts_with("deleted unread | error")), "{rows:#?}");
     assert!(rows.iter().any(|row| row.starts_with("stopped group | ok | Group experiment")));
     assert!(!site.page("ops", "/").contains(HEALTHY));
@@ -188,6 +188,6 @@ async fn each_broken_pipeline_is_named_until_it_is_repaired() {
     indexer.close().await.expect("it stops");
     let _indexer = site.join("firewall", Member::options("indexer"));
     let remembered = "Group archiver lost 50 records";
-    site.await_verdict(&[HEALTHY, remembered], &["pipelines | ok | Clients write to"]);
+    site.await_health_report(&[HEALTHY, remembered], &["pipelines | ok | Clients write to"]);
     assert_eq!(site.problems(), 0.0);
 }

@@ -1,5 +1,5 @@
-//! The rules for a series of events, which distinguish steady activity from occasional events, and
-//! its end from a pause.
+//! The rules for the timing of repeated events. They distinguish steady activity from occasional
+//! events, and its end from a pause.
 
 use protocol::extension::EventTiming;
 
