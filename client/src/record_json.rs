@@ -31,7 +31,9 @@ pub fn print(
         let fields = [("key", &record.key, &decoded.key), ("value", &record.value, &decoded.value)];
         for (name, bytes, json) in fields {
             // The text is inserted as it is, because parsing would round long numbers.
-            if let Some(json) = json.as_ref().filter(|_| json != bytes) {
+            if json != bytes
+                && let Some(json) = json
+            {
                 line += &format!(",\"{name}_decoded\":{}", String::from_utf8_lossy(json));
             }
         }

@@ -129,7 +129,9 @@ impl Plan {
     /// Returns the settings of producers and consumers, with the names that the Java client uses.
     pub fn settings(&self) -> BTreeMap<String, String> {
         let mut all = BTreeMap::new();
-        let mut put = |name: &str, value: String| drop(all.insert(name.to_owned(), value));
+        let mut put = |name: &str, value: String| {
+            all.insert(name.to_owned(), value);
+        };
         if let Some(Writing { options, transaction_length, .. }) = &self.writing {
             let acks = match options.acks {
                 Acks::None => "0",

@@ -117,7 +117,9 @@ impl Stats {
     pub fn failed(&mut self, why: &str, count: u64) {
         match self.errors.get_mut(why) {
             Some(known) => *known += count,
-            None => drop(self.errors.insert(why.to_owned(), count)),
+            None => {
+                self.errors.insert(why.to_owned(), count);
+            }
         }
     }
 

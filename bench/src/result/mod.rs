@@ -112,7 +112,9 @@ fn summary(outcome: &Outcome) -> Map<String, Value> {
     let total = &outcome.total;
     let stats = &total.stats;
     let mut all = Map::new();
-    let mut put = |name: &str, value: Value| drop(all.insert(name.into(), value));
+    let mut put = |name: &str, value: Value| {
+        all.insert(name.into(), value);
+    };
     put("loop", if outcome.is_open { "open" } else { "closed" }.into());
     put("interrupted", (outcome.end != crate::engine::End::Done).into());
     put("seconds", number(total.took.as_secs_f64()));

@@ -42,7 +42,10 @@ impl Files {
     /// Writes the histograms. The warm-up is omitted, because tools that read the log add up all of
     /// its entries.
     fn write_log(&mut self, interval: &Interval) -> Result<(), Failure> {
-        let Some(log) = self.log.as_mut().filter(|_| !interval.is_warmup) else { return Ok(()) };
+        if interval.is_warmup {
+            return Ok(());
+        }
+        let Some(log) = &mut self.log else { return Ok(()) };
         let period = Period { began: interval.ended - interval.took, ended: interval.ended };
         let stats = &interval.stats;
         for (tag, times) in [

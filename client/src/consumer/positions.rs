@@ -111,7 +111,9 @@ impl Positions {
     pub(super) fn advance(&mut self, partition: &TopicPartition, to: Offset, epoch: LeaderEpoch) {
         // A fetch without a complete batch has no epoch.
         let has_moved = self.offset(partition).is_some_and(|from| from < to);
-        if let Some(slot) = self.slots.get_mut(partition).filter(|_| has_moved) {
+        if let Some(slot) = self.slots.get_mut(partition)
+            && has_moved
+        {
             slot.position = Position::At { offset: to, epoch };
             slot.out_of_range_since = None;
         }

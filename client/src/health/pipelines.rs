@@ -65,6 +65,6 @@ impl PipelineFacts {
         let topics = self.reports.iter().flat_map(|report| &report.topics);
         let times =
             topics.filter(|writes| writes.topic == topic).map(|writes| writes.timing.idle_ms);
-        times.min().filter(|_| self.are_complete)
+        if self.are_complete { times.min() } else { None }
     }
 }

@@ -68,7 +68,10 @@ impl<'a> Writer<'a> {
         let aborted = self.producer.abort_transaction().await;
         // Only a refusal lets the replay continue. Any other error is more informative than that of
         // the abort.
-        Err(aborted.err().filter(|_| is_refusal(&error)).unwrap_or(error))
+        match aborted {
+            Err(abort_error) if is_refusal(&error) => Err(abort_error),
+            _ => Err(error),
+        }
     }
 
     /// Aborts the transaction of a commit that was cancelled.

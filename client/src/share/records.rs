@@ -34,8 +34,8 @@ pub(super) fn decode(
                 while let Some((passed, _)) =
                     acquired.next_if(|(range, _)| range.end <= offset.get())
                 {
-                    if let Some(gap) = Some(passed).filter(|range| !range.is_empty()) {
-                        acknowledge(gap, AcknowledgeType::Gap);
+                    if !passed.is_empty() {
+                        acknowledge(passed, AcknowledgeType::Gap);
                     }
                 }
                 let Some((range, count)) = acquired.peek_mut() else { break };

@@ -39,8 +39,10 @@ impl Disk {
     }
 
     fn speed_warning(&self) -> Option<Warning> {
-        let percent =
-            Some(self.saturation_percent).filter(|percent| *percent >= SATURATION_PERCENT_HIGH)?;
+        let percent = self.saturation_percent;
+        if percent < SATURATION_PERCENT_HIGH {
+            return None;
+        }
         let slow = DiskSaturation::SLOW_SYNC.as_millis();
         let detail = format!(
             "the disk limits the producers: {percent} % of the time, records wait more than {slow} ms for a sync"

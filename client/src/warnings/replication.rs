@@ -84,7 +84,9 @@ pub(super) fn of_topics(topics: &[Topic]) -> impl Iterator<Item = Warning> {
 pub(super) fn of_defaults(defaults: Replication) -> Option<Warning> {
     let risk = defaults.risk()?;
     let mut subject = format!("default.replication.factor={}", defaults.factor);
-    if let Some(required) = defaults.min_in_sync.filter(|_| risk != Risk::SingleReplica) {
+    if let Some(required) = defaults.min_in_sync
+        && risk != Risk::SingleReplica
+    {
         subject += &format!(" with min.insync.replicas={required}");
     }
     let advice = "with three or more brokers, set default.replication.factor=3 and min.insync.replicas=2; with two, use 2 and 1";

@@ -1,5 +1,5 @@
-//! The health report names each broken pipeline, and clears when it is repaired. The rules wait for up to
-//! a minute, so the test takes three.
+//! The health report names each broken pipeline, and clears when it is repaired. The rules wait for
+//! up to a minute, so the test takes three.
 
 use std::net::{Ipv4Addr, SocketAddr};
 use std::time::Duration;

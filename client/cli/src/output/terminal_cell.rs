@@ -71,7 +71,7 @@ pub(super) fn label(key: &str) -> String {
 fn worded(key: &str, value: &Value) -> Option<String> {
     if let Value::Array(items) = value {
         let names: Vec<&str> = items.iter().map(Value::as_str).collect::<Option<_>>()?;
-        return Some(names.join(", ")).filter(|_| !names.is_empty());
+        return if names.is_empty() { None } else { Some(names.join(", ")) };
     }
     let number = value.as_u64()?;
     match key.rsplit('_').next()? {

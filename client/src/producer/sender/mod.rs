@@ -182,7 +182,9 @@ impl Sender {
         let plan = batches.plan(Instant::now(), &context);
         batches.flushes -= usize::from(closed);
         let is_sending = !plan.sends.is_empty() || !plan.unregistered.is_empty();
-        if let Some(transaction) = transaction.as_mut().filter(|_| is_sending) {
+        if let Some(transaction) = transaction.as_mut()
+            && is_sending
+        {
             transaction.record_sent();
         }
         for (_, error) in plan.expired.iter() {

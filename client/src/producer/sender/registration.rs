@@ -55,7 +55,10 @@ impl Sender {
             let state = self.shared.state.lock();
             state.transaction.as_ref().and_then(Transaction::identity)
         };
-        let Some(identity) = identity.filter(|_| !self.adding_partitions) else { return };
+        let Some(identity) = identity else { return };
+        if self.adding_partitions {
+            return;
+        }
         self.adding_partitions = true;
         let shared = Arc::clone(&self.shared);
         self.events.push(Box::pin(async move {

@@ -1,5 +1,5 @@
-//! The facts behind the health report. A test in the system tier waits until the rules find problems in
-//! them.
+//! The facts behind the health report. A test in the system tier waits until the rules find
+//! problems in them.
 
 use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpStream};

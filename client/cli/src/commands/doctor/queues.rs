@@ -86,7 +86,10 @@ async fn retention(
         Some(_) => longest,
         None => number(group, "share.delivery.delay.ms")?.min(longest),
     };
-    let needed = Some(delay.saturating_mul(2)).filter(|needed| *needed > 0)?;
+    let needed = delay.saturating_mul(2);
+    if needed <= 0 {
+        return None;
+    }
     let settings = configs::of(admin, Resource::Topic(topic.into())).await.ok()?;
     let kept = value(&settings, "retention.ms")?
         .parse()

@@ -173,7 +173,9 @@ impl Create {
                         "warning: the cluster has no {key}, so the queue goes without it"
                     ));
                 }
-                _ => drop(values.insert(key.to_owned(), default)),
+                _ => {
+                    values.insert(key.to_owned(), default);
+                }
             }
         }
         values.retain(|key, _| current.own(key).is_none());

@@ -56,13 +56,15 @@ impl Alter {
             configs::warn_without_effect(&admin, first, &changes).await;
         }
         let mut outcome = Outcome::default();
-        for resources in all.chunks(TOPICS_PER_REQUEST).filter(|_| !changes.is_empty()) {
-            for (resource, changed) in resources
-                .iter()
-                .zip(admin.alter_configs_of(resources, &changes, self.confirm.dry_run).await?)
-            {
-                if outcome.record(changed).is_some() {
-                    configs::print_changes(resource, &changes, self.confirm.dry_run, out)?;
+        if !changes.is_empty() {
+            for resources in all.chunks(TOPICS_PER_REQUEST) {
+                for (resource, changed) in resources
+                    .iter()
+                    .zip(admin.alter_configs_of(resources, &changes, self.confirm.dry_run).await?)
+                {
+                    if outcome.record(changed).is_some() {
+                        configs::print_changes(resource, &changes, self.confirm.dry_run, out)?;
+                    }
                 }
             }
         }

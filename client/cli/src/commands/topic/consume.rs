@@ -160,7 +160,10 @@ impl Consume {
                 }
             }
             let stalled = stall.check(consumer, remaining.ends.as_ref());
-            let Some(why) = stalled.filter(|_| remaining.count > 0) else { continue };
+            if remaining.count == 0 {
+                continue;
+            }
+            let Some(why) = stalled else { continue };
             if self.num.is_some() || remaining.ends.is_some() {
                 return Err(Stall::failure("the output is incomplete", why));
             }

@@ -69,7 +69,9 @@ impl Decoding {
                      are decoded with that of \"{subject}\". Use --raw to keep their bytes"
                 ));
             }
-            if let Some(why) = decoder.failure().filter(|_| was_working) {
+            if let Some(why) = decoder.failure()
+                && was_working
+            {
                 print_note(format!(
                     "warning: cannot fetch schemas, so some records stay as they are: {why}"
                 ));

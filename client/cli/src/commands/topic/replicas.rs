@@ -39,8 +39,10 @@ pub(crate) async fn replicate(
     let moves = planner.moves();
     let changed: BTreeSet<_> =
         placement::targets(&moves).into_iter().map(|(of, _)| of.topic).collect();
-    for moves in moves.chunks(MOVES_PER_REQUEST).filter(|_| !dry_run) {
-        admin.reassign(&placement::targets(moves)).await?;
+    if !dry_run {
+        for moves in moves.chunks(MOVES_PER_REQUEST) {
+            admin.reassign(&placement::targets(moves)).await?;
+        }
     }
     for name in names {
         match (changed.contains(name), dry_run) {

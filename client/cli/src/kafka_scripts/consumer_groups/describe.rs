@@ -16,11 +16,11 @@ impl Call<'_> {
             self.descriptions(&names, output).await.map_err(JavaException::in_execution)?;
         groups.sort_by(|a, b| a.group.cmp(&b.group));
         let offsets = self.parsed.has(OFFSETS) || self.parsed.count(&[MEMBERS, STATE]) == 0;
-        let mut rows = Vec::new();
-        for group in groups.iter().filter(|_| offsets) {
-            rows.push(self.rows(group).await?);
-        }
         if offsets {
+            let mut rows = Vec::new();
+            for group in &groups {
+                rows.push(self.rows(group).await?);
+            }
             for (group, rows) in groups.iter().zip(&rows) {
                 self.print_offsets(group, rows, output);
             }

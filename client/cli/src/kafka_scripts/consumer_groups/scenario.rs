@@ -94,7 +94,7 @@ impl Call<'_> {
     ) -> Result<Plan, Stop> {
         let text = json::file(path).map_err(JavaException::in_runtime)?;
         let groups = self.parsed.values(GROUP)?;
-        let single = Some(group).filter(|_| groups.len() == 1);
+        let single = (groups.len() == 1).then_some(group);
         match plan::parse(&text, single)?.remove(group) {
             Some(wanted) => self.within_range(wanted).await,
             None => {

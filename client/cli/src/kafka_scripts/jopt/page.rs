@@ -86,7 +86,9 @@ fn wrap_line(text: &str, width: usize) -> Vec<String> {
         }
         line.push_str(token);
     }
-    lines.extend(Some(line).filter(|line| !line.is_empty()));
+    if !line.is_empty() {
+        lines.push(line);
+    }
     lines
 }
 

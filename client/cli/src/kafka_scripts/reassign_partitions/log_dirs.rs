@@ -124,7 +124,9 @@ async fn try_moves(
         for (of, outcome) in each {
             let replica = Replica { broker, of };
             match outcome {
-                Ok(()) => drop(started.insert(replica)),
+                Ok(()) => {
+                    started.insert(replica);
+                }
                 Err(error) if error.code() == Some(ErrorCode::ReplicaNotAvailable) => {}
                 Err(error) => {
                     let why = JavaException::from(error);

@@ -57,12 +57,14 @@ impl Apply {
             print_note(format!("{changes} would be made"));
             return Ok(());
         }
-        for step in steps.iter().filter(|_| self.confirm.asks()) {
-            if let Step::DeleteTopics(topics) = step {
-                let described =
-                    delete::losses(&admin, &topics[..topics.len().min(DESCRIBED_MAX)]).await;
-                for loss in described.into_iter().flatten() {
-                    print_note(format!("this deletes {loss}"));
+        if self.confirm.asks() {
+            for step in &steps {
+                if let Step::DeleteTopics(topics) = step {
+                    let described =
+                        delete::losses(&admin, &topics[..topics.len().min(DESCRIBED_MAX)]).await;
+                    for loss in described.into_iter().flatten() {
+                        print_note(format!("this deletes {loss}"));
+                    }
                 }
             }
         }

@@ -70,7 +70,9 @@ fn config(resource: &Resource, values: &Values) -> Option<Value> {
         |key: &str| !is_temporary(key) || (is_for_all && key != "cluster.moves.paused");
     for (key, value) in values.iter().filter(|(key, _)| is_permanent(key)) {
         match value {
-            Some(text) => drop(config.insert(key.clone(), scalar(text))),
+            Some(text) => {
+                config.insert(key.clone(), scalar(text));
+            }
             None => print_note(format!("warning: the secret {key} of {resource} is not exported")),
         }
     }

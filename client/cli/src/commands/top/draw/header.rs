@@ -90,7 +90,9 @@ pub(super) fn health_report(app: &App, width: usize) -> Vec<Line<'static>> {
     };
     let emphasis = if tone == Tone::Quiet { DIM } else { style(tone).patch(BOLD) };
     let mut lines = marked(&mark(tone), wrap_within(words(&headline, emphasis), width, 2));
-    if let Some(problem) = problem.filter(|_| app.page.subject == Item::Cluster) {
+    if let Some(problem) = problem
+        && app.page.subject == Item::Cluster
+    {
         let advice = wrap_within(words(&problem.advice, Style::new()), width - 2, 2);
         lines.extend(marked(&Span::raw("  "), advice));
     }

@@ -62,7 +62,9 @@ pub(super) fn wrap(tokens: Vec<Line<'static>>, cells: usize) -> Vec<Line<'static
             line.push_span(Span::styled(rest.to_owned(), span.style));
         }
     }
-    lines.extend(Some(line).filter(|line| line.width() > 0));
+    if line.width() > 0 {
+        lines.push(line);
+    }
     lines
 }
 
