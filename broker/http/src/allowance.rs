@@ -12,9 +12,9 @@ use server::Broker;
 use server::scheduling::{MemoryPool, Reservation, Tenant};
 use server::telemetry::choices::MemoryCategory;
 
-/// A tenant that holds no more than this is served however short the budget is. The number of
+/// A tenant that holds no more than this is served even if the budget is exhausted. The number of
 /// connections bounds the sum.
-const ASSURED_BYTES: usize = 1 << 20;
+const GUARANTEED_BYTES: usize = 1 << 20;
 
 /// An HTTP port's access to the memory pool of a user.
 #[derive(Clone, Debug)]
@@ -44,14 +44,14 @@ impl Allowance {
 
     /// Reserves memory, unless the tenant holds too much already.
     pub fn try_reserve(&self, bytes: usize) -> Option<Reservation> {
-        (self.held() <= ASSURED_BYTES || self.has_headroom(bytes)).then(|| self.reserve(bytes))
+        (self.held() <= GUARANTEED_BYTES || self.has_headroom(bytes)).then(|| self.reserve(bytes))
     }
 
     /// Changes the size of a reservation before its memory is allocated. Returns false, and changes
     /// nothing, if the tenant has no headroom.
     pub fn try_resize(&self, reservation: &mut Reservation, bytes: usize) -> bool {
         let more = bytes.saturating_sub(reservation.bytes());
-        let fits = more == 0 || self.held() + more <= ASSURED_BYTES || self.has_headroom(more);
+        let fits = more == 0 || self.held() + more <= GUARANTEED_BYTES || self.has_headroom(more);
         if fits {
             reservation.resize(bytes);
         }
@@ -72,7 +72,7 @@ impl Allowance {
     /// Returns whether the tenant must give up a stream, because its share has shrunk far below its
     /// memory usage.
     pub fn is_exceeded(&self) -> bool {
-        self.held() > 2 * ASSURED_BYTES && !self.0.can_retain(self.held() / 2)
+        self.held() > 2 * GUARANTEED_BYTES && !self.0.can_retain(self.held() / 2)
     }
 
     fn held(&self) -> usize {

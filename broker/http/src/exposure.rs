@@ -25,7 +25,7 @@ pub fn has_open_listener(config: &BrokerConfig, own: Option<&String>, is_local: 
 /// Returns the host names of the broker that its configuration has.
 pub fn configured_names(config: &BrokerConfig) -> impl Iterator<Item = String> {
     let listeners = config.cluster.listeners.iter();
-    let advertised = listeners.filter_map(|it| Some(&it.advertised.as_ref()?.host));
+    let advertised = listeners.filter_map(|listener| Some(&listener.advertised.as_ref()?.host));
     config.telemetry.http_allowed_hosts.iter().chain(advertised).cloned()
 }
 

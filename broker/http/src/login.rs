@@ -115,9 +115,9 @@ impl Login<'_> {
         let verify = || {
             let listeners = config.cluster.listeners.iter();
             // A broker's controller listener is private, and its password usually a super user's.
-            let is_broker = listeners.clone().any(|it| !it.for_controllers);
-            let public = listeners.filter(|it| !(is_broker && it.for_controllers));
-            let logins = public.filter_map(|it| it.logins.as_ref());
+            let is_broker = listeners.clone().any(|listener| !listener.for_controllers);
+            let public = listeners.filter(|listener| !(is_broker && listener.for_controllers));
+            let logins = public.filter_map(|listener| listener.logins.as_ref());
             is_password(logins, image.users(), user, password).then_some(())
         };
         self.attempt("Basic", Some(user), verify).await

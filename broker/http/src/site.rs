@@ -86,7 +86,8 @@ impl Site {
         client: &Arc<HttpConnection>,
     ) -> JoinHandle<()> {
         let router = self.router.clone().layer(Extension(Arc::clone(client)));
-        let scheduling = self.broker.get().map(|it| (Arc::clone(it.scheduler()), client.origin()));
+        let scheduling =
+            self.broker.get().map(|broker| (Arc::clone(broker.scheduler()), client.origin()));
         let connection = http1::Builder::new()
             .timer(TokioTimer::new())
             .header_read_timeout(self.limits.head_wait)

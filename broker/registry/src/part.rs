@@ -8,12 +8,12 @@ use protocol::ids::{Offset, TimestampMs};
 use crate::catalog::Parsed;
 use crate::record::Entry;
 
-/// The header with the principal that pays for a record.
+/// The header with the principal to which a record is charged.
 const OWNER: &str = "sapwood.owner";
 
 /// A decoded [`SchemaLogPart`].
 #[derive(Debug, Default)]
-pub(crate) struct Part {
+pub(crate) struct DecodedPart {
     pub(crate) restarts: bool,
     pub(crate) next: SchemaCursor,
     pub(crate) is_complete: bool,
@@ -25,7 +25,7 @@ pub(crate) struct Part {
     pub(crate) has_gap: bool,
 }
 
-impl Part {
+impl DecodedPart {
     /// Decodes the leader's response to a read after a cursor.
     pub(crate) fn decode(after: SchemaCursor, read: &SchemaLogPart) -> Self {
         let SchemaLogPart { restarts, next, is_complete, losses, .. } = *read;
@@ -56,7 +56,8 @@ impl Part {
     fn add(&mut self, record: Record) {
         let Record { offset, key, value, headers, .. } = record;
         let owner = headers.iter().find(|header| header.key == OWNER);
-        let owner = owner.and_then(|it| Some(String::from_utf8_lossy(it.value.as_ref()?).into()));
+        let owner =
+            owner.and_then(|header| Some(String::from_utf8_lossy(header.value.as_ref()?).into()));
         match key {
             Some(key) => self.records.push(Parsed::new(offset.get(), Entry { key, value, owner })),
             None => self.record_unreadable(offset.get()),

@@ -9,7 +9,7 @@ use crate::api::CallerPermissions;
 
 /// A decision for the audit log.
 #[derive(Debug, PartialEq, Eq)]
-enum Need {
+enum AuditEntry {
     /// An operation on a topic, or else on the cluster.
     Operation(Operation, Option<String>),
     /// A new version of an imported file, which needs no ACL for its name.
@@ -20,37 +20,37 @@ enum Need {
 #[derive(Debug)]
 pub(crate) struct AuditedPermissions {
     permissions: Permissions,
-    needs: Mutex<Needs>,
+    entries: Mutex<AuditEntries>,
 }
 
 #[derive(Debug, Default)]
-struct Needs {
-    all: Vec<Need>,
+struct AuditEntries {
+    all: Vec<AuditEntry>,
     /// The number of those at the start that the audit log has.
     audited: usize,
 }
 
 impl AuditedPermissions {
     pub(crate) fn new(permissions: Permissions) -> Self {
-        Self { permissions, needs: Mutex::default() }
+        Self { permissions, entries: Mutex::default() }
     }
 
     /// Forgets the decisions for an answer that had no effect.
     pub(crate) fn discard(&self) {
-        let Needs { all, audited } = &mut *self.needs.lock();
+        let AuditEntries { all, audited } = &mut *self.entries.lock();
         all.truncate(*audited);
     }
 
     /// Records the decisions for an answer that is about to have an effect.
     pub(crate) fn audit(&self) {
-        let Needs { all, audited } = &mut *self.needs.lock();
-        for need in &all[*audited..] {
-            let _ = match need {
-                Need::Operation(operation, topic) => {
+        let AuditEntries { all, audited } = &mut *self.entries.lock();
+        for entry in &all[*audited..] {
+            let _ = match entry {
+                AuditEntry::Operation(operation, topic) => {
                     let (resource, name) = resource(topic.as_deref());
                     self.permissions.require(*operation, resource, name)
                 }
-                Need::Import(subject) => {
+                AuditEntry::Import(subject) => {
                     self.permissions.record(Operation::Write, ResourceType::Topic, subject, true)
                 }
             };
@@ -62,10 +62,10 @@ impl AuditedPermissions {
 impl CallerPermissions for AuditedPermissions {
     fn require(&self, operation: Operation, topic: Option<&str>) -> bool {
         if !self.permissions.are_unchecked() {
-            let need = Need::Operation(operation, topic.map(str::to_owned));
-            let mut needs = self.needs.lock();
-            if !needs.all.contains(&need) {
-                needs.all.push(need);
+            let entry = AuditEntry::Operation(operation, topic.map(str::to_owned));
+            let mut entries = self.entries.lock();
+            if !entries.all.contains(&entry) {
+                entries.all.push(entry);
             }
         }
         self.may(operation, topic)
@@ -80,7 +80,7 @@ impl CallerPermissions for AuditedPermissions {
     }
 
     fn record_import(&self, subject: &str) {
-        self.needs.lock().all.push(Need::Import(subject.to_owned()));
+        self.entries.lock().all.push(AuditEntry::Import(subject.to_owned()));
     }
 
     fn may(&self, operation: Operation, topic: Option<&str>) -> bool {

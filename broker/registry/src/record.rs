@@ -11,6 +11,6 @@ pub(crate) struct Entry {
     pub(crate) key: Bytes,
     /// A record without a value deletes its key.
     pub(crate) value: Option<Bytes>,
-    /// The principal that pays for the record: the header `sapwood.owner`.
+    /// The principal to which the record is charged: the header `sapwood.owner`.
     pub(crate) owner: Option<Arc<str>>,
 }

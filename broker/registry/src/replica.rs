@@ -13,7 +13,7 @@ use tokio::sync::OwnedMutexGuard;
 use tokio::time::Instant;
 
 use crate::catalog::Catalog;
-use crate::part::Part;
+use crate::part::DecodedPart;
 
 /// The age of a copy at which a lookup by id starts a pull, for which it does not wait.
 const REFRESH_AGE: Duration = Duration::from_secs(1);
@@ -29,14 +29,14 @@ pub(crate) struct Snapshot {
     pub(crate) losses: i64,
 }
 
-/// The copy.
+/// This broker's copy of the catalog.
 #[derive(Debug, Default)]
 pub(crate) struct Replica {
     /// The result of the last pull that has succeeded.
     current: ArcSwapOption<Snapshot>,
     last_pull: ArcSwapOption<Pull>,
     /// One pull runs at a time.
-    turn: Arc<tokio::sync::Mutex<()>>,
+    pull_lock: Arc<tokio::sync::Mutex<()>>,
 }
 
 /// A pull that has ended.
@@ -56,9 +56,9 @@ impl Replica {
     pub(crate) fn recent(self: &Arc<Self>, broker: &Arc<Broker>) -> Option<Arc<Snapshot>> {
         let age = self.last_pull.load().as_ref()?.began.elapsed();
         if age >= REFRESH_AGE
-            && let Ok(turn) = Arc::clone(&self.turn).try_lock_owned()
+            && let Ok(guard) = Arc::clone(&self.pull_lock).try_lock_owned()
         {
-            tokio::spawn(Arc::clone(self).run_pull(Arc::clone(broker), turn));
+            tokio::spawn(Arc::clone(self).run_pull(Arc::clone(broker), guard));
         }
         self.current().filter(|_| age < AGE_MAX)
     }
@@ -70,19 +70,19 @@ impl Replica {
         broker: &Arc<Broker>,
     ) -> Result<Arc<Snapshot>, SchemaLogError> {
         let asked = Instant::now();
-        let turn = Arc::clone(&self.turn).lock_owned().await;
+        let guard = Arc::clone(&self.pull_lock).lock_owned().await;
         if let Some(pull) = self.last_pull.load_full().filter(|pull| pull.began > asked) {
             return pull.outcome.clone();
         }
-        // A long load completes even if its caller leaves.
-        let pulled = tokio::spawn(Arc::clone(self).run_pull(Arc::clone(broker), turn)).await;
+        // A long load completes even if its caller is cancelled.
+        let pulled = tokio::spawn(Arc::clone(self).run_pull(Arc::clone(broker), guard)).await;
         pulled.map_err(|panic| SchemaLogError::Unavailable(panic.to_string()))?
     }
 
     async fn run_pull(
         self: Arc<Self>,
         broker: Arc<Broker>,
-        _turn: OwnedMutexGuard<()>,
+        _guard: OwnedMutexGuard<()>,
     ) -> Result<Arc<Snapshot>, SchemaLogError> {
         let began = Instant::now();
         let outcome = catch_up(&broker, self.current().as_deref().cloned()).await.map(Arc::new);
@@ -101,12 +101,14 @@ async fn catch_up(broker: &Arc<Broker>, old: Option<Snapshot>) -> Result<Snapsho
     let mut part = read(broker, snapshot.cursor).await?;
     loop {
         if part.restarts {
-            (snapshot, is_loading) = (Snapshot::default(), true);
+            snapshot = Snapshot::default();
+            is_loading = true;
         }
         if part.has_gap && !is_loading {
             // Compaction has removed records that this copy has never seen. One of them may have
             // been a deletion.
-            (snapshot, is_loading) = (Snapshot::default(), true);
+            snapshot = Snapshot::default();
+            is_loading = true;
             part = read(broker, snapshot.cursor).await?;
             continue;
         }
@@ -120,9 +122,9 @@ async fn catch_up(broker: &Arc<Broker>, old: Option<Snapshot>) -> Result<Snapsho
     }
 }
 
-async fn read(broker: &Arc<Broker>, after: SchemaCursor) -> Result<Part, SchemaLogError> {
+async fn read(broker: &Arc<Broker>, after: SchemaCursor) -> Result<DecodedPart, SchemaLogError> {
     let part = broker.schema_log().read(after).await?;
-    run(broker, !part.batches.is_empty(), move || Part::decode(after, &part)).await
+    run(broker, !part.batches.is_empty(), move || DecodedPart::decode(after, &part)).await
 }
 
 /// Runs work on a worker if it may be long. Most pulls find nothing new.
@@ -139,7 +141,7 @@ async fn run<T: Send + 'static>(
 }
 
 impl Snapshot {
-    fn extended(mut self, part: Part) -> Self {
+    fn extended(mut self, part: DecodedPart) -> Self {
         for record in part.records {
             self.catalog.apply_parsed(record);
         }

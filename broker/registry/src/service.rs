@@ -10,7 +10,7 @@
 //!           └────────────────────────────────────────────────────┘
 //! ```
 //!
-//! Parsing and comparing never happen under the lock, so a costly schema holds up no other change.
+//! Parsing and comparing never happen under the lock, so a costly schema delays no other change.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
@@ -39,12 +39,12 @@ use crate::replica::{Replica, Snapshot};
 /// The time for which a request waits for a leader, or competes with other changes.
 const TIMEOUT: Duration = Duration::from_secs(15);
 /// The time after which a read gives up on a new leader, and uses the old copy.
-const FAILOVER: Duration = Duration::from_secs(5);
+const FAILOVER_TIMEOUT: Duration = Duration::from_secs(5);
 /// The pause before the leader is asked again.
 const BACKOFF: Duration = Duration::from_millis(100);
-/// The longest pause, in microseconds, after another broker's change has come first. A random one
-/// lets brokers take turns.
-const YIELD_MICROS_MAX: u64 = 2_000;
+/// The longest pause, in microseconds, after another broker's change has come first. It is random,
+/// so that the same broker does not always win.
+const CONFLICT_BACKOFF_MICROS_MAX: u64 = 2_000;
 /// The numbers of requests that may parse at once: those of all tenants, and those of one.
 const WORKERS: usize = 8;
 const WORKERS_PER_TENANT: usize = 2;
@@ -53,10 +53,11 @@ const WORKERS_PER_TENANT: usize = 2;
 const USER_BYTES_PER_SECOND: f64 = 1e6;
 /// The number of copies of its body that a request holds while it waits.
 const BODY_COPIES: usize = 3;
-/// A tenant that holds no more than this is served however short the budget is.
-const ASSURED_BYTES: usize = 4 << 20;
+/// A tenant that holds no more than this is served even if the budget is exhausted.
+const GUARANTEED_BYTES: usize = 4 << 20;
 
-const TOO_MUCH: &str = "This user has too many requests in progress, or too many unread responses";
+const NO_HEADROOM: &str =
+    "This user has too many requests in progress, or too many unread responses";
 
 /// The schema registry of one broker.
 #[derive(Debug)]
@@ -73,8 +74,8 @@ struct Job {
     tenant: Tenant,
     request: Request,
     caller_permissions: AuditedPermissions,
-    /// The principal that pays for new records. An administrator of the cluster has no limit of its
-    /// own.
+    /// The principal to which new records are charged. An administrator of the cluster has no limit
+    /// of its own.
     owner: Option<Arc<str>>,
     checks: Mutex<Checks>,
 }
@@ -100,7 +101,7 @@ impl RegistryHandler for SchemaRegistry {
             let memory_pool = broker.memory_pools().of(&caller.tenant);
             let bytes = BODY_COPIES * call.body.len();
             if !has_headroom(&memory_pool, bytes) {
-                return error_reply(42901, TOO_MUCH);
+                return error_reply(42901, NO_HEADROOM);
             }
             let mut reservation = memory_pool.reserve(MemoryCategory::Schemas, bytes);
             let reply = match Request::parse(&call) {
@@ -110,7 +111,7 @@ impl RegistryHandler for SchemaRegistry {
             // Other methods may have made a change, and their replies are not much larger than
             // their requests.
             if call.method == "GET" && !has_headroom(&memory_pool, reply.body.len()) {
-                return error_reply(42901, TOO_MUCH);
+                return error_reply(42901, NO_HEADROOM);
             }
             reservation.resize(reply.body.len());
             RegistryReply { body: reservation.attach(reply.body), ..reply }
@@ -132,7 +133,7 @@ impl SchemaRegistry {
     async fn serve(&self, job: &Arc<Job>) -> RegistryReply {
         let reply = match self.look_up(job).await {
             Some(reply) => reply,
-            None => self.persist(job).await,
+            None => self.retry_until_reply(job).await,
         };
         job.caller_permissions.audit();
         reply
@@ -144,11 +145,15 @@ impl SchemaRegistry {
             return None;
         }
         let recent = self.replica.recent(&job.broker);
-        self.find(job, recent.filter(|it| !job.request.names_unknown_subject(&it.catalog))?).await
+        self.find(
+            job,
+            recent.filter(|snapshot| !job.request.names_unknown_subject(&snapshot.catalog))?,
+        )
+        .await
     }
 
     /// Makes attempts until one has a reply, or the time is up.
-    async fn persist(&self, job: &Arc<Job>) -> RegistryReply {
+    async fn retry_until_reply(&self, job: &Arc<Job>) -> RegistryReply {
         let began = Instant::now();
         loop {
             match self.attempt(job, began + TIMEOUT).await {
@@ -176,7 +181,8 @@ impl SchemaRegistry {
     /// Falls back to the old copy if there is no leader. That copy may be stale, so all requests
     /// except lookups by id wait for a failover.
     async fn fall_back(&self, job: &Arc<Job>, waited: Duration) -> Option<RegistryReply> {
-        let is_due = job.request.is_by_id() || (!job.request.may_change() && waited >= FAILOVER);
+        let is_due =
+            job.request.is_by_id() || (!job.request.may_change() && waited >= FAILOVER_TIMEOUT);
         self.find(job, self.replica.current().filter(|_| is_due)?).await
     }
 
@@ -200,7 +206,7 @@ impl SchemaRegistry {
             }
         };
         let tenant_permit = self.changing.acquire_tenant(&job.tenant).await;
-        // The pause for the rate limit holds up only this tenant's other changes.
+        // The pause for the rate limit delays only this tenant's other changes.
         if job.owner.is_some() {
             sleep(Duration::from_secs_f64(bytes as f64 / USER_BYTES_PER_SECOND)).await;
         }
@@ -252,7 +258,10 @@ impl SchemaRegistry {
                 }
                 Err(error) => return Err(error.into()),
             }
-            sleep(Duration::from_micros(broker.platform().random.seed() % YIELD_MICROS_MAX)).await;
+            sleep(Duration::from_micros(
+                broker.platform().random.seed() % CONFLICT_BACKOFF_MICROS_MAX,
+            ))
+            .await;
         }
         Err(RetryReason::Outdated)
     }
@@ -269,7 +278,7 @@ fn is_served(broker: &Broker) -> bool {
 
 fn has_headroom(memory_pool: &MemoryPool, bytes: usize) -> bool {
     let held = memory_pool.held(MemoryCategory::Schemas);
-    held <= ASSURED_BYTES || memory_pool.can_retain(held + bytes)
+    held <= GUARANTEED_BYTES || memory_pool.can_retain(held + bytes)
 }
 
 impl Job {

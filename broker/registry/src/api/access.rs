@@ -12,7 +12,7 @@ pub(super) const GET: &[Operation] = &[Operation::Read, Operation::Write];
 /// Only an ACL for all topics matches this name.
 const ALL_TOPICS: &str = "*";
 
-/// The caller's rights, in terms of subjects.
+/// The caller's permissions, in terms of subjects.
 #[derive(Clone, Copy)]
 pub(super) struct Access<'a>(pub(super) &'a dyn CallerPermissions);
 
@@ -74,8 +74,8 @@ impl Access<'_> {
         }
     }
 
-    /// Returns the first holder of an id that the caller may get. The error does not tell an id
-    /// that the caller may not get from one that does not exist.
+    /// Returns the first of the versions with an id that the caller may get. The error does not
+    /// tell an id that the caller may not get from one that does not exist.
     pub(super) fn pick<'v>(
         self,
         id: &str,
@@ -83,9 +83,10 @@ impl Access<'_> {
     ) -> Outcome<&'v Version> {
         let mut holders = holders.peekable();
         let first = holders.peek().copied();
-        let chosen = holders.find(|it| self.may(GET, &it.place.subject)).or(first);
+        let chosen =
+            holders.find(|version| self.may(GET, &version.subject_version.subject)).or(first);
         // The audit log gets the denial in both cases.
-        let audited = chosen.map_or(ALL_TOPICS, |it| &*it.place.subject);
+        let audited = chosen.map_or(ALL_TOPICS, |version| &*version.subject_version.subject);
         let is_allowed = self.require(GET, audited).is_ok();
         chosen.filter(|_| is_allowed).ok_or_else(|| self.unknown_id(id))
     }

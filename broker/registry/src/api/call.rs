@@ -6,7 +6,7 @@ use super::access::{Access, GET};
 use super::failure::{Code, Failure, Outcome};
 use super::query::Query;
 use super::{Checks, Context, Request};
-use crate::catalog::{Catalog, Draft, Mode, Place, Version, subject};
+use crate::catalog::{Catalog, Draft, Mode, SubjectVersion, Version, subject};
 use crate::record::Entry;
 
 /// The maximum size of the keys and values of one answer, which are appended as one batch.
@@ -15,7 +15,7 @@ pub(super) const ENTRIES_BYTES_MAX: usize = 8_000_000;
 /// The maximum length of a new subject's name, with its context.
 const SUBJECT_BYTES_MAX: usize = 1024;
 
-/// The argument of a handler.
+/// The argument of a handler: the request, the catalog, and the records of the answer so far.
 pub(super) struct Call<'a> {
     pub(super) request: &'a Request,
     pub(super) query: &'a Query,
@@ -28,7 +28,7 @@ pub(super) struct Call<'a> {
 
 /// The version that a path names.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Wanted {
+pub(super) enum VersionSelector {
     Latest,
     Number(i32),
 }
@@ -66,22 +66,27 @@ impl<'a> Call<'a> {
 
     /// Returns a subject. If it names no context, the subjects with its name in the other contexts
     /// follow, as far as the caller may get them.
-    pub(super) fn namesakes(&self, named: &str) -> impl Iterator<Item = String> + use<'a> {
+    pub(super) fn subjects_across_contexts(
+        &self,
+        named: &str,
+    ) -> impl Iterator<Item = String> + use<'a> {
         let catalog = self.catalog;
         let access = self.access;
         let name = named.to_owned();
         let contexts = subject::split(named).0.is_empty().then(|| catalog.contexts());
         let others = contexts.into_iter().flatten().map(move |context| format!("{context}{name}"));
-        let others = others.filter(move |it| catalog.has_subject(it) && access.may(GET, it));
+        let others =
+            others.filter(move |other| catalog.has_subject(other) && access.may(GET, other));
         std::iter::once(named.to_owned()).chain(others)
     }
 
-    pub(super) fn wanted(&self) -> Outcome<Wanted> {
+    /// Parses the version in the path.
+    pub(super) fn wanted(&self) -> Outcome<VersionSelector> {
         let text = self.request.segment("{version}").trim();
         match text.parse::<i32>() {
-            Ok(number) if number > 0 => Ok(Wanted::Number(number)),
-            Ok(-1) => Ok(Wanted::Latest),
-            _ if text.eq_ignore_ascii_case("latest") => Ok(Wanted::Latest),
+            Ok(number) if number > 0 => Ok(VersionSelector::Number(number)),
+            Ok(-1) => Ok(VersionSelector::Latest),
+            _ if text.eq_ignore_ascii_case("latest") => Ok(VersionSelector::Latest),
             _ => Err(Code::InvalidVersion.because(format!(
                 "The specified version '{text}' is not a valid version id. Allowed values are \
                  between [1, 2^31-1] and the string \"latest\""
@@ -124,13 +129,14 @@ impl<'a> Call<'a> {
     /// Makes a draft the records of the answer, even in a full registry. Returns the new catalog.
     pub(super) fn commit_regardless_of_size(&mut self, draft: Draft) -> Outcome<Catalog> {
         let (after, entries) = draft.finish();
-        if let Some(offset) = after.unaccepted() {
+        if let Some(offset) = after.unaccepted_offset() {
             return Err(Code::NotPermitted.because(format!(
                 "The registry is read-only, because the record at offset {offset} of _schemas is \
                  unreadable and may have held an id. Run `sapwood schema check`"
             )));
         }
-        let size = |entry: &Entry| entry.key.len() + entry.value.as_ref().map_or(0, |it| it.len());
+        let size =
+            |entry: &Entry| entry.key.len() + entry.value.as_ref().map_or(0, |value| value.len());
         if entries.iter().map(size).sum::<usize>() > ENTRIES_BYTES_MAX {
             return Err(Code::TooLarge.because(format!(
                 "The change needs more than {ENTRIES_BYTES_MAX} bytes of records. Change fewer \
@@ -142,12 +148,14 @@ impl<'a> Call<'a> {
     }
 }
 
-impl Wanted {
+impl VersionSelector {
     /// Returns this version of a subject. A number also finds a soft-deleted one.
     pub(super) fn of<'c>(self, catalog: &'c Catalog, subject: &str) -> Option<&'c Version> {
         match self {
             Self::Latest => catalog.latest(subject),
-            Self::Number(version) => catalog.version(&Place { subject: subject.into(), version }),
+            Self::Number(version) => {
+                catalog.version(&SubjectVersion { subject: subject.into(), version })
+            }
         }
     }
 
@@ -173,9 +181,9 @@ pub(super) fn require_valid_name(scope: &str) -> Outcome<()> {
     Ok(())
 }
 
-fn full(payer: &str, bytes_max: usize, setting: &str) -> Failure {
+fn full(owner: &str, bytes_max: usize, setting: &str) -> Failure {
     Code::TooLarge.because(format!(
-        "{payer} would exceed its limit of {bytes_max} bytes of schemas and settings. Delete \
+        "{owner} would exceed its limit of {bytes_max} bytes of schemas and settings. Delete \
          subjects permanently, or raise {setting}"
     ))
 }

@@ -6,11 +6,11 @@ use std::sync::Arc;
 use schemas::{Form, Format, Invalid, Source};
 
 use super::call::Call;
-use super::checks::{Purpose, Ticket};
+use super::checks::{Purpose, SourceId};
 use super::failure::{Failure, Outcome};
 use super::imports::{self, Imports};
 use super::submission::{Submission, with_inherited};
-use crate::catalog::{Config, Content, Metadata, Place, Reference, Version, subject};
+use crate::catalog::{Config, Content, Metadata, Reference, SubjectVersion, Version, subject};
 
 /// A submitted schema whose references exist. It has not been parsed yet.
 #[derive(Debug)]
@@ -22,13 +22,13 @@ pub(super) struct Candidate {
     /// The configuration that applies to its subject.
     pub(super) config: Config,
     /// Its source, which is validated as a new schema unless `validateNewSchemas` is false.
-    pub(super) strict: Ticket,
-    /// Its source, with the faults allowed that a stored schema may have.
-    lenient: Ticket,
+    pub(super) strict: SourceId,
+    /// Its source, with the defects allowed that a stored schema may have.
+    lenient: SourceId,
     /// The form in which it is stored and compared.
     pub(super) form: Form,
     /// The versions to which it refers, directly or not.
-    imported: BTreeSet<Place>,
+    imported: BTreeSet<SubjectVersion>,
 }
 
 impl Candidate {
@@ -41,22 +41,22 @@ impl Candidate {
         let are_references_known = are_known(call, subject, &sent.references);
         pin_references(call, context, &mut sent, are_references_known)?;
         let normalizes = call.query.flag("normalize") || config.normalize == Some(true);
-        let failed = |fault: Invalid| invalid(&sent, &fault);
-        let allowance = call.checks.allowance(Purpose::Needed);
-        let imports = Imports::of(catalog, context, &sent, allowance).map_err(failed)?;
-        let mut admit = |is_stored| {
-            call.checks.admit(imports.source(&sent, is_stored), Purpose::Needed).map_err(failed)
+        let failed = |error: Invalid| invalid(&sent, &error);
+        let work_budget = call.checks.work_budget(Purpose::Needed);
+        let imports = Imports::of(catalog, context, &sent, work_budget).map_err(failed)?;
+        let mut intern = |is_stored| {
+            call.checks.intern(imports.source(&sent, is_stored), Purpose::Needed).map_err(failed)
         };
         let is_validated = config.validate_new_schemas != Some(false);
-        let strict = admit(!is_validated)?;
-        let lenient = admit(true)?;
+        let strict = intern(!is_validated)?;
+        let lenient = intern(true)?;
         let candidate = Self {
             inherited: with_inherited(&sent, latest, &config),
             config,
             strict,
             lenient,
             form: if normalizes { Form::Normalized } else { Form::Stored },
-            imported: imports.versions().map(|it| it.place.clone()).collect(),
+            imported: imports.versions().map(|version| version.subject_version.clone()).collect(),
             sent,
         };
         // A parser's messages would reveal the referenced schemas.
@@ -68,8 +68,10 @@ impl Candidate {
 
     /// Fails unless the caller may get all schemas to which it refers.
     pub(super) fn require_references(&self, call: &Call<'_>) -> Outcome<()> {
-        for place in &self.imported {
-            call.require_reference(call.catalog.version(place).expect("the import was found"))?;
+        for subject_version in &self.imported {
+            call.require_reference(
+                call.catalog.version(subject_version).expect("the import was found"),
+            )?;
         }
         Ok(())
     }
@@ -77,17 +79,17 @@ impl Candidate {
     /// Validates it as a new schema, and returns its text in its form.
     pub(super) fn valid_text(&self, call: &mut Call<'_>) -> Outcome<Arc<str>> {
         let text = call.checks.text(self.strict, self.form, Purpose::Needed)?;
-        text.map_err(|it| invalid(&self.sent, &it))
+        text.map_err(|error| invalid(&self.sent, &error))
     }
 
-    /// Returns its text in a form, even if it has a fault that another registry would accept.
+    /// Returns its text in a form, even if it has a defect that another registry would accept.
     pub(super) fn text(&self, call: &mut Call<'_>, form: Form) -> Outcome<Arc<str>> {
         match call.checks.text(self.strict, form, Purpose::Needed)? {
             Ok(text) => Ok(text),
-            Err(fault @ Invalid::TooLarge(_)) => Err(invalid(&self.sent, &fault)),
-            Err(fault) => {
+            Err(error @ Invalid::TooLarge(_)) => Err(invalid(&self.sent, &error)),
+            Err(error) => {
                 let text = call.checks.text(self.lenient, form, Purpose::Needed)?;
-                text.map_err(|_| invalid(&self.sent, &fault))
+                text.map_err(|_| invalid(&self.sent, &error))
             }
         }
     }
@@ -102,12 +104,12 @@ impl Candidate {
         let alike =
             versions.iter().rev().copied().filter(|version| is_annotated_like(wanted, version));
         let (same, others): (Vec<&Version>, Vec<&Version>) =
-            alike.partition(|it| self.has_references(&it.content.references));
-        if let Some(&found) = same.iter().find(|it| it.content.text == self.sent.text) {
+            alike.partition(|version| self.has_references(&version.content.references));
+        if let Some(&found) = same.iter().find(|version| version.content.text == self.sent.text) {
             return Ok(Some(found));
         }
         let text = self.text(call, self.form)?;
-        if let Some(&found) = same.iter().find(|it| it.content.text == text) {
+        if let Some(&found) = same.iter().find(|version| version.content.text == text) {
             return Ok(Some(found));
         }
         // Another registry, or an import, may have stored it with another spelling.
@@ -123,7 +125,8 @@ impl Candidate {
         Ok(None)
     }
 
-    /// Returns the last of `versions` that is this schema, as it was sent or with its inheritance.
+    /// Returns the last of `versions` that is this schema, as it was sent or with the inherited
+    /// metadata and rules.
     pub(super) fn find_either<'v>(
         &self,
         call: &mut Call<'_>,
@@ -153,7 +156,7 @@ impl Candidate {
 /// Returns whether a version of the subject has these references. Its readers may then send them.
 fn are_known(call: &Call<'_>, subject: &str, references: &[Reference]) -> bool {
     !call.is_foreign_import(subject)
-        && call.catalog.versions(subject).any(|it| it.content.references == references)
+        && call.catalog.versions(subject).any(|version| version.content.references == references)
 }
 
 /// Checks that the direct references exist, and replaces `latest` by a number.
@@ -173,7 +176,7 @@ fn pin_references(
             call.access.require_reference(&reference.target(context).subject)?;
         }
         let target = target.ok_or_else(|| invalid(sent, &imports::missing(reference)))?;
-        pinned.push(Reference { version: target.place.version, ..reference.clone() });
+        pinned.push(Reference { version: target.subject_version.version, ..reference.clone() });
     }
     sent.references = pinned;
     Ok(())
@@ -188,9 +191,9 @@ fn search<'v>(
     text: &str,
 ) -> Outcome<Option<&'v Version>> {
     for &version in versions {
-        let ours = match imports::admit_stored(call, version, Purpose::Search) {
-            Ok(ticket) => call.checks.text(ticket, form, Purpose::Search)?,
-            Err(fault) => Err(fault),
+        let ours = match imports::intern_stored(call, version, Purpose::Search) {
+            Ok(source_id) => call.checks.text(source_id, form, Purpose::Search)?,
+            Err(error) => Err(error),
         };
         match ours {
             Ok(ours) if *ours == *text => return Ok(Some(version)),
@@ -207,11 +210,11 @@ fn is_annotated_like(wanted: &Content, version: &Version) -> bool {
     let stored = &version.content;
     let has_number = wanted.property(Metadata::VERSION).is_none_or(|number| {
         stored.property(Metadata::VERSION) == Some(number)
-            || number == version.place.version.to_string()
+            || number == version.subject_version.version.to_string()
     });
     wanted.format == stored.format && has_number && wanted.is_annotated_like(stored)
 }
 
-pub(super) fn invalid(content: &Content, fault: &Invalid) -> Failure {
-    Failure::invalid(format_args!("Invalid {} schema. Error", content.format.name()), fault)
+pub(super) fn invalid(content: &Content, error: &Invalid) -> Failure {
+    Failure::invalid(format_args!("Invalid {} schema. Error", content.format.name()), error)
 }

@@ -7,7 +7,7 @@ use super::call::Call;
 use super::candidate::Candidate;
 use super::checks::Purpose;
 use super::failure::{Failure, Outcome};
-use super::imports::admit_stored;
+use super::imports::intern_stored;
 use crate::catalog::{Level, Version};
 
 /// The maximum number of reasons in a response.
@@ -72,22 +72,24 @@ impl Comparison {
     }
 
     fn add(&mut self, call: &mut Call<'_>, new: &Candidate, old: &Version) -> Outcome<()> {
-        let version = old.place.version;
-        let failed = |fault| {
+        let version = old.subject_version.version;
+        let failed = |error| {
             Failure::invalid(
                 format_args!("The schema cannot be compared with version {version}"),
-                &fault,
+                &error,
             )
         };
-        let stored = admit_stored(call, old, Purpose::Needed).map_err(failed)?;
+        let stored = intern_stored(call, old, Purpose::Needed).map_err(failed)?;
         let policy = new.config.policy();
         if self.level.is_backward() {
             let found = call.checks.compare(new.strict, stored, policy)?.map_err(failed)?;
-            self.reasons.extend(found.into_iter().map(|it| Reason::new(version, it, "new", "old")));
+            self.reasons
+                .extend(found.into_iter().map(|reason| Reason::new(version, reason, "new", "old")));
         }
         if self.level.is_forward() {
             let found = call.checks.compare(stored, new.strict, policy)?.map_err(failed)?;
-            self.reasons.extend(found.into_iter().map(|it| Reason::new(version, it, "old", "new")));
+            self.reasons
+                .extend(found.into_iter().map(|reason| Reason::new(version, reason, "old", "new")));
         }
         Ok(())
     }

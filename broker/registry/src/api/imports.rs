@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 
 use schemas::{Import, Invalid, Source};
 
-use super::allowance::Allowance;
-use super::call::{Call, Wanted};
-use super::checks::{CheckResult, Purpose, Ticket};
+use super::call::{Call, VersionSelector};
+use super::checks::{CheckResult, Purpose, SourceId};
+use super::work_budget::WorkBudget;
 use crate::catalog::{Catalog, Content, Reference, Version};
 
 /// The direct and indirect references of a schema, each after those that it refers to.
@@ -24,10 +24,10 @@ impl<'a> Imports<'a> {
         catalog: &'a Catalog,
         context: &str,
         content: &'a Content,
-        allowance: &mut Allowance,
+        work_budget: &mut WorkBudget,
     ) -> CheckResult<Self> {
         let mut imports = Self { catalog, names: BTreeSet::new(), found: Vec::new() };
-        imports.follow(context, content, allowance)?;
+        imports.follow(context, content, work_budget)?;
         Ok(imports)
     }
 
@@ -51,35 +51,35 @@ impl<'a> Imports<'a> {
         &mut self,
         context: &str,
         content: &'a Content,
-        allowance: &mut Allowance,
+        work_budget: &mut WorkBudget,
     ) -> CheckResult<()> {
         for reference in &content.references {
-            allowance.spend(Allowance::NAME + reference.name.len())?;
+            work_budget.spend(WorkBudget::NAME + reference.name.len())?;
             if !self.names.insert(&reference.name) {
                 continue;
             }
             if self.names.len() > Source::IMPORTS_MAX {
                 return Err(too_many());
             }
-            allowance.spend(Allowance::LOOKUP + context.len() + reference.subject.len())?;
+            work_budget.spend(WorkBudget::LOOKUP + context.len() + reference.subject.len())?;
             let version =
                 target(self.catalog, context, reference).ok_or_else(|| missing(reference))?;
-            self.follow(version.context(), &version.content, allowance)?;
+            self.follow(version.context(), &version.content, work_budget)?;
             self.found.push((reference, version));
         }
         Ok(())
     }
 }
 
-/// Returns the ticket for the source of a stored version.
-pub(super) fn admit_stored(
+/// Returns the id of the source of a stored version.
+pub(super) fn intern_stored(
     call: &mut Call<'_>,
     version: &Version,
     purpose: Purpose,
-) -> CheckResult<Ticket> {
-    let allowance = call.checks.allowance(purpose);
-    let imports = Imports::of(call.catalog, version.context(), &version.content, allowance)?;
-    call.checks.admit(imports.source(&version.content, true), purpose)
+) -> CheckResult<SourceId> {
+    let work_budget = call.checks.work_budget(purpose);
+    let imports = Imports::of(call.catalog, version.context(), &version.content, work_budget)?;
+    call.checks.intern(imports.source(&version.content, true), purpose)
 }
 
 /// Returns the version that a reference names from a context. -1 stands for the latest.
@@ -88,10 +88,10 @@ pub(super) fn target<'a>(
     context: &str,
     reference: &Reference,
 ) -> Option<&'a Version> {
-    let place = reference.target(context);
-    match place.version {
-        -1 => Wanted::Latest.of(catalog, &place.subject),
-        _ => catalog.version(&place),
+    let subject_version = reference.target(context);
+    match subject_version.version {
+        -1 => VersionSelector::Latest.of(catalog, &subject_version.subject),
+        _ => catalog.version(&subject_version),
     }
 }
 

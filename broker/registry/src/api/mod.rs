@@ -4,11 +4,11 @@
 //! looks at the catalog, so a denial reveals nothing.
 
 mod access;
-mod allowance;
 mod call;
 mod candidate;
 mod checks;
 mod comparison;
+mod cost_estimate;
 #[cfg(test)]
 mod document;
 mod failure;
@@ -16,7 +16,6 @@ mod imports;
 mod paths;
 mod proto_imports;
 mod query;
-mod reach;
 mod reply;
 mod request;
 mod routes;
@@ -24,6 +23,7 @@ mod submission;
 #[cfg(test)]
 mod tests;
 mod view;
+mod work_budget;
 
 use std::sync::Arc;
 
@@ -70,7 +70,7 @@ pub(crate) enum Cost {
 pub(crate) struct Context<'a> {
     pub(crate) catalog: &'a Catalog,
     pub(crate) caller_permissions: &'a dyn CallerPermissions,
-    /// The principal that pays for new records, if it has a limit.
+    /// The principal to which new records are charged, if it has a limit.
     pub(crate) owner: Option<&'a Arc<str>>,
     /// A number that changes whenever acknowledged records may have been lost.
     pub(crate) losses: i64,

@@ -1,4 +1,4 @@
-//! A request, and its way to its handler.
+//! The parsing and the routing of a request.
 
 use bytes::Bytes;
 use percent_encoding::percent_decode_str;
@@ -9,7 +9,7 @@ use super::call::Call;
 use super::failure::{Code, Failure, Outcome};
 use super::query::Query;
 use super::routes::{ROUTES, Route};
-use super::{Answer, Checks, Context, Cost, Unchecked, reach};
+use super::{Answer, Checks, Context, Cost, Unchecked, cost_estimate};
 use crate::catalog::{Catalog, subject};
 
 /// The maximum size of a path with its query.
@@ -58,7 +58,11 @@ impl Request {
     pub(crate) fn cost(&self, catalog: &Catalog) -> Cost {
         match self.route.cost {
             Cost::Large => Cost::Large,
-            _ if self.query.form().is_some() || reach::is_wide(self, catalog) => Cost::Large,
+            _ if self.query.form().is_some()
+                || cost_estimate::reads_many_entries(self, catalog) =>
+            {
+                Cost::Large
+            }
             Cost::ById if self.query.flag("fetchMaxId") => Cost::Small,
             cost => cost,
         }
@@ -102,7 +106,7 @@ impl Request {
         context: &Context<'_>,
         checks: &mut Checks,
     ) -> Result<Answer, Unchecked> {
-        checks.renew_allowances();
+        checks.reset_work_budgets();
         let mut call = Call::new(self, context, checks);
         match (self.route.handler)(&mut call) {
             Ok(reply) => Ok(Answer { reply, entries: call.into_entries() }),

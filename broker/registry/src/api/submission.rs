@@ -68,7 +68,7 @@ pub(super) fn with_inherited(
     latest: Option<&Version>,
     config: &Config,
 ) -> Content {
-    let latest = latest.map(|it| &it.content);
+    let latest = latest.map(|version| &version.content);
     let metadata = content.metadata.as_deref().or_else(|| latest?.metadata.as_deref());
     let metadata = [config.default_metadata.as_ref(), metadata, config.override_metadata.as_ref()];
     let rules = content.rules.as_deref().or_else(|| latest?.rules.as_deref());

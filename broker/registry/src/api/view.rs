@@ -43,8 +43,8 @@ impl<'a> View<'a> {
     pub(super) fn stored(version: &'a Version) -> Self {
         let content = &version.content;
         Self {
-            subject: Some(&version.place.subject),
-            version: Some(version.place.version),
+            subject: Some(&version.subject_version.subject),
+            version: Some(version.subject_version.version),
             id: Some(version.id),
             guid: version.guid,
             schema_type: content.schema_type(),
@@ -76,16 +76,16 @@ impl<'a> View<'a> {
 }
 
 fn rewrite(call: &mut Call<'_>, version: &Version, form: Form) -> Outcome<Arc<str>> {
-    let failed = |fault| Failure::invalid("The schema cannot be written in this format", &fault);
-    let allowance = call.checks.allowance(Purpose::Needed);
-    let imports = Imports::of(call.catalog, version.context(), &version.content, allowance)
+    let failed = |error| Failure::invalid("The schema cannot be written in this format", &error);
+    let work_budget = call.checks.work_budget(Purpose::Needed);
+    let imports = Imports::of(call.catalog, version.context(), &version.content, work_budget)
         .map_err(failed)?;
     if form == Form::Resolved {
-        imports.versions().try_for_each(|it| call.require_reference(it))?;
+        imports.versions().try_for_each(|version| call.require_reference(version))?;
     }
-    let ticket = call
+    let source_id = call
         .checks
-        .admit(imports.source(&version.content, true), Purpose::Needed)
+        .intern(imports.source(&version.content, true), Purpose::Needed)
         .map_err(failed)?;
-    call.checks.text(ticket, form, Purpose::Needed)?.map_err(failed)
+    call.checks.text(source_id, form, Purpose::Needed)?.map_err(failed)
 }

@@ -107,8 +107,8 @@ impl RuleSet {
         for rule in self.phases().into_iter().flatten() {
             rule.digest(md5);
         }
-        for place in self.enable_at.iter() {
-            md5.update(place);
+        if let Some(enable_at) = &self.enable_at {
+            md5.update(enable_at);
         }
     }
 

@@ -8,7 +8,7 @@ use super::annotations::tree_bytes;
 use super::key::Key;
 use super::parsed::Parsed;
 use super::placeholder::Placeholder;
-use super::{Catalog, Config, Mode, Place, Slot, Version, subject};
+use super::{Catalog, Config, Mode, Slot, SubjectVersion, Version, subject};
 use crate::record::Entry;
 
 /// The memory that a slot takes besides its key and its value.
@@ -42,7 +42,7 @@ impl Catalog {
         }
     }
 
-    /// Notes a damaged batch, or a record without a key. Either may have held an id.
+    /// Records a damaged batch, or a record without a key. Either may have held an id.
     pub(crate) fn record_unreadable(&mut self, offset: i64) {
         self.unreadable = self.unreadable.max(Some(offset));
     }
@@ -52,7 +52,8 @@ impl Catalog {
         let Parsed { offset, ref entry, key, version } = record;
         // Old releases of Karapace delete with an empty value, and restored backups have JSON for
         // it.
-        let value = entry.value.as_deref().filter(|it| !matches!(*it, b"" | b"\"\"" | b"null"));
+        let value =
+            entry.value.as_deref().filter(|value| !matches!(*value, b"" | b"\"\"" | b"null"));
         match (key?, value) {
             (Key::Slot { slot, sequence }, Some(value)) => {
                 let is_late = sequence.is_some_and(|expected| expected != offset);
@@ -62,15 +63,15 @@ impl Catalog {
                 };
                 match effect {
                     Effect::Filled { bytes } => {
-                        self.ledger.fill(slot, entry, SLOT_BYTES + entry.key.len() + bytes);
+                        self.record_index.fill(slot, entry, SLOT_BYTES + entry.key.len() + bytes);
                     }
-                    Effect::Ignored => self.ledger.add_key(&slot, &entry.key),
+                    Effect::Ignored => self.record_index.add_key(&slot, &entry.key),
                 }
             }
             (Key::Slot { slot, .. }, None) => self.empty(&slot, entry),
             (Key::DeleteSubject(subject), Some(value)) => {
                 let value: DeleteSubjectValue = serde_json::from_slice(value).ok()?;
-                self.delete_softly(&subject, value.version.unwrap_or(i32::MAX));
+                self.soft_delete(&subject, value.version.unwrap_or(i32::MAX));
             }
             (Key::ClearSubject(scope), Some(_)) => self.clear(&scope, entry),
             (Key::DeleteSubject(_) | Key::ClearSubject(_), None) | (Key::Other, _) => {}
@@ -108,7 +109,7 @@ impl Catalog {
         value_bytes: usize,
         is_late: bool,
     ) -> Effect {
-        let (context, name) = subject::split(&version.place.subject);
+        let (context, name) = subject::split(&version.subject_version.subject);
         if version.id > self.greatest_id(context) {
             self.greatest_ids.insert(context.into(), version.id);
         }
@@ -118,7 +119,7 @@ impl Catalog {
         }
         // If two of Redpanda's nodes write the same version at once, the first one wins.
         let differs = |old: &Version| old.id != version.id || old.content != version.content;
-        if let Some(old) = self.version(&version.place) {
+        if let Some(old) = self.version(&version.subject_version) {
             if is_late && differs(old) {
                 return Effect::Ignored;
             }
@@ -126,7 +127,7 @@ impl Catalog {
             if old.id == version.id && version.rank == offset {
                 version.rank = old.rank;
             }
-            self.remove_version(&version.place);
+            self.remove_version(&version.subject_version);
         }
         let trees = version.content.annotation_memory();
         let bytes = value_bytes + trees + REFERENCE_BYTES * version.content.references.len();
@@ -137,46 +138,58 @@ impl Catalog {
     fn empty(&mut self, slot: &Slot, entry: &Entry) {
         match slot {
             // A placeholder stays in memory: its id stays used even if its record is deleted.
-            Slot::Version(place) => self.remove_version(place),
+            Slot::Version(subject_version) => self.remove_version(subject_version),
             Slot::Config(scope) => _ = self.configs.remove(scope),
             Slot::Mode(scope) => _ = self.modes.remove(scope),
             Slot::Context(context) => _ = self.contexts.remove(context),
         }
-        self.ledger.empty(slot, &entry.key);
+        self.record_index.empty(slot, &entry.key);
     }
 
     fn insert_version(&mut self, version: Version) {
-        let place = &version.place;
-        self.ids.insert((version.id, version.context().into(), version.rank, place.clone()), ());
-        self.guids.insert((version.guid, version.rank, place.clone()), ());
+        let subject_version = &version.subject_version;
+        self.ids.insert(
+            (version.id, version.context().into(), version.rank, subject_version.clone()),
+            (),
+        );
+        self.guids.insert((version.guid, version.rank, subject_version.clone()), ());
         for target in version.targets() {
-            self.references.insert((target, place.clone()), ());
+            self.references.insert((target, subject_version.clone()), ());
         }
-        self.versions.insert(place.clone(), Arc::new(version));
+        self.versions.insert(subject_version.clone(), Arc::new(version));
     }
 
-    fn remove_version(&mut self, place: &Place) {
-        let Some(version) = self.versions.remove(place) else { return };
-        self.ids.remove(&(version.id, version.context().into(), version.rank, place.clone()));
-        self.guids.remove(&(version.guid, version.rank, place.clone()));
+    fn remove_version(&mut self, subject_version: &SubjectVersion) {
+        let Some(version) = self.versions.remove(subject_version) else { return };
+        self.ids.remove(&(
+            version.id,
+            version.context().into(),
+            version.rank,
+            subject_version.clone(),
+        ));
+        self.guids.remove(&(version.guid, version.rank, subject_version.clone()));
         for target in version.targets() {
-            self.references.remove(&(target, place.clone()));
+            self.references.remove(&(target, subject_version.clone()));
         }
     }
 
-    fn delete_softly(&mut self, subject: &str, last: i32) {
-        let live = self.versions(subject).filter(|it| !it.is_deleted && it.place.version <= last);
-        let places: Vec<Place> = live.map(|it| it.place.clone()).collect();
-        for place in &places {
-            if let Some(version) = self.versions.get_mut(place) {
+    fn soft_delete(&mut self, subject: &str, last: i32) {
+        let live = self
+            .versions(subject)
+            .filter(|version| !version.is_deleted && version.subject_version.version <= last);
+        let subject_versions: Vec<SubjectVersion> =
+            live.map(|version| version.subject_version.clone()).collect();
+        for subject_version in &subject_versions {
+            if let Some(version) = self.versions.get_mut(subject_version) {
                 Arc::make_mut(version).is_deleted = true;
             }
         }
     }
 
     fn clear(&mut self, scope: &str, entry: &Entry) {
-        let deleted = self.versions_in(scope).filter(|it| it.is_deleted);
-        let slots: Vec<Slot> = deleted.map(|it| Slot::Version(it.place.clone())).collect();
+        let deleted = self.versions_in(scope).filter(|version| version.is_deleted);
+        let slots: Vec<Slot> =
+            deleted.map(|version| Slot::Version(version.subject_version.clone())).collect();
         for slot in &slots {
             self.empty(slot, entry);
         }

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::annotations::tree_bytes;
-use super::{Metadata, Place, RuleSet, subject, to_json};
+use super::{Metadata, RuleSet, SubjectVersion, subject, to_json};
 
 /// Everything that an id stands for. Equal contents have the same id under all subjects of a
 /// context.
@@ -22,7 +22,7 @@ pub(crate) struct Content {
 }
 
 impl Content {
-    /// Returns its guid: the MD5 of its parts, in the order in which Confluent takes them.
+    /// Returns its guid: the MD5 of its parts, in the order in which Confluent hashes them.
     pub(crate) fn guid(&self) -> Uuid {
         let mut md5 = Md5::new();
         md5.update(self.text.as_bytes());
@@ -57,22 +57,22 @@ impl Content {
         let no_metadata = Metadata::default();
         let no_rules = RuleSet::default();
         let [own_metadata, other_metadata] =
-            [self, other].map(|it| it.metadata.as_deref().unwrap_or(&no_metadata));
+            [self, other].map(|content| content.metadata.as_deref().unwrap_or(&no_metadata));
         let [own_rules, other_rules] =
-            [self, other].map(|it| it.rules.as_deref().unwrap_or(&no_rules));
+            [self, other].map(|content| content.rules.as_deref().unwrap_or(&no_rules));
         own_metadata.is_like(other_metadata) && own_rules == other_rules
     }
 
     /// Returns the memory that its metadata and its rules take.
     pub(super) fn annotation_memory(&self) -> usize {
-        let metadata = self.metadata.as_ref().map_or(0, |it| tree_bytes(&to_json(it)));
-        metadata + self.rules.as_ref().map_or(0, |it| tree_bytes(&to_json(it)))
+        let metadata = self.metadata.as_ref().map_or(0, |metadata| tree_bytes(&to_json(metadata)));
+        metadata + self.rules.as_ref().map_or(0, |rules| tree_bytes(&to_json(rules)))
     }
 
     /// Returns the size of its metadata and its rules as JSON.
     pub(crate) fn annotation_bytes(&self) -> usize {
-        let metadata = self.metadata.as_ref().map_or(0, |it| to_json(it).len());
-        metadata + self.rules.as_ref().map_or(0, |it| to_json(it).len())
+        let metadata = self.metadata.as_ref().map_or(0, |metadata| to_json(metadata).len());
+        metadata + self.rules.as_ref().map_or(0, |rules| to_json(rules).len())
     }
 }
 
@@ -86,7 +86,10 @@ pub(crate) struct Reference {
 
 impl Reference {
     /// Returns the version to which it refers from a subject in `context`.
-    pub(crate) fn target(&self, context: &str) -> Place {
-        Place { subject: subject::qualify(context, &self.subject).into(), version: self.version }
+    pub(crate) fn target(&self, context: &str) -> SubjectVersion {
+        SubjectVersion {
+            subject: subject::qualify(context, &self.subject).into(),
+            version: self.version,
+        }
     }
 }

@@ -22,7 +22,7 @@ const FIRST_ID_AFTER_LOSS: i32 = 1_000_000_000;
 const LOSSES_MAX: i64 = 1_000;
 
 /// The maximum number of other registries' deletions that one change completes.
-const SWEPT_SLOTS_MAX: usize = 500;
+const ORPHANED_SLOTS_MAX: usize = 500;
 
 /// Collects records for one batch, and applies them to its own copy of the catalog.
 #[derive(Debug)]
@@ -35,8 +35,9 @@ pub(crate) struct Draft {
 }
 
 impl Draft {
-    /// Begins a change for which `owner` pays. It first deletes the keys that other registries have
-    /// left behind when they deleted a slot, because compaction would bring their records back.
+    /// Begins a change that is charged to `owner`. It first deletes the keys that other registries
+    /// have left behind when they deleted a slot, because compaction would bring their records
+    /// back.
     pub(crate) fn new(catalog: &Catalog, owner: Option<&Arc<str>>) -> Self {
         let mut draft = Self {
             catalog: catalog.clone(),
@@ -44,13 +45,14 @@ impl Draft {
             owner: owner.cloned(),
             contexts: BTreeSet::new(),
         };
-        for slot in catalog.ledger.orphans().take(SWEPT_SLOTS_MAX) {
+        for slot in catalog.record_index.orphans().take(ORPHANED_SLOTS_MAX) {
             draft.remove(slot);
         }
         draft
     }
 
-    /// Returns an id that the context has never had, unless all are spent. `losses` is the log's.
+    /// Returns an id that the context has never had, unless none is left. `losses` is the
+    /// number of times that the log may have lost acknowledged records.
     pub(crate) fn new_id(&mut self, context: &str, losses: i64) -> Option<i32> {
         let accepted = self.catalog.placeholder("").accepted;
         let old = self.catalog.placeholder(context);
@@ -63,7 +65,8 @@ impl Draft {
         self.catalog.greatest_id(context).checked_add(1)
     }
 
-    /// Accepts the unreadable records. The other contexts skip ids when they next need one.
+    /// Accepts the loss of the unreadable records. The other contexts skip ids when they next need
+    /// one.
     pub(crate) fn accept_unreadable(&mut self) {
         let accepted = self.catalog.unreadable;
         let old = self.catalog.placeholder("");
@@ -77,29 +80,33 @@ impl Draft {
             let value = json!({"tenant": "default", "context": subject::context_name(context)});
             self.set(&Slot::Context(context.into()), to_json(&value));
         }
-        self.set(&Slot::Version(version.place.clone()), version.value(false));
+        self.set(&Slot::Version(version.subject_version.clone()), version.value(false));
         self.contexts.insert(context.into());
     }
 
-    /// Soft-deletes a version. Its owner goes on paying for it.
+    /// Soft-deletes a version. It stays charged to its owner.
     pub(crate) fn delete_version(&mut self, version: &Version) {
-        let is_contested = {
-            let holders = self.catalog.holders(version.context(), version.id);
-            let mut rivals = holders.chain(self.catalog.with_guid(version.guid));
-            rivals.any(|rival| rival.content != version.content)
+        let has_conflict = {
+            let holders = self.catalog.versions_with_id(version.context(), version.id);
+            let mut same_id_or_guid = holders.chain(self.catalog.with_guid(version.guid));
+            same_id_or_guid.any(|other| other.content != version.content)
         };
         let mut deleted = version.clone();
         deleted.is_deleted = true;
-        let slot = Slot::Version(version.place.clone());
-        let value = deleted.value(is_contested);
-        let owner = self.catalog.ledger.owner(&slot);
+        let slot = Slot::Version(version.subject_version.clone());
+        let value = deleted.value(has_conflict);
+        let owner = self.catalog.record_index.owner(&slot);
         self.push(Entry { key: slot.key().into(), value: Some(value.into()), owner });
     }
 
     /// Soft-deletes all versions of a subject.
     pub(crate) fn delete_subject(&mut self, subject: &str) {
         // Compaction keeps only this record, so it must also cover the versions of earlier ones.
-        let last = self.catalog.versions(subject).last().map_or(0, |it| it.place.version);
+        let last = self
+            .catalog
+            .versions(subject)
+            .last()
+            .map_or(0, |version| version.subject_version.version);
         let key = deletion_key(subject);
         let value = to_json(&json!({"subject": subject, "version": last}));
         self.push(Entry { key: key.into(), value: Some(value.into()), owner: None });
@@ -127,11 +134,11 @@ impl Draft {
 
     /// Deletes a slot permanently, under each spelling of its key.
     pub(crate) fn remove(&mut self, slot: &Slot) {
-        for key in self.catalog.ledger.keys(slot) {
+        for key in self.catalog.record_index.keys(slot) {
             self.push(Entry { key, value: None, owner: None });
         }
-        if let Slot::Version(place) = slot {
-            self.contexts.insert(subject::split(&place.subject).0.into());
+        if let Slot::Version(subject_version) = slot {
+            self.contexts.insert(subject::split(&subject_version.subject).0.into());
         }
     }
 
@@ -162,7 +169,7 @@ impl Draft {
     fn skip(&mut self, context: &str, ids: i32, numbers: Placeholder) {
         let id = self.catalog.greatest_id(context).saturating_add(ids);
         let version = Placeholder { id, ..numbers }.version(context);
-        self.set(&Slot::Version(version.place.clone()), version.value(false));
+        self.set(&Slot::Version(version.subject_version.clone()), version.value(false));
     }
 
     fn set(&mut self, slot: &Slot, value: Vec<u8>) {

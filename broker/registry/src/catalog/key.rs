@@ -18,14 +18,14 @@ pub(super) enum Key {
     DeleteSubject(Arc<str>),
     /// The record removes the soft-deleted versions of a subject, or of a whole context.
     ClearSubject(Arc<str>),
-    /// The record does not concern us.
+    /// The record has a type that this registry ignores.
     Other,
 }
 
 /// A part of the state that a record sets.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Slot {
-    Version(Place),
+    Version(SubjectVersion),
     /// The configuration of a subject or a context. The empty name stands for the global one.
     Config(Arc<str>),
     /// The mode of a subject or a context. The empty name stands for the global one.
@@ -36,7 +36,7 @@ pub(crate) enum Slot {
 
 /// A subject and the number of one of its versions.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct Place {
+pub(crate) struct SubjectVersion {
     pub(crate) subject: Arc<str>,
     pub(crate) version: i32,
 }
@@ -57,7 +57,7 @@ impl Key {
         let Fields { keytype, subject, version, context, seq } =
             serde_json::from_slice(bytes).ok()?;
         let slot = match &*keytype {
-            "SCHEMA" => Slot::Version(Place { subject: subject?, version: version? }),
+            "SCHEMA" => Slot::Version(SubjectVersion { subject: subject?, version: version? }),
             "CONFIG" => Slot::Config(subject.unwrap_or_default()),
             "MODE" => Slot::Mode(subject.unwrap_or_default()),
             "CONTEXT" => Slot::Context(subject::prefix_of(&context?).into()),
@@ -73,7 +73,7 @@ impl Slot {
     /// Returns its key as Confluent spells it. Compaction compares bytes, so the order matters.
     pub(super) fn key(&self) -> Vec<u8> {
         to_json(&match self {
-            Self::Version(Place { subject, version }) => {
+            Self::Version(SubjectVersion { subject, version }) => {
                 json!({"keytype": "SCHEMA", "subject": subject, "version": version, "magic": 1})
             }
             Self::Config(scope) => {

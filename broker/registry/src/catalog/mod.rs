@@ -5,16 +5,16 @@
 //! - **No id is assigned twice.** A new id lies above the greatest that its context has seen. If no
 //!   version holds that id any longer, a [placeholder] holds a greater one.
 //! - **Compaction does not change the state.** Other registries spell keys differently, so the
-//!   [ledger] remembers each spelling, and a [`Draft`] deletes them all.
+//!   [record index](record_index) remembers each spelling, and a [`Draft`] deletes them all.
 
 mod annotations;
 mod apply;
 mod content;
 mod draft;
 mod key;
-mod ledger;
 mod parsed;
 mod placeholder;
+mod record_index;
 mod settings;
 pub(crate) mod subject;
 mod version;
@@ -28,30 +28,30 @@ use uuid::Uuid;
 pub(crate) use self::annotations::{Metadata, RuleSet};
 pub(crate) use self::content::{Content, Reference};
 pub(crate) use self::draft::Draft;
-pub(crate) use self::key::{Place, Slot};
-use self::ledger::RecordIndex;
+pub(crate) use self::key::{Slot, SubjectVersion};
 pub(crate) use self::parsed::Parsed;
 use self::placeholder::Placeholder;
+use self::record_index::RecordIndex;
 pub(crate) use self::settings::{Config, Level, Mode};
 pub(crate) use self::version::Version;
 
 /// All subjects, schemas and settings. A clone takes constant time. It never parses a schema.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Catalog {
-    versions: ChunkedMap<Place, Arc<Version>>,
-    /// The id, the context, the rank and the place of each version.
-    ids: ChunkedMap<(i32, Arc<str>, i64, Place), ()>,
-    /// The guid, the rank and the place of each version.
-    guids: ChunkedMap<(Uuid, i64, Place), ()>,
+    versions: ChunkedMap<SubjectVersion, Arc<Version>>,
+    /// The id, the context, the rank and the subject version of each version.
+    ids: ChunkedMap<(i32, Arc<str>, i64, SubjectVersion), ()>,
+    /// The guid, the rank and the subject version of each version.
+    guids: ChunkedMap<(Uuid, i64, SubjectVersion), ()>,
     /// The target and the origin of each reference.
-    references: ChunkedMap<(Place, Place), ()>,
+    references: ChunkedMap<(SubjectVersion, SubjectVersion), ()>,
     configs: ChunkedMap<Arc<str>, Arc<Config>>,
     modes: ChunkedMap<Arc<str>, Mode>,
     contexts: ChunkedMap<Arc<str>, ()>,
     /// The greatest id that each context has seen, even if it is deleted.
     greatest_ids: ChunkedMap<Arc<str>, i32>,
     placeholders: ChunkedMap<Arc<str>, Placeholder>,
-    ledger: RecordIndex,
+    record_index: RecordIndex,
     /// The greatest offset of an unreadable record.
     unreadable: Option<i64>,
     next_offset: i64,
@@ -59,18 +59,20 @@ pub(crate) struct Catalog {
 
 impl Catalog {
     /// Returns a version, even if it is soft-deleted.
-    pub(crate) fn version(&self, place: &Place) -> Option<&Version> {
-        self.versions.get(place).map(Arc::as_ref)
+    pub(crate) fn version(&self, subject_version: &SubjectVersion) -> Option<&Version> {
+        self.versions.get(subject_version).map(Arc::as_ref)
     }
 
     /// Returns all versions of a subject, oldest first.
     pub(crate) fn versions(&self, subject: &str) -> impl Iterator<Item = &Version> {
-        self.versions.range(move |place| (*place.subject).cmp(subject)).map(|(_, it)| &**it)
+        self.versions
+            .range(move |subject_version| (*subject_version.subject).cmp(subject))
+            .map(|(_, version)| &**version)
     }
 
     /// Returns the principal that has registered a version, unless it was an administrator.
     pub(crate) fn owner_of(&self, version: &Version) -> Option<Arc<str>> {
-        self.ledger.owner(&Slot::Version(version.place.clone()))
+        self.record_index.owner(&Slot::Version(version.subject_version.clone()))
     }
 
     /// Returns whether a subject has a version, even a soft-deleted one.
@@ -80,29 +82,35 @@ impl Catalog {
 
     /// Returns the newest version of a subject that is not deleted.
     pub(crate) fn latest(&self, subject: &str) -> Option<&Version> {
-        self.versions(subject).filter(|it| !it.is_deleted).last()
+        self.versions(subject).filter(|version| !version.is_deleted).last()
     }
 
-    /// Returns the versions of all subjects that begin with `prefix`, sorted by place.
+    /// Returns the versions of all subjects that begin with `prefix`, sorted by subject and
+    /// version.
     pub(crate) fn versions_below(&self, prefix: &str) -> impl Iterator<Item = &Version> {
-        let found = self.versions.range(move |place| {
-            if place.subject.starts_with(prefix) {
+        let found = self.versions.range(move |subject_version| {
+            if subject_version.subject.starts_with(prefix) {
                 std::cmp::Ordering::Equal
             } else {
-                (*place.subject).cmp(prefix)
+                (*subject_version.subject).cmp(prefix)
             }
         });
-        found.map(|(_, it)| &**it)
+        found.map(|(_, version)| &**version)
     }
 
     /// Returns the versions of a subject, or those of all subjects if `scope` is a context.
     pub(crate) fn versions_in(&self, scope: &str) -> impl Iterator<Item = &Version> {
-        self.versions_below(scope)
-            .filter(move |it| *it.place.subject == *scope || it.context() == scope)
+        self.versions_below(scope).filter(move |version| {
+            *version.subject_version.subject == *scope || version.context() == scope
+        })
     }
 
     /// Returns the versions that have an id in a context. The first one defines the id.
-    pub(crate) fn holders(&self, context: &str, id: i32) -> impl Iterator<Item = &Version> {
+    pub(crate) fn versions_with_id(
+        &self,
+        context: &str,
+        id: i32,
+    ) -> impl Iterator<Item = &Version> {
         let found = self.ids.range(move |key| (key.0, &*key.1).cmp(&(id, context)));
         found.filter_map(|(key, ())| self.version(&key.3))
     }
@@ -115,17 +123,20 @@ impl Catalog {
 
     /// Returns the schema that an id stands for in a context.
     pub(crate) fn content_of(&self, context: &str, id: i32) -> Option<&Content> {
-        self.holders(context, id).next().map(|it| &it.content)
+        self.versions_with_id(context, id).next().map(|version| &version.content)
     }
 
     /// Returns the id that stands for a schema in a context.
     pub(crate) fn id_of(&self, context: &str, content: &Content) -> Option<i32> {
-        let twins = self.with_guid(content.guid()).filter(|it| it.context() == context);
-        twins.map(|it| it.id).find(|&id| self.content_of(context, id) == Some(content))
+        let same_guid =
+            self.with_guid(content.guid()).filter(|version| version.context() == context);
+        same_guid
+            .map(|version| version.id)
+            .find(|&id| self.content_of(context, id) == Some(content))
     }
 
     /// Returns the versions that refer to a version.
-    pub(crate) fn referrers(&self, target: &Place) -> impl Iterator<Item = &Version> {
+    pub(crate) fn referrers(&self, target: &SubjectVersion) -> impl Iterator<Item = &Version> {
         let found = self.references.range(move |key| key.0.cmp(target));
         found.filter_map(|(key, ())| self.version(&key.1))
     }
@@ -140,18 +151,18 @@ impl Catalog {
         self.contexts.iter().map(|(context, ())| &**context)
     }
 
-    /// Returns the size for which the registry's limit counts.
+    /// Returns the size that counts against `schema.registry.max.bytes`.
     pub(crate) fn bytes(&self) -> usize {
-        self.ledger.bytes()
+        self.record_index.bytes()
     }
 
-    /// Returns the share of that size for which a principal pays.
+    /// Returns the part of that size that is charged to a principal.
     pub(crate) fn bytes_of(&self, owner: &str) -> usize {
-        self.ledger.bytes_of(owner)
+        self.record_index.bytes_of(owner)
     }
 
     /// Returns the offset of the last unreadable record, unless an administrator has accepted it.
-    pub(crate) fn unaccepted(&self) -> Option<i64> {
+    pub(crate) fn unaccepted_offset(&self) -> Option<i64> {
         self.unreadable.filter(|&offset| Some(offset) > self.placeholder("").accepted)
     }
 

@@ -20,8 +20,8 @@ impl Parsed {
     pub(crate) fn new(offset: i64, entry: Entry) -> Self {
         let key = Key::read(&entry.key);
         let version = match (&key, &entry.value) {
-            (Some(Key::Slot { slot: Slot::Version(place), .. }), Some(value)) => {
-                Version::read(place.clone(), value, offset)
+            (Some(Key::Slot { slot: Slot::Version(subject_version), .. }), Some(value)) => {
+                Version::read(subject_version.clone(), value, offset)
             }
             _ => None,
         };

@@ -3,7 +3,7 @@
 use serde::Deserialize;
 use serde_json::json;
 
-use super::{Content, Place, Version, subject};
+use super::{Content, SubjectVersion, Version, subject};
 
 /// A soft-deleted version of a hidden subject. Other registries read it as an ordinary record, and
 /// continue after its id. Its numbers are properties of its Avro schema, which any registry keeps.
@@ -37,7 +37,7 @@ impl Placeholder {
         });
         let subject = subject::qualify(context, subject::PLACEHOLDER).into();
         let content = Content { text: schema.to_string().into(), ..Content::default() };
-        let mut version = Version::new(Place { subject, version: 1 }, self.id, content);
+        let mut version = Version::new(SubjectVersion { subject, version: 1 }, self.id, content);
         version.is_deleted = true;
         version
     }

@@ -160,7 +160,7 @@ impl Catalog {
 
     /// Returns the subject for which a subject is an alias.
     pub(crate) fn alias_target(&self, named: &str) -> Option<String> {
-        let alias = self.own_config(named)?.alias.as_deref().filter(|it| !it.is_empty())?;
+        let alias = self.own_config(named)?.alias.as_deref().filter(|alias| !alias.is_empty())?;
         Some(subject::qualify(subject::split(named).0, alias))
     }
 

@@ -9,12 +9,12 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 use uuid::Uuid;
 
-use super::{Content, Metadata, Place, Reference, RuleSet, or_default, subject, to_json};
+use super::{Content, Metadata, Reference, RuleSet, SubjectVersion, or_default, subject, to_json};
 
 /// A schema under a subject.
 #[derive(Clone, Debug)]
 pub(crate) struct Version {
-    pub(crate) place: Place,
+    pub(crate) subject_version: SubjectVersion,
     pub(crate) id: i32,
     pub(crate) guid: Uuid,
     pub(crate) content: Content,
@@ -54,23 +54,23 @@ struct Fields<'a> {
 
 impl Version {
     /// Returns a version that has no record yet.
-    pub(crate) fn new(place: Place, id: i32, content: Content) -> Self {
+    pub(crate) fn new(subject_version: SubjectVersion, id: i32, content: Content) -> Self {
         let guid = content.guid();
-        Self { place, id, guid, content, is_deleted: false, rank: 0, other: Map::new() }
+        Self { subject_version, id, guid, content, is_deleted: false, rank: 0, other: Map::new() }
     }
 
     /// Returns the prefix of its context.
     pub(crate) fn context(&self) -> &str {
-        subject::split(&self.place.subject).0
+        subject::split(&self.subject_version.subject).0
     }
 
     /// Returns the versions to which it refers.
-    pub(crate) fn targets(&self) -> impl Iterator<Item = Place> {
+    pub(crate) fn targets(&self) -> impl Iterator<Item = SubjectVersion> {
         self.content.references.iter().map(|reference| reference.target(self.context()))
     }
 
     /// Reads the value of the record at `offset`.
-    pub(super) fn read(place: Place, value: &[u8], offset: i64) -> Option<Self> {
+    pub(super) fn read(subject_version: SubjectVersion, value: &[u8], offset: i64) -> Option<Self> {
         let fields: Fields<'_> = serde_json::from_slice(value).ok()?;
         let content = Content {
             format: fields.schema_type.as_deref().map_or(Some(Format::Avro), Format::named)?,
@@ -84,14 +84,14 @@ impl Version {
         let id = fields.id;
         let is_deleted = fields.deleted;
         let other = fields.other;
-        Some(Self { place, id, guid, content, is_deleted, rank, other })
+        Some(Self { subject_version, id, guid, content, is_deleted, rank, other })
     }
 
     /// Returns the value of its record. With `keeps_rank`, its rank outlasts its first record.
     pub(super) fn value(&self, keeps_rank: bool) -> Vec<u8> {
         to_json(&Fields {
-            subject: Cow::Borrowed(&*self.place.subject),
-            version: self.place.version,
+            subject: Cow::Borrowed(&*self.subject_version.subject),
+            version: self.subject_version.version,
             id: self.id,
             schema_type: self.content.schema_type().map(Cow::Borrowed),
             references: self.content.references.clone(),

@@ -37,7 +37,9 @@ async fn collect(body: Body, mut reserve: impl FnMut(usize) -> bool) -> Result<B
         let chunk = chunk.map_err(|_| Refusal::IncompleteBody)?;
         size += chunk.len();
         if size <= BYTES_MAX {
-            reserve(size).then_some(()).ok_or(Refusal::NoHeadroom)?;
+            if !reserve(size) {
+                return Err(Refusal::NoHeadroom);
+            }
             kept.extend_from_slice(&chunk);
         }
     }
@@ -49,9 +51,10 @@ mod tests {
     use super::*;
 
     #[tokio::test(start_paused = true)]
-    async fn a_body_is_limited_by_its_size_its_tenants_room_and_the_time() {
-        let size =
-            async |body, headroom| read(body, |size| size <= headroom).await.map(|it| it.len());
+    async fn a_body_is_limited_by_its_size_its_tenants_headroom_and_the_time() {
+        let size = async |body, headroom| {
+            read(body, |size| size <= headroom).await.map(|bytes| bytes.len())
+        };
         let of = |bytes| Body::from(vec![0_u8; bytes]);
         assert_eq!(size(of(BYTES_MAX), usize::MAX).await, Ok(BYTES_MAX));
         assert_eq!(size(of(BYTES_MAX + 1), usize::MAX).await, Err(Refusal::TooLarge));

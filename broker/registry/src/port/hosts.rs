@@ -12,9 +12,9 @@ use config::{BrokerConfig, HostPort};
 use http_server::{configured_names, is_among};
 use server::lifecycle::registration::host_name;
 
-/// Nobody can register a public name with one of these endings. Kubernetes and container engines
+/// A public name cannot have one of these suffixes. Kubernetes and container engines
 /// use them.
-const PRIVATE_ENDINGS: [&str; 4] = [".svc", ".local", ".internal", ".localhost"];
+const PRIVATE_SUFFIXES: [&str; 4] = [".svc", ".local", ".internal", ".localhost"];
 
 /// The names that a request may have in its `Host` header. IP addresses and `localhost` are always
 /// among them.
@@ -71,7 +71,7 @@ fn may_be_browser(headers: &HeaderMap) -> bool {
 
 fn is_private(host: &str) -> bool {
     let host = host.trim_end_matches('.').to_ascii_lowercase();
-    !host.contains('.') || PRIVATE_ENDINGS.iter().any(|ending| host.ends_with(ending))
+    !host.contains('.') || PRIVATE_SUFFIXES.iter().any(|suffix| host.ends_with(suffix))
 }
 
 #[cfg(test)]

@@ -1,4 +1,4 @@
-//! Passes requests to the broker of this process, in the name of their senders.
+//! Passes requests to the broker of this process, on behalf of their senders.
 
 use std::net::SocketAddr;
 use std::sync::{Arc, OnceLock};
@@ -20,9 +20,9 @@ use super::read_call;
 use super::refusal::Refusal;
 use crate::SchemaRegistry;
 
-const SECURED: &str = "A listener of the broker requires a login, so this port does too. \
+const SECURED_LISTENER: &str = "A listener of the broker requires a login, so this port does too. \
      Send the password of a user, an OAuth token, or a client certificate";
-const CONFINED: &str = "This port requires a login, because it would bypass the bind address of the broker's listeners. \
+const BYPASSES_LISTENERS: &str = "This port requires a login, because it would bypass the bind address of the broker's listeners. \
      Send the password of a user, or bind schema.registry.listener like a listener";
 
 /// The broker behind the port, and the ways to log in to it.
@@ -50,15 +50,16 @@ enum Logins {
 impl Logins {
     fn of(config: &BrokerConfig, wanted: &HostPort, is_local: bool) -> Self {
         let mut listeners = config.cluster.listeners.iter();
-        let is_secured = listeners.any(|it| !it.for_controllers && it.authenticates());
+        let is_secured =
+            listeners.any(|listener| !listener.for_controllers && listener.authenticates());
         let has_authorizer = !config.authorization.authorizer_class_name.is_empty();
         let is_open = has_open_listener(config, Some(&wanted.host), is_local);
         // An open listener beside a secured one is usually behind a firewall, and its anonymous
         // user often has every permission.
         if is_secured && (!is_open || !is_local || has_authorizer) {
-            Self::Required(SECURED)
+            Self::Required(SECURED_LISTENER)
         } else if !is_open {
-            Self::Required(CONFINED)
+            Self::Required(BYPASSES_LISTENERS)
         } else if is_secured || has_authorizer {
             Self::Optional
         } else {
@@ -83,7 +84,8 @@ impl Local {
         matches!(self.logins, Logins::Required(_))
     }
 
-    /// Answers a request. Its tenant pays for the body, and then for the reply until that is sent.
+    /// Answers a request. The body is charged to its tenant's memory pool, and then the reply
+    /// until that is sent.
     pub(super) async fn answer(
         &self,
         from: &HttpConnection,

@@ -11,7 +11,7 @@ const ALL: [&str; 3] = [DEFAULT, "application/vnd.schemaregistry+json", "applica
 pub(super) fn accepted(headers: &HeaderMap) -> Option<&'static str> {
     let lists = headers.get_all(header::ACCEPT).into_iter().filter_map(|list| list.to_str().ok());
     let mut ranges =
-        lists.flat_map(|list| list.split(',')).filter(|it| !it.trim().is_empty()).peekable();
+        lists.flat_map(|list| list.split(',')).filter(|range| !range.trim().is_empty()).peekable();
     if ranges.peek().is_none() {
         return Some(DEFAULT);
     }
@@ -25,7 +25,9 @@ pub(super) fn accepted(headers: &HeaderMap) -> Option<&'static str> {
 pub(super) fn is_readable(headers: &HeaderMap) -> bool {
     headers.get(header::CONTENT_TYPE).is_none_or(|value| {
         let name = essence(value.to_str().unwrap_or_default());
-        ALL.iter().chain(&["application/octet-stream"]).any(|it| it.eq_ignore_ascii_case(name))
+        ALL.iter()
+            .chain(&["application/octet-stream"])
+            .any(|known| known.eq_ignore_ascii_case(name))
     })
 }
 

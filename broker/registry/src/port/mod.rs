@@ -33,7 +33,7 @@ use self::proxy::Proxy;
 use self::refusal::Refusal;
 use crate::SchemaRegistry;
 
-/// Each producer and consumer keeps a connection. The pools of common clients give up an idle one
+/// Each producer and consumer keeps a connection. The pools of common clients close an idle one
 /// before this port does.
 const LIMITS: Limits =
     Limits { connections: 1_024, buffer_bytes: 64 << 10, head_wait: Duration::from_secs(120) };
@@ -185,7 +185,7 @@ async fn read_call(
     reserve: impl FnMut(usize) -> bool,
 ) -> Result<CallRegistry, Refusal> {
     let (head, body) = request.into_parts();
-    // The response to HEAD loses its body on the way out.
+    // The HTTP server omits the body of the response to HEAD.
     let method = if head.method == Method::HEAD { Method::GET } else { head.method };
     let target = head.uri.path_and_query().map_or("/", |target| target.as_str()).to_owned();
     let body = body::read(body, reserve).await?;

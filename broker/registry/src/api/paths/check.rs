@@ -28,7 +28,7 @@ pub(in crate::api) fn get(call: &mut Call<'_>) -> Outcome {
 
 pub(in crate::api) fn accept(call: &mut Call<'_>) -> Outcome {
     call.access.require_on_cluster(Operation::Alter)?;
-    if call.catalog.unaccepted().is_none() {
+    if call.catalog.unaccepted_offset().is_none() {
         return report(call.catalog, call.access);
     }
     let mut draft = call.draft();
@@ -44,15 +44,16 @@ fn report(catalog: &Catalog, access: Access<'_>) -> Outcome {
     });
     let problems = std::iter::once(unreadable(catalog)).chain(of_versions).flatten();
     let problems: Vec<Problem> = problems.take(PROBLEMS_MAX).collect();
-    let live = versions().filter(|it| !it.is_deleted);
-    let subjects: BTreeSet<&str> = live.map(|it| &*it.place.subject).collect();
-    let ids: BTreeSet<(i32, &str)> = versions().map(|it| (it.id, it.context())).collect();
+    let live = versions().filter(|version| !version.is_deleted);
+    let subjects: BTreeSet<&str> = live.map(|version| &*version.subject_version.subject).collect();
+    let ids: BTreeSet<(i32, &str)> =
+        versions().map(|version| (version.id, version.context())).collect();
     reply::json(&json!({
         "problems": problems,
         "subjects": subjects.len(),
         "schemas": ids.len(),
         "bytes": catalog.bytes(),
-        "readOnly": catalog.unaccepted().is_some(),
+        "readOnly": catalog.unaccepted_offset().is_some(),
     }))
 }
 
@@ -60,13 +61,13 @@ fn unreadable(catalog: &Catalog) -> Option<Problem> {
     let message = format!(
         "_schemas has unreadable records, the last at offset {}. They may have held ids, so the \
          registry is read-only until their loss is accepted",
-        catalog.unaccepted()?
+        catalog.unaccepted_offset()?
     );
     Some(Problem { kind: "unreadable", message })
 }
 
 fn duplicate_id(catalog: &Catalog, access: Access<'_>, version: &Version) -> Option<Problem> {
-    let first = catalog.holders(version.context(), version.id).next()?;
+    let first = catalog.versions_with_id(version.context(), version.id).next()?;
     (first.content != version.content).then(|| {
         let first = name(access, first);
         let second = name(access, version);
@@ -81,7 +82,7 @@ fn duplicate_id(catalog: &Catalog, access: Access<'_>, version: &Version) -> Opt
 
 fn missing_reference(catalog: &Catalog, access: Access<'_>, version: &Version) -> Option<Problem> {
     let mut references = version.content.references.iter();
-    references.any(|it| imports::target(catalog, version.context(), it).is_none()).then(|| {
+    references.any(|reference| imports::target(catalog, version.context(), reference).is_none()).then(|| {
         let message = format!(
             "A reference of {} does not exist. Import the referenced version, or delete this one",
             name(access, version)
@@ -91,8 +92,11 @@ fn missing_reference(catalog: &Catalog, access: Access<'_>, version: &Version) -
 }
 
 fn name(access: Access<'_>, version: &Version) -> String {
-    if access.may(&[Operation::Describe], &version.place.subject) {
-        format!("version {} of subject '{}'", version.place.version, version.place.subject)
+    if access.may(&[Operation::Describe], &version.subject_version.subject) {
+        format!(
+            "version {} of subject '{}'",
+            version.subject_version.version, version.subject_version.subject
+        )
     } else {
         "a subject that you may not describe".into()
     }

@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use crate::api::access::GET;
-use crate::api::call::{Call, Wanted};
+use crate::api::call::{Call, VersionSelector};
 use crate::api::candidate::Candidate;
 use crate::api::comparison::Comparison;
 use crate::api::failure::{Code, Failure, Outcome};
@@ -12,15 +12,16 @@ use crate::catalog::Version;
 
 pub(in crate::api) fn with_subject(call: &mut Call<'_>) -> Outcome {
     let subject = call.subject(GET)?;
-    let live: Vec<&Version> = call.catalog.versions(&subject).filter(|it| !it.is_deleted).collect();
+    let live: Vec<&Version> =
+        call.catalog.versions(&subject).filter(|version| !version.is_deleted).collect();
     test(call, &subject, &live)
 }
 
 pub(in crate::api) fn with_version(call: &mut Call<'_>) -> Outcome {
     let subject = call.subject(GET)?;
     let wanted = call.wanted()?;
-    let version = wanted.of(call.catalog, &subject).filter(|it| !it.is_deleted);
-    if version.is_none() && wanted != Wanted::Latest {
+    let version = wanted.of(call.catalog, &subject).filter(|version| !version.is_deleted);
+    if version.is_none() && wanted != VersionSelector::Latest {
         return Err(wanted.not_found());
     }
     test(call, &subject, version.as_slice())

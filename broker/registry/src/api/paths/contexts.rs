@@ -12,7 +12,10 @@ pub(in crate::api) fn list(call: &mut Call<'_>) -> Outcome {
     let sees_all = call.access.may_on_cluster(Operation::Describe);
     let visible = call.catalog.contexts().filter(|context| {
         let mut versions = call.catalog.versions_below(context);
-        sees_all || versions.any(|it| call.access.may(&[Operation::Describe], &it.place.subject))
+        sees_all
+            || versions.any(|version| {
+                call.access.may(&[Operation::Describe], &version.subject_version.subject)
+            })
     });
     let start = call.query.text("contextPrefix").unwrap_or("");
     let names = std::iter::once("").chain(visible).map(subject::context_name);

@@ -58,7 +58,7 @@ pub(in crate::api) fn delete(call: &mut Call<'_>) -> Outcome {
     let mut draft = call.draft();
     draft.remove(&Slot::Mode(scope.as_str().into()));
     if is_recursive {
-        let inner = call.catalog.scopes_with_mode().filter(|it| subject::split(it).0 == scope);
+        let inner = call.catalog.scopes_with_mode().filter(|name| subject::split(name).0 == scope);
         for subject in inner {
             draft.remove(&Slot::Mode(subject.into()));
         }
@@ -75,8 +75,8 @@ fn own(call: &Call<'_>, scope: &str) -> Option<Mode> {
 
 fn require_importable(call: &Call<'_>, scope: &str) -> Outcome<()> {
     call.access.require_on_cluster(Operation::Alter)?;
-    let is_settled = call.query.flag("force") || call.catalog.mode(scope) == Mode::Import;
-    if is_settled || call.catalog.versions_in(scope).all(|it| it.is_deleted) {
+    let skips_check = call.query.flag("force") || call.catalog.mode(scope) == Mode::Import;
+    if skips_check || call.catalog.versions_in(scope).all(|version| version.is_deleted) {
         return Ok(());
     }
     let why = "Cannot import since found existing subjects. Add force=true to import anyway";

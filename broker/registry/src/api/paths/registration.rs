@@ -14,7 +14,7 @@ use crate::api::failure::{Code, Failure, Outcome};
 use crate::api::submission::Submission;
 use crate::api::view::View;
 use crate::api::{imports, reply};
-use crate::catalog::{Content, Metadata, Mode, Place, Slot, Version, subject, to_json};
+use crate::catalog::{Content, Metadata, Mode, Slot, SubjectVersion, Version, subject, to_json};
 
 /// The maximum size of a stored text.
 const TEXT_BYTES_MAX: usize = 1 << 20;
@@ -93,7 +93,8 @@ impl<'a> Registration<'a> {
         let id = submission.id.filter(|&id| id >= least_id);
         let number = submission.version;
         let candidate = Candidate::new(call, &subject, submission)?;
-        let mut live = Vec::from_iter(call.catalog.versions(&subject).filter(|it| !it.is_deleted));
+        let mut live =
+            Vec::from_iter(call.catalog.versions(&subject).filter(|version| !version.is_deleted));
         if is_foreign_import {
             live.retain(|version| call.may_use_import(version));
         }
@@ -112,8 +113,8 @@ impl<'a> Registration<'a> {
             return Ok(false);
         }
         let catalog = call.catalog;
-        let versions = catalog.versions(&self.subject).filter(|it| !it.is_deleted);
-        match versions.filter(|it| catalog.owner_of(it).is_none()).last() {
+        let versions = catalog.versions(&self.subject).filter(|version| !version.is_deleted);
+        match versions.filter(|version| catalog.owner_of(version).is_none()).last() {
             Some(maintained) => self.candidate.has_text_of(call, maintained),
             None => Ok(true),
         }
@@ -121,11 +122,14 @@ impl<'a> Registration<'a> {
 
     /// Returns the version that already is this schema, with the id and the number asked for.
     fn known(&self, call: &mut Call<'_>) -> Outcome<Option<&'a Version>> {
-        let newest = self.live.last().map(|it| it.place.version);
-        let number = if self.number < 0 { newest } else { Some(self.number).filter(|&it| it > 0) };
+        let newest = self.live.last().map(|version| version.subject_version.version);
+        let number =
+            if self.number < 0 { newest } else { Some(self.number).filter(|&number| number > 0) };
         let mut versions = self.live.clone();
         versions.retain(|version| self.id.is_none_or(|id| id == version.id));
-        versions.retain(|version| number.is_none_or(|number| number == version.place.version));
+        versions.retain(|version| {
+            number.is_none_or(|number| number == version.subject_version.version)
+        });
         let config = &self.candidate.config;
         let adds_metadata = config.default_metadata.is_some() || config.override_metadata.is_some();
         let adds_rules = config.default_rule_set.is_some() || config.override_rule_set.is_some();
@@ -138,14 +142,14 @@ impl<'a> Registration<'a> {
 
     /// Adds the schema as the next version, if it is valid and compatible.
     fn add(&self, call: &mut Call<'_>) -> Outcome<Version> {
-        let place = self.next_place(call)?;
-        if self.number > 0 && self.number != place.version {
+        let subject_version = self.next_subject_version(call)?;
+        if self.number > 0 && self.number != subject_version.version {
             return Err(Code::InvalidSchema.because(format!(
                 "Version is not one more than previous version. The next one is {}",
-                place.version
+                subject_version.version
             )));
         }
-        let content = self.new_content(call, place.version)?;
+        let content = self.new_content(call, subject_version.version)?;
         self.require_compatible(call)?;
         let catalog = call.catalog;
         let context = subject::split(&self.subject).0;
@@ -156,13 +160,15 @@ impl<'a> Registration<'a> {
             Code::NotPermitted.because("The context has no ids left. Use another context")
         })?;
         // As in Confluent's registry, the new version replaces the soft-deleted ones with its id.
-        for old in catalog.versions(&self.subject).filter(|it| it.is_deleted && it.id == id) {
-            if catalog.referrers(&old.place).next().is_none() {
-                draft.remove(&Slot::Version(old.place.clone()));
+        for old in
+            catalog.versions(&self.subject).filter(|version| version.is_deleted && version.id == id)
+        {
+            if catalog.referrers(&old.subject_version).next().is_none() {
+                draft.remove(&Slot::Version(old.subject_version.clone()));
             }
         }
-        let version = Version::new(place, id, content);
-        self.require_headroom(call, &version)?;
+        let version = Version::new(subject_version, id, content);
+        self.require_within_limits(call, &version)?;
         draft.add_version(&version);
         call.commit(draft)?;
         Ok(version)
@@ -171,37 +177,41 @@ impl<'a> Registration<'a> {
     /// Stores the schema with the client's id, without a comparison.
     fn import(&self, call: &mut Call<'_>, id: i32) -> Outcome<Version> {
         call.access.require_on_cluster(Operation::Alter)?;
-        let place = match self.number {
-            ..=0 => self.next_place(call)?,
-            version => Place { subject: self.subject.as_str().into(), version },
+        let subject_version = match self.number {
+            ..=0 => self.next_subject_version(call)?,
+            version => SubjectVersion { subject: self.subject.as_str().into(), version },
         };
-        let version = Version::new(place, id, self.imported_content(call, id)?);
+        let version = Version::new(subject_version, id, self.imported_content(call, id)?);
         let mut draft = call.draft();
-        if let Some(old) = call.catalog.version(&version.place) {
+        if let Some(old) = call.catalog.version(&version.subject_version) {
             if !old.is_deleted {
                 return Err(Code::NotPermitted.because(format!(
                     "Version {} of subject {} has another schema or id. Delete it first",
-                    old.place.version, self.subject
+                    old.subject_version.version, self.subject
                 )));
             }
             if old.content != version.content {
-                require_unreferenced(old, call.catalog.referrers(&old.place), true)?;
+                require_unreferenced(old, call.catalog.referrers(&old.subject_version), true)?;
             }
-            draft.remove(&Slot::Version(old.place.clone()));
+            draft.remove(&Slot::Version(old.subject_version.clone()));
         }
-        self.require_headroom(call, &version)?;
+        self.require_within_limits(call, &version)?;
         draft.add_version(&version);
         call.commit(draft)?;
         Ok(version)
     }
 
-    fn next_place(&self, call: &Call<'_>) -> Outcome<Place> {
-        let last = call.catalog.versions(&self.subject).last().map_or(0, |it| it.place.version);
+    fn next_subject_version(&self, call: &Call<'_>) -> Outcome<SubjectVersion> {
+        let last = call
+            .catalog
+            .versions(&self.subject)
+            .last()
+            .map_or(0, |version| version.subject_version.version);
         let version = last.checked_add(1).ok_or_else(|| {
             Code::NotPermitted
                 .because("The subject has no version numbers left. Use another subject")
         })?;
-        Ok(Place { subject: self.subject.as_str().into(), version })
+        Ok(SubjectVersion { subject: self.subject.as_str().into(), version })
     }
 
     /// Returns the content that is stored as the version `number`.
@@ -210,7 +220,9 @@ impl<'a> Registration<'a> {
         let mut content = Content { text, ..self.candidate.inherited.clone() };
         let context = subject::split(&self.subject).0;
         for reference in &content.references {
-            if imports::target(call.catalog, context, reference).is_none_or(|it| it.is_deleted) {
+            if imports::target(call.catalog, context, reference)
+                .is_none_or(|version| version.is_deleted)
+            {
                 return Err(invalid(&content, &imports::missing(reference)));
             }
         }
@@ -219,7 +231,8 @@ impl<'a> Registration<'a> {
             content.references.dedup();
         }
         let is_numbered = |content: &Content| content.property(Metadata::VERSION).is_some();
-        let follows_numbered = self.live.last().is_some_and(|it| is_numbered(&it.content));
+        let follows_numbered =
+            self.live.last().is_some_and(|version| is_numbered(&version.content));
         if follows_numbered || is_numbered(&content) || self.number != 0 {
             let properties = &mut content.metadata.get_or_insert_default().properties;
             properties.insert(Metadata::VERSION.into(), number.to_string());
@@ -232,9 +245,9 @@ impl<'a> Registration<'a> {
     fn imported_content(&self, call: &mut Call<'_>, id: i32) -> Outcome<Content> {
         let candidate = &self.candidate;
         let catalog = call.catalog;
-        if let Some(holder) = catalog.holders(subject::split(&self.subject).0, id).next() {
+        if let Some(holder) = catalog.versions_with_id(subject::split(&self.subject).0, id).next() {
             let same = candidate.find(call, &candidate.sent, &[holder])?;
-            return same.map(|it| it.content.clone()).ok_or_else(|| {
+            return same.map(|version| version.content.clone()).ok_or_else(|| {
                 let why =
                     format!("Overwrite new schema with id {id} is not permitted. Use another id");
                 Code::NotPermitted.because(why)
@@ -267,7 +280,7 @@ impl<'a> Registration<'a> {
     }
 
     /// Fails if the version is too large, or if its subject could not be deleted with one batch.
-    fn require_headroom(&self, call: &Call<'_>, version: &Version) -> Outcome<()> {
+    fn require_within_limits(&self, call: &Call<'_>, version: &Version) -> Outcome<()> {
         let content = &version.content;
         if content.text.len() > TEXT_BYTES_MAX || content.annotation_bytes() > ANNOTATION_BYTES_MAX
         {

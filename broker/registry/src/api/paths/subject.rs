@@ -22,7 +22,7 @@ pub(in crate::api) fn look_up(call: &mut Call<'_>) -> Outcome {
     }
     let named = call.subject(GET)?;
     let mut failure = Failure::subject_not_found(&named);
-    for subject in call.namesakes(&named) {
+    for subject in call.subjects_across_contexts(&named) {
         let versions = visible(call, &subject);
         if versions.is_empty() {
             continue;
@@ -58,16 +58,22 @@ pub(in crate::api) fn latest_with_metadata(call: &mut Call<'_>) -> Outcome {
 
 pub(in crate::api) fn versions(call: &mut Call<'_>) -> Outcome {
     let subject = call.subject(&[Operation::Describe])?;
-    let [deleted, deleted_only, as_negative] =
-        ["deleted", "deletedOnly", "deletedAsNegative"].map(|name| call.query.flag(name));
+    let deleted = call.query.flag("deleted");
+    let deleted_only = call.query.flag("deletedOnly");
+    let as_negative = call.query.flag("deletedAsNegative");
     let shows_deleted = deleted || deleted_only || as_negative;
-    if !call.catalog.versions(&subject).any(|it| shows_deleted || !it.is_deleted) {
+    if !call.catalog.versions(&subject).any(|version| shows_deleted || !version.is_deleted) {
         return Err(Failure::subject_not_found(&subject));
     }
-    let numbers = call.catalog.versions(&subject).filter_map(|it| match it.is_deleted {
-        true if as_negative => Some(it.place.version.saturating_neg()),
-        true => shows_deleted.then_some(it.place.version),
-        false => (as_negative || !deleted_only).then_some(it.place.version),
+    let numbers = call.catalog.versions(&subject).filter_map(|version| {
+        let number = version.subject_version.version;
+        if !version.is_deleted {
+            (as_negative || !deleted_only).then_some(number)
+        } else if as_negative {
+            Some(number.saturating_neg())
+        } else {
+            shows_deleted.then_some(number)
+        }
     });
     reply::page(call.query, usize::MAX, numbers)
 }
@@ -78,26 +84,27 @@ pub(in crate::api) fn delete(call: &mut Call<'_>) -> Outcome {
     let versions = deletable(call, &subject, is_permanent)?;
     call.require_writable(&subject)?;
     for version in &versions {
-        let others = call.catalog.referrers(&version.place);
-        let others = others.filter(|it| it.place.subject != version.place.subject);
+        let others = call.catalog.referrers(&version.subject_version);
+        let others =
+            others.filter(|other| other.subject_version.subject != version.subject_version.subject);
         require_unreferenced(version, others, is_permanent)?;
     }
     let mut draft = call.draft();
     if is_permanent {
         for version in versions.iter() {
-            draft.remove(&Slot::Version(version.place.clone()));
+            draft.remove(&Slot::Version(version.subject_version.clone()));
         }
-        remove_remains(&mut draft, &subject);
+        remove_subject_state(&mut draft, &subject);
     } else {
         draft.delete_subject(&subject);
     }
     call.commit_regardless_of_size(draft)?;
-    reply::json(&versions.iter().map(|version| version.place.version).collect::<Vec<_>>())
+    reply::json(&versions.iter().map(|version| version.subject_version.version).collect::<Vec<_>>())
 }
 
 /// Removes the soft deletion, the configuration and the mode of a subject whose last version is
 /// gone.
-pub(super) fn remove_remains(draft: &mut Draft, subject: &str) {
+pub(super) fn remove_subject_state(draft: &mut Draft, subject: &str) {
     draft.forget_deletion(subject);
     // Another registry may have stored versions under the bare name of a context.
     if !crate::catalog::subject::split(subject).1.is_empty() {
@@ -107,7 +114,7 @@ pub(super) fn remove_remains(draft: &mut Draft, subject: &str) {
 }
 
 fn visible<'a>(call: &Call<'a>, subject: &str) -> Vec<&'a Version> {
-    call.catalog.versions(subject).filter(|it| call.query.shows(it)).collect()
+    call.catalog.versions(subject).filter(|version| call.query.shows(version)).collect()
 }
 
 fn find<'a>(
@@ -125,7 +132,7 @@ fn find<'a>(
 /// Returns the versions that a deletion of the subject affects.
 fn deletable<'a>(call: &Call<'a>, subject: &str, is_permanent: bool) -> Outcome<Vec<&'a Version>> {
     let (deleted, live): (Vec<&Version>, Vec<&Version>) =
-        call.catalog.versions(subject).partition(|it| it.is_deleted);
+        call.catalog.versions(subject).partition(|version| version.is_deleted);
     match (is_permanent, live.is_empty()) {
         (_, true) if deleted.is_empty() => Err(Failure::subject_not_found(subject)),
         (true, true) => Ok(deleted),

@@ -5,13 +5,13 @@ use std::collections::BTreeSet;
 use protocol::acl::Operation;
 
 use super::lists::SCHEMAS_MAX;
-use super::subject::remove_remains;
+use super::subject::remove_subject_state;
 use crate::api::access::GET;
-use crate::api::call::{Call, Wanted};
+use crate::api::call::{Call, VersionSelector};
 use crate::api::failure::{Code, Failure, Outcome};
 use crate::api::reply;
 use crate::api::view::View;
-use crate::catalog::{Place, Slot, Version};
+use crate::catalog::{Slot, SubjectVersion, Version};
 
 pub(in crate::api) fn get(call: &mut Call<'_>) -> Outcome {
     let version = find(call, call.query.flag("deleted"))?;
@@ -24,11 +24,12 @@ pub(in crate::api) fn text(call: &mut Call<'_>) -> Outcome {
 }
 
 pub(in crate::api) fn referenced_by(call: &mut Call<'_>) -> Outcome {
-    let referrers = call.catalog.referrers(&find(call, true)?.place);
-    let visible = referrers.filter(|it| {
-        call.query.shows(it) && call.access.may(&[Operation::Describe], &it.place.subject)
+    let referrers = call.catalog.referrers(&find(call, true)?.subject_version);
+    let visible = referrers.filter(|version| {
+        call.query.shows(version)
+            && call.access.may(&[Operation::Describe], &version.subject_version.subject)
     });
-    let ids: BTreeSet<i32> = visible.map(|it| it.id).collect();
+    let ids: BTreeSet<i32> = visible.map(|version| version.id).collect();
     reply::page(call.query, SCHEMAS_MAX, ids)
 }
 
@@ -39,19 +40,19 @@ pub(in crate::api) fn delete(call: &mut Call<'_>) -> Outcome {
     let version = wanted.of(call.catalog, &subject);
     let version = version.ok_or_else(|| not_found(call, &subject, wanted, true))?;
     call.require_writable(&subject)?;
-    require_unreferenced(version, call.catalog.referrers(&version.place), is_permanent)?;
+    require_unreferenced(version, call.catalog.referrers(&version.subject_version), is_permanent)?;
     require_next_stage(version, is_permanent)?;
     let mut draft = call.draft();
     if is_permanent {
-        draft.remove(&Slot::Version(version.place.clone()));
+        draft.remove(&Slot::Version(version.subject_version.clone()));
         if call.catalog.versions(&subject).nth(1).is_none() {
-            remove_remains(&mut draft, &subject);
+            remove_subject_state(&mut draft, &subject);
         }
     } else {
         draft.delete_version(version);
     }
     call.commit_regardless_of_size(draft)?;
-    reply::json(&version.place.version)
+    reply::json(&version.subject_version.version)
 }
 
 /// Fails if a deletion would break one of `referrers`. The error does not name it, because the
@@ -61,10 +62,10 @@ pub(super) fn require_unreferenced<'a>(
     mut referrers: impl Iterator<Item = &'a Version>,
     is_permanent: bool,
 ) -> Outcome<()> {
-    if !referrers.any(|it| is_permanent || !it.is_deleted) {
+    if !referrers.any(|version| is_permanent || !version.is_deleted) {
         return Ok(());
     }
-    let Place { subject, version } = &version.place;
+    let SubjectVersion { subject, version } = &version.subject_version;
     Err(Code::Referenced.because(format!(
         "One or more references exist to the schema {{subject={subject},version={version}}}. \
          Delete the schemas that refer to it first"
@@ -73,7 +74,7 @@ pub(super) fn require_unreferenced<'a>(
 
 /// Fails unless a soft deletion comes first, and a permanent one second.
 fn require_next_stage(version: &Version, is_permanent: bool) -> Outcome<()> {
-    let Place { subject, version: number } = &version.place;
+    let SubjectVersion { subject, version: number } = &version.subject_version;
     match (version.is_deleted, is_permanent) {
         (false, false) | (true, true) => Ok(()),
         (true, false) => Err(Code::VersionSoftDeleted.because(format!(
@@ -94,8 +95,9 @@ fn find<'a>(call: &Call<'a>, shows_deleted: bool) -> Outcome<&'a Version> {
     let named = call.subject(GET)?;
     let wanted = call.wanted()?;
     let catalog = call.catalog;
-    let mut found = call.namesakes(&named).filter_map(|subject| wanted.of(catalog, &subject));
-    let found = found.find(|it| shows_deleted || !it.is_deleted);
+    let mut found =
+        call.subjects_across_contexts(&named).filter_map(|subject| wanted.of(catalog, &subject));
+    let found = found.find(|version| shows_deleted || !version.is_deleted);
     found.ok_or_else(|| not_found(call, &named, wanted, shows_deleted))
 }
 
@@ -104,17 +106,22 @@ fn find_import<'a>(call: &Call<'a>, shows_deleted: bool) -> Option<&'a Version> 
     let name = call.foreign_import()?;
     let wanted = call.wanted().ok()?;
     let is_wanted = |version: &&Version| match wanted {
-        Wanted::Latest => !version.is_deleted,
-        Wanted::Number(number) => {
-            version.place.version == number && (shows_deleted || !version.is_deleted)
+        VersionSelector::Latest => !version.is_deleted,
+        VersionSelector::Number(number) => {
+            version.subject_version.version == number && (shows_deleted || !version.is_deleted)
         }
     };
     let candidates = Vec::from_iter(call.catalog.versions(&name).filter(is_wanted));
     candidates.into_iter().rfind(|version| call.may_use_import(version))
 }
 
-fn not_found(call: &Call<'_>, subject: &str, wanted: Wanted, shows_deleted: bool) -> Failure {
-    if call.catalog.versions(subject).any(|it| shows_deleted || !it.is_deleted) {
+fn not_found(
+    call: &Call<'_>,
+    subject: &str,
+    wanted: VersionSelector,
+    shows_deleted: bool,
+) -> Failure {
+    if call.catalog.versions(subject).any(|version| shows_deleted || !version.is_deleted) {
         wanted.not_found()
     } else {
         Failure::subject_not_found(subject)

@@ -59,7 +59,7 @@ impl CallerPermissions for Grants {
 }
 
 impl Registry {
-    /// Answers a line such as `GET /subjects` as the shell does: twice, the second time frozen.
+    /// Answers a line such as `GET /subjects` as the service does: twice, the second time frozen.
     fn call(&mut self, line: &str, body: &Value) -> Value {
         let reply = match Request::parse(&call_of(line, body)) {
             Ok(request) => {

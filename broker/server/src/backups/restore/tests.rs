@@ -95,7 +95,7 @@ impl Store for Memory {
         self.answer("list", |objects| {
             let below = objects.iter().filter(|(key, _)| key.starts_with(prefix));
             let objects =
-                below.map(|(key, it)| Object { key: key.clone(), bytes: it.len() as u64 });
+                below.map(|(key, bytes)| Object { key: key.clone(), bytes: bytes.len() as u64 });
             Page { objects: objects.collect(), next: None }
         })
     }
@@ -308,7 +308,7 @@ fn adopted(disk: &MemDisk) -> Option<Adopted> {
 
 /// Opens the logs like a broker, and checks that none needs a recovery.
 fn start(disk: &MemDisk) -> Vec<Found> {
-    assert!(adopted(disk).is_some_and(|it| it.is_restored()));
+    assert!(adopted(disk).is_some_and(|adopted| adopted.is_restored()));
     let cluster_id = ClusterId::new("new");
     let fresh_directory_id = DirectoryId::from_random(0);
     let owner = Owner { node_id: ME, cluster_id, fresh_directory_id };
@@ -323,7 +323,8 @@ fn start(disk: &MemDisk) -> Vec<Found> {
 
 fn logs_in(dir: &LogDir) -> Vec<Found> {
     assert!(dir.last_shutdown().is_clean());
-    let [points, starts, visible, _] = Checkpoint::ALL.map(|it| dir.read(it).expect("readable"));
+    let [points, starts, visible, _] =
+        Checkpoint::ALL.map(|checkpoint| dir.read(checkpoint).expect("readable"));
     assert_eq!(start_checksum::matches(dir.disk(), dir.path(), &starts), Some(true));
     let files = OpenFiles::new(dir.disk().clone(), FILES);
     let mut found = Vec::new();
@@ -342,9 +343,9 @@ fn logs_in(dir: &LogDir) -> Vec<Found> {
         let (log, recovery) = opened.expect("it opens");
         assert_eq!((recovery.scanned_bytes, log.lost(), log.suspect_from()), (0, None, None));
         assert_eq!((log.start_offset(), log.end_offset(), visible[&id]), (start, end, end));
-        assert!(log.producers().iter().all(|(_, it)| it.open_since.is_none()));
+        assert!(log.producers().iter().all(|(_, state)| state.open_since.is_none()));
         let aborted = log.aborted_from(start).run(end).expect("readable");
-        let aborted = aborted.iter().map(|it| it.producer_id.get()).collect();
+        let aborted = aborted.iter().map(|aborted| aborted.producer_id.get()).collect();
         found.push((id.to_string(), start.get()..end.get(), aborted));
     }
     found
@@ -381,9 +382,13 @@ async fn after_a_power_cut_at_any_step_a_start_is_refused_until_the_restore_is_r
         if may_start(&disk) && !is_complete {
             let mut entries =
                 DIRS.iter().flat_map(|dir| disk.list(Path::new(dir)).unwrap_or_default());
-            assert!(entries.all(|it| it.name == ".lock" || it.name.ends_with(".tmp")), "cut {cut}");
+            assert!(
+                entries.all(|entry| entry.name == ".lock" || entry.name.ends_with(".tmp")),
+                "cut {cut}"
+            );
         }
-        let outcome = setup.restore(&disk).await.unwrap_or_else(|it| panic!("cut {cut}: {it}"));
+        let outcome =
+            setup.restore(&disk).await.unwrap_or_else(|error| panic!("cut {cut}: {error}"));
         assert_eq!(outcome.was_restored_before, is_complete, "cut {cut}");
         assert_eq!(start(&disk), found_in_varied(), "cut {cut}");
         if is_done {
@@ -413,7 +418,7 @@ async fn neighboring_slices_share_a_request() {
         ));
     }
     setup.restore(&MemDisk::new()).await.expect("it is restored");
-    let gets = setup.store.requests.lock().iter().filter(|it| **it == "get").count();
+    let gets = setup.store.requests.lock().iter().filter(|request| **request == "get").count();
     assert_eq!(
         gets,
         1 + 2 * 6,
@@ -510,7 +515,8 @@ async fn the_logs_of_a_deleted_topic_go_to_the_trash() {
     disk.crash(1);
     let entries = DIRS.iter().flat_map(|dir| disk.list(Path::new(dir)).expect("readable"));
     let logs = entries.filter_map(|entry| TrashedLog::parse(&entry.name));
-    let mut logs = Vec::from_iter(logs.map(|it| (it.start.get(), it.end.get(), it.complete_at)));
+    let mut logs =
+        Vec::from_iter(logs.map(|log| (log.start.get(), log.end.get(), log.complete_at)));
     logs.sort();
     assert_eq!(logs, [(0, 33, Some(TIME)), (10, 15, Some(TIME)), (77, 77, Some(TIME))]);
     assert!(start(&disk).is_empty());
@@ -520,9 +526,9 @@ async fn the_logs_of_a_deleted_topic_go_to_the_trash() {
 async fn wrong_arguments_and_dirs_are_refused_before_any_request() {
     let disk = MemDisk::new();
     let changes: [(Change, &str); 3] = [
-        (|it| it.request.to.cluster_id = "old".into(), "the old cluster has it"),
-        (|it| it.overrides.push("cluster.id=other"), "cluster.id is other"),
-        (|it| it.request.to.brokers[0].0 = NodeId(2), "--brokers must list"),
+        (|setup| setup.request.to.cluster_id = "old".into(), "the old cluster has it"),
+        (|setup| setup.overrides.push("cluster.id=other"), "cluster.id is other"),
+        (|setup| setup.request.to.brokers[0].0 = NodeId(2), "--brokers must list"),
     ];
     for (change, expected) in changes {
         let mut setup = varied();
@@ -564,12 +570,14 @@ async fn a_backup_that_the_store_lacks_is_refused_without_an_announcement() {
 #[tokio::test(start_paused = true)]
 async fn a_forged_backup_with_the_right_checksum_is_refused() {
     let changes: [Change; 6] = [
-        |it| it.backup.records.reverse(),
-        |it| it.backup.records.swap(1, 2),
-        |it| it.backup.records.extend_from_within(..1),
-        |it| it.backup.records.insert(0, TrashTopicRecord { id: TOPIC, deleted_at: TIME }.into()),
-        |it| it.backup.logs.reverse(),
-        |it| it.backup.logs[0].incremental_start = Offset(i64::MIN),
+        |setup| setup.backup.records.reverse(),
+        |setup| setup.backup.records.swap(1, 2),
+        |setup| setup.backup.records.extend_from_within(..1),
+        |setup| {
+            setup.backup.records.insert(0, TrashTopicRecord { id: TOPIC, deleted_at: TIME }.into())
+        },
+        |setup| setup.backup.logs.reverse(),
+        |setup| setup.backup.logs[0].incremental_start = Offset(i64::MIN),
     ];
     for (index, change) in changes.into_iter().enumerate() {
         let mut setup = varied();

@@ -6,16 +6,16 @@ use super::checks::CheckResult;
 
 /// The work that an answer may still spend on following references and on recognizing sources.
 ///
-/// Nothing remembers this work, so it also runs under the write lock. Its unit is the comparison
-/// of one byte.
+/// The results of this work are not cached, so it also runs under the write lock. Its unit is the
+/// comparison of one byte.
 #[derive(Debug)]
-pub(super) struct Allowance(usize);
+pub(super) struct WorkBudget(usize);
 
-impl Allowance {
-    /// The allowance for the checks that a request cannot do without.
+impl WorkBudget {
+    /// The budget for the checks that a request cannot do without.
     pub(super) const NEEDED: Self = Self(48 << 20);
 
-    /// The allowance for finding a schema under another spelling.
+    /// The budget for finding a schema under another spelling.
     pub(super) const SEARCH: Self = Self(16 << 20);
 
     /// The fixed cost of finding a version or a source.

@@ -1,17 +1,18 @@
-//! The share of the catalog that a request reads if it parses nothing.
+//! An estimate of the part of the catalog that a request reads if it parses nothing.
 
 use uuid::Uuid;
 
 use super::Request;
 use crate::catalog::{Catalog, subject};
 
-/// The maximum number of holders, versions and contexts that a request may visit without a worker.
-const VISITS_MAX: usize = 200;
+/// The maximum number of versions and contexts that a request may read without a worker.
+const ENTRIES_MAX: usize = 200;
 
-/// Returns whether a request may visit too much. It assumes the worst about the caller's rights.
-pub(super) fn is_wide(request: &Request, catalog: &Catalog) -> bool {
+/// Returns whether a request may read too much for a network thread. It assumes the worst about the
+/// caller's permissions.
+pub(super) fn reads_many_entries(request: &Request, catalog: &Catalog) -> bool {
     if let Ok(guid) = Uuid::try_parse(request.segment("{guid}")) {
-        return count(catalog.with_guid(guid)) > VISITS_MAX;
+        return count(catalog.with_guid(guid)) > ENTRIES_MAX;
     }
     let id = request.segment("{id}").parse::<i32>().ok();
     let named = match id {
@@ -22,12 +23,12 @@ pub(super) fn is_wide(request: &Request, catalog: &Catalog) -> bool {
     let target = catalog.alias_target(&named).unwrap_or(named);
     let (own, name) = subject::split(&target);
     let others = (own.is_empty() && !name.is_empty()).then(|| catalog.contexts());
-    let mut visits = 0;
+    let mut entries = 0;
     for context in std::iter::once(own).chain(others.into_iter().flatten()) {
-        let namesake = format!("{context}{name}");
-        let holders = id.map_or(0, |id| count(catalog.holders(context, id)));
-        visits += 1 + holders + count(catalog.versions(&namesake));
-        if visits > VISITS_MAX {
+        let qualified = format!("{context}{name}");
+        let holders = id.map_or(0, |id| count(catalog.versions_with_id(context, id)));
+        entries += 1 + holders + count(catalog.versions(&qualified));
+        if entries > ENTRIES_MAX {
             return true;
         }
     }
@@ -35,5 +36,5 @@ pub(super) fn is_wide(request: &Request, catalog: &Catalog) -> bool {
 }
 
 fn count(items: impl Iterator) -> usize {
-    items.take(VISITS_MAX + 1).count()
+    items.take(ENTRIES_MAX + 1).count()
 }

@@ -8,10 +8,10 @@ use engine::metadata::ChunkedMap;
 use super::Slot;
 use crate::record::Entry;
 
-/// Knows the records behind each slot.
+/// The records behind each slot, and the sums of their sizes.
 #[derive(Clone, Debug, Default)]
 pub(super) struct RecordIndex {
-    receipts: ChunkedMap<Slot, Arc<RecordInfo>>,
+    records: ChunkedMap<Slot, Arc<RecordInfo>>,
     /// The slots that were emptied under only some of their keys. Compaction would fill them again.
     orphans: ChunkedMap<Slot, ()>,
     owners: ChunkedMap<Arc<str>, usize>,
@@ -37,20 +37,20 @@ impl RecordIndex {
 
     /// Returns the keys that a deletion of a slot must name.
     pub(super) fn keys(&self, slot: &Slot) -> Vec<Bytes> {
-        self.receipts.get(slot).map(|it| it.keys.clone()).unwrap_or_default()
+        self.records.get(slot).map(|info| info.keys.clone()).unwrap_or_default()
     }
 
     pub(super) fn owner(&self, slot: &Slot) -> Option<Arc<str>> {
-        self.receipts.get(slot)?.owner.clone()
+        self.records.get(slot)?.owner.clone()
     }
 
     pub(super) fn orphans(&self) -> impl Iterator<Item = &Slot> {
         self.orphans.iter().map(|(slot, ())| slot)
     }
 
-    /// Notes a record that sets a slot, and charges its owner instead of the previous one.
+    /// Registers a record that sets a slot, and charges its owner instead of the previous one.
     pub(super) fn fill(&mut self, slot: Slot, entry: &Entry, bytes: usize) {
-        let mut keys = self.refund(&slot);
+        let mut keys = self.remove(&slot);
         if !keys.contains(&entry.key) {
             keys.reserve_exact(1);
             keys.push(Bytes::copy_from_slice(&entry.key));
@@ -60,42 +60,41 @@ impl RecordIndex {
             self.owners.insert(owner.clone(), self.bytes_of(owner) + bytes);
         }
         self.orphans.remove(&slot);
-        self.receipts
-            .insert(slot, Arc::new(RecordInfo { keys, owner: entry.owner.clone(), bytes }));
+        self.records.insert(slot, Arc::new(RecordInfo { keys, owner: entry.owner.clone(), bytes }));
     }
 
-    /// Notes a record that has no effect on its filled slot, but must be deleted with it.
+    /// Registers a record that has no effect on its filled slot, but must be deleted with it.
     pub(super) fn add_key(&mut self, slot: &Slot, key: &Bytes) {
-        if let Some(receipt) = self.receipts.get_mut(slot)
-            && !receipt.keys.contains(key)
+        if let Some(info) = self.records.get_mut(slot)
+            && !info.keys.contains(key)
         {
-            Arc::make_mut(receipt).keys.push(Bytes::copy_from_slice(key));
+            Arc::make_mut(info).keys.push(Bytes::copy_from_slice(key));
         }
     }
 
-    /// Notes that a record with this key has emptied a slot.
+    /// Records that a record with this key has emptied a slot.
     pub(super) fn empty(&mut self, slot: &Slot, key: &Bytes) {
-        let mut keys = self.refund(slot);
-        keys.retain(|it| it != key);
+        let mut keys = self.remove(slot);
+        keys.retain(|known| known != key);
         if keys.is_empty() {
             self.orphans.remove(slot);
         } else {
             self.orphans.insert(slot.clone(), ());
-            self.receipts
+            self.records
                 .insert(slot.clone(), Arc::new(RecordInfo { keys, ..RecordInfo::default() }));
         }
     }
 
-    /// Removes a slot's receipt, and returns its keys.
-    fn refund(&mut self, slot: &Slot) -> Vec<Bytes> {
-        let receipt = self.receipts.remove(slot).map(Arc::unwrap_or_clone).unwrap_or_default();
-        self.bytes -= receipt.bytes;
-        if let Some(owner) = receipt.owner {
-            match self.bytes_of(&owner) - receipt.bytes {
+    /// Removes a slot, subtracts its size, and returns its keys.
+    fn remove(&mut self, slot: &Slot) -> Vec<Bytes> {
+        let info = self.records.remove(slot).map(Arc::unwrap_or_clone).unwrap_or_default();
+        self.bytes -= info.bytes;
+        if let Some(owner) = info.owner {
+            match self.bytes_of(&owner) - info.bytes {
                 0 => self.owners.remove(&owner),
                 rest => self.owners.insert(owner, rest),
             };
         }
-        receipt.keys
+        info.keys
     }
 }
