@@ -1,7 +1,7 @@
 //! Access: a link must not let a user do what the source denies.
 //!
-//! Brokers read the source as the link's user. Only this cluster's ACLs then stand between a client
-//! and the source's records. They must be enforced, and for the link's topics they must be the
+//! Brokers read the source as the link's user. Only this cluster's ACLs then protect the source's
+//! records from its clients. They must be enforced, and for the link's topics they must be the
 //! source's. `link.allow.wider.access` leaves all of that to the operator.
 
 use std::collections::BTreeSet;
@@ -50,13 +50,13 @@ impl SourceAuthorizer {
 
 /// The topics, groups or transactional ids of both clusters, divided by a link's selection.
 #[derive(Debug)]
-pub(super) struct Names<'a> {
+pub(super) struct ResourceNames<'a> {
     pub(super) selection: &'a Selection,
     pub(super) inside: BTreeSet<String>,
     pub(super) outside: BTreeSet<String>,
 }
 
-impl Names<'_> {
+impl ResourceNames<'_> {
     /// Returns patterns that match what `pattern` matches inside the link, and nothing outside it.
     pub(super) fn narrowed(&self, pattern: &ResourcePattern) -> Vec<ResourcePattern> {
         let is_contained = if is_literal(pattern) {
@@ -104,7 +104,7 @@ pub(crate) fn check_new_acl(
 ) -> Result<(), ApiError> {
     let image = manager.node.image();
     let (pattern, entry) = acl;
-    if image.acls().of(pattern).is_some_and(|held| held.contains(entry)) {
+    if image.acls().of(pattern).is_some_and(|existing| existing.contains(entry)) {
         return Ok(());
     }
     check_grant(manager, acl, None)

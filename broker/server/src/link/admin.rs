@@ -11,8 +11,8 @@ use tracing::info;
 
 use super::LinkManager;
 use super::client_settings;
+use super::source_metadata::SourceMetadata;
 use super::sources::LinkSource;
-use super::survey::SourceMetadata;
 
 /// The first version of Fetch that carries the leader epoch (KIP-320). Kafka 2.1 introduced it.
 const FETCH_VERSION_MIN: i16 = 9;
@@ -36,9 +36,9 @@ pub(crate) async fn put(
     let cluster_id = probe(manager, &source).await.map_err(|why| {
         invalid(format!("broker {} cannot use the source: {why}", manager.node.id))
     })?;
-    let survey = Box::pin(SourceMetadata::take(manager, &source)).await.map_err(invalid)?;
+    let metadata = Box::pin(SourceMetadata::read(manager, &source)).await.map_err(invalid)?;
     let state = manager.node.image().links().state(&source.spec.name);
-    let mut failed_preconditions = survey.failed_preconditions(manager, &source);
+    let mut failed_preconditions = metadata.failed_preconditions(manager, &source);
     // After the switch, this cluster decides who has access.
     failed_preconditions.retain(|precondition| {
         Command::Define.needs(precondition.check)

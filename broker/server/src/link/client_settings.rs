@@ -32,7 +32,7 @@ pub(crate) fn seal(
     let sealed = all.iter().filter(|(key, _)| used.get(key).is_some()).map(|(key, value)| {
         check_location(key)?;
         let value = if Settings::is_secret(key) {
-            encrypt(strong(key, config)?, random.uuid().into_bytes(), key, value)
+            encrypt(strong_secret(key, config)?, random.uuid().into_bytes(), key, value)
         } else {
             value.to_owned()
         };
@@ -66,9 +66,9 @@ pub(super) fn open(stored: &[LinkSetting], config: &BrokerConfig) -> Result<Sett
 pub(super) fn check_access(stored: &[LinkSetting], config: &BrokerConfig) -> Result<(), String> {
     // The broker would send a request to any server, or read any of its files, and pass the result
     // on (CVE-2025-27817).
-    let mut urls = stored.iter().filter(|it| it.key.ends_with(".url"));
+    let mut urls = stored.iter().filter(|setting| setting.key.ends_with(".url"));
     if let Some(LinkSetting { key, value }) =
-        urls.find(|it| !config.links.link_oauthbearer_allowed_urls.contains(&it.value))
+        urls.find(|setting| !config.links.link_oauthbearer_allowed_urls.contains(&setting.value))
     {
         return Err(format!(
             "invalid {key}={value}: add the URL to link.oauthbearer.allowed.urls on all brokers"
@@ -116,7 +116,7 @@ fn encoder_secret<'a>(key: &str, config: &'a BrokerConfig) -> Result<&'a str, St
 }
 
 /// Returns the secret for new values, unless it could be guessed.
-fn strong<'a>(key: &str, config: &'a BrokerConfig) -> Result<&'a str, String> {
+fn strong_secret<'a>(key: &str, config: &'a BrokerConfig) -> Result<&'a str, String> {
     if config.links.password_encoder_secret.as_ref().is_some_and(Secret::is_weak) {
         let min = Secret::CHARACTERS_MIN;
         return Err(format!(

@@ -113,8 +113,8 @@ fn partition(
     let high_watermark = led?.offsets().high_watermark.get();
     let progress = source.and_then(|source| source.progress.lock().get(&hosted.key()).cloned());
     let progress = progress.unwrap_or_default();
-    let place = usize::try_from(hosted.id.partition.get()).ok()?;
-    let source_end = linked.switch_offsets.get(place).copied().or(progress.source_high_watermark);
+    let index = usize::try_from(hosted.id.partition.get()).ok()?;
+    let source_end = linked.switch_offsets.get(index).copied().or(progress.source_high_watermark);
     Some(LinkedPartitionDescription {
         index: hosted.id.partition.get(),
         high_watermark,

@@ -11,6 +11,7 @@
 //! | `queues` | start offsets of share groups, and group settings | the active broker with the lowest id |
 //! | `settings` | `topics`, their configurations, and `security` settings | the active broker with the lowest id |
 //!
+//! All but the first repeat a *sync* periodically: they read the source, and apply the differences.
 //! The tasks keep only soft state, so any of them may be aborted and restarted at any time. Without
 //! links, none of them runs. `admin` handles the requests of operators, and `change` switches or
 //! finishes a link once `compare` has found no failed precondition. See docs/decisions/links.md.
@@ -29,8 +30,8 @@ mod queues;
 mod router;
 mod security;
 mod settings;
+mod source_metadata;
 pub(crate) mod sources;
-mod survey;
 mod topics;
 
 use std::collections::BTreeMap;

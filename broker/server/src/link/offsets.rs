@@ -23,12 +23,12 @@ use super::sources::{CopiedOffsets, LinkSource};
 use crate::auto_creation::TopicCreator;
 use crate::coordinators::groups::await_sequentially;
 
-/// The pause between two rounds.
+/// The pause between two syncs.
 const INTERVAL: Duration = Duration::from_secs(5);
 
-/// The number of rounds after which unchanged offsets are committed again. This reverts changes
+/// The number of syncs after which unchanged offsets are committed again. This reverts changes
 /// that were made here, and keeps the offsets from expiring.
-const ROUNDS_PER_REFRESH: u64 = 12;
+const SYNCS_PER_REFRESH: u64 = 12;
 
 /// The number of groups whose offsets are requested, or committed, at the same time.
 const GROUPS_IN_FLIGHT: usize = 50;
@@ -40,13 +40,13 @@ const OFFSETS_PER_COMMIT: usize = 200;
 type Ends = BTreeMap<TopicPartition, Offset>;
 
 /// Offsets of one group.
-type Due = Vec<(TopicPartition, CommittedOffset)>;
+type OffsetsToCommit = Vec<(TopicPartition, CommittedOffset)>;
 
 /// Runs until it is aborted.
 pub(super) async fn run(manager: Arc<LinkManager>, source: Arc<LinkSource>) {
     for count in 0_u64.. {
         let outcome =
-            Box::pin(round(&manager, &source, count.is_multiple_of(ROUNDS_PER_REFRESH))).await;
+            Box::pin(sync_once(&manager, &source, count.is_multiple_of(SYNCS_PER_REFRESH))).await;
         source.set_problems("offsets", outcome.unwrap_or_else(|problem| vec![problem]));
         sleep(INTERVAL).await;
     }
@@ -54,12 +54,12 @@ pub(super) async fn run(manager: Arc<LinkManager>, source: Arc<LinkSource>) {
 
 /// Copies the offsets once, and returns the problems. With `is_refresh`, it also commits those that
 /// have not changed.
-async fn round(
+async fn sync_once(
     manager: &LinkManager,
     source: &LinkSource,
     is_refresh: bool,
 ) -> Result<Vec<String>, String> {
-    // The lock is held for the whole round, so that a slow round cannot overwrite the offsets of a
+    // The lock is held for the whole sync, so that a slow sync cannot overwrite the offsets of a
     // later one.
     let mut state = source.offsets.lock().await;
     let admin = Admin::new(source.cluster.clone());
@@ -83,9 +83,12 @@ async fn round(
         let mut commits = Vec::new();
         let mut replies = Vec::new();
         for (group, fetched) in groups.iter().zip(fetched) {
-            let Ok(mut offsets) = fetched.inspect_err(|error| problems.push(error.to_string()))
-            else {
-                continue;
+            let mut offsets = match fetched {
+                Ok(offsets) => offsets,
+                Err(error) => {
+                    problems.push(error.to_string());
+                    continue;
+                }
             };
             offsets.retain(|partition, _| copy_of(&source.spec.name, partition, &image).is_some());
             let known = state.entry(group.clone()).or_default();
@@ -157,8 +160,8 @@ fn copy_of<'a>(
 
 /// Returns the offsets to commit. An offset that is ahead of the copy is kept until the copy
 /// reaches it. Waiting for the latest offset instead could take forever, because a busy group may
-/// be ahead in every round.
-fn plan(known: &mut CopiedOffsets, offsets: GroupOffsets, ends: &Ends) -> Due {
+/// be ahead in every sync.
+fn plan(known: &mut CopiedOffsets, offsets: GroupOffsets, ends: &Ends) -> OffsetsToCommit {
     let mut waiting = std::mem::take(&mut known.waiting);
     let mut due = Vec::new();
     for (partition, latest) in offsets {
@@ -171,9 +174,14 @@ fn plan(known: &mut CopiedOffsets, offsets: GroupOffsets, ends: &Ends) -> Due {
             Some(earlier) if is_here(&earlier) => (Some(earlier), Some(latest)),
             earlier => (None, earlier.or(Some(latest))),
         };
-        known.waiting.extend(ahead.map(|ahead| (partition.clone(), ahead)));
-        let changed = ready.filter(|ready| known.committed.get(&partition) != Some(ready));
-        due.extend(changed.map(|ready| (partition, ready)));
+        if let Some(ahead) = ahead {
+            known.waiting.insert(partition.clone(), ahead);
+        }
+        if let Some(ready) = ready
+            && known.committed.get(&partition) != Some(&ready)
+        {
+            due.push((partition, ready));
+        }
     }
     due
 }
@@ -212,7 +220,7 @@ mod tests {
 
     use super::*;
 
-    /// Plans a round in which the source has `committed` and the copy ends at `end`. Returns the
+    /// Plans a sync in which the source has `committed` and the copy ends at `end`. Returns the
     /// offset that is committed here.
     fn step(known: &mut CopiedOffsets, committed: i64, end: i64) -> Option<i64> {
         let topic = TopicName::new("t").expect("a valid topic name");

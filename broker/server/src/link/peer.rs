@@ -16,7 +16,7 @@ use crate::logs::hosted::HostedPartition;
 /// The time limit for handling a request.
 const HANDLE_TIMEOUT: Duration = Duration::from_secs(5);
 /// The time after its last batch for which a producer at the source counts as running.
-const PRODUCER_QUIET_MIN: Duration = Duration::from_secs(5);
+const PRODUCER_IDLE_MIN: Duration = Duration::from_secs(5);
 
 /// Sends a request to a broker, which may be this one.
 pub(super) async fn call(
@@ -58,7 +58,9 @@ async fn report(
 ) -> Result<Vec<Progress>, ApiError> {
     let has_seen = |image: &Arc<Image>| {
         let mut topics = topics.iter();
-        topics.all(|(id, since)| image.links().topic(*id).is_some_and(|it| it.since >= *since))
+        topics.all(|(id, since)| {
+            image.links().topic(*id).is_some_and(|linked| linked.since >= *since)
+        })
     };
     let mut images = manager.node.controller.subscribe();
     if images.wait_for(has_seen).await.is_err() {
@@ -73,8 +75,9 @@ async fn report(
         for topic in topics.iter().filter_map(|(id, _)| registry.by_id(*id)) {
             let replicas_min = topic.config().min_insync_replicas;
             let hosted = topic.partitions.iter();
-            let of = |hosted: &Arc<HostedPartition>| progress(manager, hosted, replicas_min);
-            reported.extend(hosted.flatten().filter_map(of));
+            let progress_of =
+                |hosted: &Arc<HostedPartition>| progress(manager, hosted, replicas_min);
+            reported.extend(hosted.flatten().filter_map(progress_of));
         }
         reported
     });
@@ -87,7 +90,8 @@ fn progress(
     hosted: &Arc<HostedPartition>,
     replicas_min: i32,
 ) -> Option<Progress> {
-    let partition = manager.partitions.observe(hosted).filter(|it| it.leader().is_ok())?;
+    let partition =
+        manager.partitions.observe(hosted).filter(|partition| partition.leader().is_ok())?;
     let offsets = partition.offsets();
     let durable =
         offsets.acknowledged(partition.log().config().write_caching).max(offsets.local_start);
@@ -100,7 +104,7 @@ fn progress(
     let linked = image.links().topic(hosted.topic_id)?;
     let source = manager.source(&linked.link).ok()?;
     let last_write = source.progress.lock().get(&hosted.key()).and_then(|copy| copy.last_write);
-    let recent_write = last_write.filter(|(_, at)| at.elapsed() < PRODUCER_QUIET_MIN);
+    let recent_write = last_write.filter(|(_, at)| at.elapsed() < PRODUCER_IDLE_MIN);
     let known = image.partition(&hosted.id.topic, hosted.id.partition)?;
     let replicas_min = usize::try_from(replicas_min).unwrap_or(1).min(known.replicas.len());
     Some(Progress {

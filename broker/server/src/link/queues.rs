@@ -27,18 +27,18 @@ use protocol::{ErrorCode, Isolation};
 use tokio::time::sleep;
 
 use super::LinkManager;
+use super::change::context::{own_client, partitions_of};
 use super::change::groups::{CONCURRENT_MAX, listed_groups};
 use super::change::observe::ends;
-use super::change::scope::{own_client, partitions_of};
 use super::sources::LinkSource;
 
-/// The pause between two rounds.
+/// The pause between two syncs.
 const INTERVAL: Duration = Duration::from_secs(5);
 /// The start offset that lets `share.auto.offset.reset` decide.
 const UNDECIDED: Offset = Offset(-1);
 
 /// The start offsets of one share group.
-pub(super) type Starts = BTreeMap<TopicPartition, Option<Offset>>;
+pub(super) type StartOffsets = BTreeMap<TopicPartition, Option<Offset>>;
 
 /// One pass over the link's groups.
 pub(super) struct QueueCopier<'a> {
@@ -65,7 +65,7 @@ pub(super) enum Pass {
 
 /// The reason why a group was not copied.
 #[derive(Debug, thiserror::Error)]
-enum Failure {
+enum GroupCopyError {
     #[error(transparent)]
     Client(#[from] Error),
     #[error("this cluster has not enabled share groups (share.version)")]
@@ -88,11 +88,11 @@ struct CopiedSettings {
 }
 
 impl CopiedSettings {
-    fn check_complete(&self) -> Result<(), Failure> {
+    fn check_complete(&self) -> Result<(), GroupCopyError> {
         if self.withheld.is_empty() {
             Ok(())
         } else {
-            Err(Failure::Delegating(self.withheld.join(" and ")))
+            Err(GroupCopyError::Delegating(self.withheld.join(" and ")))
         }
     }
 }
@@ -102,30 +102,31 @@ pub(super) async fn run(manager: Arc<LinkManager>, source: Arc<LinkSource>) {
     let mut images = manager.node.controller.subscribe();
     let is_due = |image: &Arc<Image>| {
         image.links().state(&source.spec.name).is_copy()
-            && image.brokers().active().next().is_some_and(|it| it.id == manager.node.id)
+            && image.brokers().active().next().is_some_and(|broker| broker.id == manager.node.id)
     };
     loop {
         sleep(INTERVAL).await;
-        // A switch waits for this lock, so that a round cannot overwrite the offsets that it hands
-        // over.
-        let _round = source.offsets.lock().await;
+        // A switch waits for this lock, so that a sync cannot overwrite the offsets that it
+        // transfers.
+        let _guard = source.offsets.lock().await;
         let problems = tokio::select! {
             biased;
             () = async { drop(images.wait_for(|image| !is_due(image)).await) } => Vec::new(),
-            problems = Box::pin(round(&manager, &source)) => problems,
+            problems = Box::pin(sync_once(&manager, &source)) => problems,
         };
         source.set_problems("share groups and streams groups", problems);
     }
 }
 
-async fn round(manager: &LinkManager, source: &LinkSource) -> Vec<String> {
+async fn sync_once(manager: &LinkManager, source: &LinkSource) -> Vec<String> {
     // The task that copies the settings reports a source that is unreachable or has been replaced.
     if manager.check_source(source, &source.cluster.view()).is_err() {
         return Vec::new();
     }
     let image = manager.node.image();
-    let running = linked_topics(&source.spec.name, &image).filter(|it| it.1.stopped.is_none());
-    let mut partitions: Vec<_> = running.flat_map(|it| partitions_of(it.0)).collect();
+    let running =
+        linked_topics(&source.spec.name, &image).filter(|linked| linked.1.stopped.is_none());
+    let mut partitions: Vec<_> = running.flat_map(|linked| partitions_of(linked.0)).collect();
     partitions.sort();
     let there = &Admin::new(source.cluster.clone());
     let here = &own_client(manager);
@@ -150,9 +151,10 @@ impl QueueCopier<'_> {
         names.retain(|name| !theirs.contains_key(name) && !ours.contains_key(name));
         // No broker lists a group whose coordinator is down, so those that were copied before are
         // asked for too.
-        let known = ours.values().filter(|it| it.is_share() && !theirs.contains_key(&it.group));
-        let listed = theirs.values().filter(|it| is_copied(it));
-        names.extend(listed.chain(known).map(|it| it.group.clone()));
+        let known =
+            ours.values().filter(|group| group.is_share() && !theirs.contains_key(&group.group));
+        let listed = theirs.values().filter(|group| is_copied(group));
+        names.extend(listed.chain(known).map(|group| group.group.clone()));
         let names = Vec::from_iter(names);
         let mut failures = Vec::new();
         for names in names.chunks(CONCURRENT_MAX) {
@@ -174,7 +176,7 @@ impl QueueCopier<'_> {
         match self.there.cluster().retrying(list).await {
             Err(Error::Unsupported { .. }) => Ok(BTreeSet::new()),
             Err(error) if error.kind() == Kind::Denied => Ok(BTreeSet::new()),
-            names => Ok(names?.into_iter().filter(|it| self.source.groups.has(it)).collect()),
+            names => Ok(names?.into_iter().filter(|name| self.source.groups.has(name)).collect()),
         }
     }
 
@@ -184,15 +186,15 @@ impl QueueCopier<'_> {
         group: &str,
         original: Option<&ListedGroup>,
         copy: Option<&ListedGroup>,
-    ) -> Result<(), Failure> {
+    ) -> Result<(), GroupCopyError> {
         if !original.or(copy).is_some_and(ListedGroup::is_share) {
             return self.copy_settings(group).await?.check_complete();
         }
-        let held = match copy.filter(|it| it.is_share()) {
+        let existing = match copy.filter(|group| group.is_share()) {
             Some(_) => starts(self.here, group, self.partitions).await?,
-            None => Starts::new(),
+            None => StartOffsets::new(),
         };
-        if original.is_none() && held.is_empty() {
+        if original.is_none() && existing.is_empty() {
             return Ok(());
         }
         let wanted = starts(self.there, group, self.partitions).await?;
@@ -200,18 +202,20 @@ impl QueueCopier<'_> {
         // The link does not concern a group that only reads other topics.
         if !wanted.is_empty() {
             if self.here.cluster().any().await?.versions().level(SHARE_VERSION) == 0 {
-                return Err(Failure::Disabled);
+                return Err(GroupCopyError::Disabled);
             }
             settings = self.copy_settings(group).await?;
             if self.pass != Pass::Check {
-                self.copy_starts(group, &wanted, &held, &settings.entries).await?;
+                self.copy_starts(group, &wanted, &existing, &settings.entries).await?;
             }
         }
         if self.pass != Pass::Check && original.is_some() {
-            let topics = |of: &Starts| of.keys().map(|it| it.topic.clone()).collect();
-            let held: BTreeSet<_> = topics(&held);
+            let topics = |offsets: &StartOffsets| {
+                offsets.keys().map(|partition| partition.topic.clone()).collect()
+            };
+            let existing: BTreeSet<_> = topics(&existing);
             let wanted = topics(&wanted);
-            let stale: Vec<_> = held.difference(&wanted).map(|it| it.as_str()).collect();
+            let stale: Vec<_> = existing.difference(&wanted).map(|topic| topic.as_str()).collect();
             if !stale.is_empty() {
                 let deleted = self.here.delete_share_offsets(group, &stale).await?;
                 deleted.into_iter().try_for_each(|(_, deleted)| deleted)?;
@@ -223,8 +227,8 @@ impl QueueCopier<'_> {
     async fn copy_starts(
         &self,
         group: &str,
-        wanted: &Starts,
-        held: &Starts,
+        wanted: &StartOffsets,
+        existing: &StartOffsets,
         settings: &[ConfigEntry],
     ) -> Result<(), Error> {
         let partitions = Vec::from_iter(wanted.keys().cloned());
@@ -232,39 +236,45 @@ impl QueueCopier<'_> {
         // Kafka does not store the offset that `latest` has chosen until a record is delivered. It
         // would be chosen again after the move, and skip the records that were written while the
         // members were stopped. So the copy gets the end of the log, once.
-        let is_latest = settings.iter().any(|it| {
-            it.name == "share.auto.offset.reset" && it.value.as_deref() == Some("latest")
+        let is_latest = settings.iter().any(|entry| {
+            entry.name == "share.auto.offset.reset" && entry.value.as_deref() == Some("latest")
         });
         let idle = wanted.iter().filter(|(_, start)| is_latest && start.is_none());
-        let idle = Vec::from_iter(idle.map(|(of, _)| of.clone()));
+        let idle = Vec::from_iter(idle.map(|(topic_partition, _)| topic_partition.clone()));
         let latest = ends(self.there, &idle, Isolation::ReadUncommitted).await?;
-        let changes = wanted.iter().filter_map(|(of, start)| {
-            let end = copied.get(of).copied().unwrap_or(Offset::ZERO);
-            let old = held.get(of);
-            let chosen = latest.get(of).and_then(|latest| {
+        let changes = wanted.iter().filter_map(|(topic_partition, start)| {
+            let end = copied.get(topic_partition).copied().unwrap_or(Offset::ZERO);
+            let old = existing.get(topic_partition);
+            let chosen = latest.get(topic_partition).and_then(|latest| {
                 old.copied().flatten().or_else(|| (*latest <= end).then_some(*latest))
             });
             let new = start.or(chosen).map(|start| start.min(end));
-            (old != Some(&new)).then(|| (of.clone(), new.unwrap_or(UNDECIDED)))
+            (old != Some(&new)).then(|| (topic_partition.clone(), new.unwrap_or(UNDECIDED)))
         });
         let changes: BTreeMap<_, _> = changes.collect();
         if changes.is_empty() {
             return Ok(());
         }
-        self.here.alter_share_offsets(group, &changes).await?.into_iter().try_for_each(|it| it.1)
+        self.here
+            .alter_share_offsets(group, &changes)
+            .await?
+            .into_iter()
+            .try_for_each(|result| result.1)
     }
 
     /// Copies the settings of a group, and returns them. A key that only this cluster has stays as
     /// it is.
-    async fn copy_settings(&self, group: &str) -> Result<CopiedSettings, Failure> {
+    async fn copy_settings(&self, group: &str) -> Result<CopiedSettings, GroupCopyError> {
         let resource = Resource::Group(group.to_owned());
         let wanted = settings(self.there, &resource).await?;
-        let held = settings(self.here, &resource).await?;
+        let existing = settings(self.here, &resource).await?;
         let mut changes = Vec::new();
-        let own = |it: &ConfigEntry| it.value.clone().filter(|_| it.source == ConfigSource::Group);
+        let own = |entry: &ConfigEntry| {
+            entry.value.clone().filter(|_| entry.source == ConfigSource::Group)
+        };
         for entry in &wanted {
-            match (own(entry), held.iter().find(|it| it.name == entry.name).map(own)) {
-                (Some(_), None) => return Err(Failure::UnknownKey(entry.name.clone())),
+            match (own(entry), existing.iter().find(|other| other.name == entry.name).map(own)) {
+                (Some(_), None) => return Err(GroupCopyError::UnknownKey(entry.name.clone())),
                 (new, Some(old)) if new != old => {
                     let change = new.map_or(ConfigChange::Delete, ConfigChange::Set);
                     changes.push((entry.name.clone(), change));
@@ -289,7 +299,7 @@ impl QueueCopier<'_> {
 /// Returns a change as `key=value` if it would make the broker act for the link's user.
 fn delegation((name, change): &(String, ConfigChange)) -> Option<String> {
     let ConfigChange::Set(value) = change else { return None };
-    let key = DelegatingKey::ALL.into_iter().find(|it| it.name == name.as_str())?;
+    let key = DelegatingKey::ALL.into_iter().find(|key| key.name == name.as_str())?;
     key.is_active(value).then(|| format!("{name}={value}"))
 }
 
@@ -307,15 +317,17 @@ pub(super) async fn starts(
     admin: &Admin,
     group: &str,
     partitions: &[TopicPartition],
-) -> Result<Starts, Error> {
+) -> Result<StartOffsets, Error> {
     let absent = [ErrorCode::GroupIdNotFound, ErrorCode::UnsupportedVersion];
     let all = match admin.share_offsets(group).await {
         Err(Error::Unsupported { .. }) => BTreeMap::new(),
         Err(error) if error.code().is_some_and(|code| absent.contains(&code)) => BTreeMap::new(),
         all => all?,
     };
-    let linked = all.into_iter().filter(|(of, _)| partitions.binary_search(of).is_ok());
-    Ok(linked.map(|(of, it)| (of, it.start)).collect())
+    let linked = all
+        .into_iter()
+        .filter(|(topic_partition, _)| partitions.binary_search(topic_partition).is_ok());
+    Ok(linked.map(|(topic_partition, offsets)| (topic_partition, offsets.start)).collect())
 }
 
 /// Returns all keys that a cluster has for groups, with their values. Kafka before 4.0 has none.

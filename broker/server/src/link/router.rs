@@ -28,7 +28,7 @@ const METADATA_AGE_MAX: Duration = Duration::from_secs(10);
 const METADATA_AGE_UNASSIGNED: Duration = Duration::from_secs(1);
 
 /// A linked partition that this broker leads, with the state of its topic.
-type Led = (Arc<HostedPartition>, LinkedTopic);
+type LedPartition = (Arc<HostedPartition>, LinkedTopic);
 
 /// Runs until it is aborted, or until a copier panics.
 pub(super) async fn run(manager: Arc<LinkManager>, source: Arc<LinkSource>) {
@@ -64,7 +64,7 @@ pub(super) async fn run(manager: Arc<LinkManager>, source: Arc<LinkSource>) {
 }
 
 /// Returns the partitions that this broker has to copy.
-fn led(manager: &LinkManager, source: &LinkSource) -> Vec<Led> {
+fn led(manager: &LinkManager, source: &LinkSource) -> Vec<LedPartition> {
     let image = manager.node.image();
     let registry = manager.partitions.registry.topics();
     let mut led = Vec::new();
@@ -83,7 +83,7 @@ fn led(manager: &LinkManager, source: &LinkSource) -> Vec<Led> {
     led
 }
 
-async fn refresh(source: &LinkSource, led: &[Led]) -> Result<(), String> {
+async fn refresh(source: &LinkSource, led: &[LedPartition]) -> Result<(), String> {
     let mut names: Vec<TopicName> = led.iter().map(|(hosted, _)| hosted.id.topic.clone()).collect();
     names.dedup();
     let refreshed = source.cluster.refresh(TopicSelection::Topics(names)).await;
@@ -94,7 +94,7 @@ async fn refresh(source: &LinkSource, led: &[Led]) -> Result<(), String> {
 fn assign(
     manager: &LinkManager,
     source: &LinkSource,
-    led: &[Led],
+    led: &[LedPartition],
 ) -> BTreeMap<NodeId, Vec<Assigned>> {
     let view = source.cluster.view();
     let identity = manager.check_source(source, &view);

@@ -20,10 +20,10 @@ use protocol::acl::{Operation, Permission, ResourceType};
 use protocol::link::LinkState;
 
 use super::LinkManager;
-use super::access::{Names, SourceAuthorizer, check_grant, grants_access};
+use super::access::{ResourceNames, SourceAuthorizer, check_grant, grants_access};
+use super::change::context::own_client;
 use super::change::fence;
 use super::change::groups::transactions;
-use super::change::scope::own_client;
 use super::sources::{LinkSource, Selection};
 use super::topics::is_selected;
 
@@ -39,7 +39,7 @@ type Items = BTreeMap<LinkedItem, Option<Quota>>;
 /// Copies the ACLs and quotas of a link's source to this cluster.
 #[derive(Debug, Default)]
 pub(super) struct SecurityCopier {
-    /// The source's items after the previous round without problems. If one is the same now, any
+    /// The source's items after the previous sync without problems. If one is the same now, any
     /// difference was made here.
     copied: Items,
     /// The entries that were last reported as not copied in full.
@@ -61,7 +61,7 @@ pub(super) struct SourceSecurity {
 }
 
 impl SecurityCopier {
-    /// Copies once. Returns the problems with single items, or the reason why the round has failed.
+    /// Copies once. Returns the problems with single items, or the reason why the sync has failed.
     pub(super) async fn copy(
         &mut self,
         manager: &LinkManager,
@@ -82,7 +82,7 @@ impl SecurityCopier {
         }
         let image = manager.node.image();
         for ItemChange { item, quota, is_present } in &changes {
-            if held(item, &image) == is_present.then_some(*quota) {
+            if local_value(item, &image) == is_present.then_some(*quota) {
                 let operation = if *is_present { Operation::Alter } else { Operation::Delete };
                 manager.access.record_copy(
                     link,
@@ -106,7 +106,7 @@ impl SecurityCopier {
             }
         }
         self.copied = found.items.clone();
-        self.copied.retain(|item, quota| held(item, &image) == Some(*quota));
+        self.copied.retain(|item, quota| local_value(item, &image) == Some(*quota));
         Ok(problems)
     }
 }
@@ -133,9 +133,14 @@ pub(super) async fn read(
         }
         Ok(acls) => (SourceAuthorizer::Copied, acls),
     };
-    let (items, incomplete, problems) = Default::default();
-    let mut found =
-        SourceSecurity { authorizer, fenced, items, has_quotas: false, incomplete, problems };
+    let mut found = SourceSecurity {
+        authorizer,
+        fenced,
+        items: Items::new(),
+        has_quotas: false,
+        incomplete: Vec::new(),
+        problems: Vec::new(),
+    };
     if let SourceAuthorizer::Unknown(why) = &found.authorizer
         && !source.spec.skip_acls
     {
@@ -157,7 +162,7 @@ pub(super) async fn read(
     Ok(found)
 }
 
-fn topic_names<'a>(source: &'a LinkSource, view: &ClusterView, image: &Image) -> Names<'a> {
+fn topic_names<'a>(source: &'a LinkSource, view: &ClusterView, image: &Image) -> ResourceNames<'a> {
     let (selected, others): (Vec<_>, Vec<_>) =
         view.topics.values().partition(|topic| is_selected(source, topic));
     let local = image.topics().iter().filter(|topic| {
@@ -168,17 +173,17 @@ fn topic_names<'a>(source: &'a LinkSource, view: &ClusterView, image: &Image) ->
         outside.filter(|name| !name.starts_with("__")).map(ToString::to_string).collect();
     let inside = selected.iter().map(|topic| topic.name.to_string());
     let inside = inside.filter(|name| !outside.contains(name)).collect();
-    Names { selection: &source.topics, inside, outside }
+    ResourceNames { selection: &source.topics, inside, outside }
 }
 
 async fn group_names<'a>(
     manager: &LinkManager,
     source: &'a LinkSource,
-) -> Result<Names<'a>, Error> {
+) -> Result<ResourceNames<'a>, Error> {
     let here = own_client(manager);
     let image = manager.node.image();
     let names =
-        |listed: Vec<ListedGroup>| BTreeSet::from_iter(listed.into_iter().map(|it| it.group));
+        |listed: Vec<ListedGroup>| BTreeSet::from_iter(listed.into_iter().map(|group| group.group));
     let theirs = names(Admin::new(source.cluster.clone()).list_groups().await?);
     let ours = names(here.list_groups().await?);
     let (mut inside, mut outside): (BTreeSet<_>, BTreeSet<_>) =
@@ -187,23 +192,24 @@ async fn group_names<'a>(
     if image.links().state(&source.spec.name) == LinkState::Copying {
         for group in ours.difference(&theirs).filter(|name| source.groups.has(name)) {
             let offsets = here.committed_offsets(group).await?;
-            let mut topics = offsets.keys().filter_map(|of| image.topic(&of.topic));
+            let mut topics =
+                offsets.keys().filter_map(|topic_partition| image.topic(&topic_partition.topic));
             if topics.any(|topic| image.links().topic(topic.id).is_none()) {
                 outside.extend(inside.take(group));
             }
         }
     }
-    Ok(Names { selection: &source.groups, inside, outside })
+    Ok(ResourceNames { selection: &source.groups, inside, outside })
 }
 
 /// Returns the transactional ids. Until the switch, those that this cluster knows are its own.
 async fn transactional_ids(
     manager: &LinkManager,
     source: &LinkSource,
-) -> Result<Names<'static>, Error> {
+) -> Result<ResourceNames<'static>, Error> {
     let ids = async |admin: Admin| {
         Ok::<_, Error>(BTreeSet::from_iter(
-            transactions(&admin, &[]).await?.into_iter().map(|it| it.0),
+            transactions(&admin, &[]).await?.into_iter().map(|transaction| transaction.0),
         ))
     };
     let is_copying = manager.node.image().links().state(&source.spec.name) == LinkState::Copying;
@@ -213,7 +219,7 @@ async fn transactional_ids(
     } else {
         ids(Admin::new(source.cluster.clone())).await?
     };
-    Ok(Names { selection: Selection::ALL, inside: &theirs - &outside, outside })
+    Ok(ResourceNames { selection: Selection::ALL, inside: &theirs - &outside, outside })
 }
 
 fn acl_parts(acl: Acl) -> (ResourcePattern, AclEntry) {
@@ -239,7 +245,7 @@ impl SourceSecurity {
         let all = image
             .acls()
             .iter()
-            .flat_map(|(pattern, held)| held.iter().map(move |it| (pattern, it)));
+            .flat_map(|(pattern, existing)| existing.iter().map(move |entry| (pattern, entry)));
         let grants = all.filter(|acl| grants_access(*acl, topics.clone()));
         let grants =
             grants.map(|(pattern, entry)| LinkedItem::Acl((pattern.clone(), entry.clone())));
@@ -257,8 +263,9 @@ impl SourceSecurity {
         image: &Image,
     ) -> impl Iterator<Item = LinkedItem> {
         let changes = self.changes(link, image).into_iter();
-        let differing =
-            changes.filter(|it| held(&it.item, image) != it.is_present.then_some(it.quota));
+        let differing = changes.filter(|change| {
+            local_value(&change.item, image) != change.is_present.then_some(change.quota)
+        });
         Vec::from_iter(differing.map(|change| change.item)).into_iter()
     }
 
@@ -272,7 +279,7 @@ impl SourceSecurity {
         let differing = self
             .items
             .iter()
-            .filter(|(item, quota)| held(item, image) != Some(**quota) || is_unowned(item));
+            .filter(|(item, quota)| local_value(item, image) != Some(**quota) || is_unowned(item));
         let differing = differing.map(|(item, quota)| ItemChange {
             item: item.clone(),
             is_present: true,
@@ -308,7 +315,7 @@ impl SourceSecurity {
         if acls.is_empty() {
             return Ok(());
         }
-        fence::leave_out(&mut acls);
+        fence::remove_fence_entries(&mut acls);
         let groups = Box::pin(group_names(manager, source)).await?;
         let ids = Box::pin(transactional_ids(manager, source)).await?;
         let image = manager.node.image();
@@ -366,7 +373,7 @@ impl SourceSecurity {
 }
 
 /// Returns the value of an item here, or `None` if it does not exist.
-fn held(item: &LinkedItem, image: &Image) -> Option<Option<Quota>> {
+fn local_value(item: &LinkedItem, image: &Image) -> Option<Option<Quota>> {
     match item {
         LinkedItem::Acl((pattern, entry)) => {
             image.acls().of(pattern)?.contains(entry).then_some(None)

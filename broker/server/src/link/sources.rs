@@ -1,4 +1,4 @@
-//! The sources of links: this broker's connections to them, and its view of how copying is going.
+//! The sources of links: this broker's connections to them, and the progress of the copying.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
@@ -34,7 +34,7 @@ const OPERATION_TIMEOUT: Duration = Duration::from_secs(10);
 const PATTERNS_MAX: usize = 100;
 
 /// The maximum number of events of a link that are kept, and of the problems that one task reports.
-const NOTICES_MAX: usize = 100;
+const MESSAGES_MAX: usize = 100;
 
 /// The sources of all links. It is empty until a link is used.
 #[derive(Debug)]
@@ -63,7 +63,7 @@ pub(crate) struct LinkSource {
     /// The offsets of the groups that this broker coordinates, by group.
     pub(crate) offsets: tokio::sync::Mutex<BTreeMap<String, CopiedOffsets>>,
     pub(crate) metrics: LinkMetrics,
-    /// Starts the next round of copying settings at once.
+    /// Starts the next sync of the settings at once.
     pub(crate) wants_settings: Notify,
     /// The current problems of each task.
     problems: Mutex<BTreeMap<&'static str, Vec<String>>>,
@@ -213,8 +213,8 @@ impl LinkSource {
 
     /// Replaces the problems of a task, and logs those that are new.
     pub(crate) fn set_problems(&self, task: &'static str, mut problems: Vec<String>) {
-        let more = problems.len().saturating_sub(NOTICES_MAX);
-        problems.truncate(NOTICES_MAX);
+        let more = problems.len().saturating_sub(MESSAGES_MAX);
+        problems.truncate(MESSAGES_MAX);
         if more > 0 {
             problems.push(format!("and {more} more problems with {task}"));
         }
@@ -243,7 +243,7 @@ impl LinkSource {
     pub(crate) fn report(&self, event: String) {
         warn!(link = self.spec.name.as_str(), "{event}");
         let mut events = self.events.lock();
-        if events.len() == NOTICES_MAX {
+        if events.len() == MESSAGES_MAX {
             events.pop_front();
         }
         events.push_back(event);

@@ -13,20 +13,20 @@ use protocol::acl::{Operation, ResourceType};
 use protocol::ids::{TopicId, TopicName};
 
 use super::LinkManager;
+use super::source_metadata::SourceMetadata;
 use super::sources::LinkSource;
 use super::stop_topic;
-use super::survey::SourceMetadata;
 
 /// The number of topics in one request to the source or to the controller.
 pub(super) const TOPICS_PER_REQUEST: usize = 100;
 
-/// The number of consecutive rounds in which the source must deny that a topic exists. One broker's
+/// The number of consecutive syncs in which the source must deny that a topic exists. One broker's
 /// metadata may be out of date.
-const MISSING_ROUNDS: u32 = 3;
+const MISSING_SYNCS_MIN: u32 = 3;
 
 /// The keys that are copied even if the topic only inherits them from the source's brokers. With
 /// our defaults instead, the topic could lose records or reject producers after the switch.
-const PINNED: [&str; 7] = [
+const ALWAYS_COPIED_KEYS: [&str; 7] = [
     "cleanup.policy",
     "delete.retention.ms",
     "max.message.bytes",
@@ -41,21 +41,21 @@ type Configs = Vec<(Arc<str>, Arc<str>)>;
 /// Copies the topics of a link's source, with their partition counts and configurations.
 #[derive(Debug, Default)]
 pub(super) struct TopicCopier {
-    /// The configurations that were copied in the previous round. If they are the same now, any
+    /// The configurations that were copied in the previous sync. If they are the same now, any
     /// difference was made here.
     copied: BTreeMap<TopicName, Configs>,
-    /// The number of consecutive rounds in which each linked topic did not exist at the source.
+    /// The number of consecutive syncs in which each linked topic did not exist at the source.
     missing: BTreeMap<TopicId, u32>,
 }
 
 impl TopicCopier {
-    /// Copies the topics of a survey. Returns the problems with single topics, or the reason why
-    /// the round has failed.
+    /// Copies the topics in the metadata of a source. Returns the problems with single topics, or
+    /// the reason why the sync has failed.
     pub(super) async fn copy(
         &mut self,
         manager: &LinkManager,
         source: &LinkSource,
-        survey: &SourceMetadata,
+        metadata: &SourceMetadata,
     ) -> Result<Vec<String>, String> {
         let previous = std::mem::take(&mut self.copied);
         let mut problems = Vec::new();
@@ -64,9 +64,9 @@ impl TopicCopier {
         let is_safe = |topic: &&SourceTopic| {
             let name = std::iter::once(topic.name.as_str());
             before.topic(&topic.name).is_some()
-                || survey.security.local_grants(manager, source, &name).is_empty()
+                || metadata.security.local_grants(manager, source, &name).is_empty()
         };
-        let selected: Vec<SourceTopic> = survey.topics.iter().filter(is_safe).cloned().collect();
+        let selected: Vec<SourceTopic> = metadata.topics.iter().filter(is_safe).cloned().collect();
         for topics in selected.chunks(TOPICS_PER_REQUEST) {
             let request =
                 CopyTopics { link: source.spec.name.as_str().into(), topics: topics.to_vec() };
@@ -104,12 +104,12 @@ impl TopicCopier {
                 }
             }
         }
-        self.stop_vanished(manager, source, &survey.view).await;
+        self.stop_removed_topics(manager, source, &metadata.view).await;
         Ok(problems)
     }
 
     /// Stops the copies of topics that the source has deleted, or that the link no longer selects.
-    async fn stop_vanished(
+    async fn stop_removed_topics(
         &mut self,
         manager: &LinkManager,
         source: &LinkSource,
@@ -126,9 +126,9 @@ impl TopicCopier {
                 if found
                     .is_err_and(|error| error.code() == Some(ErrorCode::UnknownTopicOrPartition))
                 {
-                    let rounds = missing.get(&id).map_or(1, |rounds| rounds + 1);
-                    self.missing.insert(id, rounds);
-                    if rounds >= MISSING_ROUNDS {
+                    let syncs = missing.get(&id).map_or(1, |syncs| syncs + 1);
+                    self.missing.insert(id, syncs);
+                    if syncs >= MISSING_SYNCS_MIN {
                         stop_topic(manager, source, id, "the topic was deleted at the source")
                             .await;
                     }
@@ -200,9 +200,10 @@ pub(super) fn differing_keys(topic: &SourceTopic, image: &Image) -> Vec<String> 
     let differing = keys.filter_map(|key| {
         let here = ours.get(key);
         let there = theirs.get(key);
-        let counts = PINNED.contains(&&**key) || there.is_none_or(|value| is_copyable(key, value));
+        let counts = ALWAYS_COPIED_KEYS.contains(&&**key)
+            || there.is_none_or(|value| is_copyable(key, value));
         (here != there && counts && !is_local_key(key)).then(|| {
-            let [here, there] = [here, there].map(|value| value.map_or("not set", |it| &**it));
+            let [here, there] = [here, there].map(|value| value.map_or("not set", |text| &**text));
             format!("{key} of {} ({here} here, {there} at the source)", topic.name)
         })
     });
@@ -211,7 +212,7 @@ pub(super) fn differing_keys(topic: &SourceTopic, image: &Image) -> Vec<String> 
 
 fn source_topic(topic: &Topic, entries: Vec<ConfigEntry>, fresh_id: TopicId) -> SourceTopic {
     let copied = entries.into_iter().filter(|entry| {
-        entry.source == ConfigSource::Topic || PINNED.contains(&entry.name.as_str())
+        entry.source == ConfigSource::Topic || ALWAYS_COPIED_KEYS.contains(&entry.name.as_str())
     });
     let mut configs: Configs =
         copied.filter_map(|entry| Some((entry.name.into(), entry.value?.into()))).collect();

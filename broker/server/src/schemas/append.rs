@@ -55,7 +55,8 @@ fn validated(schema_log: &SchemaLog, bytes: Bytes) -> Result<RecordBatch, ApiErr
         max_decompressed_record_size: AppendSchemaLog::BATCH_BYTES_MAX,
         decompressed_len_max: AppendSchemaLog::BATCH_BYTES_MAX,
     };
-    let batch = produced(bytes, &rules).map_err(|it| ApiError::new(it.code, it.message))?.batch;
+    let batch =
+        produced(bytes, &rules).map_err(|error| ApiError::new(error.code, error.message))?.batch;
     if batch.header().has_producer_id() || batch.header().is_transactional() {
         let message = "a batch of the registry must not have a producer id";
         return Err(ApiError::new(ErrorCode::InvalidRecord, message));

@@ -22,7 +22,7 @@ pub(super) const PARTITION: PartitionIndex = PartitionIndex(0);
 
 /// The time limit for a request to another node. It exceeds the time for which the leader waits for
 /// its replicas.
-pub(super) const CALL_WAIT_MAX: Duration = Duration::from_secs(15);
+pub(super) const CALL_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// Returns whether `_schemas` exists. Another broker may just have created it, so only the
 /// controller can deny that.
@@ -32,27 +32,35 @@ pub(super) async fn topic_exists(schema_log: &SchemaLog) -> Result<bool, SchemaL
         return Ok(true);
     }
     // A reply comes only after this broker's image has caught up with the controller's.
-    let nothing = ElectLeaders { partitions: Some(Vec::new()) };
-    schema_log.node.controller.submit_within(nothing, CALL_WAIT_MAX).await.map_err(unanswered)?;
+    let no_op = ElectLeaders { partitions: Some(Vec::new()) };
+    schema_log
+        .node
+        .controller
+        .submit_within(no_op, CALL_TIMEOUT)
+        .await
+        .map_err(controller_unavailable)?;
     Ok(exists())
 }
 
-/// Sends a request to the leader, or runs `here` if this broker leads. Each task has its own
-/// connection.
+/// Sends a request to the leader, or runs `serve_locally` if this broker leads. Each task has its
+/// own connection.
 pub(super) async fn call<E: Extension>(
     schema_log: &SchemaLog,
     task: &'static str,
     request: &E,
-    here: impl Future<Output = Result<E::Response, ApiError>>,
+    serve_locally: impl Future<Output = Result<E::Response, ApiError>>,
 ) -> Result<E::Response, SchemaLogError> {
-    let leader =
-        schema_log.node.image().partition(TopicName::SCHEMAS, PARTITION).and_then(|it| it.leader);
+    let leader = schema_log
+        .node
+        .image()
+        .partition(TopicName::SCHEMAS, PARTITION)
+        .and_then(|partition| partition.leader);
     let leader = leader.ok_or_else(|| unavailable("it has no leader"))?;
     if leader == schema_log.node.id {
-        return here.await.map_err(|refusal| unavailable(refusal.message));
+        return serve_locally.await.map_err(|refusal| unavailable(refusal.message));
     }
     let call = Box::pin(schema_log.node.peers.call_for_task(task, leader, request, 0));
-    let Ok(Ok(reply)) = timeout(CALL_WAIT_MAX, call).await else {
+    let Ok(Ok(reply)) = timeout(CALL_TIMEOUT, call).await else {
         return Err(unavailable(format!("its leader, broker {leader}, has not responded")));
     };
     reply.content.ok_or_else(|| match reply.error_message {
@@ -66,7 +74,7 @@ pub(super) fn unavailable(why: impl Display) -> SchemaLogError {
     SchemaLogError::Unavailable(format!("topic {name} is not available: {why}"))
 }
 
-pub(super) fn unanswered(error: impl Display) -> SchemaLogError {
+pub(super) fn controller_unavailable(error: impl Display) -> SchemaLogError {
     unavailable(format!("the controller has not responded: {error}"))
 }
 
@@ -97,20 +105,20 @@ pub(super) async fn await_acknowledged(
         }
         partition.park(Watch::Acknowledged, end, signal.waker())
     };
-    let _parked = Parked { hosted, id };
+    let _parked = ParkedWaiter { hosted, id };
     schema_log.partitions.flush_queue.enqueue(hosted);
     timeout(wait, signal.fired()).await.unwrap_or_default();
     Ok(())
 }
 
-/// A waiter that leaves the partition when its request ends. Otherwise, waiters would add up while
-/// a replica is away.
-struct Parked<'a> {
+/// A waiter that is removed from the partition when its request ends. Otherwise, waiters would add
+/// up while a replica is offline.
+struct ParkedWaiter<'a> {
     hosted: &'a HostedPartition,
     id: WaiterId,
 }
 
-impl Drop for Parked<'_> {
+impl Drop for ParkedWaiter<'_> {
     fn drop(&mut self) {
         if let Some(mut partition) = self.hosted.try_lock() {
             partition.unpark(self.id);

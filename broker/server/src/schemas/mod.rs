@@ -38,7 +38,7 @@ pub struct SchemaLog {
 /// The sender of a request to the registry.
 #[derive(Clone, Debug)]
 pub struct Caller {
-    /// The tenant that pays for it.
+    /// The tenant whose memory pool and time slices the request uses.
     pub tenant: Tenant,
     /// Its permissions.
     pub permissions: Permissions,
@@ -47,7 +47,7 @@ pub struct Caller {
 /// The reason why `_schemas` cannot be read or changed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum SchemaLogError {
-    /// It takes no records until an operator acts. The text says why, and what to do.
+    /// It accepts no records until an operator acts. The text says why, and what to do.
     ReadOnly(String),
     /// It has no leader, or the leader has not responded. An append may have happened or not.
     Unavailable(String),
@@ -75,8 +75,8 @@ impl SchemaLog {
             let restarts = after != SchemaCursor::default();
             return Ok(SchemaLogPart { restarts, is_complete: true, ..SchemaLogPart::default() });
         }
-        let here = Box::pin(read::serve(self, after));
-        leader::call(self, "schema-reads", &ReadSchemaLog { after }, here).await
+        let serve_locally = Box::pin(read::serve(self, after));
+        leader::call(self, "schema-reads", &ReadSchemaLog { after }, serve_locally).await
     }
 
     /// Makes one attempt to append a batch, and waits until it is acknowledged. Returns false if
@@ -86,7 +86,7 @@ impl SchemaLog {
     pub async fn append(&self, after: SchemaCursor, batch: Bytes) -> Result<bool, SchemaLogError> {
         Box::pin(takeover::ensure(self)).await?;
         let request = AppendSchemaLog { after, batch };
-        let here = Box::pin(append::serve(self, request.clone()));
-        leader::call(self, "schema-appends", &request, here).await
+        let serve_locally = Box::pin(append::serve(self, request.clone()));
+        leader::call(self, "schema-appends", &request, serve_locally).await
     }
 }

@@ -29,7 +29,7 @@ const PART_BYTES: usize = 4 << 20;
 /// The time for which a read waits for records that are appended, but not yet acknowledged.
 const WAIT_MAX: Duration = Duration::from_secs(2);
 
-/// The tenant in whose turn the disk and the store are read. No client has this address.
+/// The tenant on whose behalf the disk and the store are read. No client has this address.
 const READER: Tenant = Tenant::Address(IpAddr::V4(Ipv4Addr::UNSPECIFIED));
 
 /// Returns the next acknowledged batches after a cursor.
@@ -65,7 +65,9 @@ async fn next_part(
     };
     // The image is never older than the partition's role.
     let image = schema_log.node.image();
-    let losses = image.partition(TopicName::SCHEMAS, PARTITION).map_or(0, |it| it.epoch_jumps());
+    let losses = image
+        .partition(TopicName::SCHEMAS, PARTITION)
+        .map_or(0, |partition| partition.epoch_jumps());
     let partition = hosted.lock_briefly()?;
     // The log may have been truncated in another epoch.
     partition.leader()?.check_epoch(epoch)?;
@@ -86,9 +88,9 @@ async fn load(
     Range { start: from, end }: Range<Offset>,
 ) -> Result<(Bytes, Offset), ErrorCode> {
     let Some(local) = LocalRead::plan(hosted, from..end)? else {
-        let place = (hosted, from);
+        let location = (hosted, from);
         let all = Isolation::ReadUncommitted;
-        let chunk = reads::read(&schema_log.partitions, &READER, place, PART_BYTES, all).await?;
+        let chunk = reads::read(&schema_log.partitions, &READER, location, PART_BYTES, all).await?;
         let next = chunk.end().ok_or(ErrorCode::OffsetNotAvailable)?;
         return Ok((chunk.bytes, next));
     };
@@ -132,21 +134,21 @@ impl LocalRead {
     }
 
     /// Blocks.
-    fn run(self) -> io::Result<Part> {
-        Ok(Part::of(reads::joined(self.plan.load()?), self.offsets))
+    fn run(self) -> io::Result<ReadResult> {
+        Ok(ReadResult::of(reads::joined(self.plan.load()?), self.offsets))
     }
 }
 
 /// The result of a read.
 #[derive(Debug)]
-struct Part {
+struct ReadResult {
     bytes: Bytes,
     /// The offset at which the next read begins.
     next: Offset,
     is_intact: bool,
 }
 
-impl Part {
+impl ReadResult {
     /// Checks the bytes that were read for a range of offsets. The header of a damaged batch may
     /// claim any offsets.
     fn of(bytes: Bytes, offsets: Range<Offset>) -> Self {
@@ -178,7 +180,7 @@ mod tests {
     }
 
     fn outcome(bytes: Vec<u8>) -> (i64, bool) {
-        let part = Part::of(bytes.into(), Offset(3)..Offset(20));
+        let part = ReadResult::of(bytes.into(), Offset(3)..Offset(20));
         (part.next.get(), part.is_intact)
     }
 

@@ -16,12 +16,12 @@ use tracing::info;
 
 use super::SchemaLog;
 use super::SchemaLogError::{self, ReadOnly};
-use super::leader::{CALL_WAIT_MAX, unanswered, unavailable};
+use super::leader::{CALL_TIMEOUT, controller_unavailable, unavailable};
 use crate::auto_creation::TopicCreator;
 use crate::coordinators::share_calls;
 
-/// Makes `_schemas` the brokers' own, unless it is already. Fails if the registry must not write to
-/// it.
+/// Reserves `_schemas` for the registry of the brokers, unless it is reserved already. Fails if the
+/// registry must not write to it.
 pub(super) async fn ensure(schema_log: &SchemaLog) -> Result<(), SchemaLogError> {
     if !schema_log.node.config().schemas.enable {
         let why = "schema.registry.enable is false; set it to true on the brokers";
@@ -29,7 +29,7 @@ pub(super) async fn ensure(schema_log: &SchemaLog) -> Result<(), SchemaLogError>
     }
     if schema_log.node.image().topic(TopicName::SCHEMAS).is_none() {
         check_not_in_trash(&schema_log.node.image())?;
-        check_no_link_brings_it(schema_log).await?;
+        check_no_link_copies_topic(schema_log).await?;
         create_topic(schema_log).await?;
     }
     let image = schema_log.node.image();
@@ -55,7 +55,7 @@ fn check_not_in_trash(image: &Image) -> Result<(), SchemaLogError> {
 }
 
 /// A topic of that name would keep a link from copying the schemas that the copied records need.
-async fn check_no_link_brings_it(schema_log: &SchemaLog) -> Result<(), SchemaLogError> {
+async fn check_no_link_copies_topic(schema_log: &SchemaLog) -> Result<(), SchemaLogError> {
     let name = TopicName::new(TopicName::SCHEMAS).expect("the name is valid");
     let image = schema_log.node.image();
     for link in image.links().iter().map(|link| link.spec.name.as_str()) {
@@ -66,7 +66,7 @@ async fn check_no_link_brings_it(schema_log: &SchemaLog) -> Result<(), SchemaLog
         if !source.topics.has(&name) {
             continue;
         }
-        let found = timeout(CALL_WAIT_MAX, source.cluster.require(std::slice::from_ref(&name)));
+        let found = timeout(CALL_TIMEOUT, source.cluster.require(std::slice::from_ref(&name)));
         let why = match found.await.map(|found| found.map_err(|error| error.code())) {
             Ok(Err(Some(ErrorCode::UnknownTopicOrPartition))) => continue,
             Ok(Ok(_)) => "is about to copy",
@@ -84,7 +84,8 @@ async fn create_topic(schema_log: &SchemaLog) -> Result<(), SchemaLogError> {
         topics: vec![TopicCreator::new(&schema_log.node, &schema_log.partitions).schemas_topic()],
         validate_only: false,
     };
-    let outcomes = schema_log.node.controller.submit(request).await.map_err(unanswered)?;
+    let outcomes =
+        schema_log.node.controller.submit(request).await.map_err(controller_unavailable)?;
     // Another broker may have been faster.
     let mut refusals = outcomes.into_iter().filter_map(Result::err);
     match refusals.find(|refusal| refusal.code != ErrorCode::TopicAlreadyExists) {
@@ -99,7 +100,7 @@ async fn create_topic(schema_log: &SchemaLog) -> Result<(), SchemaLogError> {
 
 /// Another registry could no longer write after the takeover, so it must be stopped first.
 async fn check_no_other_registry(schema_log: &SchemaLog) -> Result<(), SchemaLogError> {
-    let members = timeout(CALL_WAIT_MAX, count_other_registries(schema_log)).await;
+    let members = timeout(CALL_TIMEOUT, count_other_registries(schema_log)).await;
     match members.unwrap_or(Err(ErrorCode::RequestTimedOut)) {
         Ok(0) | Err(ErrorCode::GroupIdNotFound) => Ok(()),
         Ok(members) => Err(ReadOnly(format!(
@@ -112,8 +113,8 @@ async fn check_no_other_registry(schema_log: &SchemaLog) -> Result<(), SchemaLog
 }
 
 async fn count_other_registries(schema_log: &SchemaLog) -> Result<usize, ErrorCode> {
-    let place = schema_log.node.image().coordinator(TopicName::CONSUMER_OFFSETS, REGISTRY_GROUP);
-    let Some((_, coordinator)) = place else { return Ok(0) };
+    let location = schema_log.node.image().coordinator(TopicName::CONSUMER_OFFSETS, REGISTRY_GROUP);
+    let Some((_, coordinator)) = location else { return Ok(0) };
     let coordinator = coordinator.ok_or(ErrorCode::CoordinatorNotAvailable)?;
     if coordinator == schema_log.node.id {
         let group = schema_log.groups.call(DescribeGroup { group: REGISTRY_GROUP.into() }).await;
@@ -129,7 +130,13 @@ async fn count_other_registries(schema_log: &SchemaLog) -> Result<usize, ErrorCo
 async fn enable_feature(schema_log: &SchemaLog) -> Result<(), SchemaLogError> {
     let update = FeatureUpdate { name: REGISTRY_VERSION.into(), level: 1, allow_downgrade: false };
     let enable = UpdateFeatures { updates: vec![update], validate_only: false, known: Vec::new() };
-    schema_log.node.controller.submit(enable).await.map_err(unanswered)?.map_err(read_only)?;
+    schema_log
+        .node
+        .controller
+        .submit(enable)
+        .await
+        .map_err(controller_unavailable)?
+        .map_err(read_only)?;
     info!(topic = TopicName::SCHEMAS, "the schema registry has taken over its topic");
     Ok(())
 }

@@ -20,14 +20,14 @@ pub(super) const MUTATIONS: &[Mutation] = &[
     Mutation {
         description: "a command does not compare the settings of both clusters (a real bug)",
         by: By::Careless,
-        file: "broker/server/src/link/survey.rs",
-        place: ".chain(«self.of_settings(link, &image)»)",
+        file: "broker/server/src/link/source_metadata.rs",
+        place: ".chain(«self.setting_differences(link, &image)»)",
         wrong: "[None, None]",
     },
     Mutation {
         description: "a switch does not hand over the group offsets",
         by: By::Careless,
-        file: "broker/server/src/link/change/handover.rs",
+        file: "broker/server/src/link/change/offset_transfer.rs",
         place: "ends(&self.here, «&partitions», Isolation::ReadUncommitted)",
         wrong: "&partitions[..0]",
     },
@@ -35,7 +35,7 @@ pub(super) const MUTATIONS: &[Mutation] = &[
         description: "a command does not compare the last batches of both clusters (a real bug)",
         by: By::Careless,
         file: "broker/server/src/link/compare/logs.rs",
-        place: "Box::pin(diverged(scope, «&pairs»))",
+        place: "Box::pin(diverged(context, «&pairs»))",
         wrong: "&pairs[..0]",
     },
     Mutation {

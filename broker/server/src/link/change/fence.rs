@@ -78,7 +78,7 @@ pub(super) async fn remove(
 }
 
 /// Removes the entries of fences from the ACLs of a source.
-pub(in crate::link) fn leave_out(acls: &mut Vec<Acl>) {
+pub(in crate::link) fn remove_fence_entries(acls: &mut Vec<Acl>) {
     let fenced = fenced_topics(acls);
     acls.retain(|acl| {
         let is_fence = fenced.contains(&acl.name) && *acl == denial(&acl.name, ALL_USERS);
@@ -161,7 +161,7 @@ mod tests {
 
         let mut all = operators.clone();
         all.extend([denial("logs", MARKER), denial("logs", ALL_USERS)]);
-        leave_out(&mut all);
+        remove_fence_entries(&mut all);
         assert_eq!(all, operators);
     }
 

@@ -20,8 +20,9 @@ pub(in crate::link) async fn listed_groups(
     admin: &Admin,
     source: &LinkSource,
 ) -> Result<BTreeMap<String, ListedGroup>, Error> {
-    let listed = admin.list_groups().await?.into_iter().filter(|it| source.groups.has(&it.group));
-    Ok(listed.map(|it| (it.group.clone(), it)).collect())
+    let listed =
+        admin.list_groups().await?.into_iter().filter(|group| source.groups.has(&group.group));
+    Ok(listed.map(|group| (group.group.clone(), group)).collect())
 }
 
 /// Returns the link's groups. Share groups are left out, because they have no committed offsets.
@@ -30,7 +31,7 @@ pub(in crate::link) async fn link_groups(
     source: &LinkSource,
 ) -> Result<BTreeSet<String>, Error> {
     let listed = listed_groups(admin, source).await?.into_values();
-    Ok(listed.filter(|it| !it.is_share()).map(|it| it.group).collect())
+    Ok(listed.filter(|group| !group.is_share()).map(|group| group.group).collect())
 }
 
 /// Returns the link's groups that have members, and that `is_wanted` selects.
@@ -40,11 +41,11 @@ pub(in crate::link) async fn active_groups(
     is_wanted: fn(&ListedGroup) -> bool,
 ) -> Result<Vec<GroupDescription>, Error> {
     let mut listed = Vec::from_iter(listed_groups(admin, source).await?.into_values());
-    listed.retain(|it| is_wanted(it) && it.state.as_deref() != Some("Empty"));
+    listed.retain(|group| is_wanted(group) && group.state.as_deref() != Some("Empty"));
     let mut groups = Vec::new();
     for listed in listed.chunks(CONCURRENT_MAX) {
         let describing: Vec<_> =
-            listed.iter().map(|it| Box::pin(admin.describe_any_group(&it.group))).collect();
+            listed.iter().map(|group| Box::pin(admin.describe_any_group(&group.group))).collect();
         for described in join_all(describing).await {
             groups.extend(existing(described, ErrorCode::GroupIdNotFound)?);
         }
@@ -76,7 +77,7 @@ pub(in crate::link) async fn transactions(
     let mut all = Vec::new();
     for listed in listed.chunks(CONCURRENT_MAX) {
         let describing: Vec<_> =
-            listed.iter().map(|it| admin.describe_transaction(&it.id)).collect();
+            listed.iter().map(|transaction| admin.describe_transaction(&transaction.id)).collect();
         let described = join_all(describing).await;
         for (one, described) in listed.iter().zip(described) {
             let described = existing(described, ErrorCode::TransactionalIdNotFound)?;

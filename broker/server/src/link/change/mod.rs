@@ -1,10 +1,10 @@
 //! Changes to the state of a link: switch and finish. [`engine::link`] has their rules.
 
+pub(super) mod context;
 pub(super) mod fence;
 pub(super) mod groups;
-mod handover;
 pub(super) mod observe;
-pub(super) mod scope;
+mod offset_transfer;
 mod switch;
 
 use std::sync::Arc;
@@ -15,9 +15,9 @@ use protocol::link::{LinkAction, LinkChange, LinkCheck};
 use protocol::{ErrorCode, Isolation};
 use tracing::info;
 
+use self::context::{ChangeContext, own_client, partitions_of};
 use self::observe::ends;
-use self::scope::{Scope, own_client, partitions_of};
-use super::survey;
+use super::source_metadata;
 use crate::link::LinkManager;
 
 /// Runs the checks of a change, and makes the change if all of them pass.
@@ -27,14 +27,14 @@ pub(crate) async fn run(
 ) -> Result<Vec<LinkCheck>, ApiError> {
     match change.action {
         LinkAction::Switch => {
-            let scope = Scope::new(manager, change)?;
-            check_can_switch(&scope.change.link, &manager.node.image())?;
-            if scope.change.fence {
-                let checked = Box::pin(fence::check(&scope.source, &scope.names())).await;
+            let context = ChangeContext::new(manager, change)?;
+            check_can_switch(&context.change.link, &manager.node.image())?;
+            if context.change.fence {
+                let checked = Box::pin(fence::check(&context.source, &context.names())).await;
                 checked.map_err(|why| ApiError::new(ErrorCode::InvalidRequest, why))?;
             }
             // In its own task, a failed switch removes its fence even if the operator disconnects.
-            let switched = tokio::spawn(switch::run(scope)).await;
+            let switched = tokio::spawn(switch::run(context)).await;
             switched
                 .map_err(|error| ApiError::new(ErrorCode::UnknownServerError, error.to_string()))
         }
@@ -52,10 +52,10 @@ async fn finish(
     let link = change.link.as_str();
     let image = manager.node.image();
     let mut version = LinkVersion::of(link, &image)?;
-    let mut failed_preconditions = match Scope::new(manager, change.clone()) {
-        Ok(mut scope) => {
-            let failed_preconditions = Box::pin(scope.compare()).await;
-            version = scope.version;
+    let mut failed_preconditions = match ChangeContext::new(manager, change.clone()) {
+        Ok(mut context) => {
+            let failed_preconditions = Box::pin(context.compare()).await;
+            version = context.version;
             failed_preconditions
         }
         // A link whose source cannot be used can still be finished with --force.
@@ -63,8 +63,8 @@ async fn finish(
     };
     if image.links().state(link).is_copy() {
         // The comparison has found the stopped copies already, unless the source does not respond.
-        let stopped = survey::stopped(link, &manager.node.image())
-            .filter(|it| !failed_preconditions.contains(it));
+        let stopped = source_metadata::stopped(link, &manager.node.image())
+            .filter(|precondition| !failed_preconditions.contains(precondition));
         failed_preconditions.extend(stopped);
         failed_preconditions.extend(Box::pin(abandoned_copies(manager, link)).await);
     }
@@ -73,7 +73,8 @@ async fn finish(
         return Ok(checks);
     }
     manager.node.controller.submit(FinishLink { link: version }).await??;
-    let losses = Vec::from_iter(checks.iter().filter(|check| check.is_forced).map(|it| &it.text));
+    let losses =
+        Vec::from_iter(checks.iter().filter(|check| check.is_forced).map(|check| &check.text));
     info!(link, ?losses, "finished a link");
     Ok(checks)
 }
@@ -85,16 +86,18 @@ async fn abandoned_copies(manager: &LinkManager, link: &str) -> Vec<FailedPrecon
     let here = own_client(manager);
     let image = manager.node.image();
     let partitions: Vec<_> =
-        linked_topics(link, &image).flat_map(|it| partitions_of(it.0)).collect();
+        linked_topics(link, &image).flat_map(|linked| partitions_of(linked.0)).collect();
     let stable = ends(&here, &partitions, Isolation::ReadCommitted).await.unwrap_or_default();
     let copied = ends(&here, &partitions, Isolation::ReadUncommitted).await.unwrap_or_default();
-    let later = partitions.iter().map(|of| match copied.get(of) {
-        Some(end) => format!("{of} from offset {end}"),
-        None => format!("{of} from the end of its copy"),
+    let later = partitions.iter().map(|topic_partition| match copied.get(topic_partition) {
+        Some(end) => format!("{topic_partition} from offset {end}"),
+        None => format!("{topic_partition} from the end of its copy"),
+    });
+    let open = stable.iter().filter(|(topic_partition, stable)| {
+        copied.get(*topic_partition).is_some_and(|end| end > *stable)
     });
     let open =
-        stable.iter().filter(|(of, stable)| copied.get(*of).is_some_and(|end| end > *stable));
-    let open = open.map(|(of, stable)| format!("{of} at offset {stable}"));
+        open.map(|(topic_partition, stable)| format!("{topic_partition} at offset {stable}"));
     let found = [
         FailedPrecondition::of(
             Check::Switched,

@@ -12,8 +12,8 @@ use protocol::extension::REGISTRY_GROUP;
 use protocol::ids::{Offset, TopicName, TopicPartition};
 use protocol::link::{CoordinateSwitch, Progress};
 
+use super::context::ChangeContext;
 use super::groups::{active_groups, transactions};
-use super::scope::Scope;
 
 /// Kafka's names for the states of a transaction whose markers have not all been written.
 const OPEN: &[&str] = &["Ongoing", "PrepareCommit", "PrepareAbort", "PrepareEpochFence"];
@@ -21,7 +21,7 @@ const OPEN: &[&str] = &["Ongoing", "PrepareCommit", "PrepareAbort", "PrepareEpoc
 /// The protocol types of the groups that read topics, unlike those of Kafka Connect or a registry.
 const READING: [&str; 3] = ["consumer", "share", "streams"];
 
-impl Scope {
+impl ChangeContext {
     /// Observes the clients, then the logs at the source, then the logs here. A transaction that
     /// has ended in the first step therefore has its markers in the second.
     pub(super) async fn observe(&self) -> Result<Observation, String> {
@@ -63,17 +63,17 @@ impl Scope {
         let view = self.source.cluster.refresh(wanted).await.map_err(text)?;
         self.manager.check_source(&self.source, &view)?;
         for (topic, linked) in &self.topics {
-            let there = view.topics.get(&topic.name).filter(|it| it.id == linked.source_id);
-            if there.is_none_or(|it| it.partitions.len() != topic.partitions.len()) {
+            let there = view.topics.get(&topic.name).filter(|found| found.id == linked.source_id);
+            if there.is_none_or(|found| found.partitions.len() != topic.partitions.len()) {
                 let name = &topic.name;
                 return Err(format!(
                     "topic {name} has a different id or partition count at the source"
                 ));
             }
         }
-        let current = |of: &TopicPartition| {
-            let epoch = view.partition(of)?.leader_epoch;
-            Some((of.clone(), ReadEpoch { read: epoch, leader: epoch }))
+        let current = |topic_partition: &TopicPartition| {
+            let epoch = view.partition(topic_partition)?.leader_epoch;
+            Some((topic_partition.clone(), ReadEpoch { read: epoch, leader: epoch }))
         };
         let epochs: BTreeMap<_, _> = partitions.iter().filter_map(current).collect();
         let appended: BTreeMap<_, _> =
@@ -81,18 +81,21 @@ impl Scope {
         let stable = ends(&self.there, partitions, Isolation::ReadCommitted).await.map_err(text)?;
         let visible =
             ends(&self.there, partitions, Isolation::ReadUncommitted).await.map_err(text)?;
-        let end = |of: &TopicPartition| {
-            let both = visible.get(of).copied().zip(stable.get(of).copied());
+        let end = |topic_partition: &TopicPartition| {
+            let both =
+                visible.get(topic_partition).copied().zip(stable.get(topic_partition).copied());
             let end = both.map(|(high_watermark, last_stable)| {
-                let is_replicated = match appended.get(of) {
-                    Some(Ok(end)) => end.as_ref().is_none_or(|it| it.end <= high_watermark),
+                let is_replicated = match appended.get(topic_partition) {
+                    Some(Ok(end)) => end.as_ref().is_none_or(|epoch| epoch.end <= high_watermark),
                     // Before Kafka 2.3, only brokers may ask.
                     Some(Err(Error::Unsupported { .. })) => true,
                     Some(Err(_)) | None => false,
                 };
                 SourceEnd { high_watermark, last_stable, is_replicated }
             });
-            end.ok_or_else(|| format!("the source does not report the end of partition {of}"))
+            end.ok_or_else(|| {
+                format!("the source does not report the end of partition {topic_partition}")
+            })
         };
         partitions.iter().map(end).collect()
     }
@@ -102,8 +105,14 @@ impl Scope {
         let mut ids = Vec::new();
         for (id, open) in transactions(&self.there, OPEN).await? {
             // A transaction that has only offsets so far may be about to write to any topic.
-            let has_only_offsets = open.partitions.iter().all(|of| of.topic.is_internal());
-            if has_only_offsets || open.partitions.iter().any(|of| self.has_topic(&of.topic)) {
+            let has_only_offsets =
+                open.partitions.iter().all(|topic_partition| topic_partition.topic.is_internal());
+            if has_only_offsets
+                || open
+                    .partitions
+                    .iter()
+                    .any(|topic_partition| self.has_topic(&topic_partition.topic))
+            {
                 ids.push(id);
             }
         }
@@ -116,7 +125,7 @@ impl Scope {
     ) -> Result<Option<FailedPrecondition>, Error> {
         let mut members = Vec::new();
         for group in active_groups(&self.there, &self.source, |_| true).await? {
-            if !self.may_read_link(&group) && !self.is_rival_registry(&group) {
+            if !self.may_read_link(&group) && !self.is_other_registry(&group) {
                 continue;
             }
             for GroupMember { client_id, host, .. } in &group.members {
@@ -131,7 +140,7 @@ impl Scope {
 
     /// Returns whether a group belongs to another schema registry, which could assign the same ids
     /// as ours after the switch.
-    fn is_rival_registry(&self, group: &GroupDescription) -> bool {
+    fn is_other_registry(&self, group: &GroupDescription) -> bool {
         group.group == REGISTRY_GROUP
             && self.manager.node.config().schemas.enable
             && self.topics.iter().any(|(topic, _)| *topic.name == *TopicName::SCHEMAS)
@@ -154,10 +163,11 @@ pub(in crate::link) async fn ends(
     partitions: &[TopicPartition],
     isolation: Isolation,
 ) -> Result<BTreeMap<TopicPartition, Offset>, Error> {
-    let wanted = partitions.iter().map(|of| (of.clone(), OffsetAt::End)).collect();
+    let wanted =
+        partitions.iter().map(|topic_partition| (topic_partition.clone(), OffsetAt::End)).collect();
     let mut ends = BTreeMap::new();
-    for (of, listed) in admin.list_offsets(&wanted, isolation).await? {
-        ends.extend(listed?.offset.map(|end| (of, end)));
+    for (topic_partition, listed) in admin.list_offsets(&wanted, isolation).await? {
+        ends.extend(listed?.offset.map(|end| (topic_partition, end)));
     }
     Ok(ends)
 }

@@ -1,10 +1,11 @@
 //! The switch: makes the copies of a link accept records, once the clients of the source have
 //! stopped.
 //!
-//! 1. Compare the clusters, and observe them until the source is at rest.
+//! 1. Compare the clusters, and observe them until the source is quiescent: it has no clients, and
+//!    the copies are complete.
 //! 2. Fence the source, if the operator has asked for that.
-//! 3. Hand over the group offsets.
-//! 4. Confirm that the source has stayed at rest.
+//! 3. Transfer the group offsets.
+//! 4. Confirm that the source has stayed quiescent.
 //! 5. Commit: the controller switches all topics in one step, and stores the ends of their logs.
 //!
 //! Before the commit, this cluster only gains what the link would have copied anyway. A switch that
@@ -19,14 +20,14 @@ use protocol::link::{CoordinateSwitch, LinkAction, LinkCheck};
 use tokio::time::{Instant, sleep, timeout};
 use tracing::{info, warn};
 
+use super::context::ChangeContext;
 use super::fence;
-use super::scope::Scope;
 
 /// The time between two observations.
 const OBSERVE_INTERVAL: Duration = Duration::from_secs(1);
-/// The maximum time to wait for the source to come to rest. It covers the time for which a stopped
-/// producer is still reported.
-const REST_WAIT_MAX: Duration = Duration::from_secs(10);
+/// The maximum time to wait for the source to become quiescent. It covers the time for which a
+/// stopped producer is still reported.
+const QUIESCENCE_TIMEOUT: Duration = Duration::from_secs(10);
 /// The time limit for all steps before the commit. The command line waits longer, so a switch never
 /// takes effect long after its operator has given up on it.
 const PREPARE_TIMEOUT: Duration = Duration::from_secs(60);
@@ -38,20 +39,20 @@ const PROPAGATION_BACKOFF: Duration = Duration::from_millis(500);
 
 /// A switch in progress. Each step fails with the failed preconditions that it has found.
 struct Switch {
-    scope: Scope,
+    context: ChangeContext,
     /// True while the source may have a fence that a failure must remove.
     has_fence: bool,
 }
 
 /// Runs a switch to its end, and returns its checks.
-pub(super) async fn run(scope: Scope) -> Vec<LinkCheck> {
-    let mut switch = Switch { scope, has_fence: false };
+pub(super) async fn run(context: ChangeContext) -> Vec<LinkCheck> {
+    let mut switch = Switch { context, has_fence: false };
     let mut failed_preconditions = Box::pin(switch.run()).await.err().unwrap_or_default();
-    let Scope { manager, change, source, .. } = &switch.scope;
+    let ChangeContext { manager, change, source, .. } = &switch.context;
     // If another command has switched the link meanwhile, it relies on the same fence.
     let is_copying = manager.node.image().links().state(&change.link).is_copy();
     if !failed_preconditions.is_empty() && switch.has_fence && is_copying {
-        let removed = Box::pin(fence::remove(source, &switch.scope.names())).await;
+        let removed = Box::pin(fence::remove(source, &switch.context.names())).await;
         if let Err(why) = removed {
             failed_preconditions.extend(failure(why));
         }
@@ -81,33 +82,33 @@ impl Switch {
             return Err(failure(format!("the checks have not ended within {seconds} s")));
         };
         let seen = prepared?;
-        if self.scope.change.dry_run {
+        if self.context.change.dry_run {
             return Ok(());
         }
         self.commit(&seen).await?;
         self.await_brokers().await;
-        // The problems of a copy no longer apply. If this fails, the next round clears them.
-        let refresh = CoordinateSwitch::CopySettings(self.scope.change.link.clone());
-        drop(self.scope.call_active(&refresh).await);
+        // The problems of a copy no longer apply. If this fails, the next sync clears them.
+        let refresh = CoordinateSwitch::CopySettings(self.context.change.link.clone());
+        drop(self.context.call_active(&refresh).await);
         Ok(())
     }
 
     /// Runs the steps before the commit, and returns the last observation.
     async fn prepare(&mut self) -> Result<Observation, Vec<FailedPrecondition>> {
-        let mut failed_preconditions = Box::pin(self.scope.compare()).await;
+        let mut failed_preconditions = Box::pin(self.context.compare()).await;
         if failed_preconditions.iter().any(prevents_observation) {
             return Err(failed_preconditions);
         }
         // If the clusters differ, they are still observed, so that the operator sees all failed
         // preconditions.
-        let is_dry_run = self.scope.change.dry_run;
+        let is_dry_run = self.context.change.dry_run;
         let wait = if is_dry_run || !failed_preconditions.is_empty() {
             Duration::ZERO
         } else {
-            REST_WAIT_MAX
+            QUIESCENCE_TIMEOUT
         };
-        let at_rest = match Box::pin(self.await_rest(wait)).await {
-            Ok(at_rest) if failed_preconditions.is_empty() => at_rest,
+        let quiescent = match Box::pin(self.await_quiescence(wait)).await {
+            Ok(quiescent) if failed_preconditions.is_empty() => quiescent,
             Ok(_) => return Err(failed_preconditions),
             Err(more) => {
                 failed_preconditions.extend(more);
@@ -115,31 +116,37 @@ impl Switch {
             }
         };
         if is_dry_run {
-            return Ok(at_rest);
+            return Ok(quiescent);
         }
-        if self.scope.change.fence {
+        if self.context.change.fence {
             self.has_fence = true;
-            Box::pin(fence::add(&self.scope.source, &self.scope.names())).await.map_err(failure)?;
+            Box::pin(fence::add(&self.context.source, &self.context.names()))
+                .await
+                .map_err(failure)?;
             sleep(FENCE_DELAY).await;
         }
-        require_none(Box::pin(self.scope.compare_again()).await.map_err(failure)?)?;
-        Box::pin(self.scope.hand_over()).await.map_err(failure)?;
-        let blocked = Box::pin(self.scope.blocked_by_members()).await;
+        require_none(Box::pin(self.context.compare_again()).await.map_err(failure)?)?;
+        Box::pin(self.context.transfer_offsets()).await.map_err(failure)?;
+        let blocked = Box::pin(self.context.blocked_by_members()).await;
         require_none(Vec::from_iter(blocked.map_err(|error| failure(error.to_string()))?))?;
-        // A client that has started since the last observation may have made the handover stale.
-        let confirmed = Box::pin(self.scope.observe()).await.map_err(failure)?;
-        require_none(confirmed.failed_preconditions(&at_rest))?;
+        // A client that has started since the last observation may have made the offset transfer
+        // stale.
+        let confirmed = Box::pin(self.context.observe()).await.map_err(failure)?;
+        require_none(confirmed.failed_preconditions(&quiescent))?;
         Ok(confirmed)
     }
 
     /// Observes the clusters until two observations in a row show no failed precondition, or `wait`
     /// has passed.
-    async fn await_rest(&self, wait: Duration) -> Result<Observation, Vec<FailedPrecondition>> {
+    async fn await_quiescence(
+        &self,
+        wait: Duration,
+    ) -> Result<Observation, Vec<FailedPrecondition>> {
         let deadline = Instant::now() + wait;
-        let mut earlier = Box::pin(self.scope.observe()).await.map_err(failure)?;
+        let mut earlier = Box::pin(self.context.observe()).await.map_err(failure)?;
         loop {
             sleep(OBSERVE_INTERVAL).await;
-            let seen = Box::pin(self.scope.observe()).await.map_err(failure)?;
+            let seen = Box::pin(self.context.observe()).await.map_err(failure)?;
             let failed_preconditions = seen.failed_preconditions(&earlier);
             if failed_preconditions.is_empty() {
                 return Ok(seen);
@@ -152,7 +159,7 @@ impl Switch {
     }
 
     async fn commit(&mut self, seen: &Observation) -> Result<(), Vec<FailedPrecondition>> {
-        let Scope { manager, change, version, .. } = &self.scope;
+        let ChangeContext { manager, change, version, .. } = &self.context;
         let request = SwitchLink { link: version.clone(), ends: self.ends(seen) };
         let decided = manager.node.controller.submit(request).await;
         // The response may have been lost, or another command may have switched the link meanwhile.
@@ -175,10 +182,10 @@ impl Switch {
 
     /// Returns the ends of the partitions, in the order of [`SwitchLink::ends`].
     fn ends(&self, seen: &Observation) -> Vec<Vec<Offset>> {
-        // An observation has the order of the scope's topics: by name, and then by partition.
+        // An observation has the order of the context's topics: by name, and then by partition.
         let mut observed = seen.partitions.iter();
         let mut by_topic = Vec::new();
-        for (topic, _) in &self.scope.topics {
+        for (topic, _) in &self.context.topics {
             let mut ends = Vec::new();
             for (here, source) in observed.by_ref().take(topic.partitions.len()) {
                 assert_eq!(here.topic, topic.name);
@@ -195,15 +202,15 @@ impl Switch {
     /// an error that clients do not retry, and the operator starts them as soon as the command
     /// returns.
     async fn await_brokers(&self) {
-        let link = self.scope.change.link.as_str();
+        let link = self.context.change.link.as_str();
         let Ok(LinkVersion { topics, .. }) =
-            LinkVersion::of(link, &self.scope.manager.node.image())
+            LinkVersion::of(link, &self.context.manager.node.image())
         else {
             return;
         };
         let request = CoordinateSwitch::Report(topics);
         let confirming = async {
-            while self.scope.call_active(&request).await.is_err() {
+            while self.context.call_active(&request).await.is_err() {
                 sleep(PROPAGATION_BACKOFF).await;
             }
         };

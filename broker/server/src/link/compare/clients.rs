@@ -10,8 +10,8 @@ use futures::future::join_all;
 use protocol::ids::{Offset, TopicPartition};
 use protocol::link::LinkAction;
 
+use crate::link::change::context::ChangeContext;
 use crate::link::change::groups::{CONCURRENT_MAX, active_groups, link_groups, transactions};
-use crate::link::change::scope::Scope;
 
 /// The advice for groups whose offsets at the source are beyond those here.
 pub(super) const FURTHER_AT_SOURCE: &str = "If consumers still use the source, move them, and set \
@@ -37,10 +37,10 @@ impl fmt::Display for OffsetPair {
     }
 }
 
-impl Scope {
+impl ChangeContext {
     /// Returns the ways in which the command would make a group lose its offsets.
-    pub(super) async fn of_groups(&self) -> Result<Vec<FailedPrecondition>, Error> {
-        if let Some(conflict) = self.of_group_types().await? {
+    pub(super) async fn compare_groups(&self) -> Result<Vec<FailedPrecondition>, Error> {
+        if let Some(conflict) = self.compare_group_types().await? {
             return Ok(vec![conflict]);
         }
         let found = match self.change.action {
@@ -60,10 +60,10 @@ impl Scope {
         Ok(found.into_iter().flatten().collect())
     }
 
-    /// Finds the offsets here that the handover would rewind.
+    /// Finds the offsets here that the offset transfer would rewind.
     async fn further_here(&self) -> Result<Option<FailedPrecondition>, Error> {
         let mut groups = link_groups(&self.here, &self.source).await?;
-        // The handover cannot change a group that has members here.
+        // The offset transfer cannot change a group that has members here.
         for running in active_groups(&self.here, &self.source, |_| true).await? {
             groups.remove(&running.group);
         }
@@ -75,7 +75,8 @@ impl Scope {
         Ok(FailedPrecondition::of(Check::Groups, "groups are further here", further, remedy))
     }
 
-    /// Finds the offsets that the handover cannot store, because their group has members here.
+    /// Finds the offsets that the offset transfer cannot store, because their group has members
+    /// here.
     pub(in crate::link) async fn blocked_by_members(
         &self,
     ) -> Result<Option<FailedPrecondition>, Error> {
@@ -133,7 +134,9 @@ impl Scope {
 
     /// Finds the transactional ids whose producer ids Kafka assigned before this cluster was
     /// adopted. Unlike other producers, they keep their id after a restart.
-    pub(super) async fn of_transactional_ids(&self) -> Result<Option<FailedPrecondition>, Error> {
+    pub(super) async fn check_transactional_ids(
+        &self,
+    ) -> Result<Option<FailedPrecondition>, Error> {
         if self.change.action != LinkAction::Switch {
             return Ok(None);
         }
@@ -159,8 +162,13 @@ async fn offsets(admin: &Admin, groups: &BTreeSet<String>) -> Result<Offsets, Er
     for groups in groups.chunks(CONCURRENT_MAX) {
         let fetching: Vec<_> = groups.iter().map(|group| admin.committed_offsets(group)).collect();
         for (group, fetched) in groups.iter().zip(join_all(fetching).await) {
-            let committed = fetched?.into_iter().filter_map(|(of, it)| Some((of, it?.offset)));
-            all.extend(committed.map(|(of, offset)| (((*group).clone(), of), offset)));
+            let committed = fetched?
+                .into_iter()
+                .filter_map(|(topic_partition, offset)| Some((topic_partition, offset?.offset)));
+            all.extend(
+                committed
+                    .map(|(topic_partition, offset)| (((*group).clone(), topic_partition), offset)),
+            );
         }
     }
     Ok(all)

@@ -16,13 +16,13 @@ use protocol::ids::{Offset, TopicPartition};
 use protocol::link::LinkAction;
 
 use crate::link::LinkManager;
+use crate::link::change::context::{ChangeContext, partitions_of};
 use crate::link::change::groups::CONCURRENT_MAX;
 use crate::link::change::observe::ends;
-use crate::link::change::scope::{Scope, partitions_of};
 use crate::link::sources::LinkSource;
 
 /// A partition that both clusters have, with its ends.
-struct Pair {
+struct PartitionEnds {
     partition: TopicPartition,
     here: Offset,
     source: Offset,
@@ -31,16 +31,16 @@ struct Pair {
 
 /// Returns the failed preconditions in the logs of a link that is about to change its state.
 pub(super) async fn compare(
-    scope: &Scope,
+    context: &ChangeContext,
     view: &ClusterView,
 ) -> Result<Vec<FailedPrecondition>, Error> {
-    if !scope.state.is_copy() {
-        return Ok(Vec::from_iter(late_records(&scope.manager, &scope.source, view).await?));
+    if !context.state.is_copy() {
+        return Ok(Vec::from_iter(late_records(&context.manager, &context.source, view).await?));
     }
-    let pairs = pairs(scope, view).await?;
-    let mut found = Vec::from_iter(Box::pin(diverged(scope, &pairs)).await?);
+    let pairs = pairs(context, view).await?;
+    let mut found = Vec::from_iter(Box::pin(diverged(context, &pairs)).await?);
     // A switch waits for these records instead.
-    if scope.change.action == LinkAction::Finish {
+    if context.change.action == LinkAction::Finish {
         let mut behind = Vec::new();
         for pair in pairs.iter().filter(|pair| pair.here < pair.source) {
             behind.push(describe_range(&pair.partition, pair.here, pair.source));
@@ -67,8 +67,8 @@ pub(in crate::link) async fn late_records(
     let there = Admin::new(source.cluster.clone());
     let mut late = Vec::new();
     for (partition, end) in ends(&there, &partitions, Isolation::ReadUncommitted).await? {
-        let place = usize::try_from(partition.partition.get()).unwrap_or(usize::MAX);
-        let at_switch = shared.get(&partition).and_then(|linked| linked.switch_offsets.get(place));
+        let index = usize::try_from(partition.partition.get()).unwrap_or(usize::MAX);
+        let at_switch = shared.get(&partition).and_then(|linked| linked.switch_offsets.get(index));
         if let Some(at_switch) = at_switch.filter(|at_switch| **at_switch < end) {
             late.push(describe_range(&partition, *at_switch, end));
         }
@@ -103,32 +103,40 @@ fn shared_partitions<'a>(
     shared
 }
 
-async fn pairs(scope: &Scope, view: &ClusterView) -> Result<Vec<Pair>, Error> {
-    let image = scope.manager.node.image();
-    let shared = shared_partitions(&scope.change.link, &image, view);
+async fn pairs(context: &ChangeContext, view: &ClusterView) -> Result<Vec<PartitionEnds>, Error> {
+    let image = context.manager.node.image();
+    let shared = shared_partitions(&context.change.link, &image, view);
     let partitions = Vec::from_iter(shared.keys().cloned());
     // The copy is read first, so that new records cannot make it appear longer than its source.
-    let ours = ends(&scope.here, &partitions, Isolation::ReadUncommitted).await?;
-    let theirs = ends(&scope.there, &partitions, Isolation::ReadUncommitted).await?;
+    let ours = ends(&context.here, &partitions, Isolation::ReadUncommitted).await?;
+    let theirs = ends(&context.there, &partitions, Isolation::ReadUncommitted).await?;
     let mut pairs = Vec::new();
     for (partition, linked) in shared {
         if let (Some(&here), Some(&source)) = (ours.get(&partition), theirs.get(&partition)) {
-            pairs.push(Pair { partition, here, source, is_stopped: linked.stopped.is_some() });
+            pairs.push(PartitionEnds {
+                partition,
+                here,
+                source,
+                is_stopped: linked.stopped.is_some(),
+            });
         }
     }
     Ok(pairs)
 }
 
 /// Finds the copies that have records which the source lacks.
-async fn diverged(scope: &Scope, pairs: &[Pair]) -> Result<Option<FailedPrecondition>, Error> {
-    let ours = scope.here.cluster();
-    let theirs = scope.there.cluster().with_dedicated_connections();
+async fn diverged(
+    context: &ChangeContext,
+    pairs: &[PartitionEnds],
+) -> Result<Option<FailedPrecondition>, Error> {
+    let ours = context.here.cluster();
+    let theirs = context.there.cluster().with_dedicated_connections();
     let mut diverged = Vec::new();
     for pairs in pairs.chunks(CONCURRENT_MAX) {
         let comparing = Vec::from_iter(pairs.iter().map(|pair| pair.has_diverged(ours, &theirs)));
         for (pair, has_diverged) in pairs.iter().zip(join_all(comparing).await) {
             if has_diverged? {
-                let Pair { partition, here, source, .. } = pair;
+                let PartitionEnds { partition, here, source, .. } = pair;
                 let ends = format!("it ends at {here} here, and at {source} at the source");
                 diverged.push(format!("{partition} ({ends})"));
             }
@@ -143,7 +151,7 @@ async fn diverged(scope: &Scope, pairs: &[Pair]) -> Result<Option<FailedPrecondi
     ))
 }
 
-impl Pair {
+impl PartitionEnds {
     /// Returns whether the copy has records that the source lacks.
     async fn has_diverged(&self, ours: &Cluster, theirs: &Cluster) -> Result<bool, Error> {
         if self.here > self.source {

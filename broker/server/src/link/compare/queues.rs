@@ -6,14 +6,14 @@ use client::admin::ListedGroup;
 use engine::link::{Check, FailedPrecondition};
 
 use super::clients::FURTHER_AT_SOURCE;
+use crate::link::change::context::ChangeContext;
 use crate::link::change::groups::{active_groups, listed_groups};
-use crate::link::change::scope::Scope;
 use crate::link::queues::{Pass, starts};
 
-impl Scope {
-    /// Returns the failed precondition that the ids are which only one cluster uses for a share
-    /// group. Such groups cannot be compared or copied.
-    pub(super) async fn of_group_types(&self) -> Result<Option<FailedPrecondition>, Error> {
+impl ChangeContext {
+    /// Finds the group ids that belong to a share group in only one of the
+    /// clusters. Such groups cannot be compared or copied.
+    pub(super) async fn compare_group_types(&self) -> Result<Option<FailedPrecondition>, Error> {
         let ours = listed_groups(&self.here, &self.source).await?;
         let theirs = listed_groups(&self.there, &self.source).await?;
         let differing = ours.values().filter(|ours| {
@@ -22,7 +22,7 @@ impl Scope {
         Ok(FailedPrecondition::of(
             Check::Groups,
             "groups are share groups in one cluster, but not in the other",
-            differing.map(|it| format!("\"{}\"", it.group)),
+            differing.map(|group| format!("\"{}\"", group.group)),
             "Exclude them from the link, or delete one of the two.",
         ))
     }
@@ -30,7 +30,7 @@ impl Scope {
     /// Finds the groups whose start offsets or settings this cluster rejects.
     pub(super) async fn refused_queues(&self) -> Result<Option<FailedPrecondition>, Error> {
         let refused = self.copy_queues(Pass::Check).await?;
-        Ok(FailedPrecondition::of(Check::Groups, "groups cannot be handed over", refused, ""))
+        Ok(FailedPrecondition::of(Check::Groups, "groups cannot be transferred", refused, ""))
     }
 
     /// Finds the share groups and streams groups that have members here.
@@ -39,7 +39,7 @@ impl Scope {
         let partitions = self.partitions();
         let mut names = Vec::new();
         for group in active_groups(&self.here, &self.source, is_wanted).await? {
-            // Even members that read other topics keep a share group from taking start offsets.
+            // Even members that read other topics keep a share group from accepting start offsets.
             let has_starts = !starts(&self.there, &group.group, &partitions).await?.is_empty();
             if has_starts || self.may_read_link(&group) {
                 names.push(format!("{} group \"{}\"", group.protocol_type, group.group));
@@ -64,8 +64,12 @@ impl Scope {
         for ListedGroup { group, .. } in listed.into_values().filter(ListedGroup::is_share) {
             let ours = starts(&self.here, &group, &partitions).await?;
             let mut theirs = starts(&self.there, &group, &partitions).await?;
-            theirs.retain(|of, start| *start > ours.get(of).copied().flatten());
-            further.extend(theirs.keys().map(|of| format!("\"{group}\" in {of}")));
+            theirs.retain(|topic_partition, start| {
+                *start > ours.get(topic_partition).copied().flatten()
+            });
+            further.extend(
+                theirs.keys().map(|topic_partition| format!("\"{group}\" in {topic_partition}")),
+            );
         }
         Ok(FailedPrecondition::of(
             Check::Groups,

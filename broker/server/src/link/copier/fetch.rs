@@ -17,7 +17,7 @@ use protocol::messages::{BrokerId, FetchRequest, FetchResponse};
 use protocol::{ApiKey, ErrorCode, Isolation};
 use tokio::time::{Instant, sleep};
 
-use super::{Copier, Work};
+use super::{Copier, PositionedPartition};
 use crate::logs::hosted::Key;
 
 /// The limit on the size of a response, unless the link sets its own.
@@ -25,7 +25,7 @@ const FETCH_BYTES_DEFAULT: i32 = 8 << 20;
 
 /// The memory for a fetch while clients use the whole budget. Copying must not stop, or the source
 /// could delete records first.
-const SHARE_BYTES_MIN: i64 = 64 << 10;
+const FETCH_BYTES_MIN: i64 = 64 << 10;
 
 /// The limit on the bytes of one partition in a response. Its lock is held while they are appended.
 const PARTITION_BYTES_MAX: i32 = 2 << 20;
@@ -39,7 +39,7 @@ const THROTTLE_WAIT_MAX: Duration = Duration::from_secs(1);
 impl Copier {
     /// Fetches once, and appends the records. `wait` is the time for which the source may hold the
     /// request.
-    pub(super) async fn fetch(&mut self, mut partitions: Vec<Work>, wait: Duration) {
+    pub(super) async fn fetch(&mut self, mut partitions: Vec<PositionedPartition>, wait: Duration) {
         let clock = self.manager.node.platform.clock;
         let rate = self.source.spec.bytes_per_second_max.map(|rate| rate as f64);
         let pause =
@@ -73,7 +73,7 @@ impl Copier {
 
     async fn send(
         &self,
-        partitions: &[Work],
+        partitions: &[PositionedPartition],
         wait: Duration,
     ) -> Result<FetchResponse, client::Error> {
         let connection = self.cluster.node(self.leader, ConnectionType::Fetch).await?;
@@ -100,13 +100,13 @@ impl Copier {
             .min(i32::try_from(limit).unwrap_or(i32::MAX))
     }
 
-    fn request(&self, partitions: &[Work], wait: Duration) -> FetchRequest {
+    fn request(&self, partitions: &[PositionedPartition], wait: Duration) -> FetchRequest {
         let bytes_max = self.bytes_max();
-        let partition = |(assigned, at): &Work| {
+        let partition = |(assigned, position): &PositionedPartition| {
             FetchPartition::default()
                 .with_partition(assigned.hosted.id.partition.get())
                 .with_current_leader_epoch(assigned.source_epoch.get())
-                .with_fetch_offset(at.end.get())
+                .with_fetch_offset(position.end.get())
                 .with_last_fetched_epoch(-1)
                 .with_log_start_offset(-1)
                 .with_partition_max_bytes(PARTITION_BYTES_MAX.min(bytes_max))
@@ -135,12 +135,14 @@ impl Copier {
     /// source's log.
     async fn handle_response(
         &mut self,
-        partitions: Vec<Work>,
+        partitions: Vec<PositionedPartition>,
         response: FetchResponse,
         sent_at: TimestampMs,
-    ) -> (usize, Vec<Work>) {
-        let mut pending: BTreeMap<Key, Work> =
-            partitions.into_iter().map(|work| (work.0.hosted.key(), work)).collect();
+    ) -> (usize, Vec<PositionedPartition>) {
+        let mut pending: BTreeMap<Key, PositionedPartition> = partitions
+            .into_iter()
+            .map(|positioned| (positioned.0.hosted.key(), positioned))
+            .collect();
         let mut bytes = 0;
         let mut out_of_range = Vec::new();
         let image = self.manager.node.image();
@@ -149,13 +151,13 @@ impl Copier {
             let id = image.topic(&topic.topic).map_or(TopicId(topic.topic_id), |known| known.id);
             for data in topic.partitions {
                 let key = (id, PartitionIndex(data.partition_index));
-                let Some(work) = pending.remove(&key) else { continue };
+                let Some(positioned) = pending.remove(&key) else { continue };
                 bytes += data.records.as_ref().map_or(0, |records| records.len());
-                let doing = || format!("fetch {} from the source", work.0.hosted.id);
+                let doing = || format!("fetch {} from the source", positioned.0.hosted.id);
                 match client::Error::check(data.error_code, None, doing) {
-                    Ok(()) => self.append(&work, data, sent_at).await,
+                    Ok(()) => self.append(&positioned, data, sent_at).await,
                     Err(error) if error.code() == Some(ErrorCode::OffsetOutOfRange) => {
-                        out_of_range.push(work)
+                        out_of_range.push(positioned)
                     }
                     Err(error) => self.fail_at_source(key, &error),
                 }
@@ -175,11 +177,16 @@ impl Copier {
         self.manager.node.platform.workers.run(convert).await.map_err(|error| error.to_string())?
     }
 
-    async fn append(&mut self, work: &Work, data: PartitionData, sent_at: TimestampMs) {
-        let (assigned, at) = work;
+    async fn append(
+        &mut self,
+        positioned: &PositionedPartition,
+        data: PartitionData,
+        sent_at: TimestampMs,
+    ) {
+        let (assigned, position) = positioned;
         let hosted = &assigned.hosted;
         let key = assigned.hosted.key();
-        let end = at.end;
+        let end = position.end;
         let records = match self.batches(data.records.unwrap_or_default(), end).await {
             Ok(records) => records,
             Err(why) => {
@@ -187,19 +194,19 @@ impl Copier {
                 return self.fail(key, problem);
             }
         };
-        if let Err(problem) = Box::pin(self.check_gaps(work, &records)).await {
+        if let Err(problem) = Box::pin(self.check_gaps(positioned, &records)).await {
             return self.fail(key, problem);
         }
         let records = SourceRecords { records, start: Offset(data.log_start_offset) };
         let producer = last_producer(&records.records);
         let Ok(mut partition) = hosted.lock() else { return };
         let start = partition.log().start_offset();
-        let appended =
-            hosted.write(|| partition.append_from_source(*at, records, self.manager.node.date()));
+        let appended = hosted
+            .write(|| partition.append_from_source(*position, records, self.manager.node.date()));
         let has_new_start = partition.log().start_offset() > start;
         self.manager.partitions.propose_update(hosted, &partition);
         let wants_sync = partition.log().config().wants_flushes();
-        let is_complete = at.last_epoch == LeaderEpoch::NONE
+        let is_complete = position.last_epoch == LeaderEpoch::NONE
             || partition.offsets().end.get() >= data.high_watermark;
         drop(partition);
         let mut all_progress = self.source.progress.lock();
@@ -249,7 +256,7 @@ fn last_producer(records: &Bytes) -> Option<ProducerId> {
 /// Returns the memory for one fetch. Clients have priority: the copiers of all links share half of
 /// the budget that clients leave unused.
 fn memory_share(free: i64, copiers: i64) -> i64 {
-    (free / 2 / copiers.max(1)).max(SHARE_BYTES_MIN)
+    (free / 2 / copiers.max(1)).max(FETCH_BYTES_MIN)
 }
 
 #[cfg(test)]
@@ -259,6 +266,6 @@ mod tests {
     #[test]
     fn fetches_shrink_while_clients_use_the_memory_budget() {
         let share = |free: i64| memory_share(free << 20, 4);
-        assert_eq!([128, 8, 0].map(share), [16 << 20, 1 << 20, SHARE_BYTES_MIN]);
+        assert_eq!([128, 8, 0].map(share), [16 << 20, 1 << 20, FETCH_BYTES_MIN]);
     }
 }

@@ -54,12 +54,12 @@ pub(super) struct Assigned {
     pub(super) source_epoch: LeaderEpoch,
 }
 
-/// A partition and its position at the start of a round.
-type Work = (Assigned, CopyPosition);
+/// A partition and its position at the start of an iteration of the copier.
+type PositionedPartition = (Assigned, CopyPosition);
 
 /// The copier's soft state for one partition.
 #[derive(Clone, Copy, Debug, Default)]
-struct State {
+struct PartitionState {
     /// The leader epochs, here and at the source, for which the logs are known to agree.
     aligned: Option<(LeaderEpoch, LeaderEpoch)>,
     /// An epoch in a batch of the source, which the leader epoch here must exceed.
@@ -67,12 +67,12 @@ struct State {
     paused_until: Option<Instant>,
 }
 
-/// The partitions of a round, by their next step.
+/// The partitions of an iteration, by their next step.
 #[derive(Default)]
 struct FetchPlan {
     to_raise: Vec<(Key, LeaderEpoch)>,
-    to_align: Vec<Work>,
-    to_fetch: Vec<Work>,
+    to_align: Vec<PositionedPartition>,
+    to_fetch: Vec<PositionedPartition>,
 }
 
 /// The task that copies partitions from one broker of a link's source.
@@ -84,7 +84,7 @@ pub(super) struct Copier {
     leader: NodeId,
     /// Tells the router to refresh the source's metadata.
     is_stale: Arc<AtomicBool>,
-    states: BTreeMap<Key, State>,
+    states: BTreeMap<Key, PartitionState>,
     /// The number of times that a partition has received records. The order of a fetch rotates by
     /// it, so that none starves.
     served: usize,
@@ -115,7 +115,7 @@ impl Copier {
         while assignment.has_changed().is_ok() {
             let partitions = Arc::clone(&assignment.borrow());
             let FetchPlan { to_raise, to_align, to_fetch } = self.plan(&partitions);
-            let is_settled = to_raise.is_empty() && to_align.is_empty();
+            let are_all_aligned = to_raise.is_empty() && to_align.is_empty();
             if !to_raise.is_empty() {
                 self.raise(to_raise).await;
             }
@@ -125,8 +125,10 @@ impl Copier {
             if to_fetch.is_empty() {
                 sleep(SHORT_WAIT).await;
             } else {
-                Box::pin(self.fetch(to_fetch, if is_settled { FETCH_WAIT } else { SHORT_WAIT }))
-                    .await;
+                Box::pin(
+                    self.fetch(to_fetch, if are_all_aligned { FETCH_WAIT } else { SHORT_WAIT }),
+                )
+                .await;
             }
         }
     }
@@ -136,7 +138,7 @@ impl Copier {
     fn plan(&mut self, partitions: &[Assigned]) -> FetchPlan {
         let known = std::mem::take(&mut self.states);
         let now = Instant::now();
-        let mut round = FetchPlan::default();
+        let mut plan = FetchPlan::default();
         for assigned in partitions {
             let hosted = &assigned.hosted;
             let key = assigned.hosted.key();
@@ -149,19 +151,24 @@ impl Copier {
                 self.fail(key, "the log dir here is full or has failed".into());
                 continue;
             }
-            let at = self.manager.partitions.observe(hosted).and_then(|held| held.copy_position());
-            let Some(at) = at else { continue };
-            let others = state.seen_epoch.max(at.is_truncated.then_some(at.leader_epoch));
+            let position = self
+                .manager
+                .partitions
+                .observe(hosted)
+                .and_then(|partition| partition.copy_position());
+            let Some(position) = position else { continue };
+            let others =
+                state.seen_epoch.max(position.is_truncated.then_some(position.leader_epoch));
             let above = assigned.source_epoch.max(others.unwrap_or(LeaderEpoch::NONE));
-            if at.leader_epoch <= above {
-                round.to_raise.push((key, above));
-            } else if state.aligned == Some((at.leader_epoch, assigned.source_epoch)) {
-                round.to_fetch.push((assigned.clone(), at));
+            if position.leader_epoch <= above {
+                plan.to_raise.push((key, above));
+            } else if state.aligned == Some((position.leader_epoch, assigned.source_epoch)) {
+                plan.to_fetch.push((assigned.clone(), position));
             } else {
-                round.to_align.push((assigned.clone(), at));
+                plan.to_align.push((assigned.clone(), position));
             }
         }
-        round
+        plan
     }
 
     async fn raise(&mut self, partitions: Vec<(Key, LeaderEpoch)>) {
@@ -176,14 +183,14 @@ impl Copier {
 
     /// Stops the topic, unless the copy has moved on. A response of the source says nothing about a
     /// later position.
-    async fn stop_if_unchanged(&self, (assigned, at): &Work, reason: &str) {
+    async fn stop_if_unchanged(&self, (assigned, position): &PositionedPartition, reason: &str) {
         let hosted = &assigned.hosted;
-        if hosted.lock().is_ok_and(|partition| partition.copy_position() == Some(*at)) {
+        if hosted.lock().is_ok_and(|partition| partition.copy_position() == Some(*position)) {
             stop_topic(&self.manager, &self.source, hosted.topic_id, reason).await;
         }
     }
 
-    fn state(&mut self, key: Key) -> &mut State {
+    fn state(&mut self, key: Key) -> &mut PartitionState {
         self.states.entry(key).or_default()
     }
 

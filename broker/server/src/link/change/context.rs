@@ -1,4 +1,4 @@
-//! The scope of a change: the link that it applies to, and the clients for both clusters.
+//! The context of a change: the link that it applies to, and the clients for both clusters.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -22,7 +22,7 @@ use crate::link::sources::LinkSource;
 const OPERATION_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// A change in progress.
-pub(in crate::link) struct Scope {
+pub(in crate::link) struct ChangeContext {
     pub(in crate::link) manager: Arc<LinkManager>,
     pub(in crate::link) change: LinkChange,
     /// The state of the link when the change began.
@@ -36,7 +36,7 @@ pub(in crate::link) struct Scope {
     pub(super) topics: Vec<(Arc<Topic>, LinkedTopic)>,
 }
 
-impl Scope {
+impl ChangeContext {
     /// Fails if the link does not exist, or if its settings cannot be used.
     pub(super) fn new(manager: &Arc<LinkManager>, change: LinkChange) -> Result<Self, ApiError> {
         let source = manager.source(&change.link)?;
@@ -72,7 +72,8 @@ impl Scope {
         &self,
         request: &CoordinateSwitch,
     ) -> Result<Vec<(NodeId, Vec<Progress>)>, String> {
-        let brokers = Vec::from_iter(self.manager.node.image().brokers().active().map(|it| it.id));
+        let brokers =
+            Vec::from_iter(self.manager.node.image().brokers().active().map(|broker| broker.id));
         let asking: Vec<_> =
             brokers.iter().map(|id| peer::call(&self.manager, *id, request)).collect();
         let replies = join_all(asking).await;
@@ -108,8 +109,9 @@ pub(in crate::link) fn own_client(manager: &LinkManager) -> Admin {
     let image = manager.node.image();
     let clock = manager.node.platform.clock;
     let listener = config.cluster.inter_broker.as_str();
-    let endpoints = image.brokers().active().filter_map(|it| it.endpoint(listener));
-    let addresses = endpoints.map(|it| Address::new(&*it.host, it.port)).collect();
+    let endpoints = image.brokers().active().filter_map(|broker| broker.endpoint(listener));
+    let addresses =
+        endpoints.map(|endpoint| Address::new(&*endpoint.host, endpoint.port)).collect();
     let mut options = ClusterOptions::new(addresses);
     options.platform = client::Platform {
         connector: Arc::clone(&manager.node.platform.connector),

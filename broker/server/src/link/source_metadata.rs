@@ -1,5 +1,5 @@
-//! A survey: the topics, settings, ACLs and quotas of a source at one moment. The link copies from
-//! it, and compares this cluster with it.
+//! The topics, settings, ACLs and quotas of a source at one moment. The link copies them, and
+//! compares this cluster with them.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -32,16 +32,16 @@ pub(super) struct SourceMetadata {
 
 impl SourceMetadata {
     /// Reads the source. The error says why that has failed.
-    pub(super) async fn take(manager: &LinkManager, source: &LinkSource) -> Result<Self, String> {
+    pub(super) async fn read(manager: &LinkManager, source: &LinkSource) -> Result<Self, String> {
         let view = source.cluster.refresh(TopicSelection::All).await;
         let view = view.map_err(|error| format!("cannot read the source's metadata: {error}"))?;
         // A link that is being created has no source yet to compare with.
         if manager.node.image().links().get(&source.spec.name).is_some() {
             manager.check_source(source, &view)?;
         }
-        let read = Box::pin(topics::read(manager, source, &view)).await;
+        let result = Box::pin(topics::read(manager, source, &view)).await;
         let (topics, unreadable) =
-            read.map_err(|error| format!("cannot read the source's topics: {error}"))?;
+            result.map_err(|error| format!("cannot read the source's topics: {error}"))?;
         let security = Box::pin(security::read(manager, source, &view)).await;
         let security =
             security.map_err(|error| format!("cannot read the source's ACLs: {error}"))?;
@@ -67,9 +67,9 @@ impl SourceMetadata {
             grants.iter().map(ToString::to_string),
             "Delete these ACLs, create them at the source too, or set link.allow.wider.access=true on all brokers.",
         );
-        let found = [unenforced, grants].into_iter().chain(self.of_topics(link, &image));
+        let found = [unenforced, grants].into_iter().chain(self.topic_differences(link, &image));
         found
-            .chain(self.of_settings(link, &image))
+            .chain(self.setting_differences(link, &image))
             .chain([stopped(link, &image), self.stale_fence(link, &image)])
             .flatten()
             .collect()
@@ -87,7 +87,7 @@ impl SourceMetadata {
         FailedPrecondition::of(Check::Switched, problem, fenced, fence::REMOVAL)
     }
 
-    fn of_topics(&self, link: &str, image: &Image) -> [Option<FailedPrecondition>; 4] {
+    fn topic_differences(&self, link: &str, image: &Image) -> [Option<FailedPrecondition>; 4] {
         let mut ours: BTreeMap<_, _> = linked_topics(link, image)
             .map(|(topic, linked)| (&topic.name, (topic, linked)))
             .collect();
@@ -141,7 +141,7 @@ impl SourceMetadata {
         ]
     }
 
-    fn of_settings(&self, link: &str, image: &Image) -> [Option<FailedPrecondition>; 2] {
+    fn setting_differences(&self, link: &str, image: &Image) -> [Option<FailedPrecondition>; 2] {
         let is_running = |topic: &&SourceTopic| {
             let linked = image.topic(&topic.name).and_then(|here| image.links().topic(here.id));
             linked.is_some_and(|linked| *linked.link == *link && linked.stopped.is_none())
@@ -155,14 +155,14 @@ impl SourceMetadata {
             FailedPrecondition::of(
                 Check::Settings,
                 "ACLs or quotas differ",
-                items.map(|it| it.to_string()),
+                items.map(|item| item.to_string()),
                 remedy,
             ),
         ]
     }
 }
 
-/// Returns the failed precondition that the stopped topics of a link are, if it has any.
+/// Returns a failed precondition that lists the stopped topics of a link, if it has any.
 pub(super) fn stopped(link: &str, image: &Image) -> Option<FailedPrecondition> {
     let topics = linked_topics(link, image).filter_map(|(topic, linked)| {
         Some(format!("{} ({})", topic.name, linked.stopped.as_ref()?))

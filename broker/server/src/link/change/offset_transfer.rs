@@ -1,4 +1,4 @@
-//! The handover: copies the final offsets of the link's groups during a switch.
+//! The offset transfer: copies the final offsets of the link's groups during a switch.
 
 use std::collections::BTreeMap;
 
@@ -9,23 +9,23 @@ use protocol::ids::{Offset, TopicPartition};
 use protocol::link::CoordinateSwitch;
 use protocol::{ErrorCode, Isolation};
 
+use super::context::ChangeContext;
 use super::groups::{CONCURRENT_MAX, link_groups};
 use super::observe::ends;
-use super::scope::Scope;
 use crate::link::queues::{Pass, QueueCopier};
 
-impl Scope {
-    /// Hands over the committed offsets, and the start offsets and settings of share groups.
-    pub(super) async fn hand_over(&self) -> Result<(), String> {
-        // A periodic round that began before the clients stopped could overwrite the final offsets
+impl ChangeContext {
+    /// Transfers the committed offsets, and the start offsets and settings of share groups.
+    pub(super) async fn transfer_offsets(&self) -> Result<(), String> {
+        // A periodic sync that began before the clients stopped could overwrite the final offsets
         // with older ones.
         self.call_active(&CoordinateSwitch::AwaitOffsets(self.change.link.clone())).await?;
         let copied = Box::pin(self.copy_offsets()).await;
-        copied.map_err(|error| format!("cannot hand over the group offsets: {error}"))?;
+        copied.map_err(|error| format!("cannot transfer the group offsets: {error}"))?;
         let failures = Box::pin(self.copy_queues(Pass::Final)).await;
-        let failures = failures.map_err(|error| format!("cannot hand over the groups: {error}"))?;
+        let failures = failures.map_err(|error| format!("cannot transfer the groups: {error}"))?;
         match failures.first() {
-            Some(failure) => Err(format!("cannot hand over group {failure}")),
+            Some(failure) => Err(format!("cannot transfer group {failure}")),
             None => Ok(()),
         }
     }
@@ -78,8 +78,9 @@ impl Scope {
         if offsets.is_empty() {
             return Ok(());
         }
-        let held = self.here.committed_offsets(group).await?;
-        offsets.retain(|partition, new| held.get(partition).and_then(Option::as_ref) != Some(new));
+        let existing = self.here.committed_offsets(group).await?;
+        offsets
+            .retain(|partition, new| existing.get(partition).and_then(Option::as_ref) != Some(new));
         if offsets.is_empty() {
             return Ok(());
         }
