@@ -5,9 +5,9 @@ use std::sync::Arc;
 
 use tokio::runtime::{Handle, RuntimeFlavor};
 
-/// One of the few places in which connections are served.
+/// A slot of the [`FairScheduler`](super::FairScheduler), held by a connection.
 pub(crate) trait Slot {
-    /// Passes the place on to another connection.
+    /// Frees the slot, and grants it to a waiting connection.
     fn release(&self);
 }
 
@@ -17,17 +17,19 @@ thread_local! {
 }
 
 /// Serves a connection in its slot.
-pub(crate) fn in_slot<T>(slot: Arc<dyn Slot>, turn: impl FnOnce() -> T) -> T {
+pub(crate) fn in_slot<T>(slot: Arc<dyn Slot>, poll: impl FnOnce() -> T) -> T {
     SLOT.set(Some(slot));
-    let done = turn();
+    let result = poll();
     SLOT.set(None);
-    done
+    result
 }
 
 /// Runs `work` on the current thread, after the thread's slot and its other tasks have moved to
 /// other threads.
 pub(crate) fn block_in_place<T>(work: impl FnOnce() -> T) -> T {
-    if !Handle::try_current().is_ok_and(|it| it.runtime_flavor() == RuntimeFlavor::MultiThread) {
+    // tokio's function panics on a runtime with one thread, such as that of a simulation.
+    let flavor = Handle::try_current().map(|runtime| runtime.runtime_flavor());
+    if !matches!(flavor, Ok(RuntimeFlavor::MultiThread)) {
         return work();
     }
     if let Some(slot) = SLOT.take() {

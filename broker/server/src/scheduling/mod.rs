@@ -7,7 +7,6 @@ mod fair_scheduler;
 pub(crate) mod limit_refusals;
 mod memory_pools;
 pub(crate) mod round_robin;
-mod slots;
 mod stored_state;
 mod tenant;
 mod tenant_limiter;
