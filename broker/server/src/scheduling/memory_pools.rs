@@ -13,7 +13,7 @@
 
 mod overcommit;
 mod oversize;
-mod shortage;
+mod warnings;
 
 use std::collections::BTreeMap;
 use std::sync::atomic::Ordering::{Relaxed, SeqCst};
@@ -27,9 +27,9 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::Instant;
 
 pub(crate) use self::overcommit::{OVERCOMMIT_TIME_SLICE, OvercommitLimit};
-use self::oversize::{BROKER_UNITS, TENANT_UNITS, Units};
+use self::oversize::{BROKER_UNITS, TENANT_UNITS, WeightedSemaphore};
 pub(crate) use self::oversize::{OversizePermit, PermitSlot};
-use self::shortage::Warnings;
+use self::warnings::Warnings;
 use super::Tenant;
 use super::limit_refusals::LimitRefusals;
 use crate::telemetry::choices::MemoryCategory;
@@ -45,7 +45,7 @@ const WAITERS_EXAMINED: usize = 256;
 
 /// A waiter for the overcommit lets one later waiter pass for each time that it needs this many
 /// bytes.
-const BYTES_PER_PLACE: usize = 1 << 20;
+const BYTES_PER_POSITION: usize = 1 << 20;
 
 /// The largest budget with which no calculation overflows.
 const BUDGET_MAX: usize = usize::MAX / 8;
@@ -58,15 +58,15 @@ pub struct MemoryPools {
     /// takes no headroom from the others.
     used: AtomicUsize,
     /// The same sum without requests and responses.
-    kept: AtomicUsize,
+    retained: AtomicUsize,
     /// The sum of the stored state, which is in neither of those.
     stored: AtomicUsize,
     /// The sum of the responses, with any excess.
     responses: AtomicUsize,
-    oversize: Units,
+    oversize: WeightedSemaphore,
     refusals: Arc<LimitRefusals>,
-    open: SharedMutex<BTreeMap<Tenant, Weak<PoolState>>>,
-    queue: SharedMutex<Queue>,
+    pools: SharedMutex<BTreeMap<Tenant, Weak<PoolState>>>,
+    queue: SharedMutex<WaitQueue>,
     /// False if the queue is empty, which spares its lock.
     has_waiters: AtomicBool,
     warnings: Warnings,
@@ -85,14 +85,14 @@ struct PoolState {
     /// The total without stored state.
     total: Subtotal,
     /// The same without requests and responses.
-    kept: Subtotal,
+    retained: Subtotal,
     by_category: [AtomicUsize; MemoryCategory::ALL.len()],
     /// The number in the queue at which its last overcommit ended. None of its reservations has an
     /// earlier place.
-    repaid_at: AtomicU64,
+    overcommit_ended_at: AtomicU64,
     queries: Arc<Semaphore>,
     dead_letter_permit: Arc<Semaphore>,
-    oversize: Units,
+    oversize: WeightedSemaphore,
 }
 
 /// The bytes of one memory pool in a sum over all memory pools.
@@ -124,7 +124,7 @@ pub struct Reservation {
 
 /// The reservations that wait for headroom.
 #[derive(Debug, Default)]
-struct Queue {
+struct WaitQueue {
     last_ticket: u64,
     waiters: BTreeMap<u64, Waiter>,
     /// The ticket of the one reservation that may exceed the limit of its memory pool.
@@ -146,12 +146,12 @@ impl MemoryPools {
         Arc::new(Self {
             budget: AtomicUsize::new(budget.min(BUDGET_MAX)),
             used: AtomicUsize::new(0),
-            kept: AtomicUsize::new(0),
+            retained: AtomicUsize::new(0),
             stored: AtomicUsize::new(0),
             responses: AtomicUsize::new(0),
-            oversize: Units::new(BROKER_UNITS),
+            oversize: WeightedSemaphore::new(BROKER_UNITS),
             refusals: LimitRefusals::new(Arc::clone(&metrics)),
-            open: SharedMutex::default(),
+            pools: SharedMutex::default(),
             queue: SharedMutex::default(),
             has_waiters: AtomicBool::new(false),
             warnings: Warnings::default(),
@@ -167,7 +167,7 @@ impl MemoryPools {
     /// Changes the budget. A lower one frees nothing, but tenants get no more until they fit.
     pub(crate) fn set_budget(&self, budget: usize) {
         self.budget.store(budget.min(BUDGET_MAX), Relaxed);
-        self.wake();
+        self.wake_waiters();
     }
 
     /// Returns the recent refusals of the tenants that share this budget.
@@ -183,42 +183,42 @@ impl MemoryPools {
     /// Returns the memory pool of a tenant. This takes a lock of the whole broker, so a connection
     /// keeps the result.
     pub fn of(self: &Arc<Self>, tenant: &Tenant) -> MemoryPool {
-        let mut open = self.open.lock();
-        if let Some(balance) = open.get(tenant).and_then(Weak::upgrade) {
-            return MemoryPool(balance);
+        let mut pools = self.pools.lock();
+        if let Some(state) = pools.get(tenant).and_then(Weak::upgrade) {
+            return MemoryPool(state);
         }
-        let balance = Arc::new(PoolState {
+        let state = Arc::new(PoolState {
             memory_pools: Arc::clone(self),
             tenant: tenant.clone(),
             total: Subtotal::default(),
-            kept: Subtotal::default(),
+            retained: Subtotal::default(),
             by_category: Default::default(),
-            repaid_at: AtomicU64::new(0),
+            overcommit_ended_at: AtomicU64::new(0),
             queries: Arc::new(Semaphore::new(QUERIES_MAX)),
             dead_letter_permit: Arc::new(Semaphore::new(1)),
-            oversize: Units::new(TENANT_UNITS),
+            oversize: WeightedSemaphore::new(TENANT_UNITS),
         });
-        open.insert(tenant.clone(), Arc::downgrade(&balance));
-        MemoryPool(balance)
+        pools.insert(tenant.clone(), Arc::downgrade(&state));
+        MemoryPool(state)
     }
 
     /// Returns the open memory pools.
     pub fn list(&self) -> Vec<MemoryPool> {
-        self.open.lock().values().filter_map(Weak::upgrade).map(MemoryPool).collect()
+        self.pools.lock().values().filter_map(Weak::upgrade).map(MemoryPool).collect()
     }
 
     /// Returns the part of the budget that no tenant holds.
     pub(crate) fn free(&self) -> usize {
-        self.left_by(&self.used)
+        self.free_after(&self.used)
     }
 
-    fn left_by(&self, sum: &AtomicUsize) -> usize {
+    fn free_after(&self, sum: &AtomicUsize) -> usize {
         // Concurrent changes can reach the sum out of order, so it may be negative for a moment.
         self.budget().saturating_sub(sum.load(SeqCst).cast_signed().max(0).cast_unsigned())
     }
 
     /// Wakes the oldest waiters that fit together. One that does not fit holds up no other.
-    fn wake(&self) {
+    fn wake_waiters(&self) {
         if self.has_waiters.load(SeqCst) {
             let mut queue = self.queue.lock();
             queue.grant_overcommit();
@@ -234,7 +234,7 @@ impl MemoryPools {
     }
 }
 
-impl Queue {
+impl WaitQueue {
     fn has_other_tenant(&self, memory_pool: &MemoryPool) -> bool {
         self.waiters.values().any(|waiter| waiter.memory_pool.tenant() != memory_pool.tenant())
     }
@@ -243,13 +243,13 @@ impl Queue {
     /// tenant goes to the back with all its reservations when its overcommit ends, so tenants take
     /// turns. Deciding here keeps a newcomer from taking it first.
     fn grant_overcommit(&mut self) {
-        let place = |ticket: u64, waiter: &Waiter| {
-            let passing = (waiter.more / BYTES_PER_PLACE) as u64;
-            ticket.max(waiter.memory_pool.0.repaid_at.load(Relaxed)) + passing
+        let position = |ticket: u64, waiter: &Waiter| {
+            let passing = (waiter.more / BYTES_PER_POSITION) as u64;
+            ticket.max(waiter.memory_pool.0.overcommit_ended_at.load(Relaxed)) + passing
         };
         if self.overcommit.is_none()
             && let Some((ticket, waiter)) =
-                self.waiters.iter().min_by_key(|(ticket, waiter)| place(**ticket, waiter))
+                self.waiters.iter().min_by_key(|(ticket, waiter)| position(**ticket, waiter))
         {
             self.overcommit = Some(*ticket);
             waiter.waker.wake_by_ref();
@@ -312,17 +312,18 @@ impl MemoryPool {
     /// half of its headroom, so that its requests can still pass. No tenant's requests and
     /// responses count, so a burst does not cause a session to be refused.
     pub fn can_retain(&self, more: usize) -> bool {
-        let (kept, free) = self.kept_and_free(more);
-        kept <= free / 2
+        let (retained, free) = self.retained_and_free(more);
+        retained <= free / 2
     }
 
     /// Returns the bytes of the tenant's lasting state and those left in the budget, after adding
     /// `more` to that state.
-    fn kept_and_free(&self, more: usize) -> (usize, usize) {
+    fn retained_and_free(&self, more: usize) -> (usize, usize) {
         let lasting = MemoryCategory::ALL.iter().filter(|category| category.is_lasting());
-        let kept = lasting.map(|category| self.held(*category)).fold(more, usize::saturating_add);
+        let retained =
+            lasting.map(|category| self.held(*category)).fold(more, usize::saturating_add);
         let memory_pools = &self.0.memory_pools;
-        (kept, memory_pools.left_by(&memory_pools.kept).saturating_sub(more))
+        (retained, memory_pools.free_after(&memory_pools.retained).saturating_sub(more))
     }
 
     /// Like [`Self::can_retain`], but a quarter of the holding's size must remain. State that can
@@ -339,8 +340,8 @@ impl MemoryPool {
 
     /// Waits until no other share-partition of the tenant prepares dead letters.
     pub(crate) async fn dead_letter_permit(&self) -> OwnedSemaphorePermit {
-        let turn = Arc::clone(&self.0.dead_letter_permit).acquire_owned().await;
-        turn.expect("the semaphore is never closed")
+        let permit = Arc::clone(&self.0.dead_letter_permit).acquire_owned().await;
+        permit.expect("the semaphore is never closed")
     }
 
     pub(crate) fn metrics(&self) -> &Metrics {
@@ -358,28 +359,28 @@ impl MemoryPool {
     }
 
     pub(super) fn change(&self, category: MemoryCategory, from: usize, to: usize) {
-        let PoolState { memory_pools, total, kept, by_category, .. } = &*self.0;
-        let by = to.wrapping_sub(from);
-        by_category[category.index()].fetch_add(by, Relaxed);
-        memory_pools.metrics.totals.memory_pool_bytes.of(category).add(by as i64);
+        let PoolState { memory_pools, total, retained, by_category, .. } = &*self.0;
+        let delta = to.wrapping_sub(from);
+        by_category[category.index()].fetch_add(delta, Relaxed);
+        memory_pools.metrics.totals.memory_pool_bytes.of(category).add(delta as i64);
         if category.is_stored() {
-            memory_pools.stored.fetch_add(by, Relaxed);
+            memory_pools.stored.fetch_add(delta, Relaxed);
             return;
         }
         let counted_max = memory_pools.budget() / 2;
-        total.add(by, counted_max, &memory_pools.used);
+        total.add(delta, counted_max, &memory_pools.used);
         match category {
             MemoryCategory::Requests => {}
-            MemoryCategory::Responses => _ = memory_pools.responses.fetch_add(by, Relaxed),
-            _ => kept.add(by, counted_max, &memory_pools.kept),
+            MemoryCategory::Responses => _ = memory_pools.responses.fetch_add(delta, Relaxed),
+            _ => retained.add(delta, counted_max, &memory_pools.retained),
         }
     }
 }
 
 impl Subtotal {
     /// Adds a wrapping difference, and updates `sum`, in which it counts for at most `counted_max`.
-    fn add(&self, by: usize, counted_max: usize, sum: &AtomicUsize) {
-        let mut bytes = self.bytes.fetch_add(by, SeqCst).wrapping_add(by);
+    fn add(&self, delta: usize, counted_max: usize, sum: &AtomicUsize) {
+        let mut bytes = self.bytes.fetch_add(delta, SeqCst).wrapping_add(delta);
         loop {
             let counted = bytes.min(counted_max);
             let before = self.counted.swap(counted, SeqCst);
@@ -396,10 +397,10 @@ impl Subtotal {
 
 impl Drop for PoolState {
     fn drop(&mut self) {
-        let mut open = self.memory_pools.open.lock();
+        let mut pools = self.memory_pools.pools.lock();
         // The tenant may have a new memory pool already.
-        if open.get(&self.tenant).is_some_and(|balance| balance.strong_count() == 0) {
-            open.remove(&self.tenant);
+        if pools.get(&self.tenant).is_some_and(|state| state.strong_count() == 0) {
+            pools.remove(&self.tenant);
         }
     }
 }
@@ -446,14 +447,14 @@ impl Reservation {
         }
         // A partial repayment must not free the overcommit, or the remainders would add up without
         // a limit.
-        let is_repaid = self
+        let ends_overcommit = self
             .overcommitted_from
             .is_some_and(|from| bytes <= from || self.memory_pool.has_headroom(0));
-        if is_repaid {
+        if ends_overcommit {
             self.leave_queue();
         }
-        if is_repaid || bytes < before {
-            self.memory_pool.0.memory_pools.wake();
+        if ends_overcommit || bytes < before {
+            self.memory_pool.0.memory_pools.wake_waiters();
         }
     }
 
@@ -477,7 +478,7 @@ impl Reservation {
         if !self.is_overcommitted() {
             if more == 0 || self.memory_pool.has_headroom(more) {
                 if self.leave_queue() {
-                    self.memory_pool.0.memory_pools.wake();
+                    self.memory_pool.0.memory_pools.wake_waiters();
                 }
             } else if self.must_wait(more, cx) {
                 return Poll::Pending;
@@ -527,7 +528,7 @@ impl Reservation {
         queue.waiters.remove(&ticket);
         if queue.overcommit.take_if(|overcommit| *overcommit == ticket).is_some() {
             queue.last_ticket += 1;
-            self.memory_pool.0.repaid_at.store(queue.last_ticket, Relaxed);
+            self.memory_pool.0.overcommit_ended_at.store(queue.last_ticket, Relaxed);
         }
         memory_pools.has_waiters.store(!queue.waiters.is_empty(), SeqCst);
         true
@@ -539,7 +540,7 @@ impl Drop for Reservation {
         if self.bytes > 0 || self.ticket.is_some() {
             self.memory_pool.change(self.category, self.bytes, 0);
             self.leave_queue();
-            self.memory_pool.0.memory_pools.wake();
+            self.memory_pool.0.memory_pools.wake_waiters();
         }
     }
 }

@@ -16,7 +16,7 @@ pub(crate) enum QueuePosition {
 
 #[derive(Debug)]
 pub(crate) struct RoundRobinQueue<T> {
-    first: VecDeque<T>,
+    priority: VecDeque<T>,
     /// The tenants that have items, in the order of their next turns.
     order: VecDeque<QuotaEntity>,
     items: BTreeMap<QuotaEntity, VecDeque<T>>,
@@ -24,13 +24,13 @@ pub(crate) struct RoundRobinQueue<T> {
 
 impl<T> Default for RoundRobinQueue<T> {
     fn default() -> Self {
-        Self { first: VecDeque::new(), order: VecDeque::new(), items: BTreeMap::new() }
+        Self { priority: VecDeque::new(), order: VecDeque::new(), items: BTreeMap::new() }
     }
 }
 
 impl<T> RoundRobinQueue<T> {
-    pub(crate) fn push(&mut self, turn: QueuePosition, item: T) {
-        let QueuePosition::Tenant(tenant) = turn else { return self.first.push_back(item) };
+    pub(crate) fn push(&mut self, position: QueuePosition, item: T) {
+        let QueuePosition::Tenant(tenant) = position else { return self.priority.push_back(item) };
         let items = self.items.entry(tenant).or_insert_with_key(|tenant| {
             self.order.push_back(tenant.clone());
             VecDeque::new()
@@ -39,7 +39,7 @@ impl<T> RoundRobinQueue<T> {
     }
 
     pub(crate) fn pop(&mut self) -> Option<T> {
-        self.first.pop_front().or_else(|| {
+        self.priority.pop_front().or_else(|| {
             let tenant = self.order.pop_front()?;
             let items = self.items.get_mut(&tenant)?;
             let item = items.pop_front();
@@ -61,14 +61,14 @@ mod tests {
 
     #[test]
     fn a_quiet_tenant_waits_for_one_item_of_a_busy_one() {
-        let mut turns = RoundRobinQueue::default();
+        let mut queue = RoundRobinQueue::default();
         let of =
             |name: &str| QueuePosition::Tenant(QuotaEntity::Topic(EntityName::Name(name.into())));
         for item in 1..=3 {
-            turns.push(of("busy"), item);
+            queue.push(of("busy"), item);
         }
-        turns.push(of("quiet"), 10);
-        turns.push(QueuePosition::Priority, 0);
-        assert_eq!(Vec::from_iter(std::iter::from_fn(|| turns.pop())), [0, 1, 10, 2, 3]);
+        queue.push(of("quiet"), 10);
+        queue.push(QueuePosition::Priority, 0);
+        assert_eq!(Vec::from_iter(std::iter::from_fn(|| queue.pop())), [0, 1, 10, 2, 3]);
     }
 }

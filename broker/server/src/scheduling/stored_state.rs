@@ -26,7 +26,7 @@ const MARGIN_DIVISOR: usize = 32;
 /// The fraction of the budget up to which a tenant is small.
 const SMALL_TENANT_DIVISOR: usize = 100;
 /// The fraction of the budget that small tenants may use beyond it.
-const RESERVE_DIVISOR: usize = 16;
+const SMALL_TENANT_RESERVE_DIVISOR: usize = 16;
 /// The share of its limit from which a tenant loses idle producer ids, in percent.
 const EVICTION_PERCENT: usize = 80;
 /// The share from which the operator is warned. Eviction keeps producer ids below it.
@@ -157,13 +157,15 @@ impl StoredState {
         let budget = self.budget();
         // Inherited state cannot be refused. Its excess must not take the reserve of small tenants.
         let excess = self.inherited.stored().saturating_sub(budget);
-        let of_others = self.memory_pools.stored().saturating_sub(memory_pool.stored() + excess);
+        let used_by_others =
+            self.memory_pools.stored().saturating_sub(memory_pool.stored() + excess);
         // A restart must not give a tenant the half that was meant for the others.
         let inherited = if self.is_inherited(memory_pool) { 0 } else { self.inherited.stored() };
         let half = budget.saturating_sub(inherited) / 2;
-        let share = half.min(budget.saturating_sub(of_others)).saturating_sub(margin);
+        let share = half.min(budget.saturating_sub(used_by_others)).saturating_sub(margin);
         // A small tenant leaves as much of the reserve as it takes, so a few cannot use it up.
-        let reserve = (budget + budget / RESERVE_DIVISOR).saturating_sub(of_others) / 2;
+        let reserve =
+            (budget + budget / SMALL_TENANT_RESERVE_DIVISOR).saturating_sub(used_by_others) / 2;
         share.max(reserve.min(budget / SMALL_TENANT_DIVISOR))
     }
 }
@@ -224,7 +226,7 @@ mod tests {
     }
 
     #[test]
-    fn a_tenant_that_fills_its_room_again_after_a_restart_leaves_as_much_to_another() {
+    fn a_tenant_that_fills_its_headroom_again_after_a_restart_leaves_as_much_to_another() {
         let (stored, [eve, ada, _]) = tenants();
         let _loaded = stored.inherit(MemoryCategory::Coordinators, 48_000);
         assert!(stored.admits_growth(&eve, 24_000) && !stored.admits_growth(&eve, 24_001));
@@ -233,10 +235,10 @@ mod tests {
     }
 
     #[test]
-    fn a_small_tenant_has_room_beside_full_ones_and_after_any_restart() {
+    fn a_small_tenant_has_headroom_beside_full_ones_and_after_any_restart() {
         let (stored, [eve, ada, bob]) = tenants();
         let full = [&eve, &ada]
-            .map(|one| StoredReservation::new(one, MemoryCategory::Coordinators, 48_000));
+            .map(|tenant| StoredReservation::new(tenant, MemoryCategory::Coordinators, 48_000));
         assert!(stored.admits_new(&bob, 960) && !stored.admits_new(&bob, 961));
         drop(full);
         let _loaded = stored.inherit(MemoryCategory::Coordinators, 500_000);

@@ -7,28 +7,28 @@ use engine::machine::Instant;
 use parking_lot::Mutex;
 
 /// The burst that is allowed beyond the rate: a single fetch can return a lot of data.
-const AHEAD: Duration = Duration::from_secs(1);
+const BURST: Duration = Duration::from_secs(1);
 
 /// The time without activity after which a move counts as stalled.
-const STALL: Duration = Duration::from_secs(10);
+const STALL_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Tells callers how long to pause to stay within a rate. It tracks the excess in bytes, not time,
 /// so a rate increase applies at once.
 #[derive(Debug, Default)]
-pub(crate) struct Throttle(Mutex<Excess>);
+pub(crate) struct Throttle(Mutex<Bucket>);
 
 /// The usage in excess of the rate at a point in time.
 #[derive(Debug, Default)]
-struct Excess {
+struct Bucket {
     bytes: f64,
     at: Instant,
     /// The rate at that time.
     rate: f64,
 }
 
-impl Excess {
+impl Bucket {
     /// Returns the excess that is left at `now`.
-    fn left(&self, rate: f64, now: Instant) -> f64 {
+    fn level_at(&self, rate: f64, now: Instant) -> f64 {
         (self.bytes - rate * now.since(self.at).as_secs_f64()).max(0.0)
     }
 }
@@ -36,35 +36,38 @@ impl Excess {
 impl Throttle {
     /// Records usage, at a rate in bytes per second.
     pub(crate) fn record(&self, bytes: usize, rate: f64, now: Instant) {
-        let mut excess = self.0.lock();
-        *excess =
-            Excess { bytes: excess.left(rate, now) + bytes as f64, at: now.max(excess.at), rate };
+        let mut bucket = self.0.lock();
+        *bucket = Bucket {
+            bytes: bucket.level_at(rate, now) + bytes as f64,
+            at: now.max(bucket.at),
+            rate,
+        };
     }
 
     /// Returns how long usage must pause at this rate.
     pub(crate) fn delay(&self, rate: f64, now: Instant) -> Duration {
-        let seconds = self.0.lock().left(rate, now) / rate;
-        Duration::try_from_secs_f64(seconds).unwrap_or(Duration::MAX).saturating_sub(AHEAD)
+        let seconds = self.0.lock().level_at(rate, now) / rate;
+        Duration::try_from_secs_f64(seconds).unwrap_or(Duration::MAX).saturating_sub(BURST)
     }
 
     /// Returns whether no excess is left, so that a new throttle would behave the same.
     pub(crate) fn is_idle(&self, now: Instant) -> bool {
-        let excess = self.0.lock();
-        excess.left(excess.rate, now) <= 0.0
+        let bucket = self.0.lock();
+        bucket.level_at(bucket.rate, now) <= 0.0
     }
 
-    /// Admits usage unless it would have to wait for longer than `most`. Returns `Ok` with the
+    /// Admits usage unless it would have to wait for longer than `delay_max`. Returns `Ok` with the
     /// delay, or `Err` with the time to wait before a retry.
     pub(crate) fn admit(
         &self,
         bytes: usize,
         rate: f64,
-        most: Duration,
+        delay_max: Duration,
         now: Instant,
     ) -> Result<Duration, Duration> {
         let wait = self.delay(rate, now);
-        if wait > most {
-            return Err(wait - most);
+        if wait > delay_max {
+            return Err(wait - delay_max);
         }
         self.record(bytes, rate, now);
         Ok(wait)
@@ -76,7 +79,7 @@ impl Throttle {
 /// throttle, and ends however fast producers write.
 #[derive(Debug, Default)]
 pub(crate) struct Backlog {
-    least: Mutex<Option<u64>>,
+    smallest_lag: Mutex<Option<u64>>,
     /// When the move was last running, or waiting for the throttle.
     active_at: Mutex<Instant>,
 }
@@ -85,7 +88,7 @@ impl Backlog {
     /// Notes that the move is running, or waiting for the throttle. After a stall for any other
     /// reason, the backlog is reset.
     pub(crate) fn record_active(&self, now: Instant) {
-        if now.since(std::mem::replace(&mut *self.active_at.lock(), now)) > STALL {
+        if now.since(std::mem::replace(&mut *self.active_at.lock(), now)) > STALL_TIMEOUT {
             self.reset();
         }
     }
@@ -93,21 +96,21 @@ impl Backlog {
     /// Notes that `lag` is left after `copied` was copied, and returns the part of `copied` that
     /// has reduced the backlog.
     pub(crate) fn reduce(&self, copied: u64, lag: u64) -> u64 {
-        let mut least = self.least.lock();
-        let before = least.unwrap_or(u64::MAX);
-        *least = Some(before.min(lag));
+        let mut smallest_lag = self.smallest_lag.lock();
+        let before = smallest_lag.unwrap_or(u64::MAX);
+        *smallest_lag = Some(before.min(lag));
         before.saturating_sub(lag).min(copied)
     }
 
     /// Returns the part of a lag that has arrived on top of the backlog.
     pub(crate) fn excess_lag(&self, lag: u64) -> u64 {
-        self.least.lock().map_or(0, |least| lag.saturating_sub(least))
+        self.smallest_lag.lock().map_or(0, |smallest_lag| lag.saturating_sub(smallest_lag))
     }
 
     /// Makes the whole lag count as backlog again. Otherwise, the records that arrive during a
     /// pause would be copied at full speed.
     pub(crate) fn reset(&self) {
-        *self.least.lock() = None;
+        *self.smallest_lag.lock() = None;
     }
 }
 
@@ -146,9 +149,9 @@ mod tests {
         let backlog = Backlog::default();
         let lags = [1_000, 900, 1_050, 950, 870, 0];
         assert_eq!(lags.map(|lag| backlog.reduce(100, lag)), [100, 100, 0, 0, 30, 100]);
-        backlog.record_active(Instant(STALL));
+        backlog.record_active(Instant(STALL_TIMEOUT));
         assert_eq!(backlog.excess_lag(500), 500);
-        backlog.record_active(Instant(3 * STALL));
+        backlog.record_active(Instant(3 * STALL_TIMEOUT));
         assert_eq!((backlog.excess_lag(500), backlog.reduce(100, 400)), (0, 100));
     }
 

@@ -19,15 +19,15 @@ impl WorkQueue {
         Self::with_concurrency(workers, processors.div_ceil(2).min(jobs_max))
     }
 
-    /// Creates a queue for jobs that wait for a device, of which `width` may run at once.
-    pub(crate) fn with_concurrency(workers: &Workers, width: usize) -> Self {
-        Self::with_tenant_limit(workers, width, width)
+    /// Creates a queue for jobs that wait for a device, of which `concurrency` may run at once.
+    pub(crate) fn with_concurrency(workers: &Workers, concurrency: usize) -> Self {
+        Self::with_tenant_limit(workers, concurrency, concurrency)
     }
 
-    /// Creates a queue in which `width` jobs run at once, but only `share` of one tenant. So a
-    /// tenant's long jobs make no other wait.
-    pub fn with_tenant_limit(workers: &Workers, width: usize, share: usize) -> Self {
-        Self { limiter: TenantLimiter::new(width, share), workers: workers.clone() }
+    /// Creates a queue in which `concurrency` jobs run at once, but only `per_tenant` of one
+    /// tenant. So a tenant's long jobs make no other wait.
+    pub fn with_tenant_limit(workers: &Workers, concurrency: usize, per_tenant: usize) -> Self {
+        Self { limiter: TenantLimiter::new(concurrency, per_tenant), workers: workers.clone() }
     }
 
     /// Waits for a permit, and runs the job.

@@ -27,7 +27,7 @@ const WAIT_MAX: Duration = Duration::from_secs(5);
 
 /// A semaphore that knows whether anybody waits for it.
 #[derive(Debug)]
-pub(super) struct Units {
+pub(super) struct WeightedSemaphore {
     semaphore: Arc<Semaphore>,
     waiters: AtomicUsize,
 }
@@ -53,7 +53,7 @@ impl Drop for Waiter<'_> {
     }
 }
 
-impl Units {
+impl WeightedSemaphore {
     pub(super) fn new(units: u32) -> Self {
         Self { semaphore: Arc::new(Semaphore::new(units as usize)), waiters: AtomicUsize::new(0) }
     }

@@ -38,17 +38,17 @@ impl Task {
 }
 
 #[test]
-fn the_excess_of_one_tenant_takes_no_room_from_another() {
+fn the_excess_of_one_tenant_takes_no_headroom_from_another() {
     let (_, [ada, bob]) = memory_pools();
     assert!(ada.has_headroom(600) && !ada.has_headroom(601));
     let _excess = ada.reserve(MemoryCategory::Responses, 5000);
     assert!(!ada.has_headroom(0) && bob.has_headroom(300) && !bob.has_headroom(301));
-    let _kept = ada.reserve(MemoryCategory::Sessions, 5000);
+    let _retained = ada.reserve(MemoryCategory::Sessions, 5000);
     assert!(bob.can_retain(200) && !bob.can_retain(201));
 }
 
 #[test]
-fn unsent_responses_that_fill_the_budget_cost_nobody_a_session() {
+fn unsent_responses_that_fill_the_budget_cause_no_session_to_be_refused() {
     let (memory_pools, users) = memory_pools();
     let _unsent = users.map(|user| user.reserve(MemoryCategory::Responses, 600));
     assert_eq!(memory_pools.free(), 0);
@@ -56,7 +56,7 @@ fn unsent_responses_that_fill_the_budget_cost_nobody_a_session() {
 }
 
 #[test]
-fn unsent_records_leave_room_for_requests() {
+fn unsent_records_leave_headroom_for_requests() {
     let (_, [ada, _]) = memory_pools();
     let _unsent =
         [(); 10].map(|()| ada.reserve(MemoryCategory::Responses, ada.headroom_for_records()));
@@ -65,7 +65,7 @@ fn unsent_records_leave_room_for_requests() {
 }
 
 #[test]
-fn windows_leave_room_for_the_sessions_of_their_tenant() {
+fn windows_leave_headroom_for_the_sessions_of_their_tenant() {
     let (_, [ada, _]) = memory_pools();
     let _windows =
         Vec::from_iter(std::iter::from_fn(|| ada.try_retain(MemoryCategory::Windows, 10)));
@@ -74,7 +74,7 @@ fn windows_leave_room_for_the_sessions_of_their_tenant() {
 }
 
 #[test]
-fn stored_state_takes_no_room_from_requests_or_sessions() {
+fn stored_state_takes_no_headroom_from_requests_or_sessions() {
     let (_, [ada, _]) = memory_pools();
     let _groups = ada.reserve(MemoryCategory::Coordinators, 900);
     assert!(ada.has_headroom(600) && ada.can_retain(400));
@@ -91,7 +91,7 @@ fn a_new_budget_applies_at_once_and_leaves_no_remainder() {
 }
 
 #[test]
-fn an_account_is_closed_with_its_last_charge() {
+fn a_memory_pool_is_closed_with_its_last_reservation() {
     let (memory_pools, [ada, bob]) = memory_pools();
     let bytes = ada.reserve(MemoryCategory::Responses, 100).attach(Bytes::from_static(b"x"));
     drop((ada, bob));
@@ -101,7 +101,7 @@ fn an_account_is_closed_with_its_last_charge() {
 }
 
 #[test]
-fn one_charge_overdraws_until_it_has_repaid_everything() {
+fn one_reservation_overcommits_until_it_has_released_all_excess() {
     let (_, [ada, _]) = memory_pools();
     let [mut first, mut second] = [&ada, &ada].map(Task::of);
     assert!(first.grows_to(2000) && first.grows_to(3000));
@@ -115,7 +115,7 @@ fn one_charge_overdraws_until_it_has_repaid_everything() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn slow_work_loses_its_overdraft_only_if_another_tenant_waits() {
+async fn slow_work_loses_its_overcommit_only_if_another_tenant_waits() {
     for (waiting, is_finished) in [(0, true), (1, false)] {
         let (_, users) = memory_pools();
         let [mut slow, mut waiter] = [&users[0], &users[waiting]].map(Task::of);
@@ -131,7 +131,7 @@ async fn slow_work_loses_its_overdraft_only_if_another_tenant_waits() {
 }
 
 #[test]
-fn another_tenant_overdraws_next_and_a_cancelled_waiter_passes_its_turn_on() {
+fn another_tenant_overcommits_next_and_a_cancelled_waiter_passes_its_grant_on() {
     let (_, [ada, bob]) = memory_pools();
     let _held = ada.reserve(MemoryCategory::Responses, 100);
     let [mut first, mut large, mut small] = [&ada, &ada, &bob].map(Task::of);
@@ -143,7 +143,7 @@ fn another_tenant_overdraws_next_and_a_cancelled_waiter_passes_its_turn_on() {
 }
 
 #[test]
-fn two_tenants_cannot_keep_the_overdraft_from_a_larger_holder() {
+fn two_tenants_cannot_keep_the_overcommit_from_a_larger_holder() {
     let (memory_pools, [eve, mallory]) = memory_pools();
     let ada = memory_pools.of(&Tenant::Principal("cy".into()));
     let _held = ada.reserve(MemoryCategory::Responses, 100);
@@ -161,7 +161,7 @@ fn two_tenants_cannot_keep_the_overdraft_from_a_larger_holder() {
 }
 
 #[test]
-fn a_waiter_continues_when_its_tenant_has_room_again() {
+fn a_waiter_continues_when_its_tenant_has_headroom_again() {
     let (_, [ada, bob]) = memory_pools();
     let [mut overcommitted, mut waiter] = [&ada, &bob].map(Task::of);
     let held = bob.reserve(MemoryCategory::Responses, 300);
@@ -171,7 +171,7 @@ fn a_waiter_continues_when_its_tenant_has_room_again() {
 }
 
 #[test]
-fn an_overdraft_ends_when_its_tenant_has_room_again() {
+fn an_overcommit_ends_when_its_tenant_has_headroom_again() {
     let (_, [ada, _]) = memory_pools();
     let mut task = Task::of(&ada);
     let burst = ada.reserve(MemoryCategory::Responses, 600);
@@ -193,7 +193,7 @@ fn a_release_wakes_only_as_many_waiters_as_fit() {
 }
 
 #[test]
-fn a_much_smaller_waiter_overdraws_before_an_older_one() {
+fn a_much_smaller_waiter_overcommits_before_an_older_one() {
     let (_, [ada, bob]) = memory_pools();
     let [mut first, mut huge, mut small] = [&ada, &bob, &bob].map(Task::of);
     assert!(first.grows_to(2000) && !huge.grows_to(100 << 20) && !small.grows_to(2000));

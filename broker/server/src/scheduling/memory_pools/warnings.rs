@@ -58,8 +58,8 @@ impl MemoryPool {
 
     /// Records that the tenant has no headroom for a share session, or for a partition of one.
     pub(crate) fn record_session_refusal(&self) {
-        let (kept, free) = self.kept_and_free(0);
-        self.record_refusal(Limit::Sessions, kept, (kept + free) / 3);
+        let (retained, free) = self.retained_and_free(0);
+        self.record_refusal(Limit::Sessions, retained, (retained + free) / 3);
     }
 
     /// Records that the tenant was refused, because it needs `used` bytes and may have `max`.
