@@ -1,7 +1,7 @@
 //! The memory for decompressing records, which follows the budget for clients.
 //!
-//! A kilobyte can decompress to gigabytes. Even a job that reads piece by piece can hold much of
-//! that, in the window of zstd or in a block of snappy. So the size of a batch and the number of
+//! A kilobyte can decompress to gigabytes. Even a job that decompresses as a stream can hold much
+//! of that, in the window of zstd or in a block of snappy. So the size of a batch and the number of
 //! jobs both have a limit.
 
 use protocol::batch::RecordBatch;
@@ -24,7 +24,7 @@ impl DecompressionLimits {
         Self { budget }
     }
 
-    /// Returns the maximum decompressed size of a batch that is read piece by piece.
+    /// Returns the maximum decompressed size of a batch that is decompressed as a stream.
     pub(crate) fn batch_len_max(self) -> usize {
         (self.budget / 2).clamp(BATCH_LEN_MIN, RecordBatch::DECOMPRESSED_LEN_MAX)
     }

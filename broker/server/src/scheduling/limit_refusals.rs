@@ -95,7 +95,8 @@ impl LimitRefusals {
         recent
     }
 
-    /// Forgets all refusals, because the settings have changed. Those that go on return at once.
+    /// Forgets all refusals, because the settings have changed. A limit that still applies soon
+    /// records a new one.
     pub(crate) fn clear(&self) {
         self.by_limit.lock().clear();
     }

@@ -1,14 +1,19 @@
 //! Memory pools: the memory that each tenant keeps alive, within one budget for the broker
 //! (docs/decisions/memory-pools.md).
 //!
-//! Whatever a client keeps alive holds a [`Reservation`], which is released when it is dropped. One
-//! rule decides who gets more: a tenant may hold as much as is still free (Choudhury and Hahne,
-//! "Dynamic queue length thresholds for shared-memory packet switches", 1998). One tenant therefore
-//! gets half of the budget, `n` greedy ones get `1 / (n + 1)` each, and the same amount stays free
-//! for the others. When the budget is short, the largest holder is the first that must wait, or
-//! give something up.
+//! Everything that a client keeps alive holds a [`Reservation`], which is released when it is
+//! dropped. Admission uses a dynamic threshold: a tenant may hold as much as is still free
+//! (Choudhury and Hahne, "Dynamic queue length thresholds for shared-memory packet switches",
+//! 1998). One tenant therefore gets half of the budget, `n` greedy ones get `1 / (n + 1)` each, and
+//! the same amount stays free for the others. When the budget is short, the largest holder is the
+//! first that must wait, or release memory.
 //!
-//! State that logs keep is charged here too, but has a budget and a rule of its own
+//! A reservation that does not fit waits in a queue, ordered by tickets. One waiter at a time may
+//! *overcommit*, which guarantees progress for a request that could never fit. The check for
+//! headroom and the reservation are separate steps without a lock, so concurrent requests can
+//! exceed the threshold by their own sizes.
+//!
+//! State that logs keep is counted here too, but has a budget and a rule of its own
 //! (`stored_state.rs`).
 
 mod overcommit;
@@ -36,7 +41,7 @@ use crate::telemetry::choices::MemoryCategory;
 use crate::telemetry::{Choice, Metrics};
 
 /// The number of queries that a tenant may have in progress. Their memory is unknown until they
-/// end, so it cannot be charged.
+/// end, so it cannot be reserved.
 const QUERIES_MAX: usize = 8;
 
 /// The number of waiters that a release examines. The others notice free headroom when their
@@ -57,7 +62,7 @@ pub struct MemoryPools {
     /// The sum of all memory pools. One counts for at most half of the budget, so that its excess
     /// takes no headroom from the others.
     used: AtomicUsize,
-    /// The same sum without requests and responses.
+    /// The same sum for retained state, such as sessions: without requests and responses.
     retained: AtomicUsize,
     /// The sum of the stored state, which is in neither of those.
     stored: AtomicUsize,
@@ -88,7 +93,7 @@ struct PoolState {
     retained: Subtotal,
     by_category: [AtomicUsize; MemoryCategory::ALL.len()],
     /// The number in the queue at which its last overcommit ended. None of its reservations has an
-    /// earlier place.
+    /// earlier position.
     overcommit_ended_at: AtomicU64,
     queries: Arc<Semaphore>,
     dead_letter_permit: Arc<Semaphore>,
@@ -212,23 +217,28 @@ impl MemoryPools {
         self.free_after(&self.used)
     }
 
+    /// Returns the budget minus one of the sums.
     fn free_after(&self, sum: &AtomicUsize) -> usize {
         // Concurrent changes can reach the sum out of order, so it may be negative for a moment.
-        self.budget().saturating_sub(sum.load(SeqCst).cast_signed().max(0).cast_unsigned())
+        let used = sum.load(SeqCst).cast_signed().max(0).cast_unsigned();
+        self.budget().saturating_sub(used)
     }
 
     /// Wakes the oldest waiters that fit together. One that does not fit holds up no other.
     fn wake_waiters(&self) {
-        if self.has_waiters.load(SeqCst) {
-            let mut queue = self.queue.lock();
-            queue.grant_overcommit();
-            let mut promised = 0_usize;
-            for waiter in queue.waiters.values().take(WAITERS_EXAMINED) {
-                let together = promised.saturating_add(waiter.more);
-                if waiter.memory_pool.has_headroom(together) {
-                    promised = together;
-                    waiter.waker.wake_by_ref();
-                }
+        if !self.has_waiters.load(SeqCst) {
+            return;
+        }
+        let mut queue = self.queue.lock();
+        queue.grant_overcommit();
+        // A woken waiter reserves its bytes only when it is polled. Adding them up here avoids
+        // waking more waiters than fit.
+        let mut woken_bytes = 0_usize;
+        for waiter in queue.waiters.values().take(WAITERS_EXAMINED) {
+            let with_waiter = woken_bytes.saturating_add(waiter.more);
+            if waiter.memory_pool.has_headroom(with_waiter) {
+                woken_bytes = with_waiter;
+                waiter.waker.wake_by_ref();
             }
         }
     }
@@ -239,21 +249,35 @@ impl WaitQueue {
         self.waiters.values().any(|waiter| waiter.memory_pool.tenant() != memory_pool.tenant())
     }
 
-    /// Gives a free overcommit to the oldest waiter, but a larger one lets some others pass. A
-    /// tenant goes to the back with all its reservations when its overcommit ends, so tenants take
-    /// turns. Deciding here keeps a newcomer from taking it first.
+    fn new_ticket(&mut self) -> u64 {
+        self.last_ticket += 1;
+        self.last_ticket
+    }
+
+    /// Grants a free overcommit to the waiter with the lowest [position](Waiter::position).
+    /// Deciding here, and not when the waiter is polled, keeps a later request from overtaking it.
     fn grant_overcommit(&mut self) {
-        let position = |ticket: u64, waiter: &Waiter| {
-            let passing = (waiter.more / BYTES_PER_POSITION) as u64;
-            ticket.max(waiter.memory_pool.0.overcommit_ended_at.load(Relaxed)) + passing
-        };
-        if self.overcommit.is_none()
-            && let Some((ticket, waiter)) =
-                self.waiters.iter().min_by_key(|(ticket, waiter)| position(**ticket, waiter))
-        {
+        if self.overcommit.is_some() {
+            return;
+        }
+        let next = self.waiters.iter().min_by_key(|(ticket, waiter)| waiter.position(**ticket));
+        if let Some((ticket, waiter)) = next {
             self.overcommit = Some(*ticket);
             waiter.waker.wake_by_ref();
         }
+    }
+}
+
+impl Waiter {
+    /// Returns its position in the order for the overcommit, which is first come, first served,
+    /// with two corrections.
+    fn position(&self, ticket: u64) -> u64 {
+        // A tenant moves to the back when its overcommit ends, which serves tenants round robin.
+        let arrival = ticket.max(self.memory_pool.0.overcommit_ended_at.load(Relaxed));
+        // A large waiter lets some smaller ones pass, but only a limited number, so it cannot
+        // starve.
+        let size_penalty = (self.more / BYTES_PER_POSITION) as u64;
+        arrival + size_penalty
     }
 }
 
@@ -263,17 +287,17 @@ impl MemoryPool {
         Arc::ptr_eq(&self.0.memory_pools, memory_pools)
     }
 
-    /// Returns its owner.
+    /// Returns the tenant that owns the pool.
     pub fn tenant(&self) -> &Tenant {
         &self.0.tenant
     }
 
-    /// Returns the bytes that it holds for one purpose.
+    /// Returns the bytes that it holds in one category.
     pub fn held(&self, category: MemoryCategory) -> usize {
         self.0.by_category[category.index()].load(Relaxed)
     }
 
-    /// Charges memory that exists already, even without headroom. The tenant then waits longer
+    /// Reserves memory that exists already, even without headroom. The tenant then waits longer
     /// before it gets more.
     pub fn reserve(&self, category: MemoryCategory, bytes: usize) -> Reservation {
         let memory_pool = self.clone();
@@ -283,20 +307,26 @@ impl MemoryPool {
         reservation
     }
 
-    /// Charges state that outlives its request, such as a session. Returns `None` if it would take
-    /// the last of the tenant's headroom.
+    /// Reserves memory for state that outlives its request, such as a session. Returns `None` if it
+    /// would take the last of the tenant's headroom.
     pub fn try_retain(&self, category: MemoryCategory, bytes: usize) -> Option<Reservation> {
-        self.can_retain_with_margin(category, bytes).then(|| self.reserve(category, bytes))
+        if !self.can_retain_with_margin(category, bytes) {
+            return None;
+        }
+        Some(self.reserve(category, bytes))
     }
 
     /// Returns whether the tenant may hold this many more bytes.
     pub fn has_headroom(&self, more: usize) -> bool {
-        self.total().saturating_add(more) <= self.0.memory_pools.free().saturating_sub(more)
+        let held_after = self.total().saturating_add(more);
+        let free_after = self.0.memory_pools.free().saturating_sub(more);
+        held_after <= free_after
     }
 
     /// Returns how many bytes of records the tenant may fetch. They stop at two thirds of the free
     /// memory, so that slow consumers leave headroom for the requests of its producers.
     pub fn headroom_for_records(&self) -> usize {
+        // The largest `n` for which `total + n <= 2 / 3 * (free - n)`.
         (2 * self.0.memory_pools.free()).saturating_sub(self.total().saturating_mul(3)) / 5
     }
 
@@ -308,7 +338,7 @@ impl MemoryPool {
             && memory_pools.responses.load(Relaxed) < memory_pools.budget() / 2 * 3
     }
 
-    /// Returns whether the tenant may keep this many more bytes beyond a request. Such state gets
+    /// Returns whether the tenant may retain this many more bytes beyond a request. Such state gets
     /// half of its headroom, so that its requests can still pass. No tenant's requests and
     /// responses count, so a burst does not cause a session to be refused.
     pub fn can_retain(&self, more: usize) -> bool {
@@ -316,18 +346,22 @@ impl MemoryPool {
         retained <= free / 2
     }
 
-    /// Returns the bytes of the tenant's lasting state and those left in the budget, after adding
+    /// Returns the bytes of the tenant's retained state and those left in the budget, after adding
     /// `more` to that state.
     fn retained_and_free(&self, more: usize) -> (usize, usize) {
-        let lasting = MemoryCategory::ALL.iter().filter(|category| category.is_lasting());
-        let retained =
-            lasting.map(|category| self.held(*category)).fold(more, usize::saturating_add);
+        let mut retained = more;
+        for category in MemoryCategory::ALL {
+            if category.is_lasting() {
+                retained = retained.saturating_add(self.held(*category));
+            }
+        }
         let memory_pools = &self.0.memory_pools;
         (retained, memory_pools.free_after(&memory_pools.retained).saturating_sub(more))
     }
 
-    /// Like [`Self::can_retain`], but a quarter of the holding's size must remain. State that can
-    /// wait, or is only a cache, then cannot keep the tenant's consumers from opening sessions.
+    /// Like [`Self::can_retain`], but a quarter of the tenant's bytes in `category` must remain as
+    /// a margin. State that can wait, or is only a cache, then cannot keep the tenant's consumers
+    /// from opening sessions.
     pub(crate) fn can_retain_with_margin(&self, category: MemoryCategory, more: usize) -> bool {
         self.can_retain(more.saturating_add(self.held(category) / 4))
     }
@@ -338,7 +372,7 @@ impl MemoryPool {
         QueryPermit { _permit: permit.expect("the semaphore is never closed"), _memory_pool: self }
     }
 
-    /// Waits until no other share-partition of the tenant prepares dead letters.
+    /// Waits until no other share-partition of the tenant prepares dead-letter records.
     pub(crate) async fn dead_letter_permit(&self) -> OwnedSemaphorePermit {
         let permit = Arc::clone(&self.0.dead_letter_permit).acquire_owned().await;
         permit.expect("the semaphore is never closed")
@@ -358,20 +392,26 @@ impl MemoryPool {
         self.held(MemoryCategory::Coordinators) + self.held(MemoryCategory::Producers)
     }
 
+    /// Changes the counters for a reservation whose size changes from `from` to `to` bytes.
     pub(super) fn change(&self, category: MemoryCategory, from: usize, to: usize) {
         let PoolState { memory_pools, total, retained, by_category, .. } = &*self.0;
+        // In two's complement, adding the wrapped difference also works for a decrease.
         let delta = to.wrapping_sub(from);
-        by_category[category.index()].fetch_add(delta, Relaxed);
+        let held_before = by_category[category.index()].fetch_add(delta, Relaxed);
+        debug_assert!(held_before >= from, "a category includes each of its reservations");
         memory_pools.metrics.totals.memory_pool_bytes.of(category).add(delta as i64);
         if category.is_stored() {
             memory_pools.stored.fetch_add(delta, Relaxed);
             return;
         }
+        // No tenant is granted more than half, and its excess must not take headroom from others.
         let counted_max = memory_pools.budget() / 2;
         total.add(delta, counted_max, &memory_pools.used);
         match category {
             MemoryCategory::Requests => {}
-            MemoryCategory::Responses => _ = memory_pools.responses.fetch_add(delta, Relaxed),
+            MemoryCategory::Responses => {
+                memory_pools.responses.fetch_add(delta, Relaxed);
+            }
             _ => retained.add(delta, counted_max, &memory_pools.retained),
         }
     }
@@ -406,12 +446,12 @@ impl Drop for PoolState {
 }
 
 impl Reservation {
-    /// Returns the memory pool that pays.
+    /// Returns the memory pool in which it counts.
     pub fn memory_pool(&self) -> &MemoryPool {
         &self.memory_pool
     }
 
-    /// Returns its size.
+    /// Returns its size in bytes.
     pub fn bytes(&self) -> usize {
         self.bytes
     }
@@ -432,7 +472,7 @@ impl Reservation {
             && self.memory_pool.0.memory_pools.queue.lock().has_other_tenant(&self.memory_pool)
     }
 
-    /// Returns whether the tenant's other reservations for the same purpose exceed the most that
+    /// Returns whether the tenant's other reservations in the same category exceed the most that
     /// any tenant may hold.
     pub(crate) fn is_surplus(&self) -> bool {
         let others = self.memory_pool.held(self.category).saturating_sub(self.bytes);
@@ -445,11 +485,12 @@ impl Reservation {
         if bytes != before {
             self.memory_pool.change(self.category, before, bytes);
         }
-        // A partial repayment must not free the overcommit, or the remainders would add up without
+        // A partial release must not end the overcommit, or the remainders would add up without
         // a limit.
-        let ends_overcommit = self
-            .overcommitted_from
-            .is_some_and(|from| bytes <= from || self.memory_pool.has_headroom(0));
+        let ends_overcommit = match self.overcommitted_from {
+            Some(from) => bytes <= from || self.memory_pool.has_headroom(0),
+            None => false,
+        };
         if ends_overcommit {
             self.leave_queue();
         }
@@ -459,7 +500,7 @@ impl Reservation {
     }
 
     /// Changes the size of state that outlives its request. Returns false, and changes nothing, if
-    /// the tenant cannot keep that much.
+    /// the tenant cannot retain that much.
     pub fn try_resize(&mut self, bytes: usize) -> bool {
         let fits = bytes <= self.bytes || self.memory_pool.can_retain(bytes - self.bytes);
         if fits {
@@ -471,18 +512,22 @@ impl Reservation {
     /// Changes its size as soon as the tenant has headroom.
     ///
     /// A request may be larger than that headroom, or need more once it has arrived. So one
-    /// reservation of the broker at a time may overcommit its memory pool, until it has repaid
-    /// that.
+    /// reservation of the broker at a time may overcommit its memory pool, until it has released
+    /// the excess.
     pub fn poll_resize(&mut self, bytes: usize, cx: &mut Context<'_>) -> Poll<()> {
+        if self.is_overcommitted() {
+            debug_assert!(self.ticket.is_some(), "an overcommit keeps its ticket");
+            self.resize(bytes);
+            return Poll::Ready(());
+        }
         let more = bytes.saturating_sub(self.bytes);
-        if !self.is_overcommitted() {
-            if more == 0 || self.memory_pool.has_headroom(more) {
-                if self.leave_queue() {
-                    self.memory_pool.0.memory_pools.wake_waiters();
-                }
-            } else if self.must_wait(more, cx) {
-                return Poll::Pending;
+        if more == 0 || self.memory_pool.has_headroom(more) {
+            // It may have been granted the overcommit meanwhile, which now goes to another waiter.
+            if self.leave_queue() {
+                self.memory_pool.0.memory_pools.wake_waiters();
             }
+        } else if self.must_wait(more, cx) {
+            return Poll::Pending;
         }
         self.resize(bytes);
         Poll::Ready(())
@@ -493,14 +538,14 @@ impl Reservation {
         Bytes::from_owner(ReservedBytes { bytes, _reservation: self })
     }
 
-    /// Queues the reservation, unless it gets the overcommit.
+    /// Queues the reservation and returns `true`, unless it gets the overcommit.
     fn must_wait(&mut self, more: usize, cx: &Context<'_>) -> bool {
+        debug_assert!(!self.is_overcommitted(), "an overcommitted reservation never waits");
         let memory_pools = &self.memory_pool.0.memory_pools;
         let mut queue = memory_pools.queue.lock();
-        let ticket = *self.ticket.get_or_insert_with(|| {
-            queue.last_ticket += 1;
-            queue.last_ticket
-        });
+        // A waiter that is polled again keeps its ticket, and so its position.
+        let ticket = self.ticket.unwrap_or_else(|| queue.new_ticket());
+        self.ticket = Some(ticket);
         let waiter =
             Waiter { memory_pool: self.memory_pool.clone(), more, waker: cx.waker().clone() };
         queue.waiters.insert(ticket, waiter);
@@ -519,16 +564,17 @@ impl Reservation {
         !is_granted
     }
 
-    /// Gives up its place in the queue, or its overcommit. Returns `false` if it had neither.
+    /// Removes it from the queue, or ends its overcommit. Returns `false` if it had neither.
     fn leave_queue(&mut self) -> bool {
         let Some(ticket) = self.ticket.take() else { return false };
         self.overcommitted_from = None;
         let memory_pools = &self.memory_pool.0.memory_pools;
         let mut queue = memory_pools.queue.lock();
         queue.waiters.remove(&ticket);
-        if queue.overcommit.take_if(|overcommit| *overcommit == ticket).is_some() {
-            queue.last_ticket += 1;
-            self.memory_pool.0.overcommit_ended_at.store(queue.last_ticket, Relaxed);
+        if queue.overcommit == Some(ticket) {
+            queue.overcommit = None;
+            // Move the whole tenant behind all present waiters.
+            self.memory_pool.0.overcommit_ended_at.store(queue.new_ticket(), Relaxed);
         }
         memory_pools.has_waiters.store(!queue.waiters.is_empty(), SeqCst);
         true

@@ -1,11 +1,12 @@
-//! A queue in which tenants take turns, so that one with a thousand partitions does not delay one
-//! with a single partition.
+//! A round-robin queue with one priority class. A tenant with a thousand partitions therefore does
+//! not delay one with a single partition.
 
+use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, VecDeque};
 
 use engine::metadata::QuotaEntity;
 
-/// The place of an item in the queue.
+/// The class in which an item is queued.
 #[derive(Debug)]
 pub(crate) enum QueuePosition {
     /// Before all tenants.
@@ -17,7 +18,7 @@ pub(crate) enum QueuePosition {
 #[derive(Debug)]
 pub(crate) struct RoundRobinQueue<T> {
     priority: VecDeque<T>,
-    /// The tenants that have items, in the order of their next turns.
+    /// The tenants that have items, in round-robin order.
     order: VecDeque<QuotaEntity>,
     items: BTreeMap<QuotaEntity, VecDeque<T>>,
 }
@@ -30,26 +31,33 @@ impl<T> Default for RoundRobinQueue<T> {
 
 impl<T> RoundRobinQueue<T> {
     pub(crate) fn push(&mut self, position: QueuePosition, item: T) {
-        let QueuePosition::Tenant(tenant) = position else { return self.priority.push_back(item) };
-        let items = self.items.entry(tenant).or_insert_with_key(|tenant| {
-            self.order.push_back(tenant.clone());
-            VecDeque::new()
-        });
-        items.push_back(item);
+        let QueuePosition::Tenant(tenant) = position else {
+            self.priority.push_back(item);
+            return;
+        };
+        match self.items.entry(tenant) {
+            Entry::Occupied(mut entry) => entry.get_mut().push_back(item),
+            Entry::Vacant(entry) => {
+                self.order.push_back(entry.key().clone());
+                entry.insert(VecDeque::new()).push_back(item);
+            }
+        }
     }
 
     pub(crate) fn pop(&mut self) -> Option<T> {
-        self.priority.pop_front().or_else(|| {
-            let tenant = self.order.pop_front()?;
-            let items = self.items.get_mut(&tenant)?;
-            let item = items.pop_front();
-            if items.is_empty() {
-                self.items.remove(&tenant);
-            } else {
-                self.order.push_back(tenant);
-            }
-            item
-        })
+        debug_assert_eq!(self.order.len(), self.items.len(), "each tenant has one position");
+        if let Some(item) = self.priority.pop_front() {
+            return Some(item);
+        }
+        let tenant = self.order.pop_front()?;
+        let items = self.items.get_mut(&tenant).expect("a tenant in the order has items");
+        let item = items.pop_front();
+        if items.is_empty() {
+            self.items.remove(&tenant);
+        } else {
+            self.order.push_back(tenant);
+        }
+        item
     }
 }
 

@@ -1,8 +1,8 @@
-//! Stored state: groups, transactional ids and producers. Logs keep it, so it outlives its
-//! reservations (docs/decisions/abandoned-state.md).
+//! Stored state: groups, transactional ids and producers. Logs keep it, so it outlives its clients
+//! (docs/decisions/abandoned-state.md).
 //!
-//! Unlike a request, such state is not given back when another tenant needs headroom. So a tenant
-//! has a fixed half of its budget, which one other tenant cannot shrink.
+//! Unlike a request, such state is not released when another tenant needs headroom. So the budget
+//! is partitioned statically: a tenant gets a fixed half, which one other tenant cannot shrink.
 //!
 //! Kafka's records name no principal. One memory pool therefore inherits the state that this broker
 //! has loaded or copied. Without it, each restart would give a tenant new headroom, until the
@@ -23,9 +23,9 @@ use crate::telemetry::choices::MemoryCategory;
 const INHERITED: &str = "(inherited)";
 /// The fraction of the budget that only existing groups and ids may use.
 const MARGIN_DIVISOR: usize = 32;
-/// The fraction of the budget up to which a tenant is small.
+/// A tenant counts as small up to this fraction of the budget.
 const SMALL_TENANT_DIVISOR: usize = 100;
-/// The fraction of the budget that small tenants may use beyond it.
+/// The reserve beyond the budget that only small tenants may use, as a fraction of the budget.
 const SMALL_TENANT_RESERVE_DIVISOR: usize = 16;
 /// The share of its limit from which a tenant loses idle producer ids, in percent.
 const EVICTION_PERCENT: usize = 80;
@@ -66,7 +66,7 @@ impl StoredState {
         self.memory_pools.of(tenant)
     }
 
-    /// Charges state whose tenant is unknown.
+    /// Reserves memory for state whose tenant is unknown.
     pub(crate) fn inherit(&self, category: MemoryCategory, bytes: usize) -> StoredReservation {
         StoredReservation::new(&self.inherited, category, bytes)
     }
@@ -138,11 +138,12 @@ impl StoredState {
         std::mem::take(&mut *self.under_pressure.lock())
     }
 
-    /// Returns the bytes for the stored state of all tenants.
+    /// Returns the budget for the stored state of all tenants: 1.5 times `client.memory.max.bytes`.
     fn budget(&self) -> usize {
         self.memory_pools.budget() / 2 * 3
     }
 
+    /// Returns whether the tenant may add `more` bytes, and records a refusal if not.
     fn admits(&self, memory_pool: &MemoryPool, more: usize, margin: usize) -> bool {
         self.check_pressure(memory_pool);
         let fits = memory_pool.stored().saturating_add(more) <= self.limit(memory_pool, margin);
@@ -162,16 +163,20 @@ impl StoredState {
         // A restart must not give a tenant the half that was meant for the others.
         let inherited = if self.is_inherited(memory_pool) { 0 } else { self.inherited.stored() };
         let half = budget.saturating_sub(inherited) / 2;
-        let share = half.min(budget.saturating_sub(used_by_others)).saturating_sub(margin);
-        // A small tenant leaves as much of the reserve as it takes, so a few cannot use it up.
+        let available = budget.saturating_sub(used_by_others);
+        let regular_limit = half.min(available).saturating_sub(margin);
+
+        // A small tenant is admitted even if others have used up the budget.
+        // It gets half of the remaining reserve, so that a few cannot use that up.
         let reserve =
             (budget + budget / SMALL_TENANT_RESERVE_DIVISOR).saturating_sub(used_by_others) / 2;
-        share.max(reserve.min(budget / SMALL_TENANT_DIVISOR))
+        let small_tenant_limit = reserve.min(budget / SMALL_TENANT_DIVISOR);
+        regular_limit.max(small_tenant_limit)
     }
 }
 
 impl StoredReservation {
-    /// Charges state that exists already, even without headroom.
+    /// Reserves memory for state that exists already, even without headroom.
     pub(crate) fn new(memory_pool: &MemoryPool, category: MemoryCategory, bytes: usize) -> Self {
         assert!(category.is_stored(), "only stored state needs no wake-up when it is released");
         let mut reservation = Self { memory_pool: memory_pool.clone(), category, bytes: 0 };
@@ -179,12 +184,12 @@ impl StoredReservation {
         reservation
     }
 
-    /// Returns the memory pool that pays.
+    /// Returns the memory pool in which it counts.
     pub(crate) fn memory_pool(&self) -> &MemoryPool {
         &self.memory_pool
     }
 
-    /// Returns its size.
+    /// Returns its size in bytes.
     pub(crate) fn bytes(&self) -> usize {
         self.bytes
     }

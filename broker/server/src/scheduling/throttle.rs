@@ -1,5 +1,9 @@
-//! A throttle: limits usage to a rate. It enforces client quotas, and keeps reassignments from
-//! slowing clients down (KIP-73).
+//! A throttle: a leaky bucket, used as a meter. It enforces client quotas, and keeps reassignments
+//! from slowing clients down (KIP-73).
+//!
+//! Usage fills the bucket, which drains at the allowed rate. A caller must pause until the bucket
+//! holds no more than [`BURST`] of that rate. Usage is often known only afterwards, so the bucket
+//! has no capacity at which it would overflow.
 
 use std::time::Duration;
 
@@ -12,12 +16,12 @@ const BURST: Duration = Duration::from_secs(1);
 /// The time without activity after which a move counts as stalled.
 const STALL_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Tells callers how long to pause to stay within a rate. It tracks the excess in bytes, not time,
+/// Tells callers how long to pause to stay within a rate. The bucket's level is in bytes, not time,
 /// so a rate increase applies at once.
 #[derive(Debug, Default)]
 pub(crate) struct Throttle(Mutex<Bucket>);
 
-/// The usage in excess of the rate at a point in time.
+/// The level of the bucket at a point in time.
 #[derive(Debug, Default)]
 struct Bucket {
     bytes: f64,
@@ -27,9 +31,11 @@ struct Bucket {
 }
 
 impl Bucket {
-    /// Returns the excess that is left at `now`.
+    /// Returns the level in bytes, after draining at `rate` until `now`.
     fn level_at(&self, rate: f64, now: Instant) -> f64 {
-        (self.bytes - rate * now.since(self.at).as_secs_f64()).max(0.0)
+        let drained = rate * now.since(self.at).as_secs_f64();
+        // An empty bucket stays empty, so unused quota does not accumulate.
+        (self.bytes - drained).max(0.0)
     }
 }
 
@@ -37,20 +43,21 @@ impl Throttle {
     /// Records usage, at a rate in bytes per second.
     pub(crate) fn record(&self, bytes: usize, rate: f64, now: Instant) {
         let mut bucket = self.0.lock();
-        *bucket = Bucket {
-            bytes: bucket.level_at(rate, now) + bytes as f64,
-            at: now.max(bucket.at),
-            rate,
-        };
+        bucket.bytes = bucket.level_at(rate, now) + bytes as f64;
+        // Callers read the clock before they get the lock, so `now` can be older than the last one.
+        bucket.at = now.max(bucket.at);
+        bucket.rate = rate;
     }
 
     /// Returns how long usage must pause at this rate.
     pub(crate) fn delay(&self, rate: f64, now: Instant) -> Duration {
         let seconds = self.0.lock().level_at(rate, now) / rate;
-        Duration::try_from_secs_f64(seconds).unwrap_or(Duration::MAX).saturating_sub(BURST)
+        // A rate of zero gives no finite time.
+        let until_empty = Duration::try_from_secs_f64(seconds).unwrap_or(Duration::MAX);
+        until_empty.saturating_sub(BURST)
     }
 
-    /// Returns whether no excess is left, so that a new throttle would behave the same.
+    /// Returns whether the bucket is empty, so that a new throttle would behave the same.
     pub(crate) fn is_idle(&self, now: Instant) -> bool {
         let bucket = self.0.lock();
         bucket.level_at(bucket.rate, now) <= 0.0
@@ -85,15 +92,16 @@ pub(crate) struct Backlog {
 }
 
 impl Backlog {
-    /// Notes that the move is running, or waiting for the throttle. After a stall for any other
+    /// Records that the move is running, or waiting for the throttle. After a stall for any other
     /// reason, the backlog is reset.
     pub(crate) fn record_active(&self, now: Instant) {
-        if now.since(std::mem::replace(&mut *self.active_at.lock(), now)) > STALL_TIMEOUT {
+        let last_active = std::mem::replace(&mut *self.active_at.lock(), now);
+        if now.since(last_active) > STALL_TIMEOUT {
             self.reset();
         }
     }
 
-    /// Notes that `lag` is left after `copied` was copied, and returns the part of `copied` that
+    /// Records that `lag` is left after `copied` was copied, and returns the part of `copied` that
     /// has reduced the backlog.
     pub(crate) fn reduce(&self, copied: u64, lag: u64) -> u64 {
         let mut smallest_lag = self.smallest_lag.lock();

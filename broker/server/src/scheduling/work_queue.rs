@@ -4,8 +4,8 @@ use platform::Workers;
 
 use super::{Tenant, TenantLimiter};
 
-/// Runs jobs on the blocking pool, on at most half of the processors. Tenants take turns, however
-/// many jobs each of them has.
+/// Runs jobs on the blocking pool, on at most half of the processors. Tenants are served fairly,
+/// however many jobs each of them has.
 #[derive(Debug)]
 pub struct WorkQueue {
     limiter: TenantLimiter,
@@ -25,7 +25,7 @@ impl WorkQueue {
     }
 
     /// Creates a queue in which `concurrency` jobs run at once, but only `per_tenant` of one
-    /// tenant. So a tenant's long jobs make no other wait.
+    /// tenant. The long jobs of one tenant then do not hold up the others.
     pub fn with_tenant_limit(workers: &Workers, concurrency: usize, per_tenant: usize) -> Self {
         Self { limiter: TenantLimiter::new(concurrency, per_tenant), workers: workers.clone() }
     }

@@ -1,4 +1,4 @@
-//! The time limit of an overcommit that no connection reviews.
+//! The time limit of an overcommit that the periodic check of no connection covers.
 
 use std::pin::pin;
 use std::time::Duration;
@@ -8,7 +8,7 @@ use tokio::time::timeout;
 use super::{MemoryPool, Reservation};
 
 /// The time for which an overcommit may keep another tenant waiting. Clients give up after 30
-/// seconds, and lose their place.
+/// seconds, and lose their position in the queue.
 pub(crate) const OVERCOMMIT_TIME_SLICE: Duration = Duration::from_secs(10);
 
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
@@ -27,8 +27,8 @@ impl OvercommitLimit {
         Self { memory_pool: reservation.memory_pool.clone(), ticket: reservation.ticket }
     }
 
-    /// Runs the work, but drops it if the overcommit has lasted a whole turn and another tenant
-    /// waits. The caller must then drop the reservation.
+    /// Runs the work, but drops it if the overcommit has lasted a whole time slice and another
+    /// tenant waits. The caller must then drop the reservation.
     pub(crate) async fn run<T>(self, work: impl Future<Output = T>) -> Option<T> {
         let mut work = pin!(work);
         loop {

@@ -25,7 +25,7 @@ pub(super) const TENANT_UNITS: u32 = BROKER_UNITS / 4;
 /// must also suffice for the transfer.
 const WAIT_MAX: Duration = Duration::from_secs(5);
 
-/// A semaphore that knows whether anybody waits for it.
+/// A semaphore whose permits have different weights, and which counts its waiters.
 #[derive(Debug)]
 pub(super) struct WeightedSemaphore {
     semaphore: Arc<Semaphore>,
@@ -79,6 +79,8 @@ impl MemoryPool {
         // One tenant never takes more than half, so it cannot keep another one waiting.
         let units = u32::try_from(units).unwrap_or(u32::MAX).min(BROKER_UNITS / 2);
         let acquire = async {
+            // The tenant's semaphore comes first, so that it limits the tenant's requests in the
+            // broker's queue.
             let of_tenant = self.0.oversize.acquire(units.min(TENANT_UNITS)).await;
             let of_broker = memory_pools.oversize.acquire(units).await;
             [of_tenant, of_broker]
@@ -102,7 +104,7 @@ impl OversizePermit {
 }
 
 impl PermitSlot {
-    /// Leaves the permit for the response that its handler is about to return.
+    /// Stores the permit for the response that its handler is about to return.
     pub(crate) fn put(&self, permit: OversizePermit) {
         *self.0.lock() = Some(Box::new(permit));
     }

@@ -23,7 +23,7 @@ pub(super) struct Warnings {
 }
 
 impl MemoryPool {
-    /// Warns, now and then, that a connection of this tenant waits for headroom.
+    /// Logs a rate-limited warning that a connection of this tenant waits for headroom.
     pub(crate) fn report_pause(&self, now: Instant) {
         let memory_pools = &self.0.memory_pools;
         if !is_due(&memory_pools.warnings.pause, now) {
@@ -41,8 +41,8 @@ impl MemoryPool {
         );
     }
 
-    /// Warns, now and then, that a connection of this tenant is closed for the memory that it
-    /// holds.
+    /// Logs a rate-limited warning that a connection of this tenant is closed for the memory that
+    /// it holds.
     pub(crate) fn report_closing(&self, now: Instant) {
         let memory_pools = &self.0.memory_pools;
         self.record_refusal(Limit::Requests, self.total(), memory_pools.budget() / 2);
@@ -59,6 +59,7 @@ impl MemoryPool {
     /// Records that the tenant has no headroom for a share session, or for a partition of one.
     pub(crate) fn record_session_refusal(&self) {
         let (retained, free) = self.retained_and_free(0);
+        // Retained state may grow to half of the free memory, which is a third of the sum of both.
         self.record_refusal(Limit::Sessions, retained, (retained + free) / 3);
     }
 
@@ -76,8 +77,9 @@ impl MemoryPool {
     }
 
     fn memory_usage(&self) -> String {
-        let held = MemoryCategory::ALL.iter().filter(|it| self.held(**it) > 0);
-        let held: Vec<_> = held.map(|it| format!("{}={}", it.text(), self.held(*it))).collect();
+        let held = MemoryCategory::ALL.iter().filter(|category| self.held(**category) > 0);
+        let held: Vec<_> =
+            held.map(|category| format!("{}={}", category.text(), self.held(*category))).collect();
         if held.is_empty() { "none".to_owned() } else { held.join(",") }
     }
 }
