@@ -14,7 +14,10 @@ pub(super) fn check(
     copies: usize,
     brokers: &Brokers,
 ) -> Result<(), ApiError> {
-    assignments.iter().try_for_each(|replicas| check_one(replicas, copies, brokers))
+    for replicas in assignments {
+        check_one(replicas, copies, brokers)?;
+    }
+    Ok(())
 }
 
 fn check_one(replicas: &[NodeId], copies: usize, brokers: &Brokers) -> Result<(), ApiError> {

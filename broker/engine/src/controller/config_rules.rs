@@ -24,8 +24,8 @@ pub trait ConfigRules: fmt::Debug + Send + Sync {
     /// `resource`.
     fn check(&self, resource: &ConfigResource, values: &ConfigValues) -> Result<(), ApiError>;
 
-    /// Returns the keys that keep their values in `held`, although a request sets these keys and
-    /// values.
+    /// Returns the keys that keep their values in `existing`, although a request sets these keys
+    /// and values.
     fn pinned_by(&self, _held: &ConfigValues, _set: &[(&str, &str)]) -> Vec<&'static str> {
         Vec::new()
     }
@@ -64,7 +64,7 @@ pub struct TopicRules {
     pub is_protected: bool,
     /// `remote.storage.enable`: true if the topic may have records that only the object store has.
     pub is_tiered: bool,
-    /// `remote.log.delete.on.disable`: true if those may be given up.
+    /// `remote.log.delete.on.disable`: true if those may be deleted when tiering is disabled.
     pub deletes_on_disable: bool,
 }
 

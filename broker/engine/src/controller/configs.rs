@@ -138,10 +138,14 @@ impl Controller {
         change: &ConfigChange,
         draft: &mut Draft,
     ) -> Result<(), ApiError> {
-        change.value.iter().try_for_each(|value| check_length(&change.key, value))?;
+        if let Some(value) = &change.value {
+            check_length(&change.key, value)?;
+        }
         let current = draft.image().configs().value(resource, &change.key).cloned();
         let value = self.rules.apply(resource, change, current.as_deref())?;
-        value.iter().try_for_each(|value| check_length(&change.key, value))?;
+        if let Some(value) = &value {
+            check_length(&change.key, value)?;
+        }
         if let Some(value) = &value {
             check_headroom(resource, &change.key, value, draft.image().configs())?;
         }

@@ -57,7 +57,12 @@ impl Controller {
             };
             setting == Some(cordon::ALL) || self.cordons.get(&broker.id).is_some_and(is_valid)
         };
-        image.brokers().iter().filter(|one| is_cordoned(one)).map(|one| one.id).collect()
+        image
+            .brokers()
+            .iter()
+            .filter(|broker| is_cordoned(broker))
+            .map(|broker| broker.id)
+            .collect()
     }
 }
 

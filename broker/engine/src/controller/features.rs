@@ -64,15 +64,17 @@ impl Controller {
     ) -> Result<Arc<str>, ApiError> {
         let Bootstrap { cluster_id: wanted, fresh_cluster_id, users } = request;
         match (draft.image().cluster_id(), wanted) {
-            (Some(held), Some(wanted)) if *held != *wanted => Err(ApiError::new(
+            (Some(existing), Some(wanted)) if *existing != *wanted => Err(ApiError::new(
                 ErrorCode::InconsistentClusterId,
-                format!("the cluster id is {held}, not {wanted}"),
+                format!("the cluster id is {existing}, not {wanted}"),
             )),
-            (Some(held), _) => Ok(held.into()),
+            (Some(existing), _) => Ok(existing.into()),
             (None, wanted) => {
                 let cluster_id = wanted.unwrap_or(fresh_cluster_id);
                 draft.add(ClusterRecord { cluster_id: cluster_id.clone() });
-                for feature in self.options.features.iter().filter(|one| !one.is_on_demand()) {
+                for feature in
+                    self.options.features.iter().filter(|feature| !feature.is_on_demand())
+                {
                     let mut chosen = self.options.first_levels.iter();
                     let chosen = chosen.find(|(name, _)| *name == feature.name);
                     let level = chosen.map_or(*feature.levels.end(), |(_, level)| *level);
@@ -113,20 +115,21 @@ impl Controller {
         draft: &mut Draft,
     ) -> Result<(), ApiError> {
         let image = draft.image();
-        let held = image.features().level(&update.name);
+        let existing = image.features().level(&update.name);
         let FeatureUpdate { name, level, allow_downgrade } = update;
         check_known("the active controller", &self.options.features, &name, level)?;
         for (node, features) in known {
             check_known(&format!("node {node}"), features, &name, level)?;
         }
-        if level < held && !allow_downgrade {
+        if level < existing && !allow_downgrade {
             let message = format!(
-                "feature {name} is at level {held}; lowering it requires an explicit downgrade"
+                "feature {name} is at level {existing}; lowering it requires an explicit downgrade"
             );
             return Err(ApiError::new(ErrorCode::InvalidUpdateVersion, message));
         }
-        if level > held && allow_downgrade {
-            let message = format!("feature {name} is at level {held}; {level} is not a downgrade");
+        if level > existing && allow_downgrade {
+            let message =
+                format!("feature {name} is at level {existing}; {level} is not a downgrade");
             return Err(ApiError::new(ErrorCode::InvalidUpdateVersion, message));
         }
         let is_before_security =
@@ -149,13 +152,13 @@ impl Controller {
             );
             return Err(ApiError::new(ErrorCode::InvalidUpdateVersion, message));
         }
-        if *name == *REGISTRY_VERSION && level > held {
+        if *name == *REGISTRY_VERSION && level > existing {
             super::schemas::check_takeover(image)?;
         }
         if *name == *SHARE_VERSION {
-            check_share_version(image, held, level)?;
+            check_share_version(image, existing, level)?;
         }
-        if level != held {
+        if level != existing {
             draft.add(FeatureRecord { name, level });
         }
         Ok(())
@@ -175,18 +178,18 @@ pub fn has_foreign_state_topic(image: &Image) -> bool {
 
 /// Refuses a change of `share.version` that would lose the progress of share groups, or their dead
 /// letters.
-fn check_share_version(image: &Image, held: i16, level: i16) -> Result<(), ApiError> {
+fn check_share_version(image: &Image, existing: i16, level: i16) -> Result<(), ApiError> {
     const DEAD_LETTERS: &str = "errors.deadletterqueue.topic.name";
     let sender = image.configs().iter().find(|(resource, values)| {
         resource.kind == ResourceKind::Group
             && values.get(DEAD_LETTERS).is_some_and(|topic| !topic.is_empty())
     });
     let why = match sender {
-        _ if held == 0 && level > 0 && has_foreign_state_topic(image) => format!(
+        _ if existing == 0 && level > 0 && has_foreign_state_topic(image) => format!(
             "topic {} exists without cleanup.policy=delete and unlimited retention; delete it first",
             TopicName::SHARE_GROUP_STATE
         ),
-        Some((group, _)) if level < held && image.features().has_dead_letters() => {
+        Some((group, _)) if level < existing && image.features().has_dead_letters() => {
             format!("group {:?} has {DEAD_LETTERS}; delete that setting first", group.name)
         }
         _ => return Ok(()),

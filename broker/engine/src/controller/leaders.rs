@@ -40,7 +40,7 @@ pub(super) fn writable_first(ids: Vec<NodeId>, brokers: &Brokers) -> Vec<NodeId>
 pub(super) enum ClusterEvent {
     /// The broker registered, was fenced or unfenced, or is shutting down.
     StatusChanged(NodeId),
-    /// The broker runs in a new process. Records that were not synced may be gone.
+    /// The broker runs in a new process. Records that were not synced may be lost.
     Restarted(NodeId),
     /// The broker has lost its replica: its disks are new, or the log is missing or incomplete.
     ReplicaLost(NodeId),

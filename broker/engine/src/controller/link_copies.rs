@@ -175,7 +175,8 @@ impl Controller {
         total: &mut usize,
         draft: &mut Draft,
     ) -> Result<bool, ApiError> {
-        let Some(linked) = draft.image().links().topic(topic.id).filter(|one| *one.link == *link)
+        let Some(linked) =
+            draft.image().links().topic(topic.id).filter(|linked| *linked.link == *link)
         else {
             let message = match draft.image().links().topic(topic.id) {
                 Some(other) => {
@@ -222,9 +223,9 @@ impl Controller {
         draft: &mut Draft,
     ) {
         let resource = ConfigResource::topic(&source.name);
-        let held =
+        let current_values =
             |draft: &Draft| draft.image().configs().of(&resource).cloned().unwrap_or_default();
-        let before = held(draft);
+        let before = current_values(draft);
         let mut report = |refusal: ApiError| {
             let name = &source.name;
             let why = refusal.message;
@@ -251,7 +252,7 @@ impl Controller {
             let tiered = draft.attempt(false, |draft| self.copy_tiering(source, draft));
             tiered.unwrap_or_else(&mut report);
         }
-        if held(draft) != before {
+        if current_values(draft) != before {
             copied.reconfigured.push(source.name.clone());
         }
     }
@@ -293,7 +294,8 @@ pub fn is_local_key(key: &str) -> bool {
         || is_tiering_key(key)
 }
 
-/// Returns whether a topic key says which records go to the object store, or leave the disks.
+/// Returns whether a topic key says which records are uploaded to the object store, or removed from
+/// the disks.
 pub fn is_tiering_key(key: &str) -> bool {
     key.starts_with("remote.") || key.starts_with("local.retention.")
 }

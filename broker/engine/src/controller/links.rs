@@ -121,11 +121,11 @@ pub(super) fn put(request: PutLink, draft: &mut Draft) -> Result<(), ApiError> {
     if is_new {
         check_new(&name, image)?;
     } else {
-        let held = find_link(&name, image)?;
-        if held.source_cluster_id != source_cluster_id {
+        let existing = find_link(&name, image)?;
+        if existing.source_cluster_id != source_cluster_id {
             return Err(invalid(format!(
                 "link {name:?} copies from cluster {}, not from {source_cluster_id}; create another link for that cluster",
-                held.source_cluster_id
+                existing.source_cluster_id
             )));
         }
     }
@@ -218,11 +218,11 @@ pub fn linked_topics<'a>(
 
 /// Returns whether the topic was a running copy, and is now stopped.
 pub(super) fn stop_topic(request: StopLinkedTopic, draft: &mut Draft) -> bool {
-    let Some(held) = draft.image().links().topic(request.topic) else { return false };
-    if !held.state.is_copy() || held.stopped.is_some() {
+    let Some(existing) = draft.image().links().topic(request.topic) else { return false };
+    if !existing.state.is_copy() || existing.stopped.is_some() {
         return false;
     }
-    let topic = LinkedTopic { stopped: Some(request.reason), ..held.clone() };
+    let topic = LinkedTopic { stopped: Some(request.reason), ..existing.clone() };
     draft.add(LinkedTopicRecord { topic_id: request.topic, topic });
     true
 }
@@ -247,14 +247,14 @@ pub(super) fn raise_epochs(request: &RaiseLeaderEpochs, draft: &mut Draft) -> Re
         if *above > EPOCH_MAX {
             outcome =
                 Err(invalid(format!("leader epoch {above} exceeds the maximum of {EPOCH_MAX}")));
-        } else if draft.image().links().is_copy(*id) || is_registrys(*id, draft.image()) {
+        } else if draft.image().links().is_copy(*id) || is_registry_partition(*id, draft.image()) {
             raise_epoch(*id, *index, *above, draft);
         }
     }
     outcome
 }
 
-fn is_registrys(id: TopicId, image: &Image) -> bool {
+fn is_registry_partition(id: TopicId, image: &Image) -> bool {
     image.topics().by_id(id).is_some_and(|topic| image.is_registry_topic(&topic.name))
 }
 

@@ -41,7 +41,7 @@ pub(super) fn place(
         );
         return Err(ApiError::new(ErrorCode::InvalidReplicationFactor, message));
     }
-    let mut candidates: Vec<_> = brokers.iter().map(|one| candidate(one, cordoned)).collect();
+    let mut candidates: Vec<_> = brokers.iter().map(|broker| candidate(broker, cordoned)).collect();
     let uncordoned = brokers.len() - cordoned.len();
     if request.copies <= uncordoned {
         candidates.retain(|broker| !cordoned.contains(&broker.id));

@@ -60,15 +60,16 @@ pub(super) fn alter_one(change: QuotaChange, draft: &mut Draft) -> Result<(), Ap
             let message = format!("{} must be above 0", key.name());
             return Err(ApiError::new(ErrorCode::InvalidRequest, message));
         }
-        let held = draft.image().quotas().of(&entity).and_then(|held| held.get(&key)).copied();
-        if held != quota {
+        let existing =
+            draft.image().quotas().of(&entity).and_then(|values| values.get(&key)).copied();
+        if existing != quota {
             draft.add(QuotaRecord { entity: entity.clone(), key, quota });
         }
     }
     Ok(())
 }
 
-/// Checks that the quotas of a topic and of its prefix have room for `more` partitions.
+/// Checks that the quotas of a topic and of its prefix allow `more` partitions.
 pub(super) fn check_partitions(
     name: &TopicName,
     more: usize,

@@ -261,7 +261,7 @@ fn reassign(request: Reassign, draft: &mut Draft) -> Result<(), ApiError> {
         reassignment,
         ..partition.next_change(topic, index)
     });
-    // The reassignment that a handover was for may be gone.
+    // The reassignment that a handover was for may have been replaced or cancelled.
     update_successor((topic, index), draft);
     if has_new_epoch {
         // A leader keeps the locks of share groups through one new epoch, but not through two at

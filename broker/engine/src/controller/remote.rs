@@ -48,8 +48,8 @@ pub struct BeginBackup {
     pub time: TimestampMs,
 }
 
-/// An operator's request to treat foreign backups as this cluster's, because the other cluster is
-/// gone.
+/// An operator's request to treat foreign backups as this cluster's, because the other cluster no
+/// longer exists.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ClaimBackups {
     /// The incremental series and the backup generation of each backup.

@@ -26,7 +26,7 @@ pub fn schemas_topic_problem(image: &Image) -> Option<String> {
         return Some(format!("topic {name} does not exist; register a schema to create it"));
     };
     let partitions = topic.partitions.len();
-    if let Some(copy) = image.links().topic(topic.id).filter(|it| it.state.is_copy()) {
+    if let Some(copy) = image.links().topic(topic.id).filter(|linked| linked.state.is_copy()) {
         let link = &copy.link;
         Some(format!(
             "link {link:?} copies topic {name}; use the source's registry, or switch the link"
@@ -61,6 +61,7 @@ pub(super) fn check_configs(resource: &ConfigResource, image: &Image) -> Result<
 
 /// An inherited policy does not count, because it changes with the brokers' default.
 fn is_only_compacted(topic: &Topic, image: &Image) -> bool {
-    let policy = image.configs().of_topic(&topic.name).and_then(|it| it.get("cleanup.policy"));
-    policy.is_some_and(|policy| policy.split(',').all(|one| one.trim() == "compact"))
+    let policy =
+        image.configs().of_topic(&topic.name).and_then(|values| values.get("cleanup.policy"));
+    policy.is_some_and(|policy| policy.split(',').all(|part| part.trim() == "compact"))
 }

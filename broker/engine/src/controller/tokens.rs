@@ -57,7 +57,7 @@ impl Controller {
     ) -> Result<i64, ApiError> {
         check_level(draft, "delegation tokens")?;
         let ChangeToken { id, change } = request;
-        let held = draft.image().tokens().get(&id).map(|held| (**held).clone());
+        let existing = draft.image().tokens().get(&id).map(|token| (**token).clone());
         let missing =
             || ApiError::new(ErrorCode::DelegationTokenNotFound, "the token does not exist");
         let token = match change {
@@ -66,14 +66,14 @@ impl Controller {
                 Some(token)
             }
             TokenChange::RenewUntil(until) => {
-                let held = held.ok_or_else(missing)?;
-                if held.until < now.wall.get() {
+                let existing = existing.ok_or_else(missing)?;
+                if existing.until < now.wall.get() {
                     let message = "the token has expired and cannot be renewed";
                     return Err(ApiError::new(ErrorCode::DelegationTokenExpired, message));
                 }
-                Some(DelegationToken { until: until.min(held.latest), ..held })
+                Some(DelegationToken { until: until.min(existing.latest), ..existing })
             }
-            TokenChange::Expire => held.ok_or_else(missing).map(|_| None)?,
+            TokenChange::Expire => existing.ok_or_else(missing).map(|_| None)?,
         };
         let until = token.as_ref().map_or(now.wall.get(), |token| token.until);
         draft.add(DelegationTokenRecord { id, token });

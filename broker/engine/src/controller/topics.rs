@@ -222,7 +222,7 @@ pub(super) fn new_partition(
     // deletion.
     let history = draft.image().trash().history(topic_id);
     Ok(PartitionRecord {
-        leader_epoch: history.map_or(record.leader_epoch, |it| it.state.epoch),
+        leader_epoch: history.map_or(record.leader_epoch, |history| history.state.epoch),
         ..record
     })
 }

@@ -41,7 +41,7 @@ pub trait DiskWatch: Debug + Send + Sync {
 
 /// A decision whose records could not be appended.
 #[derive(Debug)]
-pub(super) struct Failed<M: PartitionMachine> {
+pub(super) struct FailedAppend<M: PartitionMachine> {
     /// The error from the log.
     pub(super) error: AppendError,
     /// The outputs that the machine had already produced.
@@ -70,7 +70,7 @@ impl<M: PartitionMachine> Host<M> {
         input: M::Input,
         (partition, watch): (&mut Partition<W>, Option<&dyn DiskWatch>),
         released: &mut Vec<M::Output>,
-    ) -> Result<(), Failed<M>> {
+    ) -> Result<(), FailedAppend<M>> {
         let mut out = Effects::new();
         self.machine.handle(now, input, &mut out);
         let (records, outputs) = out.into_parts();
@@ -87,7 +87,7 @@ impl<M: PartitionMachine> Host<M> {
             }
             if let Some(error) = failure {
                 let outputs = outputs.into_iter().map(|(_, output)| output).collect();
-                return Err(Failed { error, outputs });
+                return Err(FailedAppend { error, outputs });
             }
             for record in records.iter() {
                 self.machine.apply(record);

@@ -110,13 +110,15 @@ impl<M: PartitionMachine> Loader<M> {
             let batch = batch.map_err(|_| damaged())?;
             let header = batch.header();
             let is_intact = batch.verify_crc().is_ok();
+            // The checksum does not cover the base offset, so that is checked against the segment.
             let fits = header
                 .checked_last_offset()
                 .is_some_and(|last| (next..self.segment_end).contains(&last));
             if !(fits && (is_intact || self.skips_damaged)) {
                 return Err(damaged().into());
             }
-            (next, left) = (header.next_offset(), left - batch.size_in_bytes());
+            next = header.next_offset();
+            left -= batch.size_in_bytes();
             if !is_intact {
                 self.counts.unreadable += 1;
                 continue;

@@ -80,7 +80,8 @@ pub trait PartitionMachine:
         BTreeSet::new()
     }
 
-    /// Returns the stored ids for which tenants pay, each with an estimate of its memory in bytes.
+    /// Returns the stored ids that count against the limits of tenants, each with an estimate of
+    /// its memory in bytes.
     fn footprints(&self) -> Vec<(Arc<str>, usize)> {
         Vec::new()
     }

@@ -9,7 +9,7 @@
 //!      │           │          │                              │
 //!      └───────────┴──────────┴─ a read or a write fails ────┘
 //!
-//!   from anywhere ──► Gone: the leadership has ended, or the log is invalid
+//!   from anywhere ──► Ended: the leadership has ended, or the log is invalid
 //! ```
 //!
 //! | state | reply to a request | other inputs |
@@ -19,7 +19,7 @@
 //! | Active, for a transaction that may have ended since it was verified | COORDINATOR_LOAD_IN_PROGRESS | |
 //! | Active | from the machine | handled |
 //! | Pending, without a [lease](crate::partition::Lease) | NOT_COORDINATOR | dropped: the next machine gets them again |
-//! | Gone | NOT_COORDINATOR | dropped |
+//! | Ended | NOT_COORDINATOR | dropped |
 //!
 //! Every request is answered once, whatever happens: when a machine is dropped, its waiting
 //! requests get an error.
@@ -31,7 +31,7 @@ use protocol::ErrorCode;
 use protocol::ids::{LeaderEpoch, Offset, TopicPartition};
 use tracing::{error, info, warn};
 
-use super::host::{DiskWatch, Failed, Host};
+use super::host::{DiskWatch, FailedAppend, Host};
 use super::load::{LoadError, Loader};
 use super::machine::PartitionMachine;
 use crate::machine::{Instant, Now};
@@ -65,7 +65,7 @@ enum Stage<M: PartitionMachine> {
     /// Loading started at this time.
     Loading(Instant),
     Active(Box<Active<M>>),
-    Gone,
+    Ended,
 }
 
 #[derive(Debug)]
@@ -156,7 +156,7 @@ impl<M: PartitionMachine> CoordinatorTerm<M> {
                 let times = [active.host.machine().wake_at(), active.host.expires_at()];
                 Next::Wait(times.into_iter().flatten().min())
             }
-            Stage::Gone => Next::End,
+            Stage::Ended => Next::End,
         }
     }
 
@@ -190,7 +190,7 @@ impl<M: PartitionMachine> CoordinatorTerm<M> {
             Err(error) => {
                 error!(%partition, %error, "cannot load the partition of a {}; it is unavailable",
                     M::NAME);
-                Stage::Gone
+                Stage::Ended
             }
         };
     }
@@ -198,8 +198,8 @@ impl<M: PartitionMachine> CoordinatorTerm<M> {
     /// Suspends the coordinator while another broker may have taken over. Waiting clients are told
     /// to look it up again.
     ///
-    /// The machine is dropped, because its timers would expire the members that are being sent
-    /// away. If the lease returns, it is loaded again, as after a change of leader.
+    /// The machine is dropped, because its timers would expire the members that are told to find
+    /// the new coordinator. If the lease returns, it is loaded again, as after a change of leader.
     pub fn set_lease(&mut self, has_lease: bool, released: &mut Vec<M::Output>) {
         self.has_lease = has_lease;
         if !has_lease && matches!(self.stage, Stage::Loading(_) | Stage::Active(_)) {
@@ -210,7 +210,7 @@ impl<M: PartitionMachine> CoordinatorTerm<M> {
 
     /// Resigns as coordinator. Waiting clients are told to look up the new one.
     pub fn resign(&mut self, released: &mut Vec<M::Output>) {
-        self.leave_stage(Stage::Gone, ErrorCode::NotCoordinator, released);
+        self.leave_stage(Stage::Ended, ErrorCode::NotCoordinator, released);
     }
 
     /// Returns whether a request would be answered now.
@@ -297,7 +297,7 @@ impl<M: PartitionMachine> CoordinatorTerm<M> {
             // The client retries, and then the transaction's coordinator is asked again.
             Stage::Active(_) if may_have_ended => Some(ErrorCode::CoordinatorLoadInProgress),
             Stage::Active(active) if active.loaded_end.is_none() || !is_request => None,
-            Stage::Gone => Some(ErrorCode::NotCoordinator),
+            Stage::Ended => Some(ErrorCode::NotCoordinator),
             _ => Some(ErrorCode::CoordinatorLoadInProgress),
         }
     }
@@ -314,7 +314,7 @@ impl<M: PartitionMachine> CoordinatorTerm<M> {
             partition.leader().is_ok_and(|leader| leader.epoch() == self.epoch),
             "a coordinator writes only in the leader epoch that it was loaded in"
         );
-        let Err(Failed { error, outputs }) =
+        let Err(FailedAppend { error, outputs }) =
             active.host.handle(now, input, (partition, self.watch.as_deref()), released)
         else {
             return;
@@ -329,7 +329,7 @@ impl<M: PartitionMachine> CoordinatorTerm<M> {
         warn!(partition = %self.partition, %error, "a {} cannot write; reloading it from its log",
             M::NAME);
         let (next, code) = match error {
-            AppendError::NotLeader(_) => (Stage::Gone, ErrorCode::NotCoordinator),
+            AppendError::NotLeader(_) => (Stage::Ended, ErrorCode::NotCoordinator),
             AppendError::Log(_) => {
                 (Stage::Pending(now.instant.after(PAUSE)), ErrorCode::CoordinatorNotAvailable)
             }

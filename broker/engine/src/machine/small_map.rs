@@ -1,9 +1,9 @@
-//! An ordered map for the few entries that each partition or topic has. A `BTreeMap` allocates room
-//! for eleven with its first.
+//! An ordered map for the few entries that each partition or topic has. A `BTreeMap` allocates
+//! space for eleven with its first.
 
 use std::collections::VecDeque;
 
-/// The length up to which the map allocates no spare room.
+/// The length up to which the map allocates no spare capacity.
 const EXACT_MAX: usize = 4;
 
 /// A map that is sorted by its keys. A change costs the distance to the nearer end.
@@ -58,7 +58,7 @@ impl<K: Ord, V> SmallMap<K, V> {
         }
     }
 
-    /// Frees the room that has no entries.
+    /// Frees the spare capacity.
     pub fn shrink_to_fit(&mut self) {
         self.0.shrink_to_fit();
     }
@@ -92,7 +92,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn it_agrees_with_a_tree_and_begins_without_spare_room() {
+    fn it_agrees_with_a_tree_and_begins_without_spare_capacity() {
         let mut map = SmallMap::default();
         let mut tree = BTreeMap::new();
         for step in 0..200_usize {

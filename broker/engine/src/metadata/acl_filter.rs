@@ -100,7 +100,8 @@ impl AclFilter {
 
     /// Returns whether this entry matches, provided that its pattern does.
     pub fn matches_entry(&self, entry: &AclEntry) -> bool {
-        let is = |wanted: &Option<Arc<str>>, found| wanted.as_ref().is_none_or(|one| one == found);
+        let is =
+            |wanted: &Option<Arc<str>>, found| wanted.as_ref().is_none_or(|text| text == found);
         is(&self.principal, &entry.principal)
             && is(&self.host, &entry.host)
             && self.operation.is_none_or(|wanted| wanted == entry.operation)

@@ -1,4 +1,4 @@
-//! The objects that the store should have, but has lost or changed
+//! The objects that are missing from the store, or damaged there
 //! (docs/decisions/damaged-objects.md).
 
 use std::cmp::Ordering;
@@ -166,7 +166,7 @@ impl FromIterator<RemoteOffsetRange> for RemoteOffsetRanges {
     }
 }
 
-/// Something that is missing or damaged in the store.
+/// An item that is missing or damaged in the store.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum DamagedItem {
     /// Offsets that no intact remote segment has.

@@ -134,9 +134,9 @@ fn brokers(old: &Image, new: &Image) -> Vec<NodeId> {
     if Arc::ptr_eq(old, new) {
         return Vec::new();
     }
-    let gone = old.keys().filter(|id| !new.contains_key(id));
+    let removed_ids = old.keys().filter(|id| !new.contains_key(id));
     let changed = new.iter().filter(|(id, broker)| old.get(id) != Some(broker)).map(|(id, _)| id);
-    let mut ids: Vec<NodeId> = gone.chain(changed).copied().collect();
+    let mut ids: Vec<NodeId> = removed_ids.chain(changed).copied().collect();
     ids.sort_unstable();
     ids
 }

@@ -1,7 +1,8 @@
-//! Eviction: chooses the deleted topics that leave the trash early.
+//! Eviction: chooses the deleted topics that are removed from the trash early.
 //!
-//! The trash is a favour, so it yields to live topics. The tenant that holds the most of it yields
-//! first: no tenant can push out the deleted topics of a more modest one.
+//! Live topics take precedence over the trash. The tenant with the largest share of the trash is
+//! evicted from first (max-min fairness), so no tenant can displace the deleted topics of one that
+//! uses less.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BinaryHeap, VecDeque};
@@ -16,7 +17,7 @@ pub const TRASH_ENTRIES_MAX: u64 = 100_000;
 pub type TrashUsage<'a> = (&'a Arc<TrashedTopic>, u64);
 
 /// Chooses deleted topics that together hold at least `excess`, or else all of them. Each tenant's
-/// topics go in the order given.
+/// topics are chosen in the order given.
 pub fn choose<'a>(
     image: &Image,
     trash_usages: &[TrashUsage<'a>],
@@ -31,7 +32,9 @@ pub fn choose<'a>(
     let mut largest: BinaryHeap<_> = totals.zip(0_usize..).collect();
     let mut chosen = Vec::new();
     let mut freed = 0;
-    while let Some((total, tenant)) = largest.pop().filter(|_| freed < excess) {
+    while freed < excess
+        && let Some((total, tenant)) = largest.pop()
+    {
         if let Some((topic, amount)) = queues[tenant].pop_front() {
             chosen.push((topic, amount));
             freed += amount;
@@ -39,12 +42,15 @@ pub fn choose<'a>(
         }
     }
     // A large topic may have made the earlier choices needless.
-    chosen.retain(|(_, amount)| {
-        let is_needed = freed - amount < excess;
-        freed -= if is_needed { 0 } else { *amount };
-        is_needed
-    });
-    chosen
+    let mut needed = Vec::new();
+    for (topic, amount) in chosen {
+        if freed - amount < excess {
+            needed.push((topic, amount));
+        } else {
+            freed -= amount;
+        }
+    }
+    needed
 }
 
 /// Returns the deleted topics that do not fit into a quota beside the live ones, oldest first.
@@ -58,47 +64,52 @@ pub fn beyond_quotas<'a>(
     oldest_first: &[TrashUsage<'a>],
     used: impl Fn(&QuotaEntity) -> u64,
 ) -> Vec<TrashUsage<'a>> {
-    let mut accounts = BTreeMap::<QuotaEntity, (u64, Vec<TrashUsage<'a>>)>::new();
+    let mut by_entity = BTreeMap::<QuotaEntity, (u64, Vec<TrashUsage<'a>>)>::new();
     for trash_usage in oldest_first {
         for (quota, entity) in image.quotas().of_topic(key, &trash_usage.0.topic.name) {
-            accounts
+            by_entity
                 .entry(entity)
                 .or_insert((quota.limit() as u64, Vec::new()))
                 .1
                 .push(*trash_usage);
         }
     }
-    let beyond = accounts.into_iter().flat_map(|(entity, (limit, mut trash_usages))| {
+    let mut evicted = Vec::new();
+    for (entity, (limit, mut trash_usages)) in by_entity {
         let live = used(&entity);
-        let held = live + trash_usages.iter().map(|(_, amount)| amount).sum::<u64>();
-        trash_usages.pop_if(|_| live.saturating_mul(10) < limit);
-        choose(image, &trash_usages, held.saturating_sub(limit))
-    });
-    beyond.collect()
+        let total = live + trash_usages.iter().map(|(_, amount)| amount).sum::<u64>();
+        if live.saturating_mul(10) < limit {
+            trash_usages.pop();
+        }
+        evicted.extend(choose(image, &trash_usages, total.saturating_sub(limit)));
+    }
+    evicted
 }
 
 /// Returns the deleted topics that exceed the quotas of partitions.
 pub fn beyond_partition_quotas(image: &Image) -> Vec<TrashUsage<'_>> {
     let all = image.trash().oldest_first().into_iter();
-    let trash_usages = Vec::from_iter(all.map(|it| (it, it.topic.partitions.len() as u64)));
+    let trash_usages =
+        Vec::from_iter(all.map(|trashed| (trashed, trashed.topic.partitions.len() as u64)));
     beyond_quotas(image, QuotaKey::Partitions, &trash_usages, |of| image.partitions_of(of) as u64)
 }
 
 /// Returns the deleted topics that exceed [`TRASH_ENTRIES_MAX`], largest first.
 pub fn beyond_capacity(image: &Image) -> Vec<TrashUsage<'_>> {
-    let entries = |it: &TrashedTopic| {
-        let markers = image.trash().history(it.topic.id).map_or(0, |its| its.marker_count());
-        (it.topic.partitions.len() + markers) as u64
+    let entries = |trashed: &TrashedTopic| {
+        let markers =
+            image.trash().history(trashed.topic.id).map_or(0, |history| history.marker_count());
+        (trashed.topic.partitions.len() + markers) as u64
     };
     let all = image.trash().oldest_first().into_iter();
-    let mut trash_usages = Vec::from_iter(all.map(|it| (it, entries(it))));
+    let mut trash_usages = Vec::from_iter(all.map(|trashed| (trashed, entries(trashed))));
     let total: u64 = trash_usages.iter().map(|(_, amount)| amount).sum();
     let Some(excess) = total.checked_sub(TRASH_ENTRIES_MAX) else { return Vec::new() };
     trash_usages.sort_by_key(|(_, amount)| Reverse(*amount));
     choose(image, &trash_usages, excess)
 }
 
-/// Returns the account of a deleted topic: its longest prefix with a quota, or else the principal
+/// Returns the tenant of a deleted topic: its longest prefix with a quota, or else the principal
 /// that has deleted it.
 fn tenant(image: &Image, deleted: &TrashedTopic) -> String {
     let prefix = image.quotas().prefixes_of(&deleted.topic.name).next().map(ToString::to_string);
@@ -148,7 +159,10 @@ mod tests {
     }
 
     fn names(trash_usages: &[TrashUsage<'_>]) -> Vec<(String, u64)> {
-        trash_usages.iter().map(|(it, amount)| (it.topic.name.to_string(), *amount)).collect()
+        trash_usages
+            .iter()
+            .map(|(trashed, amount)| (trashed.topic.name.to_string(), *amount))
+            .collect()
     }
 
     /// Before, twenty empty topics erased the oldest deleted topic of another tenant.
@@ -158,7 +172,8 @@ mod tests {
             let image = trash_of([victim].into_iter().chain([("tenant", 5_000); 20]));
             let evicted = names(&beyond_capacity(&image));
             assert!(
-                !evicted.is_empty() && evicted.iter().all(|it| *it == ("tenant".into(), 5_000)),
+                !evicted.is_empty()
+                    && evicted.iter().all(|usage| *usage == ("tenant".into(), 5_000)),
                 "{evicted:?}"
             );
         }
@@ -168,9 +183,11 @@ mod tests {
     fn a_small_topic_stays_if_a_large_one_must_go_anyway() {
         let image = trash_of([("a", 1), ("a", 50), ("a", 50)]);
         let all = image.trash().oldest_first().into_iter();
-        let trash_usages = Vec::from_iter(all.map(|it| (it, it.topic.partitions.len() as u64)));
-        let chosen =
-            |excess| Vec::from_iter(choose(&image, &trash_usages, excess).iter().map(|it| it.1));
+        let trash_usages =
+            Vec::from_iter(all.map(|trashed| (trashed, trashed.topic.partitions.len() as u64)));
+        let chosen = |excess| {
+            Vec::from_iter(choose(&image, &trash_usages, excess).iter().map(|usage| usage.1))
+        };
         assert_eq!([0, 1, 2, 51, 999].map(chosen), [&[][..], &[1], &[50], &[1, 50], &[1, 50, 50]]);
     }
 }

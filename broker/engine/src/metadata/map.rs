@@ -81,7 +81,7 @@ impl<K: Ord + Clone, V: Clone> ChunkedMap<K, V> {
         let (chunk, at) = self.find(key).ok()?;
         let (_, value) = self.chunk_mut(chunk).remove(at);
         self.len -= 1;
-        self.tidy(chunk);
+        self.merge_if_small(chunk);
         Some(value)
     }
 
@@ -214,7 +214,7 @@ impl<K: Ord + Clone, V: Clone> ChunkedMap<K, V> {
     }
 
     /// Removes a chunk that has become empty, and merges one that has become small with the next.
-    fn tidy(&mut self, chunk: usize) {
+    fn merge_if_small(&mut self, chunk: usize) {
         let len = self.chunks[chunk].len();
         if len == 0 {
             Arc::make_mut(&mut self.chunks).remove(chunk);

@@ -353,7 +353,7 @@ records! {
         marker: MissedMarker,
     }
 
-    /// A topic that was erased for good. Written only to snapshots.
+    /// A topic that was erased permanently. Written only to snapshots.
     PurgedTopic(PurgedTopicRecord) = 25, since [30] {
         /// The number of the purge. They count from 1.
         number: u64,

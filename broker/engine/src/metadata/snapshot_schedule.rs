@@ -1,7 +1,7 @@
 //! The schedule for snapshots of the metadata log.
 
-/// The size of a snapshot that one interval of the log pays for. It equals the default interval,
-/// with which snapshots therefore take no more bytes than the log.
+/// The snapshot size that is allowed for each interval of the log. It equals the default interval,
+/// so by default no more bytes are written to snapshots than to the log.
 const SNAPSHOT_BYTES_PER_INTERVAL: u64 = 20 << 20;
 
 /// Requests a snapshot whenever a given number of bytes has been applied. If the snapshot fails,

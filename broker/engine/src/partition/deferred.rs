@@ -36,7 +36,7 @@ const PRODUCERS_MAX: usize = 10_000;
 const UNKNOWN_MAX_MS: i64 = 5 * 60 * 1000;
 
 /// The time after a takeover during which out-of-order batches get a retriable error. Clients wait
-/// this long for a response from a leader that is gone.
+/// this long for a response from a leader that has failed.
 const TAKEN_OVER_MAX_MS: i64 = 60 * 1000;
 
 /// The time for which batches after a failed one are rejected. Clients retry within a second or

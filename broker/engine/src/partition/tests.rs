@@ -259,7 +259,7 @@ fn a_missing_batch_may_still_arrive_after_a_change_of_leader() {
 
 /// Regression: a batch failed, but the next one was acknowledged, so librdkafka reported the first
 /// as delivered without an offset. This happened when a leader had been frozen and its replicas
-/// seemed silent, or when it lost the leadership between the two batches.
+/// seemed unreachable, or when it lost the leadership between the two batches.
 #[test]
 fn after_a_failed_batch_an_idempotent_producer_gets_no_acknowledgement() {
     let mut partition = led(0);

@@ -137,7 +137,9 @@ mod tests {
     }
 
     fn wake(released: &[Named]) {
-        released.iter().for_each(Waiter::wake);
+        for waiter in released.iter() {
+            Waiter::wake(waiter);
+        }
     }
 
     #[test]

@@ -47,7 +47,7 @@ pub fn plan(me: NodeId, local: &Local, image: &Image) -> Vec<Action> {
     let wanted = image.topics().iter().map(|topic| &topic.name);
     let names: BTreeSet<&TopicName> = local.topics.keys().chain(wanted).collect();
     let planner = Planner { me, local, image };
-    planner.run(names.into_iter())
+    planner.plan_topics(names.into_iter())
 }
 
 /// Returns the part of [`plan`] for the changes since the previous image. If `local` matched that
@@ -62,7 +62,7 @@ pub fn plan_changed(me: NodeId, local: &Local, image: &Image, diff: &Diff) -> Ve
     let configured = diff.configs.iter().filter_map(ConfigResource::as_topic);
     let names: BTreeSet<TopicName> = changed.chain(configured).collect();
     let planner = Planner { me, local, image };
-    planner.run(names.iter())
+    planner.plan_topics(names.iter())
 }
 
 struct Planner<'a> {
@@ -72,7 +72,7 @@ struct Planner<'a> {
 }
 
 impl Planner<'_> {
-    fn run<'n>(&self, names: impl Iterator<Item = &'n TopicName>) -> Vec<Action> {
+    fn plan_topics<'n>(&self, names: impl Iterator<Item = &'n TopicName>) -> Vec<Action> {
         let mut actions = Vec::new();
         self.plan_broker(&mut actions);
         for name in names {

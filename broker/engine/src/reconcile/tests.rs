@@ -102,7 +102,7 @@ fn carry_out(local: &mut Local, action: &Action) {
 }
 
 /// Makes a plan, carries it out, and returns it as text.
-fn settle(local: &mut Local, image: &Image) -> Vec<String> {
+fn reconcile(local: &mut Local, image: &Image) -> Vec<String> {
     let actions = plan(ME, local, image);
     for action in actions.iter() {
         carry_out(local, action);
@@ -159,7 +159,7 @@ fn a_new_topic_is_created_and_configured_and_its_partitions_are_led_or_followed(
         "follow logs-1 leader 2 epoch 5",
         "lead logs-0 epoch 5 isr [NodeId(1)]",
     ];
-    assert_eq!(settle(&mut Local::default(), &image), expected);
+    assert_eq!(reconcile(&mut Local::default(), &image), expected);
 }
 
 #[test]
@@ -167,13 +167,13 @@ fn a_partition_follows_each_change_of_its_leader() {
     let mut local = Local::default();
     let both = [ME, OTHER];
     let first = image(&[topic(1, "logs"), partition(1, 0, &both, Some(ME))]);
-    settle(&mut local, &first);
+    reconcile(&mut local, &first);
     let away = first.apply(&[lead(1, 0, Some(OTHER), 6)]);
-    assert_eq!(settle(&mut local, &away), ["follow logs-0 leader 2 epoch 6"]);
+    assert_eq!(reconcile(&mut local, &away), ["follow logs-0 leader 2 epoch 6"]);
     let leaderless = away.apply(&[lead(1, 0, None, 7)]);
-    assert_eq!(settle(&mut local, &leaderless), ["suspend logs-0 epoch 7"]);
+    assert_eq!(reconcile(&mut local, &leaderless), ["suspend logs-0 epoch 7"]);
     let back = leaderless.apply(&[lead(1, 0, Some(ME), 8)]);
-    assert_eq!(settle(&mut local, &back), ["lead logs-0 epoch 8 isr [NodeId(1), NodeId(2)]"]);
+    assert_eq!(reconcile(&mut local, &back), ["lead logs-0 epoch 8 isr [NodeId(1), NodeId(2)]"]);
 }
 
 #[test]
@@ -185,7 +185,7 @@ fn the_old_partitions_of_a_recreated_topic_are_deleted_first() {
         config(resource, "retention.ms", "1"),
         partition(1, 0, &[ME], Some(ME)),
     ]);
-    settle(&mut local, &first);
+    reconcile(&mut local, &first);
     let again = first.apply(&[
         RemoveTopicRecord { id: id(1) }.into(),
         topic(2, "logs"),
@@ -198,9 +198,9 @@ fn the_old_partitions_of_a_recreated_topic_are_deleted_first() {
         "create logs-0",
         "lead logs-0 epoch 5 isr [NodeId(1)]",
     ];
-    assert_eq!(settle(&mut local, &again), expected);
+    assert_eq!(reconcile(&mut local, &again), expected);
     let gone = again.apply(&[RemoveTopicRecord { id: id(2) }.into()]);
-    assert_eq!(settle(&mut local, &gone), ["delete logs-0"]);
+    assert_eq!(reconcile(&mut local, &gone), ["delete logs-0"]);
 }
 
 #[test]
@@ -221,7 +221,7 @@ fn partitions_found_at_startup_are_used_or_set_aside_but_never_deleted() {
         "lead logs-0 epoch 5 isr [NodeId(1)]",
         "lead logs-1 epoch 5 isr [NodeId(1)]",
     ];
-    assert_eq!(settle(&mut local, &image), expected);
+    assert_eq!(reconcile(&mut local, &image), expected);
 }
 
 #[test]
@@ -234,7 +234,7 @@ fn coordinators_follow_the_leadership_of_their_partitions() {
         partition(1, 0, &both, Some(ME)),
         partition(1, 1, &both, Some(OTHER)),
     ]);
-    let planned = settle(&mut local, &first);
+    let planned = reconcile(&mut local, &first);
     assert_eq!(planned.last().map(String::as_str), Some("load Group 0 epoch 5"));
     let swapped = first.apply(&[lead(1, 0, Some(OTHER), 6), lead(1, 1, Some(ME), 6)]);
     let expected = [
@@ -243,14 +243,14 @@ fn coordinators_follow_the_leadership_of_their_partitions() {
         "lead __consumer_offsets-1 epoch 6 isr [NodeId(1), NodeId(2)]",
         "load Group 1 epoch 6",
     ];
-    assert_eq!(settle(&mut local, &swapped), expected);
+    assert_eq!(reconcile(&mut local, &swapped), expected);
     let reelected = swapped.apply(&[lead(1, 1, Some(ME), 7)]);
     let expected = [
         "unload Group 1",
         "lead __consumer_offsets-1 epoch 7 isr [NodeId(1), NodeId(2)]",
         "load Group 1 epoch 7",
     ];
-    assert_eq!(settle(&mut local, &reelected), expected);
+    assert_eq!(reconcile(&mut local, &reelected), expected);
 }
 
 #[test]
@@ -262,7 +262,7 @@ fn only_configurations_that_affect_this_broker_are_applied() {
         topic(2, "theirs"),
         partition(2, 0, &[OTHER], Some(OTHER)),
     ]);
-    settle(&mut local, &first);
+    reconcile(&mut local, &first);
     let next = first.apply(&[
         config(ConfigResource::topic(&name("logs")), "retention.ms", "1"),
         config(ConfigResource::topic(&name("theirs")), "retention.ms", "1"),
@@ -274,7 +274,7 @@ fn only_configurations_that_affect_this_broker_are_applied() {
         r#"configure broker {"log.retention.ms": "2"} {"log.retention.ms": "3"}"#,
         r#"configure logs {"retention.ms": "1"}"#,
     ];
-    assert_eq!(settle(&mut local, &next), expected);
+    assert_eq!(reconcile(&mut local, &next), expected);
 }
 
 /// A step in the life of a cluster: its kind, the number of a topic, and a flag.

@@ -89,7 +89,7 @@ pub fn image(name: &BackupName, backup: &Backup, to: &Destination) -> Restored {
 }
 
 impl Restored {
-    /// Makes the new cluster keep at least what the old one has restored_record. `own` are the
+    /// Makes the new cluster retain at least the records that the old one would. `own` are the
     /// defaults of the node that is restored. Those that would delete more are overridden by
     /// cluster-wide settings.
     pub fn keep_retention(&mut self, old: RetentionDefaults, own: RetentionDefaults) {

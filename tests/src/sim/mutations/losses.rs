@@ -91,7 +91,7 @@ pub(super) const MUTATIONS: &[Mutation] = &[
         description: "the trash does not count against the quotas of its tenant (was a real bug)",
         by: By::Losses,
         file: "broker/engine/src/metadata/eviction.rs",
-        place: "«held.saturating_sub(limit)»",
+        place: "«total.saturating_sub(limit)»",
         wrong: "0",
     },
     Mutation {
@@ -112,7 +112,7 @@ pub(super) const MUTATIONS: &[Mutation] = &[
         description: "an undeleted partition aborts a transaction that has committed (was a real bug)",
         by: By::Losses,
         file: "broker/engine/src/metadata/image/history.rs",
-        place: "if «it.commits» {",
+        place: "if «marker.commits» {",
         wrong: "false",
     },
     Mutation {

@@ -124,9 +124,8 @@ pub(super) const MUTATIONS: &[Mutation] = &[
         description: "a backup accepts the report of a deposed leader",
         by: By::Backups,
         file: "broker/engine/src/metadata/backup/assembly.rs",
-        place: "«reported.logs.remove(&place)»",
-        wrong: "let oldest = reported.logs.keys().find(|it| it.0 == place.0).copied(); \
-                oldest.and_then(|it| reported.logs.remove(&it))",
+        place: "«reported.logs.remove(&key)»",
+        wrong: "let oldest = reported.logs.keys().find(|it| it.0 == key.0).copied(); oldest.and_then(|it| reported.logs.remove(&it))",
     },
     Mutation {
         description: "the cleaner removes a tombstone before its upload",

@@ -208,7 +208,7 @@ fn configure_group(
 }
 
 #[test]
-fn the_configurations_of_groups_are_limited_and_leave_room_for_those_of_topics() {
+fn the_configurations_of_groups_are_limited_and_leave_space_for_those_of_topics() {
     let mut harness = harness();
     let long = change("key", ConfigOperation::Set, &"x".repeat(32_000));
     let refused = configure_group(&mut harness, &"g".repeat(1_025), long.clone());
@@ -219,9 +219,9 @@ fn the_configurations_of_groups_are_limited_and_leave_room_for_those_of_topics()
     let mut results = harness.call(IncrementalAlterConfigs { resources, validate_only: false });
     assert_eq!(code(results.remove(1_099)), ErrorCode::PolicyViolation);
     assert!(results[..1_000].iter().all(Result::is_ok));
-    alter(&mut harness, std::slice::from_ref(&long)).expect("topics have their own room");
+    alter(&mut harness, std::slice::from_ref(&long)).expect("topics have their own limit");
 
     let delete = change("key", ConfigOperation::Delete, "");
-    configure_group(&mut harness, "g0000", delete).expect("a deletion needs no room");
-    configure_group(&mut harness, "g1099", long).expect("the deletion has made room");
+    configure_group(&mut harness, "g0000", delete).expect("a deletion needs no space");
+    configure_group(&mut harness, "g1099", long).expect("the deletion has freed space");
 }

@@ -13,7 +13,7 @@ fn anomalous(harness: &Harness, anomaly: Anomaly) -> usize {
 }
 
 #[test]
-fn the_census_follows_a_failover_and_a_deletion() {
+fn the_state_index_follows_a_failover_and_a_deletion() {
     let mut harness = Harness::with_brokers(&[1, 2, 3]);
     harness.create("wide", 6, 3);
     harness.create("single", 3, 1);

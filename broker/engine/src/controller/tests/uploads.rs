@@ -301,7 +301,7 @@ impl World {
         let mut stored = BTreeMap::new();
         for batch in remote_segments.flat_map(|put| &put.batches) {
             let offset = batch.header().base_offset;
-            assert!(stored.insert(offset, batch).is_none(), "seed {seed}: runs overlap");
+            assert!(stored.insert(offset, batch).is_none(), "seed {seed}: remote segments overlap");
             self.counted.entry(offset).or_insert_with(|| batch.clone());
         }
         for (offset, batch) in self.counted.range(remote.start..) {

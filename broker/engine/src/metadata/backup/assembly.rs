@@ -12,15 +12,15 @@ use crate::metadata::{Image, Record, Topic};
 
 type Key = (TopicId, PartitionIndex);
 
-/// The part of a backup that one broker has noted.
+/// The part of a backup that one broker has captured.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct BrokerReport {
     /// The partitions that it leads, unless they are behind.
     pub logs: Vec<LogBackup>,
     /// Its group and share coordinators.
     pub coordinators: Vec<CoordinatorBackup>,
-    /// The partitions and the epochs of its transaction coordinators in which no commit was under
-    /// way meanwhile.
+    /// The partitions and the epochs of its transaction coordinators in which no commit was in
+    /// progress during the capture.
     pub idle_txn_coordinators: Vec<(PartitionIndex, LeaderEpoch)>,
     /// The transactions that were open in its undeleted partitions, and whose markers no
     /// coordinator waits for.
@@ -37,22 +37,22 @@ structs! {
 #[derive(Debug, Default)]
 pub struct Assembly {
     backup: Backup,
-    /// The partitions without a report, as far as their remote segments go.
+    /// The partitions without a report, each with only its remote segments.
     missing_logs: Vec<LogBackup>,
     missing_coordinators: BTreeSet<(TopicName, PartitionIndex)>,
     inconsistency: Option<String>,
 }
 
 impl Assembly {
-    /// Combines reports with an image that was committed after they were noted. A report counts
+    /// Combines reports with an image that was committed after they were captured. A report counts
     /// only if the image shows its leader epoch, because a deposed leader lacks records.
-    /// `is_backed_up` tells the topics whose new records go to the store.
+    /// `is_backed_up` returns whether the new records of a topic are uploaded.
     pub fn new(
         image: &Image,
         reports: Vec<BrokerReport>,
         is_backed_up: impl Fn(&TopicName) -> bool,
     ) -> Self {
-        let mut this = Self::default();
+        let mut assembly = Self::default();
         let mut reported = Reported::default();
         for BrokerReport {
             logs,
@@ -62,34 +62,38 @@ impl Assembly {
             incremental_segments,
         } in reports
         {
-            this.check_missed_markers(image, &awaiting_markers);
+            assembly.check_missed_markers(image, &awaiting_markers);
             reported
                 .logs
                 .extend(logs.into_iter().map(|log| ((log.partition, log.leader_epoch), log)));
-            for it in coordinators {
-                reported.coordinators.insert((it.topic.clone(), it.partition, it.leader_epoch), it);
+            for coordinator in coordinators {
+                reported.coordinators.insert(
+                    (coordinator.topic.clone(), coordinator.partition, coordinator.leader_epoch),
+                    coordinator,
+                );
             }
             reported.idle_txn_coordinators.extend(idle_txn_coordinators);
-            this.backup.incremental_segments.extend(incremental_segments);
+            assembly.backup.incremental_segments.extend(incremental_segments);
         }
         for topic in image.topics().iter() {
             match topic.name.as_str() {
-                TopicName::TRANSACTION_STATE => this.check_commits(topic, &reported),
-                _ if topic.name.is_internal() => this.add_coordinators(topic, &mut reported),
-                _ => this.add_logs((image, topic), &mut reported, &is_backed_up),
+                TopicName::TRANSACTION_STATE => assembly.check_commits(topic, &reported),
+                _ if topic.name.is_internal() => assembly.add_coordinators(topic, &mut reported),
+                _ => assembly.add_logs((image, topic), &mut reported, &is_backed_up),
             }
         }
         for trashed in image.trash().oldest_first() {
             for (index, partition) in trashed.topic.numbered() {
-                let place = ((trashed.topic.id, index), partition.leader_epoch);
-                this.add_missing_log(image, place, Coverage::Behind);
+                let key = ((trashed.topic.id, index), partition.leader_epoch);
+                assembly.add_missing_log(image, key, Coverage::Behind);
             }
         }
-        this.backup.records = image.to_records();
-        this.backup
+        assembly.backup.records = image.to_records();
+        assembly
+            .backup
             .records
             .retain(|record| !matches!(record, Record::RemoteLog(_) | Record::Backup(_)));
-        this
+        assembly
     }
 
     /// Returns a reason why the backup is inconsistent, if it is.
@@ -110,20 +114,25 @@ impl Assembly {
     /// Returns the backup. The previous one of this cluster fills its gaps.
     pub fn finish(self, previous: &Backup) -> Backup {
         let Self { mut backup, missing_logs, missing_coordinators, .. } = self;
-        backup.logs.extend(
-            missing_logs.into_iter().map(|remote_segments| carry_over(remote_segments, previous)),
-        );
+        for log in missing_logs {
+            backup.logs.push(carry_over(log, previous));
+        }
         backup.logs.sort_by_key(|log| log.partition);
 
-        let place = |it: &CoordinatorBackup| (it.topic.clone(), it.partition);
-        let is_missing = |it: &&CoordinatorBackup| missing_coordinators.contains(&place(it));
+        let key =
+            |coordinator: &CoordinatorBackup| (coordinator.topic.clone(), coordinator.partition);
+        let is_missing =
+            |coordinator: &&CoordinatorBackup| missing_coordinators.contains(&key(coordinator));
         backup.coordinators.extend(previous.coordinators.iter().filter(is_missing).cloned());
-        backup.coordinators.sort_by_key(place);
+        backup.coordinators.sort_by_key(key);
 
-        let slice_sequence = backup.logs.iter().filter_map(|log| log.slice_sequence);
-        let writers = BTreeSet::from_iter(
-            slice_sequence.map(|slice_sequence| (slice_sequence.series, slice_sequence.node)),
-        );
+        // Keep only the incremental segments of the brokers and series that some partition uses.
+        let mut writers = BTreeSet::new();
+        for log in &backup.logs {
+            if let Some(sequence) = log.slice_sequence {
+                writers.insert((sequence.series, sequence.node));
+            }
+        }
         let incremental_segments = BTreeSet::from_iter(
             backup.incremental_segments.iter().chain(&previous.incremental_segments).copied(),
         );
@@ -134,6 +143,8 @@ impl Assembly {
         backup
     }
 
+    /// Checks that no transaction was committed during the capture. Otherwise some partitions may
+    /// have its marker, and others not.
     fn check_commits(&mut self, topic: &Topic, reported: &Reported) {
         for (index, partition) in topic.numbered() {
             if !reported.idle_txn_coordinators.contains(&(index, partition.leader_epoch)) {
@@ -150,8 +161,10 @@ impl Assembly {
     /// writes that marker later.
     fn check_missed_markers(&mut self, image: &Image, awaiting_markers: &[(Key, ProducerId)]) {
         for &((id, index), producer) in awaiting_markers {
-            let lacks_commit =
-                image.trash().history(id).is_some_and(|it| it.has_commit(producer, index));
+            let lacks_commit = image
+                .trash()
+                .history(id)
+                .is_some_and(|history| history.has_commit(producer, index));
             if let Some(topic) = image.topics().by_id(id).filter(|_| lacks_commit) {
                 self.record_inconsistency(
                     topic,
@@ -164,11 +177,11 @@ impl Assembly {
 
     fn add_coordinators(&mut self, topic: &Topic, reported: &mut Reported) {
         for (index, partition) in topic.numbered() {
-            let place = (topic.name.clone(), index, partition.leader_epoch);
-            if let Some(coordinator) = reported.coordinators.remove(&place) {
+            let key = (topic.name.clone(), index, partition.leader_epoch);
+            if let Some(coordinator) = reported.coordinators.remove(&key) {
                 self.backup.coordinators.push(coordinator);
             } else {
-                self.missing_coordinators.insert((place.0, index));
+                self.missing_coordinators.insert((key.0, index));
                 self.record_inconsistency(topic, index, "has not reported its offsets");
             }
         }
@@ -181,30 +194,25 @@ impl Assembly {
         is_backed_up: impl Fn(&TopicName) -> bool,
     ) {
         for (index, partition) in topic.numbered() {
-            let place = ((topic.id, index), partition.leader_epoch);
-            match reported.logs.remove(&place) {
+            let key = ((topic.id, index), partition.leader_epoch);
+            match reported.logs.remove(&key) {
                 Some(log) => self.backup.logs.push(log),
                 None if is_backed_up(&topic.name) => {
-                    self.add_missing_log(image, place, Coverage::Behind);
+                    self.add_missing_log(image, key, Coverage::Behind);
                     self.record_inconsistency(
                         topic,
                         index,
                         "has no leader, or its uploads are behind",
                     );
                 }
-                None => self.add_missing_log(image, place, Coverage::Excluded),
+                None => self.add_missing_log(image, key, Coverage::Excluded),
             }
         }
     }
 
-    fn add_missing_log(&mut self, image: &Image, place: (Key, LeaderEpoch), coverage: Coverage) {
-        let remote = image.remote().log(place.0);
-        self.missing_logs.push(LogBackup::of_remote_segments(
-            place,
-            remote,
-            Offset::ZERO,
-            coverage,
-        ));
+    fn add_missing_log(&mut self, image: &Image, key: (Key, LeaderEpoch), coverage: Coverage) {
+        let remote = image.remote().log(key.0);
+        self.missing_logs.push(LogBackup::of_remote_segments(key, remote, Offset::ZERO, coverage));
     }
 
     fn record_inconsistency(&mut self, topic: &Topic, index: PartitionIndex, what: &str) {
@@ -220,25 +228,22 @@ struct Reported {
     idle_txn_coordinators: BTreeSet<(PartitionIndex, LeaderEpoch)>,
 }
 
-/// Returns the state of a partition in the previous backup if that reaches further than its remote
-/// segments, but without deleted records.
-fn carry_over(remote_segments: LogBackup, previous: &Backup) -> LogBackup {
-    let Some(earlier) =
-        previous.log(remote_segments.partition).filter(|it| it.end > remote_segments.end)
-    else {
-        return remote_segments;
-    };
-    if remote_segments.coverage == Coverage::Excluded {
-        let place = (remote_segments.partition, remote_segments.leader_epoch);
-        return LogBackup::of_remote_segments(
-            place,
-            Some(&remote_segments.remote),
-            earlier.end,
-            remote_segments.coverage,
-        );
+/// Returns the entry for a partition without a report. `remote_only` has just its remote segments.
+/// The entry in the previous backup is used instead if it has more records, but without those that
+/// have been deleted since.
+fn carry_over(remote_only: LogBackup, previous: &Backup) -> LogBackup {
+    let Some(earlier) = previous.log(remote_only.partition) else { return remote_only };
+    if earlier.end <= remote_only.end {
+        return remote_only;
+    }
+    if remote_only.coverage == Coverage::Excluded {
+        let key = (remote_only.partition, remote_only.leader_epoch);
+        let remote = Some(&remote_only.remote);
+        return LogBackup::of_remote_segments(key, remote, earlier.end, remote_only.coverage);
     }
     let mut log = earlier.clone();
-    log.remote.apply(&log.remote.admit(RemoteUpdate::start_at(remote_segments.remote.start)));
+    let deletion = log.remote.admit(RemoteUpdate::start_at(remote_only.remote.start));
+    log.remote.apply(&deletion);
     log.incremental_start = log.incremental_start.max(log.remote.end());
     if log.coverage == Coverage::Complete {
         log.coverage = Coverage::Behind;

@@ -12,8 +12,8 @@ use crate::metadata::Record;
 const OFFSET_MAX: Offset = Offset(i64::MAX / 2);
 
 impl Backup {
-    /// Returns the reason why no cluster can have written it, if there is one. Applying its records
-    /// to an image may panic then.
+    /// Returns the reason why the backup is invalid, if it is. Applying the records of an invalid
+    /// backup to an image may panic.
     pub fn check(&self) -> Result<(), &'static str> {
         if !is_snapshot(&self.records) {
             return Err("its metadata contradicts itself");
@@ -42,23 +42,23 @@ fn is_snapshot(records: &[Record]) -> bool {
     let mut histories = BTreeSet::new();
     let mut brokers = BTreeSet::new();
     let is_coherent = records.iter().all(|record| match record {
-        Record::Topic(it) => {
-            live.insert(it.id, &it.name);
-            names.insert(&it.name) && partitions.insert(it.id, 0).is_none()
+        Record::Topic(topic) => {
+            live.insert(topic.id, &topic.name);
+            names.insert(&topic.name) && partitions.insert(topic.id, 0).is_none()
         }
-        Record::Partition(it) => {
-            let Some(count) = partitions.get_mut(&it.topic_id) else { return false };
-            let is_next = it.partition.get() == *count;
+        Record::Partition(partition) => {
+            let Some(count) = partitions.get_mut(&partition.topic_id) else { return false };
+            let is_next = partition.partition.get() == *count;
             *count += 1;
             is_next
-                && live.contains_key(&it.topic_id)
-                && it.reassignment.removing.len() <= it.replicas.len()
+                && live.contains_key(&partition.topic_id)
+                && partition.reassignment.removing.len() <= partition.replicas.len()
         }
-        Record::TrashTopic(it) => live.remove(&it.id).is_some_and(|name| names.remove(name)),
-        Record::Broker(it) => brokers.insert(it.id),
-        Record::BrokerChange(it) => brokers.contains(&it.id),
-        Record::TrashState(it) => histories.insert(it.id),
-        Record::MissedMarker(it) => histories.contains(&it.id),
+        Record::TrashTopic(topic) => live.remove(&topic.id).is_some_and(|name| names.remove(name)),
+        Record::Broker(broker) => brokers.insert(broker.id),
+        Record::BrokerChange(broker) => brokers.contains(&broker.id),
+        Record::TrashState(state) => histories.insert(state.id),
+        Record::MissedMarker(marker) => histories.contains(&marker.id),
         Record::RemoveTopic(_)
         | Record::RestoreTopic(_)
         | Record::PartitionChange(_)

@@ -1,7 +1,7 @@
 //! The name of a backup. It has all that listings, expiry and the choice of a backup need.
 //!
 //! ```text
-//! backups/<cluster id>/<round>_<chain>_<time>_<kind>
+//! backups/<cluster id>/<backup generation>_<series>_<time>_<kind>
 //! ```
 
 use protocol::ids::TimestampMs;
@@ -72,7 +72,7 @@ impl BackupName {
             backup_generation: backup_generation.parse().ok()?,
             series: Uuid::try_parse(series).ok()?,
             time: TimestampMs(time.parse().ok()?),
-            kind: kinds.into_iter().find(|it| it.name() == kind)?,
+            kind: kinds.into_iter().find(|candidate| candidate.name() == kind)?,
             cluster_id: cluster_id.into(),
         };
         (name.key() == key).then_some(name)

@@ -108,7 +108,7 @@ fn the_layout_of_a_backup_does_not_change() {
 }
 
 #[test]
-fn a_backup_that_is_cut_or_damaged_anywhere_is_refused() {
+fn a_backup_that_is_truncated_or_damaged_anywhere_is_refused() {
     let bytes = backup().encode();
     for at in 0..bytes.len() {
         let mut damaged = bytes.to_vec();

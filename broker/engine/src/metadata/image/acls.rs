@@ -68,7 +68,9 @@ impl Acls {
         name: &str,
     ) -> Option<(&ResourcePattern, &Arc<Entries>)> {
         let wanted = (resource, PatternType::Literal, name);
-        self.by_pattern.range(move |it| (it.resource, it.pattern, &*it.name).cmp(&wanted)).next()
+        self.by_pattern
+            .range(move |key| (key.resource, key.pattern, &*key.name).cmp(&wanted))
+            .next()
     }
 
     /// Returns the entries for the prefixes of a name. The search starts at the last pattern that
@@ -97,17 +99,17 @@ impl Acls {
     }
 
     /// Returns the entries that match a filter, sorted. Only a filter without a name and a
-    /// principal visits all patterns.
+    /// principal scans all patterns.
     pub fn matching(&self, filter: &AclFilter) -> Vec<(ResourcePattern, AclEntry)> {
         let types = ResourceType::ALL.iter().copied();
-        let types = types.filter(|it| filter.resource.is_none_or(|wanted| wanted == *it));
+        let types = types.filter(|kind| filter.resource.is_none_or(|wanted| wanted == *kind));
         let principal = filter.principal.as_deref();
         let mut candidates: Vec<(&ResourcePattern, &AclEntry)> = Vec::new();
         for resource in types {
             let patterns = match (filter.name.as_deref(), principal) {
                 (Some(name), _) => Vec::from_iter(self.applicable_to(resource, name)),
                 (None, None) => {
-                    Vec::from_iter(self.by_pattern.range(|it| it.resource.cmp(&resource)))
+                    Vec::from_iter(self.by_pattern.range(|key| key.resource.cmp(&resource)))
                 }
                 (None, Some(principal)) => {
                     for operation in Operation::ALL {

@@ -21,7 +21,9 @@ impl Image {
     pub fn check(&self) -> Result<(), String> {
         self.check_indexes()?;
         self.check_remote_logs()?;
-        self.topics.iter().try_for_each(|topic| self.check_topic(topic))?;
+        for topic in self.topics.iter() {
+            self.check_topic(topic)?;
+        }
         let ahead = self.brokers.iter().find(|broker| broker.epoch > self.brokers.last_epoch());
         match ahead {
             Some(broker) => Err(format!("broker {} has an unassigned epoch", broker.id)),
@@ -47,7 +49,8 @@ impl Image {
 
     fn check_remote_logs(&self) -> Result<(), String> {
         for (&(topic, index), log) in self.remote.logs() {
-            let exists = self.partition_count(topic).is_some_and(|it| index.get() < it as i32);
+            let exists =
+                self.partition_count(topic).is_some_and(|count| index.get() < count as i32);
             let ascends = log.epoch_ranges.is_sorted_by(|one, next| one.end <= next.first);
             if !exists
                 || !ascends
@@ -87,7 +90,8 @@ impl Image {
         if !partition.eligible.iter().all(is_beside) {
             return Some("an eligible leader replica is in sync or not a replica");
         }
-        let follows = |id| distinct.contains(&id) && partition.leader.is_some_and(|it| it != id);
+        let follows =
+            |id| distinct.contains(&id) && partition.leader.is_some_and(|leader| leader != id);
         if !partition.successor.is_none_or(follows) {
             return Some("the successor is not a follower");
         }

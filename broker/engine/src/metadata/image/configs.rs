@@ -48,7 +48,8 @@ impl Configs {
 
     /// Returns the bytes that setting a value adds to [`Self::total_weight`].
     pub fn growth(&self, resource: &ConfigResource, key: &str, value: &str) -> usize {
-        let known = self.value(resource, key).map_or(0, |it| Self::weight(resource, key, it));
+        let known =
+            self.value(resource, key).map_or(0, |old_value| Self::weight(resource, key, old_value));
         Self::weight(resource, key, value).saturating_sub(known)
     }
 
@@ -79,7 +80,7 @@ impl Configs {
 
     /// Returns the resources of one kind that have a configuration.
     pub fn resources(&self, kind: ResourceKind) -> impl Iterator<Item = &ConfigResource> {
-        self.values.range(move |it| it.kind.cmp(&kind)).map(|(resource, _)| resource)
+        self.values.range(move |resource| resource.kind.cmp(&kind)).map(|(resource, _)| resource)
     }
 
     /// Returns the topics whose values differ from those in `old`.
@@ -87,7 +88,9 @@ impl Configs {
         use crate::metadata::Change::{Added, Changed, Removed};
         let changes = self.values.changes(&old.values, Arc::ptr_eq).into_iter();
         changes
-            .filter_map(|(Added(it, _) | Changed(it, ..) | Removed(it, _))| it.as_topic())
+            .filter_map(|(Added(resource, _) | Changed(resource, ..) | Removed(resource, _))| {
+                resource.as_topic()
+            })
             .collect()
     }
 

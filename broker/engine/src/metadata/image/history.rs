@@ -33,23 +33,23 @@ pub struct History {
     pub(super) markers: ChunkedMap<(ProducerId, LeaderEpoch), MissedMarker>,
 }
 
-/// The state of a topic's last deletion: in the trash, undeleted and settling, or settled.
+/// The state of a topic's last deletion: the topic is in the trash, or undeleted. An undelete is
+/// *finished* once every transaction that was open at the deletion has timed out.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct TrashState {
     /// The principal that has deleted the topic.
     pub deleted_by: Arc<str>,
     /// The true time of the deletion, if a clock that was behind has dated it. After a restore from
-    /// a backup, it is [`TimestampMs::NONE`] until a broker has dated it anew.
+    /// a backup, it is [`TimestampMs::NONE`] until a broker has dated it again.
     pub redated: Option<TimestampMs>,
-    /// The brokers that have given up their copies.
+    /// The brokers that have dropped their replicas.
     pub dropped: Vec<NodeId>,
-    /// The names under which it has been deleted since it last settled. Open transactions may still
-    /// know it by them.
+    /// The names under which it has been deleted since its last finished undelete. Open
+    /// transactions may still know it by them.
     pub names: Vec<TopicName>,
     /// The epoch of the deletion.
     pub epoch: LeaderEpoch,
-    /// The epoch of the last deletion that has settled: every transaction that was open then has
-    /// timed out by now.
+    /// The epoch of the last deletion whose undelete has finished.
     pub finished_epoch: LeaderEpoch,
     /// True if the topic has returned, and `retention.ms` waits so that its owner can raise it.
     pub is_retention_paused: bool,
@@ -98,25 +98,33 @@ impl History {
         of: &TopicPartition,
         began: LeaderEpoch,
     ) -> Option<TransactionOutcome> {
+        if began >= self.state.epoch {
+            return None;
+        }
         let first = (open.id, LeaderEpoch(began.get() + 1));
         let later = self.markers.iter_from(&first);
         let mut own = later.take_while(|((id, _), _)| *id == open.id).map(|(_, marker)| marker);
-        let marker = own.find(|marker| marker.partitions.contains(&of.partition));
-        Some(match marker {
-            _ if began >= self.state.epoch => return None,
-            Some(it) if it.epoch.checked_sub(it.bumps_epoch.into()) == Some(open.epoch.get()) => {
-                let outcome = if it.commits { Outcome::Commit } else { Outcome::Abort };
-                TransactionOutcome::Ended(outcome, ProducerEpoch(it.epoch))
+        let aborted = TransactionOutcome::Ended(Outcome::Abort, open.epoch);
+
+        if let Some(marker) = own.find(|marker| marker.partitions.contains(&of.partition)) {
+            // A marker for another producer epoch ends a different transaction.
+            let epoch_of_records = marker.epoch.checked_sub(marker.bumps_epoch.into());
+            if epoch_of_records != Some(open.epoch.get()) {
+                return Some(aborted);
             }
-            None if began >= self.state.finished_epoch && self.markers.len() < MARKERS_MAX => {
-                if self.is_renamed(&of.topic) {
-                    TransactionOutcome::Awaited
-                } else {
-                    TransactionOutcome::Continues
-                }
-            }
-            _ => TransactionOutcome::Ended(Outcome::Abort, open.epoch),
-        })
+            let outcome = if marker.commits { Outcome::Commit } else { Outcome::Abort };
+            return Some(TransactionOutcome::Ended(outcome, ProducerEpoch(marker.epoch)));
+        }
+
+        // The transaction has timed out, or the history had no space for its marker.
+        if began < self.state.finished_epoch || self.markers.len() >= MARKERS_MAX {
+            return Some(aborted);
+        }
+        if self.is_renamed(&of.topic) {
+            Some(TransactionOutcome::Awaited)
+        } else {
+            Some(TransactionOutcome::Continues)
+        }
     }
 
     /// Returns whether it has a commit of a producer in a partition.
@@ -137,7 +145,8 @@ impl History {
         self.state.names.iter().any(|former| former != name)
     }
 
-    /// Replaces the state. A new deletion drops the markers of those that have settled.
+    /// Replaces the state. A new deletion drops the markers of the deletions whose undeletes have
+    /// finished.
     pub(super) fn set_state(&mut self, state: TrashState) {
         if state.epoch != self.state.epoch {
             let keys = self.markers.iter().map(|(key, _)| *key);

@@ -189,8 +189,8 @@ impl Image {
         Some((TopicPartition { topic: topic.name.clone(), partition }, leader))
     }
 
-    /// Returns the number of partitions of a topic, even if it is in the trash. `None` if it is
-    /// gone for good.
+    /// Returns the number of partitions of a topic, even if it is in the trash. `None` if it was
+    /// deleted permanently.
     pub fn partition_count(&self, id: TopicId) -> Option<usize> {
         let deleted = || Some(self.trash().get(id)?.topic.partitions.len());
         self.topics().by_id(id).map(|topic| topic.partitions.len()).or_else(deleted)

@@ -49,7 +49,7 @@ impl ProducerIds {
         if Self::is_low(self.next) { ProducerId(FIRST.start + drawn) } else { self.next }
     }
 
-    /// Returns an id above all that metadata which is lost may have assigned.
+    /// Returns an id above every one that lost metadata may have assigned.
     pub fn unused_id(self) -> ProducerId {
         ProducerId(self.next.get().saturating_add(SKIPPED))
     }

@@ -192,7 +192,7 @@ impl Quotas {
 
 /// Counts the partitions of the topics with a prefix, without internal topics.
 fn scan(topics: &Topics, prefix: &str) -> usize {
-    let sharing = topics.iter_from(prefix).take_while(|it| it.name.starts_with(prefix));
+    let sharing = topics.iter_from(prefix).take_while(|topic| topic.name.starts_with(prefix));
     sharing.filter(|topic| !topic.name.is_internal()).map(|topic| topic.partitions.len()).sum()
 }
 

@@ -66,7 +66,7 @@ impl PartitionStateIndex {
     }
 }
 
-/// A way in which a partition differs from one in a healthy cluster at rest.
+/// A way in which a partition differs from one in a healthy, idle cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Anomaly {
     /// It has no leader.

@@ -107,7 +107,7 @@ impl Topics {
         &self.state_index
     }
 
-    /// Returns the partitions with an anomaly, sorted by topic and index. It visits no others.
+    /// Returns the partitions with an anomaly, sorted by topic and index. It scans no others.
     pub fn with_anomaly(
         &self,
         anomaly: Anomaly,
@@ -277,7 +277,7 @@ impl Partition {
         self.replicas.len().saturating_sub(self.reassignment.adding.len())
     }
 
-    /// Returns a leader epoch above all that metadata which is lost may have assigned.
+    /// Returns a leader epoch above every one that lost metadata may have assigned.
     pub fn unused_epoch(&self) -> LeaderEpoch {
         self.epoch_after_jumps(1)
     }

@@ -28,7 +28,7 @@ pub struct Trash {
     histories: ChunkedMap<TopicId, History>,
     /// The names in those histories.
     former_names: ChunkedMap<(TopicName, TopicId), ()>,
-    /// The last topics that were erased for good, each with its number.
+    /// The last topics that were erased permanently, each with its number.
     purged: ChunkedMap<TopicId, u64>,
     /// The same, by number.
     purges: ChunkedMap<u64, TopicId>,
@@ -102,7 +102,9 @@ impl Trash {
     /// Returns the time of the last deletion of a topic that is in the trash, or has returned from
     /// it.
     pub fn deleted_at(&self, id: TopicId) -> Option<TimestampMs> {
-        self.get(id).map(|it| it.deleted_at).or_else(|| Some(self.restored(id)?.deleted_at))
+        self.get(id)
+            .map(|trashed| trashed.deleted_at)
+            .or_else(|| Some(self.restored(id)?.deleted_at))
     }
 
     /// Returns the history of a topic that is in the trash, or has returned from it.
@@ -116,8 +118,8 @@ impl Trash {
         redated.unwrap_or(trashed.deleted_at)
     }
 
-    /// Returns whether a topic is known to be erased for good. The metadata also lacks a topic if
-    /// it has been lost.
+    /// Returns whether a topic is known to be erased permanently. The metadata also lacks a topic
+    /// if it has been lost.
     pub fn is_purged(&self, id: TopicId) -> bool {
         self.purged.get(&id).is_some()
     }
@@ -143,7 +145,7 @@ impl Trash {
 
     /// Returns whether the topic was in the trash.
     pub(super) fn forget(&mut self, id: TopicId) -> bool {
-        for name in self.histories.remove(&id).into_iter().flat_map(|it| it.state.names) {
+        for name in self.histories.remove(&id).into_iter().flat_map(|history| history.state.names) {
             self.former_names.remove(&(name, id));
         }
         self.restored.remove(&id);
@@ -232,7 +234,7 @@ impl Image {
         })
     }
 
-    /// Erases a topic for good, whether or not it is in the trash.
+    /// Erases a topic permanently, whether or not it is in the trash.
     pub(super) fn purge_topic(&mut self, id: TopicId) {
         if !self.trash.forget(id) {
             self.remove_topic(id);

@@ -221,7 +221,7 @@ fn the_cleaner_hurries_a_remote_segment_only_for_tombstones_that_expire_within_a
 }
 
 #[test]
-fn a_compacted_log_has_no_history() {
+fn a_compacted_log_has_no_remote_only_records() {
     let (mut partition, remote_segment, remote) = copied(10);
     list(&mut partition, remote_segment.epoch_range.epoch, remote.end(), vec![remote_segment]);
     assert_eq!(offload(&mut partition, 4), 0);
@@ -250,7 +250,7 @@ fn no_log_continues_a_compacted_one_whose_remote_segments_have_expired() {
 }
 
 #[test]
-fn bloated_runs_are_replaced_and_become_garbage() {
+fn obsolete_remote_segments_are_replaced_and_become_garbage() {
     let (mut partition, replaced, mut old) = copied(10);
     old.generation.bytes = 1 << 20;
     assert!(partition.follow_remote(replaced.epoch_range.epoch, &old));
