@@ -68,7 +68,7 @@ pub struct PurgeTopics {
 /// A broker's request to free the disk space of its replicas of deleted topics. A topic is purged
 /// if that would leave a partition without a complete replica.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct DropCopies {
+pub struct DropTrashedReplicas {
     /// The broker.
     pub broker: NodeId,
     /// The topics, as in [`PurgeTopics`].
@@ -78,7 +78,7 @@ pub struct DropCopies {
 /// A coordinator's request to store the markers of a transaction that [some topics
 /// lack](crate::metadata::Image::lacking_marker).
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct KeepMarkers {
+pub struct StoreMissedMarkers {
     /// Each name in the transaction that such a topic had, with its marker.
     pub markers: Vec<(TopicName, MissedMarker)>,
 }
@@ -100,8 +100,8 @@ pub struct RedateDeletions {
 
 structs! {
     RedateDeletions { topics }
-    DropCopies { broker, topics }
-    KeepMarkers { markers }
+    DropTrashedReplicas { broker, topics }
+    StoreMissedMarkers { markers }
     FinishUndeletes { topics }
     DeleteTopics { topics }
     DeletedTopic { name, id }
@@ -254,7 +254,10 @@ fn find_in_trash(id: TopicId, deleted_at: TimestampMs, image: &Image) -> Option<
 }
 
 /// Returns the topics whose replicas the broker may delete.
-pub(super) fn drop_copies(request: &DropCopies, draft: &mut Draft) -> Vec<DeletedTopic> {
+pub(super) fn drop_trashed_replicas(
+    request: &DropTrashedReplicas,
+    draft: &mut Draft,
+) -> Vec<DeletedTopic> {
     let mut dropped_topics = Vec::new();
     for &(id, deleted_at) in &request.topics {
         let image = draft.image();
@@ -293,7 +296,7 @@ pub(super) fn redate(request: &RedateDeletions, draft: &mut Draft) {
     }
 }
 
-pub(super) fn keep_markers(request: &KeepMarkers, draft: &mut Draft) {
+pub(super) fn store_missed_markers(request: &StoreMissedMarkers, draft: &mut Draft) {
     for (name, marker) in &request.markers {
         for (id, epoch) in Vec::from_iter(draft.image().lacking_marker(name, marker.producer)) {
             draft.add(MissedMarkerRecord { id, epoch, marker: marker.clone() });

@@ -16,8 +16,8 @@ use super::{
     Controller, Draft, completion, deletions, eligible, handovers, link_copies, links, remote,
 };
 use super::{
-    CopiedTopics, CopyItems, CopyTopics, DropCopies, FinishUndeletes, KeepMarkers, PurgeTopics,
-    RedateDeletions, RestoreTopic, TrashTopics,
+    CopiedTopics, CopyItems, CopyTopics, DropTrashedReplicas, FinishUndeletes, PurgeTopics,
+    RedateDeletions, RestoreTopic, StoreMissedMarkers, TrashTopics,
 };
 use super::{FinishLink, PutLink, RaiseLeaderEpochs, StopLinkedTopic, SwitchLink};
 use crate::machine::{Now, requests};
@@ -50,9 +50,9 @@ numbered! {
     /// Erases deleted topics.
     37: PurgeTopics => Vec<DeletedTopic>;
     /// A broker drops its replicas of deleted topics. The reply lists those that it still had.
-    38: DropCopies => Vec<DeletedTopic>;
+    38: DropTrashedReplicas => Vec<DeletedTopic>;
     /// Keeps transaction markers for deleted topics.
-    39: KeepMarkers => ();
+    39: StoreMissedMarkers => ();
     /// Finishes the undeletes of topics whose old transactions have all ended.
     40: FinishUndeletes => ();
     /// Corrects the times of deletions.
@@ -139,8 +139,8 @@ impl Request {
             Self::DeleteTopics(_)
             | Self::TrashTopics(_)
             | Self::PurgeTopics(_)
-            | Self::DropCopies(_)
-            | Self::KeepMarkers(_)
+            | Self::DropTrashedReplicas(_)
+            | Self::StoreMissedMarkers(_)
             | Self::FinishUndeletes(_)
             | Self::RedateDeletions(_)
             | Self::Bootstrap(_)
@@ -207,8 +207,8 @@ impl Controller {
             TrashTopics(request) => self.delete_topics(&request.topics, Some(&request), draft),
             RestoreTopic(request) => deletions::restore(&request, draft),
             PurgeTopics(request) => deletions::purge(&request, draft),
-            DropCopies(request) => deletions::drop_copies(&request, draft),
-            KeepMarkers(request) => deletions::keep_markers(&request, draft),
+            DropTrashedReplicas(request) => deletions::drop_trashed_replicas(&request, draft),
+            StoreMissedMarkers(request) => deletions::store_missed_markers(&request, draft),
             RedateDeletions(request) => deletions::redate(&request, draft),
             FinishUndeletes(request) => deletions::finish_undeletes(&request, draft),
             CreatePartitions(request) => self.create_partitions(request, draft),

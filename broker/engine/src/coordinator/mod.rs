@@ -8,8 +8,8 @@
 //! interface of such a machine.
 //!
 //! Nothing here waits or reads a clock. The caller locks the partition, passes requests as they
-//! arrive, and asks for the [`Next`] step whenever the partition has acknowledged more records, or
-//! a deadline has passed.
+//! arrive, and asks for the [`NextStep`] step whenever the partition has acknowledged more records,
+//! or a deadline has passed.
 
 mod host;
 mod load;
@@ -20,4 +20,4 @@ mod term;
 pub use host::DiskWatch;
 pub use load::{LoadCounts, LoadError, Loader};
 pub use machine::PartitionMachine;
-pub use term::{CoordinatorTerm, Next};
+pub use term::{CoordinatorTerm, NextStep};

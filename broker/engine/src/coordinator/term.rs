@@ -78,7 +78,7 @@ struct Active<M: PartitionMachine> {
 
 /// The caller's next step.
 #[derive(Debug)]
-pub enum Next<M> {
+pub enum NextStep<M> {
     /// Run this loader, and pass it to [`CoordinatorTerm::loaded`].
     Load(Box<Loader<M>>),
     /// Call again when the partition has acknowledged [`CoordinatorTerm::waits_for`], or at this
@@ -136,8 +136,10 @@ impl<M: PartitionMachine> CoordinatorTerm<M> {
         is_clock_trusted: bool,
         partition: Option<&mut Partition<W>>,
         released: &mut Vec<M::Output>,
-    ) -> Next<M> {
-        let Some(partition) = self.check_leadership(partition, released) else { return Next::End };
+    ) -> NextStep<M> {
+        let Some(partition) = self.check_leadership(partition, released) else {
+            return NextStep::End;
+        };
         if let Stage::Active(active) = &mut self.stage {
             active.host.release(now.instant, partition.acknowledged(), released);
             if active.host.machine().wake_at().is_some_and(|at| at <= now.instant) {
@@ -145,18 +147,18 @@ impl<M: PartitionMachine> CoordinatorTerm<M> {
             }
         }
         match &self.stage {
-            Stage::Pending(_) if !self.has_lease => Next::Wait(None),
+            Stage::Pending(_) if !self.has_lease => NextStep::Wait(None),
             Stage::Pending(until) if *until <= now.instant => {
                 self.stage = Stage::Loading(now.instant);
-                Next::Load(Box::new(Loader::new(self.config.clone(), partition)))
+                NextStep::Load(Box::new(Loader::new(self.config.clone(), partition)))
             }
-            Stage::Pending(until) => Next::Wait(Some(*until)),
-            Stage::Loading(_) => Next::Wait(None),
+            Stage::Pending(until) => NextStep::Wait(Some(*until)),
+            Stage::Loading(_) => NextStep::Wait(None),
             Stage::Active(active) => {
                 let times = [active.host.machine().wake_at(), active.host.expires_at()];
-                Next::Wait(times.into_iter().flatten().min())
+                NextStep::Wait(times.into_iter().flatten().min())
             }
-            Stage::Ended => Next::End,
+            Stage::Ended => NextStep::End,
         }
     }
 

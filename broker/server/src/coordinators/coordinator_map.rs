@@ -11,7 +11,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::task::{Wake, Waker};
 
-use engine::coordinator::{CoordinatorTerm, Loader, Next, PartitionMachine};
+use engine::coordinator::{CoordinatorTerm, Loader, NextStep, PartitionMachine};
 use engine::group::TopicMove;
 use engine::machine::{Now, Ticket};
 use engine::partition::{WaiterId, Watch};
@@ -286,8 +286,8 @@ impl<M: PartitionMachine + 'static> CoordinatorMap<M> {
     async fn drive(&self, coordinator: &Arc<RunningCoordinator<M>>) {
         loop {
             match coordinator.next(self.clock) {
-                Next::Load(loader) => self.load_into(coordinator, *loader).await,
-                Next::Wait(until) => {
+                NextStep::Load(loader) => self.load_into(coordinator, *loader).await,
+                NextStep::Wait(until) => {
                     self.changed.send_modify(|count| *count += 1);
                     let time = async {
                         match until {
@@ -302,7 +302,7 @@ impl<M: PartitionMachine + 'static> CoordinatorMap<M> {
                     }
                 }
                 // Any remaining requests were left behind by a panic.
-                Next::End => return coordinator.lock().reply_senders.clear(),
+                NextStep::End => return coordinator.lock().reply_senders.clear(),
             }
         }
     }
@@ -406,7 +406,7 @@ impl<M: PartitionMachine + 'static> RunningCoordinator<M> {
         state.map(|mut state| state.term.take_resized()).unwrap_or_default()
     }
 
-    fn next(self: &Arc<Self>, clock: Clock) -> Next<M> {
+    fn next(self: &Arc<Self>, clock: Clock) -> NextStep<M> {
         let is_clock_trusted = self.clock_check.is_trusted(clock.now());
         self.with_partition(clock, &mut self.lock(), |now, term, partition, outputs| {
             term.next(now, is_clock_trusted, partition, outputs)
@@ -533,7 +533,9 @@ mod tests {
             is_unloaded: AtomicBool::new(false),
             notify: Notify::new(),
         });
-        let Next::Load(loader) = coordinator.next(clock) else { panic!("the log must be loaded") };
+        let NextStep::Load(loader) = coordinator.next(clock) else {
+            panic!("the log must be loaded")
+        };
         let loaded = read(hosted, *loader, &Default::default(), &ReadChecks::default());
         coordinator.lock().term.loaded(clock.now(), loaded);
         coordinator

@@ -17,7 +17,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use engine::controller::KeepMarkers;
+use engine::controller::StoreMissedMarkers;
 use engine::metadata::{Image, MissedMarker};
 use engine::txn::{Markers, Output, TransactionalId};
 use futures::FutureExt;
@@ -162,7 +162,7 @@ async fn write(
                 coordinators
                     .node
                     .controller
-                    .submit(KeepMarkers { markers: Vec::from_iter(missed) })
+                    .submit(StoreMissedMarkers { markers: Vec::from_iter(missed) })
                     .await,
             );
         }

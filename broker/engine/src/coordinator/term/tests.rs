@@ -62,7 +62,7 @@ impl Driver {
         Self { disk, partition, coordinator, now, tickets: 0 }
     }
 
-    fn next(&mut self) -> (Next<Coordinator>, Vec<Output>) {
+    fn next(&mut self) -> (NextStep<Coordinator>, Vec<Output>) {
         let mut released = Vec::new();
         let next = self.coordinator.next(self.now, true, Some(&mut self.partition), &mut released);
         (next, released)
@@ -70,7 +70,7 @@ impl Driver {
 
     /// Runs the loader that the coordinator asks for.
     fn load(&mut self) {
-        let (Next::Load(mut loader), _) = self.next() else { panic!("a load is due") };
+        let (NextStep::Load(mut loader), _) = self.next() else { panic!("a load is due") };
         while let Some(plan) = loader.plan(&self.partition).expect("the partition is served") {
             loader.replay(plan.load()).expect("the records are readable");
         }
@@ -212,7 +212,7 @@ fn pending_requests_fail_when_leadership_is_lost_or_the_disk_is_too_slow() {
         crate::machine::Instant::default(),
     );
     let (next, released) = driver.next();
-    assert!(matches!(next, Next::End));
+    assert!(matches!(next, NextStep::End));
     assert_eq!(outcomes(&released), [(ErrorCode::NotCoordinator, -1)]);
     assert_eq!(outcomes(&driver.call(commit(7))), [(ErrorCode::NotCoordinator, -1)]);
 }
@@ -237,7 +237,7 @@ fn a_coordinator_that_cannot_write_fails_pending_requests_and_reloads_its_log() 
         released.len() > 1 && outcomes(&released).iter().all(|outcome| *outcome == not_available),
         "{released:?}"
     );
-    assert!(matches!(driver.next().0, Next::Wait(Some(_))), "it pauses before it tries again");
+    assert!(matches!(driver.next().0, NextStep::Wait(Some(_))), "it pauses before it tries again");
 
     driver.disk.set_capacity(None);
     driver.later(PAUSE);
@@ -249,7 +249,7 @@ fn a_coordinator_that_cannot_write_fails_pending_requests_and_reloads_its_log() 
 #[test]
 fn a_coordinator_that_resigned_while_loading_does_not_become_active() {
     let mut driver = Driver::new();
-    let (Next::Load(loader), _) = driver.next() else { panic!("a load is due") };
+    let (NextStep::Load(loader), _) = driver.next() else { panic!("a load is due") };
     driver.coordinator.resign(&mut Vec::new());
     driver.coordinator.loaded(driver.now, Ok(*loader));
     let released = driver.call(DescribeGroup { group: "g".into() });

@@ -6,7 +6,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
-use engine::controller::{DeletedTopic, DropCopies, FinishUndeletes, PurgeTopics, RedateDeletions};
+use engine::controller::{
+    DeletedTopic, DropTrashedReplicas, FinishUndeletes, PurgeTopics, RedateDeletions,
+};
 use engine::machine::Instant;
 use engine::metadata::eviction::{self, TrashUsage};
 use engine::metadata::{Image, QuotaEntity, QuotaKey};
@@ -326,7 +328,7 @@ pub(super) async fn drop_copies(
     if trash_usages.is_empty() {
         return;
     }
-    let request = DropCopies { broker: partitions.node.id, topics: keys(trash_usages) };
+    let request = DropTrashedReplicas { broker: partitions.node.id, topics: keys(trash_usages) };
     let dropped = partitions.node.controller.submit_within(request, CONTROLLER_WAIT).await;
     report(partitions, dropped.unwrap_or_default(), why);
 }
