@@ -1,9 +1,9 @@
-//! An offset map: the offset of the last record of each key that a round has read, in a fixed
+//! An offset map: the offset of the last record of each key that a pass has read, in a fixed
 //! amount of memory.
 //!
 //! The map holds a 128-bit hash of each key in an open-addressing table, 24 bytes per key: with the
 //! default budget of 128 MiB (`log.cleaner.dedupe.buffer.size`), about five million keys fit into
-//! one round. If two keys had the same hash, one of them would be lost; with five million keys the
+//! one pass. If two keys had the same hash, one of them would be lost; with five million keys the
 //! probability is below 10⁻²⁴. (Kafka does the same with MD5.)
 
 use std::hash::{DefaultHasher, Hasher};
@@ -22,7 +22,7 @@ pub struct OffsetMap {
     end: Offset,
 }
 
-/// The map has no room for another key.
+/// The map has no capacity for another key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct MapFull;
 
@@ -40,7 +40,7 @@ impl OffsetMap {
     /// Creates an empty map for at most `records` keys, within `budget` bytes.
     ///
     /// # Panics
-    /// If the budget is so small that no round could make progress.
+    /// If the budget is so small that no pass could make progress.
     pub fn new(records: usize, budget: usize) -> Self {
         let wanted = records.saturating_mul(100) / LOAD_PERCENT + 2;
         let slots = wanted.min(budget / Self::SLOT_LEN);
@@ -51,7 +51,7 @@ impl OffsetMap {
     /// Stores `offset` as the last offset of `key`. Call this in offset order.
     ///
     /// # Errors
-    /// [`MapFull`]: the round must end before this record.
+    /// [`MapFull`]: the pass must end before this record.
     pub fn put(&mut self, key: &[u8], offset: Offset) -> Result<(), MapFull> {
         let hash = hash(key);
         let at = self.find(hash);
@@ -67,7 +67,7 @@ impl OffsetMap {
         Ok(())
     }
 
-    /// Returns the offset of the last record of `key`, if the round has read one.
+    /// Returns the offset of the last record of `key`, if the pass has read one.
     pub fn get(&self, key: &[u8]) -> Option<Offset> {
         let slot = self.slots.get(self.find(hash(key))).expect("find stays within the table");
         (slot.offset >= 0).then_some(Offset(slot.offset))
@@ -102,6 +102,7 @@ impl OffsetMap {
         // Multiplying and taking the high bits maps the hash evenly onto any number of slots.
         let start = usize::try_from((u128::from(first) * slots as u128) >> 64);
         let start = start.expect("below the number of slots");
+        // Linear probing, which wraps around at the end of the table.
         let is_match = |at: &usize| {
             let slot = self.slots.get(*at).expect("below the number of slots");
             slot.offset < 0 || slot.hash == hash

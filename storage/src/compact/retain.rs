@@ -1,4 +1,5 @@
-//! Decides what compaction keeps of a batch: all of it, some records, only the header, or nothing.
+//! Decides which part of a batch compaction keeps: all of it, some records, only the header, or
+//! nothing.
 
 use std::collections::BTreeMap;
 
@@ -58,10 +59,10 @@ struct Decision {
     /// after `delete.retention.ms`.
     is_obsolete_marker: bool,
     /// True if the batch's header is kept even if all of its records are dropped.
-    header: bool,
+    keeps_header: bool,
 }
 
-/// The records of a batch that are kept. A batch can have millions, so each takes only a flag.
+/// The records of a batch that are kept. A batch can have millions, so each needs only a flag.
 #[derive(Default)]
 struct Selection {
     /// For each record of the batch, true if it is kept.
@@ -73,8 +74,8 @@ struct Selection {
 }
 
 impl BatchFilter<'_> {
-    /// Decides what to keep of the log's next batch. `group_end` is the end offset of its group of
-    /// segments.
+    /// Decides which part of the log's next batch to keep. `group_end` is the end offset of its
+    /// group of segments.
     pub(super) fn batch(
         &mut self,
         batch: &RecordBatch,
@@ -82,35 +83,38 @@ impl BatchFilter<'_> {
     ) -> Result<Kept, BatchError> {
         let header = batch.header();
         let decision = self.decide(batch, group_end)?;
-        let records =
-            if decision.discard { Bytes::new() } else { self.decompressed_records(batch)? };
-        let kept =
-            if decision.discard { Selection::default() } else { self.select(header, &records)? };
-        if kept.count == 0 {
-            return match (decision.header, header.record_count) {
-                (false, _) => Ok(Kept::Nothing),
-                (true, 0) => Ok(Kept::Original),
-                (true, _) => Ok(Kept::Rewritten(empty(header))),
-            };
+        if decision.discard {
+            return Ok(without_records(header, &decision));
         }
+        let records = self.decompressed_records(batch)?;
+        let kept = self.select(header, &records)?;
+        if kept.count == 0 {
+            return Ok(without_records(header, &decision));
+        }
+        // The first pass that meets a tombstone or an obsolete marker stores the time from which a
+        // later pass may drop it (KIP-534).
         let has_tombstone = !header.is_control() && kept.has_null_value;
         let needs_horizon =
             (has_tombstone || decision.is_obsolete_marker) && delete_horizon(header).is_none();
         if !needs_horizon && kept.count == header.record_count {
             return Ok(Kept::Original);
         }
-        let horizon = needs_horizon
-            .then(|| TimestampMs(self.now.get().saturating_add(self.delete_retention_ms)));
+        let mut horizon = None;
+        if needs_horizon {
+            horizon = Some(TimestampMs(self.now.get().saturating_add(self.delete_retention_ms)));
+        }
         Ok(Kept::Rewritten(rewritten(header, records, &kept, horizon)?))
     }
 
     fn decide(&mut self, batch: &RecordBatch, group_end: Offset) -> Result<Decision, BatchError> {
         let header = batch.header();
         let is_producers_last = self.is_producers_last(header);
+        // The last batch of a producer has its last sequence number. The last batch of a group has
+        // the segment's end offset, from which a start completes an interrupted swap.
         let mut decision = Decision {
             discard: false,
             is_obsolete_marker: false,
-            header: is_producers_last || header.next_offset() == group_end,
+            keeps_header: is_producers_last || header.next_offset() == group_end,
         };
         if header.is_control() {
             match self.marker_use(batch)? {
@@ -143,7 +147,7 @@ impl BatchFilter<'_> {
         }
     }
 
-    /// Returns the uncompressed records. Those that are stored that way take no further memory.
+    /// Returns the uncompressed records. Those that are stored that way are not copied.
     fn decompressed_records(&self, batch: &RecordBatch) -> Result<Bytes, BatchError> {
         match batch.header().compression() {
             Compression::None => Ok(batch.stored_records()),
@@ -158,9 +162,9 @@ impl BatchFilter<'_> {
             let before = records.len();
             let record = RawRecord::take(&mut records);
             let record = record.map_err(|problem| BatchError::Record { at, problem })?;
-            let stays = header.is_control() || self.stays(header, &record);
-            kept.flags.push(stays);
-            if stays {
+            let is_kept = header.is_control() || self.is_kept(header, &record);
+            kept.flags.push(is_kept);
+            if is_kept {
                 kept.count += 1;
                 kept.len += before - records.len();
                 kept.has_null_value |= record.value.is_none();
@@ -169,14 +173,19 @@ impl BatchFilter<'_> {
         Ok(kept)
     }
 
-    fn stays(&self, header: &BatchHeader, record: &RawRecord<'_>) -> bool {
+    fn is_kept(&self, header: &BatchHeader, record: &RawRecord<'_>) -> bool {
         let offset = header.base_offset.plus(i64::from(record.offset_delta));
+        // The map knows nothing about the records that the pass has not read.
         if offset >= self.map.end() {
             return true;
         }
         let Some(key) = record.key else { return false };
-        let is_latest = self.map.get(key).is_none_or(|latest| offset >= latest);
-        is_latest && (record.value.is_some() || !self.has_expired(header))
+        let is_superseded = self.map.get(key).is_some_and(|latest| offset < latest);
+        if is_superseded {
+            return false;
+        }
+        let is_tombstone = record.value.is_none();
+        !(is_tombstone && self.has_expired(header))
     }
 
     /// Returns whether the tombstones or the marker of a batch may be dropped.
@@ -189,6 +198,17 @@ impl BatchFilter<'_> {
 /// Returns the time from which the batch's tombstones or its marker may be dropped (KIP-534).
 fn delete_horizon(header: &BatchHeader) -> Option<TimestampMs> {
     header.attributes.has_delete_horizon().then_some(header.base_timestamp)
+}
+
+/// Returns the part that is kept of a batch whose records are all dropped.
+fn without_records(header: &BatchHeader, decision: &Decision) -> Kept {
+    if !decision.keeps_header {
+        Kept::Nothing
+    } else if header.record_count == 0 {
+        Kept::Original
+    } else {
+        Kept::Rewritten(empty(header))
+    }
 }
 
 /// Returns a batch without records that keeps the offsets and sequence numbers of the original.
@@ -204,15 +224,18 @@ fn rewritten(
     kept: &Selection,
     horizon: Option<TimestampMs>,
 ) -> Result<Vec<u8>, BatchError> {
+    debug_assert!(kept.count > 0, "a batch without records is not rewritten here");
+    // The horizon takes the place of the base timestamp, so each record's delta must make up for
+    // it.
     let base_timestamp = horizon.unwrap_or(header.base_timestamp);
     let timestamp_shift = header.base_timestamp.get().wrapping_sub(base_timestamp.get());
     let mut records = Vec::with_capacity(kept.len);
     let mut largest = None;
     let mut rest: &[u8] = &decompressed;
-    for (at, stays) in (0..).zip(&kept.flags) {
+    for (at, is_kept) in (0..).zip(&kept.flags) {
         let record = RawRecord::take(&mut rest);
         let record = record.map_err(|problem| BatchError::Record { at, problem })?;
-        if *stays {
+        if *is_kept {
             write(&mut records, &record, record.timestamp_delta.wrapping_add(timestamp_shift));
             let timestamp = header.base_timestamp.get().wrapping_add(record.timestamp_delta);
             largest = largest.max(Some(TimestampMs(timestamp)));

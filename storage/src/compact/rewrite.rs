@@ -1,12 +1,13 @@
-//! A compaction round: reads the dirty part, then rewrites each group of segments.
+//! A compaction pass: reads the dirty part, then rewrites each group of segments.
 //!
 //! ```text
-//! let map = round.read()?;                       // key ─► last offset, for as many keys as fit
-//! let mut rewriter = round.rewriter(&map);
+//! let map = pass.read()?;                 // key ─► last offset, for as many keys as fit
+//! let mut rewriter = pass.rewriter(&map);
 //! while let Some(step) = rewriter.next_group()? {   // the caller may stop between two groups
 //!     if let Step::Swap(swap) = step {
-//!         swap.commit(disk)?;                       // from here on, the swap survives any crash
-//!         // under the log's lock: swap.install(disk, ..), and update the log's list of segments
+//!         // under the log's lock:
+//!         swap.commit(..)?;               // from here on, the swap survives any crash
+//!         swap.install(..)?;              // and update the log's list of segments
 //!     }
 //! }
 //! // the cleaner point is now map.end()
@@ -34,10 +35,10 @@ use crate::segment::{Batches, WalkError};
 
 const BUFFER_LEN: usize = 1 << 20;
 
-/// The limits of a round.
+/// The limits of a pass.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct CompactionLimits {
-    /// `delete.retention.ms`: the time that a tombstone is kept after the first round that saw it.
+    /// `delete.retention.ms`: the time that a tombstone is kept after the first pass that saw it.
     pub delete_retention_ms: i64,
     /// The offset from which tombstones and transaction markers stay even after that time, because
     /// a replica or the backup may not have copied them yet.
@@ -50,8 +51,8 @@ pub struct CompactionLimits {
     pub decompressed_bytes_max: usize,
 }
 
-/// A callback that gets the size of each batch before the round processes it. It may block, which
-/// throttles the round, or return `Break`, which ends the round.
+/// A callback that gets the size of each batch before the pass processes it. It may block, which
+/// throttles the pass, or return `Break`, which ends the pass.
 #[derive(Clone, Copy)]
 pub struct ThrottleFn<'a>(&'a dyn Fn(u64) -> ControlFlow<()>);
 
@@ -61,7 +62,7 @@ impl<'a> ThrottleFn<'a> {
         Self(callback)
     }
 
-    /// Returns a callback that neither throttles the round nor ends it.
+    /// Returns a callback that neither throttles the pass nor ends it.
     pub fn unlimited() -> Self {
         Self(&|_| ControlFlow::Continue(()))
     }
@@ -80,7 +81,7 @@ impl fmt::Debug for ThrottleFn<'_> {
     }
 }
 
-/// A compaction round of one log. The fields hold the state at the time of planning; sealed
+/// A compaction pass of one log. The fields hold the state at the time of planning; sealed
 /// segments do not change.
 #[derive(Clone, Debug)]
 pub struct CompactionPass<'a> {
@@ -105,7 +106,7 @@ pub struct CompactionPass<'a> {
     pub throttle: ThrottleFn<'a>,
 }
 
-/// The reason why a round ended early. Segments that were already swapped in stay, and the log
+/// The reason why a pass ended early. Segments that were already swapped in stay, and the log
 /// remains valid.
 #[derive(Debug, thiserror::Error)]
 pub enum CompactError {
@@ -116,8 +117,8 @@ pub enum CompactError {
     /// is resolved.
     #[error(transparent)]
     Batch(#[from] BatchError),
-    /// The round's [`ThrottleFn`] ended it.
-    #[error("the round was stopped")]
+    /// The pass's [`ThrottleFn`] ended it.
+    #[error("the compaction was stopped")]
     Stopped,
 }
 
@@ -154,24 +155,25 @@ impl<'a> CompactionPass<'a> {
     /// Reads the dirty part into a map, as far as the map's memory allows. The last segment may be
     /// read only in part.
     pub fn read(&self) -> Result<OffsetMap, CompactError> {
-        let dirty = || {
-            let is_dirty = |s: &&SegmentSummary| {
-                s.end > self.dirty_range.from && s.base < self.dirty_range.up_to
-            };
-            self.segments.iter().filter(is_dirty)
-        };
-        let records =
-            dirty().map(|s| usize::try_from(s.end.get() - s.base.get()).unwrap_or(usize::MAX));
-        let records = records.fold(0usize, usize::saturating_add);
-        let mut map = OffsetMap::new(records, self.limits.map_bytes_max);
-        map.advance_end(self.dirty_range.from);
+        let DirtyRange { from, up_to, .. } = self.dirty_range;
+        let mut dirty_segments = Vec::new();
+        let mut records_max = 0usize;
+        for segment in self.segments {
+            if segment.end > from && segment.base < up_to {
+                dirty_segments.push(segment);
+                let offsets = usize::try_from(segment.end.get() - segment.base.get());
+                records_max = records_max.saturating_add(offsets.unwrap_or(usize::MAX));
+            }
+        }
+        let mut map = OffsetMap::new(records_max, self.limits.map_bytes_max);
+        map.advance_end(from);
         // Leave out transactions whose markers precede the dirty segments: this pass would never
         // read those markers.
-        let first = dirty().next().map_or(self.dirty_range.from, |first| first.base);
-        let aborted = self.aborted.iter().filter(|one| one.marker_offset >= first);
+        let first_read = dirty_segments.first().map_or(from, |first| first.base);
+        let aborted = self.aborted.iter().filter(|aborted| aborted.marker_offset >= first_read);
         let mut transactions = Transactions::new(aborted.copied());
-        for segment in dirty() {
-            if self.read_segment(segment, &mut map, &mut transactions)?.is_err() {
+        for segment in dirty_segments {
+            if let Err(MapFull) = self.read_segment(segment, &mut map, &mut transactions)? {
                 return Ok(map);
             }
             map.advance_end(segment.end);
@@ -179,6 +181,8 @@ impl<'a> CompactionPass<'a> {
         Ok(map)
     }
 
+    /// Adds the dirty records of a segment to the map. If the map becomes full, its end is the
+    /// first record that it lacks.
     fn read_segment(
         &self,
         segment: &SegmentSummary,
@@ -190,27 +194,32 @@ impl<'a> CompactionPass<'a> {
         while let Some(batch) = batches.next_intact()? {
             self.throttle.check(batch.size_in_bytes())?;
             let header = batch.header();
-            let is_read = header.next_offset() <= self.dirty_range.from;
-            let aborted = !header.is_control()
-                && header.is_transactional()
-                && transactions.is_aborted(header.producer_id, header.last_offset());
             if header.is_control() {
                 if let Some(marker) = EndTransactionMarker::of_batch(&batch)? {
-                    let id = header.producer_id;
-                    let at = header.base_offset;
-                    let _ = transactions.end(id, marker.outcome, at);
+                    // Only the rewrite decides whether to keep the marker.
+                    let _ =
+                        transactions.end(header.producer_id, marker.outcome, header.base_offset);
                 }
-            } else if !aborted && !is_read {
-                let records = batch.records_within(self.limits.decompressed_bytes_max)?;
-                for record in records.with_headers_max(0) {
-                    let record = record?;
-                    let Some(key) = record.key else { continue };
-                    if record.offset >= self.dirty_range.from
-                        && map.put(&key, record.offset).is_err()
-                    {
-                        map.advance_end(record.offset);
-                        return Ok(Err(MapFull));
-                    }
+                continue;
+            }
+            // An aborted record must not supersede a committed one.
+            let is_aborted = header.is_transactional()
+                && transactions.is_aborted(header.producer_id, header.last_offset());
+            // The cleaner point may lie within the segment, or even within a batch.
+            let is_clean = header.next_offset() <= self.dirty_range.from;
+            if is_aborted || is_clean {
+                continue;
+            }
+            let records = batch.records_within(self.limits.decompressed_bytes_max)?;
+            for record in records.with_headers_max(0) {
+                let record = record?;
+                let Some(key) = record.key else { continue };
+                if record.offset < self.dirty_range.from {
+                    continue;
+                }
+                if let Err(full) = map.put(&key, record.offset) {
+                    map.advance_end(record.offset);
+                    return Ok(Err(full));
                 }
             }
         }
@@ -262,6 +271,7 @@ impl Rewriter<'_> {
         written.map(Some)
     }
 
+    /// Writes the kept batches of consecutive segments to one `.cleaned` file.
     fn write_group(&mut self, segments: &[SegmentSummary]) -> Result<Step, CompactError> {
         let disk = self.pass.disk;
         let dir = self.pass.dir;
@@ -288,6 +298,7 @@ impl Rewriter<'_> {
             stats.bytes_before += segment.bytes;
         }
         let aborted = std::mem::take(&mut self.filter.aborted);
+        // Several segments are merged even if nothing was dropped.
         if segments.len() == 1 && !output.changed {
             drop(output);
             disk.remove_file(&path)?;
@@ -305,13 +316,14 @@ pub(crate) struct Output {
     file: AnyFile,
     buffer: Vec<u8>,
     written: u64,
+    /// True if a batch was dropped or rewritten.
     changed: bool,
 }
 
 impl Output {
     pub(crate) fn create(disk: &AnyDisk, path: &Path) -> io::Result<Self> {
         let file = disk.open(path, OpenMode::Create)?;
-        // A file may be left over from a round that ended early.
+        // A file may be left over from a pass that ended early.
         file.set_len(0)?;
         Ok(Self { file, buffer: Vec::new(), written: 0, changed: false })
     }

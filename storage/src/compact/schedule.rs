@@ -2,7 +2,7 @@
 //! rewrite together.
 //!
 //! All functions are pure, with time as an argument. The rules are Kafka's: logs whose oldest dirty
-//! record has waited longer than `max.compaction.lag.ms` go first, then the log with the highest
+//! record has waited longer than `max.compaction.lag.ms` come first, then the log with the highest
 //! dirty ratio.
 
 use std::ops::Range;
@@ -38,7 +38,7 @@ pub struct Policy {
 
 impl Policy {
     /// Returns the times at which a segment becomes old enough, and overdue.
-    fn turns(&self, segment: &SegmentSummary) -> impl Iterator<Item = TimestampMs> + use<> {
+    fn deadlines(&self, segment: &SegmentSummary) -> impl Iterator<Item = TimestampMs> + use<> {
         let after = |time: TimestampMs, ms: i64| TimestampMs(time.get().saturating_add(ms));
         let old = (self.lag_ms_min > 0).then(|| after(segment.largest_timestamp, self.lag_ms_min));
         let overdue = self.lag_ms_max.checked_add(1).map(|ms| after(segment.first_timestamp, ms));
@@ -49,14 +49,14 @@ impl Policy {
 /// The dirty part of a log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct DirtyRange {
-    /// The offset at which a round starts to read: the cleaner point, or the log's start if the
+    /// The offset at which a pass starts to read: the cleaner point, or the log's start if the
     /// cleaner point lies outside the log.
     pub from: Offset,
-    /// The offset at which the round must stop, exclusive.
+    /// The offset at which the pass must stop, exclusive.
     pub up_to: Offset,
     /// The size of the segments below `from`.
     pub clean_bytes: u64,
-    /// The size of the segments that the round would read.
+    /// The size of the segments that the pass would read.
     pub dirty_bytes: u64,
     /// True if a record has waited longer than `max.compaction.lag.ms`.
     pub overdue: bool,
@@ -79,36 +79,46 @@ impl DirtyRange {
         let start = segments.first().map_or(Offset::ZERO, |segment| segment.base);
         let end = segments.last().map_or(start, |segment| segment.end);
         let from = if (start..=end).contains(&cleaner_point) { cleaner_point } else { start };
-        let waited = |timestamp: TimestampMs| now.get().saturating_sub(timestamp.get());
-        let is_young = |segment: &&SegmentSummary| {
-            policy.lag_ms_min > 0
+        let age = |timestamp: TimestampMs| now.get().saturating_sub(timestamp.get());
+
+        // Only whole segments are compacted, so the range ends before the first one that is too
+        // young, or that contains the last stable offset.
+        let mut up_to = end;
+        for segment in segments {
+            let is_young = policy.lag_ms_min > 0
                 && segment.end > from
-                && waited(segment.largest_timestamp) < policy.lag_ms_min
-        };
-        let young = segments.iter().find(is_young).map_or(end, |segment| segment.base);
-        // Only whole segments are compacted: the one that contains the last stable offset stays as
-        // it is.
-        let stable = segments.iter().find(|s| s.end > last_stable).map_or(end, |s| s.base);
-        let up_to = young.min(stable).max(from);
-        let dirty = |segment: &&SegmentSummary| segment.end > from && segment.base < up_to;
-        let turns = segments.iter().filter(|s| s.end > from).flat_map(|s| policy.turns(s));
-        Self {
-            from,
-            up_to,
-            clean_bytes: segments.iter().filter(|s| s.end <= from).map(|s| s.bytes).sum(),
-            dirty_bytes: segments.iter().filter(dirty).map(|s| s.bytes).sum(),
-            overdue: segments
-                .iter()
-                .filter(dirty)
-                .any(|s| waited(s.first_timestamp) > policy.lag_ms_max),
-            changes_at: turns.filter(|at| *at > now).min(),
+                && age(segment.largest_timestamp) < policy.lag_ms_min;
+            if is_young || segment.end > last_stable {
+                up_to = segment.base;
+                break;
+            }
         }
+        let up_to = up_to.max(from);
+
+        let mut range =
+            Self { from, up_to, clean_bytes: 0, dirty_bytes: 0, overdue: false, changes_at: None };
+        for segment in segments {
+            if segment.end <= from {
+                range.clean_bytes += segment.bytes;
+                continue;
+            }
+            if segment.base < up_to {
+                range.dirty_bytes += segment.bytes;
+                range.overdue |= age(segment.first_timestamp) > policy.lag_ms_max;
+            }
+            for deadline in policy.deadlines(segment) {
+                if deadline > now && range.changes_at.is_none_or(|next| deadline < next) {
+                    range.changes_at = Some(deadline);
+                }
+            }
+        }
+        range
     }
 
-    /// Returns the dirty ratio, from 0 to 1, of the segments that a round would rewrite.
+    /// Returns the dirty ratio, from 0 to 1, of the segments that a pass would rewrite.
     pub fn ratio(&self) -> f64 {
-        let whole = self.clean_bytes + self.dirty_bytes;
-        if whole == 0 { 0.0 } else { self.dirty_bytes as f64 / whole as f64 }
+        let total_bytes = self.clean_bytes + self.dirty_bytes;
+        if total_bytes == 0 { 0.0 } else { self.dirty_bytes as f64 / total_bytes as f64 }
     }
 
     /// Returns whether enough of the log is dirty, or a record has waited too long.
@@ -132,26 +142,24 @@ pub fn choose(logs: &[DirtyRange]) -> Option<usize> {
 }
 
 /// Divides the segments below `up_to` into groups, each of which is rewritten into one segment. A
-/// group takes consecutive segments as long as their size before compaction fits into
+/// group has consecutive segments as long as their size before compaction fits into
 /// `segment_bytes`, and their offsets fit into the relative offsets of an index.
 pub fn groups(segments: &[SegmentSummary], up_to: Offset, segment_bytes: u64) -> Vec<Range<usize>> {
     let mut groups: Vec<Range<usize>> = Vec::new();
     let mut bytes = 0u64;
-    for (at, segment) in segments.iter().enumerate().take_while(|(_, s)| s.base < up_to) {
+    for (at, segment) in segments.iter().enumerate().take_while(|(_, segment)| segment.base < up_to)
+    {
         let first = groups.last().and_then(|group| segments.get(group.start));
         let fits = first.is_some_and(|first| {
-            let span = segment.end.get() - first.base.get();
-            bytes.saturating_add(segment.bytes) <= segment_bytes && span <= i64::from(i32::MAX)
+            let offsets = segment.end.get() - first.base.get();
+            bytes.saturating_add(segment.bytes) <= segment_bytes && offsets <= i64::from(i32::MAX)
         });
-        match groups.last_mut().filter(|_| fits) {
-            Some(group) => {
-                group.end = at + 1;
-                bytes += segment.bytes;
-            }
-            None => {
-                groups.push(at..at + 1);
-                bytes = segment.bytes;
-            }
+        if fits && let Some(group) = groups.last_mut() {
+            group.end = at + 1;
+            bytes += segment.bytes;
+        } else {
+            groups.push(at..at + 1);
+            bytes = segment.bytes;
         }
     }
     groups

@@ -67,6 +67,8 @@ impl Swap {
         aborted: &[AbortedTransaction],
         stats: Stats,
     ) -> io::Result<Self> {
+        assert!(!replaced.is_empty(), "a swap replaces a segment");
+        assert!(replaced.is_sorted(), "the new segment is named after the oldest one");
         let swap = Self { dir: dir.into(), replaced, end, stats };
         let file = disk.open(&swap.path(TransactionIndex, Cleaned), OpenMode::Create)?;
         file.set_len(0)?;
@@ -76,7 +78,8 @@ impl Swap {
         Ok(swap)
     }
 
-    /// Commits the swap durably.
+    /// Commits the swap durably (steps 1 and 2). The log file is renamed last, because its name is
+    /// the commit record.
     pub fn commit(&self, disk: &AnyDisk, sync_dir: &DirSync) -> io::Result<()> {
         for kind in [TransactionIndex, Log] {
             disk.rename(&self.path(kind, Cleaned), &self.path(kind, FileState::Swap))?;
@@ -85,12 +88,14 @@ impl Swap {
         Ok(())
     }
 
-    /// Puts the rewritten segment in place. Call this under the log's lock, and replace the
-    /// segments in memory before you release it. This takes only a few file operations, but each
-    /// waits for the device.
+    /// Puts the rewritten segment in place (steps 3 to 5). Call this under the log's lock, and
+    /// replace the segments in memory before you release it. This takes only a few file operations,
+    /// but each waits for the device.
     pub fn install(&self, disk: &AnyDisk, sync_dir: &DirSync, old: OldFiles) -> io::Result<()> {
+        // After step 4, the old files are gone. Repeating step 3 would remove the new transaction
+        // index.
         if exists(disk, &self.path(TransactionIndex, FileState::Swap))? {
-            self.clear(disk, old)?;
+            self.remove_old_files(disk, old)?;
             sync_dir()?;
             disk.rename(
                 &self.path(TransactionIndex, FileState::Swap),
@@ -110,8 +115,13 @@ impl Swap {
     /// Returns the paths of the old segments' files after [`OldFiles::Retire`]. Some of the files
     /// may not exist.
     pub fn retired_paths(&self) -> Vec<PathBuf> {
-        let of = |base: &Offset| KINDS.map(|kind| path(&self.dir, *base, kind, Deleted));
-        self.replaced.iter().flat_map(of).collect()
+        let mut paths = Vec::new();
+        for base in &self.replaced {
+            for kind in KINDS {
+                paths.push(path(&self.dir, *base, kind, Deleted));
+            }
+        }
+        paths
     }
 
     /// Returns the base offset of the rewritten segment.
@@ -136,15 +146,17 @@ impl Swap {
 
     /// Removes or renames the files of the old segments, and removes the producer snapshots at the
     /// boundaries between those segments.
-    fn clear(&self, disk: &AnyDisk, old: OldFiles) -> io::Result<()> {
+    fn remove_old_files(&self, disk: &AnyDisk, old: OldFiles) -> io::Result<()> {
         for base in &self.replaced {
             for kind in KINDS {
-                let path = path(&self.dir, *base, kind, Live);
+                let live = path(&self.dir, *base, kind, Live);
+                if !exists(disk, &live)? {
+                    continue;
+                }
                 match old {
-                    _ if !exists(disk, &path)? => {}
-                    OldFiles::Remove => disk.remove_file(&path)?,
+                    OldFiles::Remove => disk.remove_file(&live)?,
                     OldFiles::Retire => {
-                        disk.rename(&path, &self::path(&self.dir, *base, kind, Deleted))?
+                        disk.rename(&live, &path(&self.dir, *base, kind, Deleted))?
                     }
                 }
             }
@@ -169,12 +181,19 @@ pub fn finish(disk: &AnyDisk, dir: &Path) -> Result<(), CompactError> {
     let names: Vec<String> = disk.list(dir)?.into_iter().map(|entry| entry.name).collect();
     let live: Vec<_> = names.iter().filter_map(|name| log_base(name, Live)).collect();
     for base in names.iter().filter_map(|name| log_base(name, FileState::Swap)) {
+        // The rewritten segment keeps the last offset of its group, so it replaces each segment
+        // that begins before its end. The first one may be gone already.
         let end = end_of(disk, &path(dir, base, Log, FileState::Swap))?.unwrap_or(base.next());
-        let between = live.iter().filter(|old| (base.next()..end).contains(*old));
-        let replaced = std::iter::once(base).chain(between.copied()).collect();
+        let mut replaced = vec![base];
+        for old_base in &live {
+            if base < *old_base && *old_base < end {
+                replaced.push(*old_base);
+            }
+        }
         let swap = Swap { dir: dir.into(), replaced, end, stats: Stats::default() };
         swap.install(disk, &disk.open_dir(dir)?, OldFiles::Remove)?;
     }
+    // The remaining files belong to swaps that were not committed.
     let mut has_leftovers = false;
     for entry in disk.list(dir)? {
         if entry.name.ends_with(Cleaned.suffix()) || entry.name.ends_with(FileState::Swap.suffix())

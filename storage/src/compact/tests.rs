@@ -1,4 +1,4 @@
-//! Runs compaction rounds over whole logs, and compares the result with what a consumer would read
+//! Runs compaction passes over whole logs, and compares the result with what a consumer would read
 //! from the original log.
 
 use std::collections::BTreeMap;
@@ -174,7 +174,7 @@ impl World {
         self.producers.iter().map(|(id, state)| (id, word(state))).collect()
     }
 
-    /// Runs one round starting at `from`, and returns where the next round would start. Fails on a
+    /// Runs one pass starting at `from`, and returns where the next pass would start. Fails on a
     /// disk error.
     fn pass(
         &mut self,

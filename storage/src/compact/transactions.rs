@@ -29,7 +29,7 @@ pub(super) enum MarkerUse {
     /// As [`MarkerUse::Needed`], but the transaction was aborted and must stay in the transaction
     /// index.
     NeededForAbort(AbortedTransaction),
-    /// No record of its transaction is left. The marker is retained for `delete.retention.ms`, like
+    /// No record of its transaction is left. The marker is kept for `delete.retention.ms`, like
     /// a tombstone.
     Obsolete,
 }

@@ -59,7 +59,7 @@ pub struct UnreadSearch {
 }
 
 impl Log {
-    /// Returns the segments, oldest first, without an active one that is empty. The first step onto
+    /// Returns the segments, oldest first, without an active one that is empty. The first visit of
     /// each segment after a start blocks. The list ends early if a file cannot be opened for lack
     /// of descriptors.
     pub fn segment_ages(&self) -> impl Iterator<Item = SegmentAge> + '_ {
@@ -67,7 +67,7 @@ impl Log {
         let active = (active.size > 0).then_some(active);
         self.sealed_views(0).chain(active).map_while(|view| {
             let found = if view.segment.base() == self.active.base() {
-                or_write_time(self.active.largest().map(|it| it.timestamp), &view.segment)
+                or_write_time(self.active.largest().map(|entry| entry.timestamp), &view.segment)
             } else {
                 youngest(&view)
             };
@@ -83,13 +83,12 @@ impl Log {
         })
     }
 
-    /// Gives segments the write times that they had before a recovery, which a clock that is behind
-    /// has set back.
+    /// Restores the write times that segments had before a recovery. If the clock is behind, the
+    /// recovery's writes have set them back.
     pub(super) fn keep_write_times(&self, times: &BTreeMap<Offset, TimestampMs>) {
         for view in self.views_from(times.keys().next().copied().unwrap_or(self.offsets.end)) {
             if let Some(time) = times.get(&view.segment.base()) {
-                // Only the file's owner may set the time. This process goes by the right one
-                // anyway.
+                // Only the file's owner may set the time. This process uses the right one anyway.
                 drop(view.segment.restore_write_time(*time));
             }
         }
@@ -101,7 +100,7 @@ impl Log {
     }
 
     /// Finds the first record in `from..up_to` that is neither a transaction marker nor aborted. A
-    /// very long run of aborted records counts as unread.
+    /// very long sequence of aborted records counts as unread.
     pub fn first_unread(&self, from: Offset, up_to: Offset) -> UnreadSearch {
         let from = from.max(self.offsets.start);
         let largest = self.active.largest().map(|largest| largest.timestamp);
@@ -144,10 +143,11 @@ impl UnreadSearch {
             }
             other => return Ok(other),
         };
-        let aborted = self.aborted.run(limit)?.into_iter();
-        let starts = BTreeMap::from_iter(
-            aborted.map(|it| ((it.producer_id, it.marker_offset), it.first_offset)),
-        );
+        // The first offset of each aborted transaction, by its producer and its marker.
+        let mut starts = BTreeMap::new();
+        for aborted in self.aborted.run(limit)? {
+            starts.insert((aborted.producer_id, aborted.marker_offset), aborted.first_offset);
+        }
         self.first_batch(|header| {
             let next = starts.range((header.producer_id, header.base_offset)..).next();
             let is_aborted = next.is_some_and(|((producer, _), start)| {
@@ -157,7 +157,7 @@ impl UnreadSearch {
         })
     }
 
-    /// Returns the first wanted batch of records in the range, after the number of its segment.
+    /// Returns the first wanted batch of records in the range, and the number of its segment.
     fn first_batch(
         &self,
         is_wanted: impl Fn(&BatchHeader) -> bool,
@@ -182,16 +182,22 @@ pub(super) fn times_after(
     dir: &Path,
     now: TimestampMs,
 ) -> BTreeMap<Offset, TimestampMs> {
-    let names = disk.list(dir).unwrap_or_default().into_iter().rev();
-    let segments = names.filter_map(|entry| FileName::parse(&entry.name));
-    let segments = segments.filter(|it| it.kind == FileKind::Log && it.state == FileState::Live);
-    let time =
-        |it: FileName| Some((it.base, disk.info(&it.kind.path(dir, it.base)).ok()?.modified));
-    segments.map_while(time).take_while(|(_, time)| *time > now).collect()
+    let mut times = BTreeMap::new();
+    for entry in disk.list(dir).unwrap_or_default().iter().rev() {
+        let Some(name) = FileName::parse(&entry.name) else { continue };
+        if name.kind != FileKind::Log || name.state != FileState::Live {
+            continue;
+        }
+        match disk.info(&name.kind.path(dir, name.base)) {
+            Ok(info) if info.modified > now => times.insert(name.base, info.modified),
+            _ => break,
+        };
+    }
+    times
 }
 
-/// Returns the time of the youngest record in a sealed segment. An empty segment is as old as can
-/// be.
+/// Returns the time of the youngest record in a sealed segment. An empty segment counts as written
+/// at time 0.
 fn youngest(view: &View) -> io::Result<TimestampMs> {
     if view.size == 0 {
         return Ok(TimestampMs(0));

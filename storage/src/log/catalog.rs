@@ -1,5 +1,5 @@
-//! The catalog of a log's sealed segments, with which a search goes straight to those that concern
-//! it.
+//! The catalog of a log's sealed segments, with which a search skips the segments that cannot have
+//! a result.
 //!
 //! The first search after a change of the segments creates it, and all later ones share it.
 
@@ -12,7 +12,7 @@ use super::{Log, Sealed};
 use crate::lock;
 use crate::segment::{Segment, View};
 
-/// All segments of a log at one moment, numbered from 0. Taking them copies no list.
+/// All segments of a log at one moment, numbered from 0. Creating this value copies no list.
 #[derive(Debug)]
 pub(super) struct Segments {
     catalog: Arc<Catalog>,
@@ -52,15 +52,21 @@ impl Segments {
         if self.active.segment.base() <= offset {
             return self.newest();
         }
-        self.catalog.sealed.partition_point(|it| it.segment.base() <= offset).saturating_sub(1)
+        self.catalog
+            .sealed
+            .partition_point(|sealed| sealed.segment.base() <= offset)
+            .saturating_sub(1)
     }
 
     pub(super) fn view(&self, number: usize) -> View {
         let Some(Sealed { segment, size }) = self.catalog.sealed.get(number) else {
             return self.active.clone();
         };
-        let next =
-            self.catalog.sealed.get(number + 1).map_or(&self.active.segment, |it| &it.segment);
+        let next = self
+            .catalog
+            .sealed
+            .get(number + 1)
+            .map_or(&self.active.segment, |sealed| &sealed.segment);
         let interval = self.active.interval;
         View { segment: Arc::clone(segment), size: *size, end: next.base(), interval, recent: None }
     }
@@ -115,14 +121,20 @@ impl Segments {
 
 impl Catalog {
     pub(super) fn new(list: &VecDeque<Sealed>) -> Self {
-        let sums = list.iter().scan(0, |sum, sealed| {
-            *sum += sealed.size;
-            Some(*sum)
-        });
+        let mut total_bytes = 0;
+        let mut bytes_up_to = Vec::with_capacity(list.len());
+        let mut with_aborts = Vec::new();
+        for (number, sealed) in list.iter().enumerate() {
+            total_bytes += sealed.size;
+            bytes_up_to.push(total_bytes);
+            if sealed.segment.may_have_aborts() {
+                with_aborts.push(number);
+            }
+        }
         Self {
             sealed: list.iter().cloned().collect(),
-            bytes_up_to: sums.collect(),
-            with_aborts: (0..list.len()).filter(|at| list[*at].segment.may_have_aborts()).collect(),
+            bytes_up_to,
+            with_aborts,
             largest_up_to: Mutex::default(),
         }
     }

@@ -72,8 +72,11 @@ impl EpochCache {
         if self.latest().is_some_and(|last| known(&last)) {
             return false;
         }
-        while self.starts.pop_if(|s| s.epoch >= epoch || s.start_offset >= start_offset).is_some() {
-        }
+        while self
+            .starts
+            .pop_if(|entry| entry.epoch >= epoch || entry.start_offset >= start_offset)
+            .is_some()
+        {}
         if self.starts.is_empty() {
             // Many logs never get a second epoch.
             self.starts.reserve_exact(1);
@@ -86,7 +89,7 @@ impl EpochCache {
     /// Removes the epochs that begin at `end` or later, because the log now ends there. Returns
     /// whether anything changed.
     pub fn truncate_from_end(&mut self, end: Offset) -> bool {
-        let kept = self.starts.partition_point(|s| s.start_offset < end);
+        let kept = self.starts.partition_point(|entry| entry.start_offset < end);
         let changed = kept < self.starts.len();
         self.starts.truncate(kept);
         changed
@@ -96,9 +99,10 @@ impl EpochCache {
     /// epoch of the record at `start` stays, and now begins at `start`. Returns whether anything
     /// changed.
     pub fn truncate_from_start(&mut self, start: Offset) -> bool {
-        let begun = self.starts.partition_point(|s| s.start_offset <= start);
+        let begun = self.starts.partition_point(|entry| entry.start_offset <= start);
         let Some(current) = begun.checked_sub(1) else { return false };
-        let changed = current > 0 || self.starts.first().is_some_and(|s| s.start_offset < start);
+        let changed =
+            current > 0 || self.starts.first().is_some_and(|entry| entry.start_offset < start);
         self.starts.drain(..current);
         if let Some(first) = self.starts.first_mut() {
             first.start_offset = start;
@@ -128,7 +132,7 @@ impl EpochCache {
         if requested == LeaderEpoch::NONE {
             return None;
         }
-        let above = self.starts.partition_point(|s| s.epoch <= requested);
+        let above = self.starts.partition_point(|entry| entry.epoch <= requested);
         let floor = above.checked_sub(1).and_then(|at| self.starts.get(at));
         match (floor, self.starts.get(above)) {
             (Some(floor), None) if floor.epoch == requested => {
@@ -145,15 +149,15 @@ impl EpochCache {
     /// Returns the epoch in which the record at `offset` was written, or `None` before the first
     /// entry.
     pub fn epoch_at(&self, offset: Offset) -> Option<LeaderEpoch> {
-        let begun = self.starts.partition_point(|s| s.start_offset <= offset);
-        begun.checked_sub(1).and_then(|at| self.starts.get(at)).map(|s| s.epoch)
+        let begun = self.starts.partition_point(|entry| entry.start_offset <= offset);
+        begun.checked_sub(1).and_then(|at| self.starts.get(at)).map(|entry| entry.epoch)
     }
 
     /// Returns whether a batch names another epoch than the one that is known for its offsets.
     pub(crate) fn contradicts(&self, batch: &BatchHeader) -> bool {
         let epoch = batch.partition_leader_epoch;
         epoch != LeaderEpoch::NONE
-            && self.epoch_at(batch.last_offset()).is_some_and(|it| it != epoch)
+            && self.epoch_at(batch.last_offset()).is_some_and(|known| known != epoch)
     }
 
     /// Returns the latest epoch in the log, and its start.

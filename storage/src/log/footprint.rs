@@ -10,7 +10,7 @@ use crate::segment::time_index::TimeEntry;
 pub struct Footprint {
     /// The space for its records and the files that describe them.
     pub needed_bytes: u64,
-    /// The space that [`Log::release_preallocated`] gives back.
+    /// The space that [`Log::release_preallocated`] frees.
     pub preallocated_bytes: u64,
     /// True if the log starts inside its oldest segment, so that deleted records take space.
     pub has_deleted_records: bool,

@@ -1,4 +1,5 @@
-//! The handover of a log to Apache Kafka, which trusts the indexes that it finds.
+//! Prepares the indexes of a log for its release to Apache Kafka, which trusts the indexes that it
+//! finds.
 //!
 //! Sapwood does not sync indexes, so a power cut may have left them short, or full of zeros. Kafka
 //! would take the last entry of such a time index for the segment's largest timestamp, and delete
@@ -19,29 +20,42 @@ use crate::segment::{Access, Segment, Walk, WalkError, larger};
 const INDEXES: [FileKind; 2] = [FileKind::OffsetIndex, FileKind::TimeIndex];
 
 /// Syncs the indexes of a closed log that are complete, and removes the others. Returns the number
-/// of segments that have lost theirs. This blocks.
+/// of segments whose indexes were removed. This blocks.
 pub fn remove_incomplete_indexes(disk: &AnyDisk, dir: &Path) -> io::Result<usize> {
     let files = OpenFiles::new(disk.clone(), Budget::default());
     let mut removed = 0;
-    let entries = disk.list(dir)?;
-    let names = entries.iter().filter_map(|entry| FileName::parse(&entry.name));
-    for name in names.filter(|it| (it.kind, it.state) == (FileKind::Log, FileState::Live)) {
+    for entry in disk.list(dir)? {
+        let Some(name) = FileName::parse(&entry.name) else { continue };
+        if name.kind != FileKind::Log || name.state != FileState::Live {
+            continue;
+        }
         let segment = Segment::new(&files, &dir.into(), name.base, 0, 0);
-        let open = |kind| if_exists(disk.open(&segment.path(kind), OpenMode::Write)).transpose();
-        let indexes = INDEXES.into_iter().filter_map(open).collect::<io::Result<Vec<_>>>()?;
+        let mut indexes = Vec::new();
+        for kind in INDEXES {
+            if let Some(index) = if_exists(disk.open(&segment.path(kind), OpenMode::Write))? {
+                indexes.push(index);
+            }
+        }
         if indexes.is_empty() {
             continue;
         }
         match are_complete(&segment) {
-            Ok(true) => indexes.iter().try_for_each(DiskFile::sync)?,
+            Ok(true) => {
+                for index in &indexes {
+                    index.sync()?;
+                }
+            }
             Err(WalkError::Io(error)) => return Err(error),
             Ok(false) | Err(_) => {
-                INDEXES.into_iter().try_for_each(|kind| segment.remove_file(kind))?;
+                for kind in INDEXES {
+                    segment.remove_file(kind)?;
+                }
                 removed += 1;
             }
         }
     }
-    disk.sync_dir(dir).map(|()| removed)
+    disk.sync_dir(dir)?;
+    Ok(removed)
 }
 
 /// Returns whether all entries ascend, and the last ones match their batches. It reads the headers
@@ -50,18 +64,21 @@ fn are_complete(segment: &Arc<Segment>) -> Result<bool, WalkError> {
     let offsets = all_entries::<OffsetEntry>(segment, FileKind::OffsetIndex)?;
     let times = all_entries::<TimeEntry>(segment, FileKind::TimeIndex)?;
     let (Some(offsets), Some(times)) = (offsets, times) else { return Ok(false) };
-    let claimed = times.last();
-    let from = offsets.iter().rfind(|it| claimed.is_some_and(|time| it.last_offset <= time.offset));
+    let last_time = times.last();
+    let from = offsets
+        .iter()
+        .rfind(|entry| last_time.is_some_and(|time| entry.last_offset <= time.offset));
     let size = segment.log().file()?.size()?;
-    let mut walk = Walk::new(segment, from.map_or(0, |it| it.position), size, Access::Blocking);
+    let mut walk =
+        Walk::new(segment, from.map_or(0, |entry| entry.position), size, Access::Blocking);
     let mut largest = None;
     let mut unseen = offsets.last();
     while let Some(batch) = walk.next()? {
         largest = larger(largest, &batch);
         unseen = unseen.filter(|entry| entry.position != batch.position);
     }
-    let largest = largest.map(|it| it.timestamp).filter(|timestamp| timestamp.get() >= 0);
-    Ok(unseen.is_none() && largest == claimed.map(|it| it.timestamp))
+    let largest = largest.map(|entry| entry.timestamp).filter(|timestamp| timestamp.get() >= 0);
+    Ok(unseen.is_none() && largest == last_time.map(|entry| entry.timestamp))
 }
 
 /// Returns the entries of an index, or `None` if its file has anything else. A missing file has no

@@ -27,21 +27,26 @@ impl Log {
         let text = if self.config.compact { self.read_manifest()? } else { None };
         let start = self.offsets.start;
         let listed: BTreeSet<_> = text.iter().flat_map(|text| text.lines()).collect();
-        let is_doubtful = |view: &View| {
-            (text.is_some() && !listed.contains(&*line(view)))
-                || orphans
-                    .iter()
-                    .any(|orphan| (view.segment.base()..view.end).contains(&orphan.base))
-        };
-        let doubtful: Vec<_> =
-            self.sealed_views(0).filter(|view| view.end > start && is_doubtful(view)).collect();
-        for view in doubtful {
+        let mut unverified = Vec::new();
+        for view in self.sealed_views(0) {
+            if view.end <= start {
+                continue;
+            }
+            let is_unlisted = text.is_some() && !listed.contains(&*line(&view));
+            let offsets = view.segment.base()..view.end;
+            let precedes_orphan = orphans.iter().any(|orphan| offsets.contains(&orphan.base));
+            if is_unlisted || precedes_orphan {
+                unverified.push(view);
+            }
+        }
+        for view in unverified {
             if !reaches_its_end(&view)? {
                 let from = view.segment.base().max(start);
                 self.mark_suspect(from)?;
                 self.beyond_repair.push(from..view.end);
             }
         }
+        // The orphans are the only evidence of a missing segment, so they are removed last.
         for orphan in orphans {
             if_exists(self.disk().remove_file(&orphan.kind.path(&self.dir, orphan.base)))?;
         }
@@ -51,22 +56,23 @@ impl Log {
 
     /// Lists the sealed segments as they are now. This blocks.
     pub(super) fn save_manifest(&self) {
-        let save = || {
-            let text: String = self.sealed_views(0).map(|view| line(&view) + "\n").collect();
-            if self.read_manifest()?.as_ref() == Some(&text) {
-                return Ok(());
-            }
-            let file = self.disk().open(&self.dir.join(FILE_NAME), OpenMode::Create)?;
-            file.write_at(&[IoSlice::new(text.as_bytes())], 0)?;
-            file.set_len(text.len() as u64)?;
-            // The first roll of a new log syncs the name.
-            if text.is_empty() { Ok(()) } else { file.sync() }
-        };
         if self.config.compact
-            && let Err(error) = save()
+            && let Err(error) = self.write_manifest()
         {
             tracing::debug!(dir = ?self.dir, %error, "cannot write the manifest of a log");
         }
+    }
+
+    fn write_manifest(&self) -> io::Result<()> {
+        let text: String = self.sealed_views(0).map(|view| line(&view) + "\n").collect();
+        if self.read_manifest()?.as_ref() == Some(&text) {
+            return Ok(());
+        }
+        let file = self.disk().open(&self.dir.join(FILE_NAME), OpenMode::Create)?;
+        file.write_at(&[IoSlice::new(text.as_bytes())], 0)?;
+        file.set_len(text.len() as u64)?;
+        // The first roll of a new log syncs the name.
+        if text.is_empty() { Ok(()) } else { file.sync() }
     }
 
     fn read_manifest(&self) -> io::Result<Option<String>> {

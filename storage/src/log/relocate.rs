@@ -1,9 +1,9 @@
 //! Moves a log to another directory, usually on another disk, while it is in use.
 //!
 //! ```text
-//! under the lock      let source = log.copy_source();
-//! without it          copy.advance(&source, max_bytes)?            repeated until the copy has caught up
-//! under the lock      log.relocate(&mut copy, dir, rename)?        copies the rest, and switches to the copy
+//! under the lock   let source = log.copy_source();
+//! without it       copy.advance(&source, max_bytes)?       repeated until the copy has caught up
+//! under the lock   log.relocate(&mut copy, dir, rename)?   copies the rest, and switches to it
 //! ```
 //!
 //! Segments are copied byte for byte. Retention, compaction and truncation may continue meanwhile:
@@ -112,15 +112,22 @@ impl Log {
             sealed.segment.retire();
         }
         self.active.segment().retire();
-        rename().inspect_err(|error| match error {
-            RelocateError::Copy(_) => {
+        match rename() {
+            Ok(()) => {}
+            // Nothing was renamed, so the log continues in its old directory.
+            Err(error @ RelocateError::Copy(_)) => {
                 for sealed in self.sealed.iter() {
                     sealed.segment.reinstate(Some(sealed.size));
                 }
                 self.active.segment().reinstate(None);
+                return Err(error);
             }
-            RelocateError::Rename(_) => self.fence(),
-        })?;
+            // Only the next start can tell which directory is the valid one.
+            Err(error @ RelocateError::Rename(_)) => {
+                self.fence();
+                return Err(error);
+            }
+        }
         self.dir = dir.into();
         // The id's file stays with the original.
         self.journaling.id = None;
@@ -132,6 +139,7 @@ impl Log {
         Ok(())
     }
 
+    /// Flushes the log, and copies everything that the copy still lacks.
     fn complete(&mut self, copy: &mut LogCopy) -> io::Result<()> {
         if self.is_failed() {
             return Err(io::Error::other("the log has failed or is closed"));
@@ -197,16 +205,18 @@ impl LogCopy {
 
     /// Removes the copies of segments that were deleted, rewritten or truncated.
     fn discard_changed(&mut self, source: &CopySource) -> io::Result<()> {
-        let is_gone = |base: &Offset, copied: &mut CopiedSegment| {
+        let is_replaced = |base: &Offset, copied: &mut CopiedSegment| {
             let found = source.segments.binary_search_by_key(base, |view| view.segment.base());
             let current = found.ok().map(|index| Arc::as_ptr(&source.segments[index].segment));
             current != Some(copied.original.as_ptr())
         };
-        let mut changed: Vec<_> = self.segments.extract_if(.., is_gone).collect();
-        if std::mem::replace(&mut self.truncations, source.truncations) != source.truncations {
-            // A truncation deletes all later segments, so of those that remain, it can only have
-            // changed the last one.
-            changed.extend(self.segments.pop_last());
+        let mut changed: Vec<_> = self.segments.extract_if(.., is_replaced).collect();
+        let was_truncated = self.truncations != source.truncations;
+        self.truncations = source.truncations;
+        // A truncation deletes all later segments, so of those that remain, it can only have
+        // changed the last one.
+        if was_truncated && let Some(last) = self.segments.pop_last() {
+            changed.push(last);
         }
         for (base, _) in changed {
             for kind in FileKind::ALL {
@@ -258,21 +268,24 @@ impl LogCopy {
     /// log no longer has, and makes all names durable.
     fn copy_small_files(&self, from: &Path) -> io::Result<()> {
         let names = |dir| self.disk.list(dir).map(|all| all.into_iter().map(|entry| entry.name));
-        let mut surplus: BTreeSet<String> = names(&self.dir)?.collect();
+        let mut obsolete: BTreeSet<String> = names(&self.dir)?.collect();
         for name in names(from)? {
-            let exists = surplus.remove(&name);
-            let is_missing = match FileName::parse(&name) {
+            let exists = obsolete.remove(&name);
+            let needs_copy = match FileName::parse(&name) {
+                // The small files of a segment may change until it is sealed and flushed.
                 Some(FileName { state: FileState::Live, kind, base }) if kind != FileKind::Log => {
                     !(exists && self.segments.get(&base).is_some_and(|copied| copied.is_final))
                 }
                 Some(_) => false,
-                None => [epoch::FILE_NAME, partition_metadata::FILE_NAME].contains(&&*name),
+                None => name == epoch::FILE_NAME || name == partition_metadata::FILE_NAME,
             };
-            if is_missing {
+            if needs_copy {
                 copy_file(&self.disk, &from.join(&name), &self.dir.join(&name))?;
             }
         }
-        surplus.iter().try_for_each(|name| self.disk.remove_file(&self.dir.join(name)))?;
+        for name in &obsolete {
+            self.disk.remove_file(&self.dir.join(name))?;
+        }
         self.disk.sync_dir(&self.dir)
     }
 }

@@ -2,10 +2,13 @@
 //! batches.
 //!
 //! ```text
-//! under the lock      let segments = log.segment_snapshots();
-//! without it          let mut inspection = segment.inspect()?;   while inspection.advance(bytes)? {}   is it intact?
-//!                     let mut repair = segment.repair()?;        while !repair.is_complete() { repair.add(batches)? }
-//! under the lock      log.swap_in(&repair.finish()?)
+//! under the lock   let segments = log.segment_snapshots();
+//! without it       let mut inspection = segment.inspect()?;
+//!                  while inspection.advance(bytes)? {}                  fails if it is damaged
+//!                  let mut repair = segment.repair()?;
+//!                  while !repair.is_complete() { repair.add(batches)? }
+//!                  let swap = repair.finish()?;
+//! under the lock   log.swap_in(&swap)
 //! ```
 
 use std::io;
@@ -109,13 +112,16 @@ impl SegmentSnapshot {
 
     /// Returns whether the transaction index must be [rebuilt](Log::rebuild_aborted). This blocks.
     pub fn has_damaged_txn_index(&self) -> bool {
-        self.view.segment.read_aborted().is_err_and(|it| it.kind() == io::ErrorKind::InvalidData)
+        self.view
+            .segment
+            .read_aborted()
+            .is_err_and(|error| error.kind() == io::ErrorKind::InvalidData)
     }
 
     /// Starts to read the segment. This blocks. Pages that are cached for other readers are neither
     /// evicted nor reread from disk.
     pub fn inspect(&self) -> Result<Inspection, Damage> {
-        // An open file stays readable after it was removed.
+        // An open file stays readable after it was removed, so its name is checked separately.
         self.disk.info(&self.view.segment.path(FileKind::Log))?;
         let file = self.view.segment.log().file()?;
         let is_in_use = !self.is_sealed || file.read_resident_at(&mut [0], 0)?.is_some();
@@ -137,14 +143,20 @@ impl SegmentSnapshot {
     pub fn without_deleted(&self) -> io::Result<Swap> {
         let live = self.live_bytes()?;
         let mut batches = Batches::new(self.view.segment.log().file()?, live.start, live.end);
-        let mut rewrite = || {
-            let mut repair = self.repair()?;
-            while let Some(batch) = batches.next_intact()? {
-                repair.output.write(batch.bytes())?;
-            }
-            repair.finish()
-        };
-        rewrite().inspect_err(|_| drop(swap::remove_cleaned(&self.disk, &self.dir, self.base())))
+        let rewritten = self.rewrite_with(&mut batches);
+        if rewritten.is_err() {
+            // A file that cannot be removed now is removed at the next start.
+            let _ = swap::remove_cleaned(&self.disk, &self.dir, self.base());
+        }
+        rewritten
+    }
+
+    fn rewrite_with(&self, batches: &mut Batches) -> io::Result<Swap> {
+        let mut repair = self.repair()?;
+        while let Some(batch) = batches.next_intact()? {
+            repair.output.write(batch.bytes())?;
+        }
+        repair.finish()
     }
 
     /// Starts to rewrite the segment. This blocks.
@@ -160,6 +172,7 @@ pub struct Inspection {
     segment: SegmentSnapshot,
     file: Arc<AnyFile>,
     batches: Batches,
+    /// True if other readers seem to use the segment, so that its pages must stay in the cache.
     is_in_use: bool,
     /// The offset after the last batch.
     next: Offset,
@@ -170,7 +183,7 @@ pub struct Inspection {
 
 impl Inspection {
     /// Reads at least `bytes` more bytes. Returns `false` when the whole segment was read and is
-    /// intact, or has left the log. A wrong offset index is rebuilt. This blocks.
+    /// intact, or is no longer part of the log. A wrong offset index is rebuilt. This blocks.
     pub fn advance(&mut self, bytes: u64) -> Result<bool, Damage> {
         // A slow inspection would keep a deleted file on the disk.
         if self.segment.is_retired() {
@@ -204,10 +217,11 @@ impl Inspection {
         if !is_inside || epochs.contradicts(batch) {
             return Err(Damage::Misplaced(position));
         }
-        self.indexed = self.indexed.and_then(|last| {
+        // The index must lead either to this batch, or to the same one as for the previous batch.
+        if let Some(previous) = self.indexed {
             let found = view.indexed_position(batch.last_offset(), Access::Blocking).ok();
-            found.filter(|found| [last, position].contains(found))
-        });
+            self.indexed = found.filter(|found| *found == previous || *found == position);
+        }
         self.record_gap(batch.base_offset);
         self.next = batch.next_offset();
         Ok(())
@@ -290,9 +304,9 @@ impl SegmentRepair {
                 break;
             }
             // The log may start inside a batch.
-            let first =
+            let base_offset_min =
                 if self.next == self.segment.start { self.segment.base() } else { self.next };
-            if header.base_offset < first || header.next_offset() > end {
+            if header.base_offset < base_offset_min || header.next_offset() > end {
                 let from = header.base_offset;
                 let to = header.last_offset();
                 return Err(SegmentRepairError::OtherBatches { from, to, wanted: self.next });
@@ -306,6 +320,7 @@ impl SegmentRepair {
     /// Completes the segment, which can then be [swapped in](Log::swap_in). This blocks.
     pub fn finish(self) -> io::Result<Swap> {
         let SegmentSnapshot { disk, dir, view, .. } = &self.segment;
+        // The new segment has the same records, and therefore the same aborted transactions.
         let aborted = view.segment.read_aborted()?;
         let bytes_after = self.output.finish()?;
         let stats = Stats { batches: 0, bytes_before: view.size, bytes_after };

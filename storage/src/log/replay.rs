@@ -1,5 +1,5 @@
-//! Replay: derives the state of the producers and the transaction indexes from a snapshot and the
-//! batches after it.
+//! Producer state recovery: derives the state of the producers and the transaction indexes from a
+//! snapshot and the batches after it.
 
 use std::io;
 
@@ -12,7 +12,7 @@ use crate::producer::snapshot::{CorruptSnapshot, Snapshot, candidates, file_name
 use crate::segment::txn_index::AbortedTransaction;
 use crate::segment::{Access, View, Walk};
 
-/// The number of forgotten producers that justifies a snapshot.
+/// The number of expired or evicted producers that justifies a snapshot.
 const FORGOTTEN_PRODUCERS_MIN: usize = 100;
 
 impl Log {
@@ -63,7 +63,7 @@ impl Log {
             // Compaction must not remove the batches that were just replayed until this snapshot is
             // written.
             self.unsynced.snapshot =
-                self.producers.snapshot().filter(|_| !self.producers.is_empty());
+                if self.producers.is_empty() { None } else { self.producers.snapshot() };
         }
         Ok(())
     }
@@ -113,9 +113,12 @@ impl Log {
     /// shutdowns.
     fn remove_strays(&self, snapshots: &[Offset], loaded: Offset) -> io::Result<()> {
         let bases: Vec<_> = self.segments().map(|segment| segment.base_offset).collect();
-        let strays = strays(snapshots, &bases).into_iter();
-        let mut old = strays.filter(|stray| *stray < loaded);
-        old.try_for_each(|stray| self.disk().remove_file(&self.dir.join(file_name(stray))))
+        for stray in strays(snapshots, &bases) {
+            if stray < loaded {
+                self.disk().remove_file(&self.dir.join(file_name(stray)))?;
+            }
+        }
+        Ok(())
     }
 
     /// Applies the batches after the last known producer state, and corrects the indexes of aborted
@@ -156,15 +159,17 @@ fn replay_segment(
         if !batch.header.has_producer_id() {
             continue;
         }
-        let facts = if batch.header.is_control() {
+        let produced_batch = if batch.header.is_control() {
             produced::of_batch(&batch.header, &view.segment.batch(&batch)?)
                 .map_err(|error| OpenError::Damaged(error.to_string()))?
         } else {
             Some(produced::of_data(&batch.header))
         };
-        if let Some(facts) = facts {
-            let completed = producers.apply(now, &facts);
-            aborted.extend(completed.as_ref().and_then(AbortedTransaction::of));
+        if let Some(produced_batch) = produced_batch
+            && let Some(completed) = producers.apply(now, &produced_batch)
+            && let Some(transaction) = AbortedTransaction::of(&completed)
+        {
+            aborted.push(transaction);
         }
     }
     Ok(aborted)

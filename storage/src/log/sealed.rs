@@ -1,4 +1,4 @@
-//! The sealed segments of a log, with sums and a catalog that stay known until the list changes.
+//! The sealed segments of a log, with sums and a catalog that are cached until the list changes.
 
 use std::collections::VecDeque;
 use std::ops::{Deref, DerefMut};
@@ -7,8 +7,8 @@ use std::sync::{Arc, OnceLock};
 use super::Sealed;
 use super::catalog::Catalog;
 
-/// All segments except the active one, by ascending base. Any mutable access forgets what was
-/// derived from them.
+/// All segments except the active one, by ascending base. Any mutable access invalidates the values
+/// that were derived from them.
 #[derive(Debug)]
 pub(super) struct SealedList {
     segments: VecDeque<Sealed>,
@@ -43,7 +43,8 @@ impl SealedList {
     }
 
     pub(super) fn invalidate_sums(&mut self) {
-        (self.bytes, self.space) = (OnceLock::new(), OnceLock::new());
+        self.bytes = OnceLock::new();
+        self.space = OnceLock::new();
     }
 }
 

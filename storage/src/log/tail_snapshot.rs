@@ -1,8 +1,9 @@
-//! An excerpt: the end of a log as it was at one moment, to be read later without the log's lock.
+//! A tail snapshot: the end of a log as it was at one moment, to be read later without the log's
+//! lock.
 //!
 //! A read returns the batches of that moment, or fails. It never sees a later compaction, because a
-//! segment that has left the log is not opened again. If its file is open, as after recent reads or
-//! writes, it stays readable.
+//! segment that is no longer part of the log is not opened again. If its file is open, as after
+//! recent reads or writes, it stays readable.
 
 use std::io::{self, ErrorKind};
 use std::sync::{Arc, Mutex};
@@ -28,7 +29,7 @@ pub struct TailSnapshot {
 
 impl Log {
     /// Returns the segments from the one that holds `from` to the log end offset. It reads no file,
-    /// and leaves a cold log cold.
+    /// and does not delay the idle eviction of the log.
     pub fn tail_snapshot(&self, from: Offset) -> TailSnapshot {
         let active = self.active.view(self.offsets.end, from);
         let mut end = active.segment.base();
@@ -39,8 +40,9 @@ impl Log {
                 break;
             }
             let segment = Arc::clone(segment);
-            let end = std::mem::replace(&mut end, segment.base());
+            let base = segment.base();
             views.push(View { segment, size: *size, end, interval, recent: None });
+            end = base;
         }
         let current_truncations = Arc::clone(&self.unsynced.truncations);
         TailSnapshot { views, position: 0, truncations: self.truncations(), current_truncations }
@@ -58,8 +60,8 @@ impl TailSnapshot {
         self.views.iter().map(|view| view.size).sum::<u64>() - self.position
     }
 
-    /// Moves on to the first batch that ends after `offset`, which must not precede the excerpt's.
-    /// This blocks.
+    /// Moves on to the first batch that ends after `offset`, which must not precede the snapshot's
+    /// first one. This blocks.
     pub fn skip_to(&mut self, offset: Offset) -> io::Result<()> {
         while let Some(view) = self.views.last() {
             if view.end > offset

@@ -164,7 +164,7 @@ impl TimestampSearch {
     }
 }
 
-/// Reads a batch piece by piece, because its records may not fit into memory.
+/// Reads a batch in chunks, because its records may not fit into memory.
 fn each_record(
     view: &View,
     batch: &PositionedHeader,

@@ -56,7 +56,7 @@ fn written(mut log: Log, keys: u8, records: i64) -> Log {
     log
 }
 
-/// Runs one round over everything that may be compacted.
+/// Runs one pass over everything that may be compacted.
 pub(crate) fn compact(log: &mut Log) -> Result<Option<Offset>, CompactError> {
     let compaction = log.compaction(log.end_offset());
     let dirty_range = compaction.dirty_range(Offset::ZERO, NOW, &POLICY)?;
@@ -291,7 +291,7 @@ fn a_swap_is_dropped_if_its_segments_have_changed_meanwhile() {
         assert!(log.swap_in(swap).expect("no fault").is_none());
         ControlFlow::Break(())
     });
-    // The files that the round wanted to read may already be gone.
+    // The files that the pass wanted to read may already be gone.
     assert!(
         matches!(result, Ok(None) | Err(CompactError::Io(_) | CompactError::Batch(_))),
         "{result:?}"

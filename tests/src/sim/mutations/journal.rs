@@ -42,7 +42,7 @@ pub(super) const MUTATIONS: &[Mutation] = &[
         description: "the journal replays an entry into a compacted segment",
         by: By::Journal,
         file: "storage/src/log/compact.rs",
-        place: "«self.revoke_entries()».and_then(",
+        place: "«self.revoke_entries()»?;",
         wrong: "io::Result::Ok(())",
     },
 ];
