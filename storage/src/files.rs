@@ -6,7 +6,7 @@
 //! writers: a file with unsynced bytes must stay open until it is synced, because a write-back
 //! error is reported only to descriptors that were open when it happened.
 //!
-//! The clock algorithm chooses the files to close: slots form a circle, and a recently used one
+//! The clock algorithm chooses the files to close: slots form a ring, and a recently used one
 //! gets a second chance. The budget is soft: if all files are in use, another one is opened.
 
 use std::collections::VecDeque;
@@ -22,7 +22,7 @@ use crate::lock;
 /// The types of a disk's files and maps.
 type FileOf = AnyFile;
 
-/// Half of the slots that one sweep visits at most.
+/// Half of the maximum number of slots that one sweep of the clock's hand visits.
 const SWEEP_MAX: usize = 128;
 
 /// The number of files and maps that may be open at once.
@@ -116,8 +116,8 @@ impl OpenFiles {
     }
 }
 
-/// Moves the clock's hand until the circle is within its limit, or the hand has gone round twice.
-/// It gives up earlier in a large circle, where thousands of files may be in use until their next
+/// Moves the clock's hand until the ring is within its limit, or the hand has passed each slot
+/// twice. It stops earlier in a large ring, where thousands of files may be in use until their next
 /// sync.
 fn sweep(circle: &mut VecDeque<Weak<Slot>>, max: usize, empty: fn(&Slot) -> Emptied) {
     let mut steps = circle.len().min(SWEEP_MAX) * 2;
@@ -206,7 +206,8 @@ impl Slot {
     /// Removes the file and the map from the slot. Users that hold them can continue to use them.
     pub(crate) fn close(&self) {
         let mut state = lock(&self.state);
-        (state.file, state.map) = (None, None);
+        state.file = None;
+        state.map = None;
     }
 
     fn close_idle(&self) -> Emptied {

@@ -187,9 +187,9 @@ mod tests {
         let disk = MemDisk::new();
         let dir = Path::new("/log");
         make_log_dir(&disk);
-        disk.create_dir(&dir.join(METADATA_DIR)).expect("room");
+        disk.create_dir(&dir.join(METADATA_DIR)).expect("the disk has space");
         disk.sync_dir(dir).expect("no fault");
-        adopted(&[1, 2, 3]).write(&disk.any(), dir).expect("room");
+        adopted(&[1, 2, 3]).write(&disk.any(), dir).expect("the disk has space");
         disk.crash(1);
         assert_eq!(Adopted::read(&disk.any(), dir).expect("readable"), Some(adopted(&[1, 2, 3])));
         Adopted::remove(&disk.any(), dir).expect("no fault");

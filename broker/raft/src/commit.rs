@@ -41,7 +41,7 @@ pub(crate) enum Outcome {
     Fatal(String),
 }
 
-/// Commits a proposal if the log has room for it.
+/// Commits a proposal if the log has space for it.
 pub(crate) async fn commit(
     raft: Raft,
     writer: Writer,

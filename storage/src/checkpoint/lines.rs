@@ -58,7 +58,7 @@ pub enum Malformed {
         /// The number of entries found.
         found: usize,
     },
-    /// The last line was cut short.
+    /// The last line is truncated.
     #[error("the last line does not end with a line feed: the file is truncated")]
     Torn,
     /// A block of an appendable file is damaged, and no crash explains that.

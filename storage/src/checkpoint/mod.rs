@@ -78,7 +78,7 @@ mod tests {
         for seed in 0..20 {
             for cut in 1..=6 {
                 let disk = MemDisk::new();
-                disk.create_dir(dir).expect("room");
+                disk.create_dir(dir).expect("the disk has space");
                 disk.sync_dir(Path::new("/")).expect("no fault");
                 replace(&disk.any(), dir, "meta", b"old").expect("no fault");
                 disk.cut_power_after(cut);
@@ -103,7 +103,7 @@ mod tests {
         let dir = Path::new("/data");
         for fault in [Fault::Sync, Fault::SyncDir, Fault::Rename, Fault::Write] {
             let disk = MemDisk::new();
-            disk.create_dir(dir).expect("room");
+            disk.create_dir(dir).expect("the disk has space");
             disk.inject(fault, 1);
             assert!(replace(&disk.any(), dir, "meta", b"content").is_err(), "{fault:?}");
         }

@@ -121,14 +121,14 @@ mod tests {
     fn checkpoints_round_trip_and_missing_ones_are_empty() {
         let disk = MemDisk::new();
         let dir = Path::new("/data");
-        disk.create_dir(dir).expect("room");
+        disk.create_dir(dir).expect("the disk has space");
         let written = offsets(&[("a-b", 0, 17), ("a-b", 1, 0), ("z", 0, i64::MAX)]);
         for checkpoint in Checkpoint::ALL {
             assert_eq!(
                 checkpoint.read(&disk.any(), dir).expect("missing is empty"),
                 Offsets::new()
             );
-            checkpoint.write(&disk.any(), dir, &written).expect("room");
+            checkpoint.write(&disk.any(), dir, &written).expect("the disk has space");
             assert_eq!(checkpoint.read(&disk.any(), dir).expect("just written"), written);
         }
     }
@@ -154,8 +154,9 @@ mod tests {
     fn the_error_names_the_file() {
         let disk = MemDisk::new();
         let dir = Path::new("/data");
-        disk.create_dir(dir).expect("room");
-        replace(&disk.any(), dir, Checkpoint::RecoveryPoint.file_name(), b"99\n0\n").expect("room");
+        disk.create_dir(dir).expect("the disk has space");
+        replace(&disk.any(), dir, Checkpoint::RecoveryPoint.file_name(), b"99\n0\n")
+            .expect("the disk has space");
         let refused =
             Checkpoint::RecoveryPoint.read(&disk.any(), dir).expect_err("an unknown version");
         let said = "/data/recovery-point-offset-checkpoint: line 1 has version \"99\", but only version 0 is supported";

@@ -76,9 +76,9 @@ mod tests {
         assert_eq!(to_text(id), TEXT);
         let disk = MemDisk::new();
         let dir = Path::new("/data/a-0");
-        disk.create_dir(dir).expect("room");
+        disk.create_dir(dir).expect("the disk has space");
         assert_eq!(read(&disk.any(), dir).expect("no fault"), None);
-        write(&disk.any(), dir, id).expect("room");
+        write(&disk.any(), dir, id).expect("the disk has space");
         assert_eq!(read(&disk.any(), dir).expect("just written"), Some(id));
     }
 

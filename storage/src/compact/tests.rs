@@ -71,7 +71,7 @@ struct World {
 impl World {
     fn new(items: &[LogItem]) -> Self {
         let disk = MemDisk::new();
-        disk.create_dir(dir()).expect("room");
+        disk.create_dir(dir()).expect("the disk has space");
         disk.sync_dir(Path::new("/data")).expect("no fault");
         disk.sync_dir(Path::new("/")).expect("no fault");
         let segments = Vec::new();
@@ -89,7 +89,7 @@ impl World {
         world
     }
 
-    /// Builds the batch of a piece at the log's end. Returns `None` for [`LogItem::Roll`].
+    /// Builds the batch of an item at the log's end. Returns `None` for [`LogItem::Roll`].
     fn batch(&mut self, item: &LogItem) -> Option<RecordBatch> {
         let (batch, kind) = match item {
             LogItem::Roll => return None,
@@ -152,8 +152,11 @@ impl World {
             return;
         }
         let base = self.segments.last().map_or(Offset::ZERO, |segment| segment.end);
-        let file = self.disk.open(&live_path(dir(), base), OpenMode::CreateNew).expect("room");
-        file.write_at(&[IoSlice::new(content)], 0).expect("room");
+        let file = self
+            .disk
+            .open(&live_path(dir(), base), OpenMode::CreateNew)
+            .expect("the disk has space");
+        file.write_at(&[IoSlice::new(content)], 0).expect("the disk has space");
         file.sync().expect("no fault");
         self.disk.sync_dir(dir()).expect("no fault");
         self.segments.push(segment(base, self.end, content.len() as u64));
@@ -369,7 +372,7 @@ fn aborted_records_are_removed_at_once_and_markers_later() {
         [0, 7],
         "an aborted record does not hide a committed one"
     );
-    assert_eq!(controls(&world), [1, 4, 6], "their records existed when the round began");
+    assert_eq!(controls(&world), [1, 4, 6], "their records existed when the pass began");
     let index = world.disk.open(&dir().join("00000000000000000000.txnindex"), OpenMode::Read);
     assert_eq!(index.and_then(|file| file.size()).expect("there"), AbortedTransaction::LEN as u64);
     world.pass(Offset(0), NOW, AMPLE).expect("no fault");

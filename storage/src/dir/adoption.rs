@@ -118,7 +118,9 @@ pub fn adopt(
 ) -> io::Result<()> {
     // The first start then reports every in-sync replica that it cannot find, instead of serving it
     // empty.
-    log_dirs.iter().try_for_each(|dir| last_process::mark_blank(disk, &dir.path))?;
+    for dir in log_dirs {
+        last_process::mark_blank(disk, &dir.path)?;
+    }
     let log = metadata.path.join(METADATA_DIR);
     if AdoptionStage::of(disk, log_dirs, metadata)? == AdoptionStage::NotBegun {
         disk.rename(&log, &metadata.path.join(KEPT_METADATA_DIR))?;
@@ -129,17 +131,23 @@ pub fn adopt(
     disk.sync_dir(&metadata.path)?;
     replace(disk, &log, GUARD_FILE_NAME, b"")?;
     write_metadata()?;
-    let others = || log_dirs.iter().filter(|dir| dir.path != metadata.path);
-    for dir in others().chain([metadata]).filter(|dir| dir.has_new_id) {
-        replace(disk, &dir.path, identity::FILE_NAME, dir.identity.to_text().as_bytes())?;
+    // The metadata dir comes last, so that the node cannot start before all other dirs are done.
+    let mut all_dirs: Vec<_> = log_dirs.iter().filter(|dir| dir.path != metadata.path).collect();
+    let is_separate = all_dirs.len() == log_dirs.len();
+    all_dirs.push(metadata);
+    for dir in &all_dirs {
+        if dir.has_new_id {
+            replace(disk, &dir.path, identity::FILE_NAME, dir.identity.to_text().as_bytes())?;
+        }
     }
     let known = |dir: &KafkaDir| Some((dir.identity.directory_id?, dir.path.display().to_string()));
-    let is_separate = others().count() == log_dirs.len();
-    let metadata_id = metadata.identity.directory_id.filter(|_| is_separate);
+    let metadata_id = if is_separate { metadata.identity.directory_id } else { None };
     let present = log_dirs.iter().filter_map(known).collect();
     let text = siblings::to_text(present, &metadata.path, metadata_id);
-    let mut all = others().chain([metadata]);
-    all.try_for_each(|dir| replace(disk, &dir.path, SIBLINGS_FILE_NAME, text.as_bytes()))
+    for dir in &all_dirs {
+        replace(disk, &dir.path, SIBLINGS_FILE_NAME, text.as_bytes())?;
+    }
+    Ok(())
 }
 
 #[cfg(test)]
@@ -163,14 +171,15 @@ mod tests {
     fn kafkas_disk() -> MemDisk {
         let disk = MemDisk::new();
         let log = Path::new("/a").join(METADATA_DIR);
-        disk.create_dir(&log).expect("room");
-        disk.create_dir(Path::new("/b")).expect("room");
+        disk.create_dir(&log).expect("the disk has space");
+        disk.create_dir(Path::new("/b")).expect("the disk has space");
         disk.sync_dir(Path::new("/")).expect("no fault");
         let identity = b"#\n#Sat Nov 21 14:06:32 UTC 2026\nnode.id=1\nversion=1\ncluster.id=c\n";
         for dir in DIRS {
-            replace(&disk.any(), Path::new(dir), identity::FILE_NAME, identity).expect("room");
+            replace(&disk.any(), Path::new(dir), identity::FILE_NAME, identity)
+                .expect("the disk has space");
         }
-        replace(&disk.any(), &log, "0.log", b"records").expect("room");
+        replace(&disk.any(), &log, "0.log", b"records").expect("the disk has space");
         disk
     }
 

@@ -1,5 +1,5 @@
 //! The writer of an offset checkpoint. A small file is replaced. A large one is [appendable], so
-//! that a change costs its own size.
+//! that a change does not rewrite the whole file.
 
 use std::io::{self, IoSlice};
 use std::path::Path;
@@ -32,15 +32,15 @@ enum State {
 #[derive(Clone, Copy, Debug)]
 struct End {
     position: u64,
-    /// The length beyond which the file is replaced. It is twice the first length, so the appends
-    /// pay for the replacement.
+    /// The length beyond which the file is replaced. It is twice the first length, so the cost of
+    /// the replacement is amortized over the appends.
     limit: u64,
     checksum: u32,
 }
 
 impl CheckpointFile {
-    /// Takes over a file. It keeps Kafka's format as long as it lists at most `small_max`
-    /// partitions.
+    /// Creates the writer of a file, which keeps Kafka's format as long as it lists at most
+    /// `small_max` partitions.
     pub fn open(dir: &LogDir, checkpoint: Checkpoint, small_max: usize) -> Self {
         let path = dir.path().join(checkpoint.file_name());
         let may_be_torn = appendable::is_format_of(dir.disk(), &path);
@@ -85,6 +85,7 @@ impl CheckpointFile {
         if changes.is_empty() && !self.is_outdated() {
             return Ok(());
         }
+        // The state stays outdated if a write fails, since the file may then end with a torn block.
         let appended = match std::mem::replace(&mut self.state, State::Outdated) {
             State::Appendable(end) => self.append(dir, end, changes)?,
             State::Outdated | State::Whole => None,
@@ -142,7 +143,9 @@ impl CheckpointFile {
 
 /// Returns the checkpoints of a log dir that a crash has left in the appendable format.
 fn left_appendable(disk: &AnyDisk, log_dir: &Path) -> Vec<Checkpoint> {
-    let is_left = |it: &Checkpoint| appendable::is_format_of(disk, &log_dir.join(it.file_name()));
+    let is_left = |checkpoint: &Checkpoint| {
+        appendable::is_format_of(disk, &log_dir.join(checkpoint.file_name()))
+    };
     Checkpoint::ALL.into_iter().filter(is_left).collect()
 }
 

@@ -73,12 +73,12 @@ mod tests {
     fn a_marker_is_valid_once_and_has_kafkas_format() {
         let disk = MemDisk::new();
         let dir = Path::new("/data");
-        disk.create_dir(dir).expect("room");
+        disk.create_dir(dir).expect("the disk has space");
         assert_eq!(
             LastShutdown::consume(&disk.any(), dir).expect("no fault"),
             LastShutdown::Unclean
         );
-        LastShutdown::mark(&disk.any(), dir, 14).expect("room");
+        LastShutdown::mark(&disk.any(), dir, 14).expect("the disk has space");
         let text =
             read_if_exists(&disk.any(), &dir.join(FILE_NAME)).expect("no fault").expect("there");
         assert_eq!(text, br#"{"version":0,"brokerEpoch":14}"#);

@@ -107,8 +107,8 @@ pub(super) fn parse_partition(name: &str) -> Option<TopicPartition> {
 /// Builds the name as Kafka does: if it would be too long, the topic is truncated.
 pub(super) fn retired_name(partition: &TopicPartition, unique: Uuid, suffix: &str) -> String {
     let rest = format!("-{}.{}{suffix}", partition.partition, unique.simple());
-    let room = NAME_LENGTH_MAX - rest.len();
-    let topic: String = partition.topic.chars().take(room).collect();
+    let topic_len_max = NAME_LENGTH_MAX - rest.len();
+    let topic: String = partition.topic.chars().take(topic_len_max).collect();
     topic + &rest
 }
 

@@ -73,7 +73,9 @@ impl LogDir {
     /// An I/O error.
     pub fn next_generation(&self, mut known: Generations) -> io::Result<Generations> {
         let next = known.of(self).saturating_add(1);
-        known.0.extend(self.identity.directory_id.map(|id| (id, next)));
+        if let Some(id) = self.identity.directory_id {
+            known.0.insert(id, next);
+        }
         let text: String = known.0.iter().map(|(id, number)| format!("{id} {number}\n")).collect();
         replace(&self.disk, &self.path, FILE_NAME, text.as_bytes())?;
         Ok(known)

@@ -86,12 +86,13 @@ impl LogDir {
             !Process::writes_the_file(id)
                 || text.split_whitespace().any(|known| known.parse() == Ok(id))
         };
-        match text.ends_with(Freshness::Outdated.line()) || !registered.is_none_or(is_known) {
-            true => Ok(Freshness::Outdated),
-            false if !has_siblings || text.ends_with(Freshness::Blank.line()) => {
-                Ok(Freshness::Blank)
-            }
-            false => Ok(Freshness::Current),
+        let has_missed_a_process = registered.is_some_and(|id| !is_known(id));
+        if has_missed_a_process || text.ends_with(Freshness::Outdated.line()) {
+            Ok(Freshness::Outdated)
+        } else if !has_siblings || text.ends_with(Freshness::Blank.line()) {
+            Ok(Freshness::Blank)
+        } else {
+            Ok(Freshness::Current)
         }
     }
 

@@ -187,9 +187,13 @@ impl LogDir {
         let identity = identify(disk, path, owner)?;
         refuse_later_checkpoints(disk, path)?;
         checkpoint_file::sync_appended(disk, path).map_err(failed("sync its checkpoints"))?;
-        let last_shutdown = LastShutdown::consume(disk, path)
+        let mut last_shutdown = LastShutdown::consume(disk, path)
             .map_err(failed("consume its clean shutdown marker"))?;
-        let last_shutdown = identity.journal_salt.map_or(last_shutdown, |_| LastShutdown::Unclean);
+        // A journal stays if a log could not be opened. That log still needs a replay and a
+        // recovery.
+        if identity.journal_salt.is_some() {
+            last_shutdown = LastShutdown::Unclean;
+        }
         Ok(Self {
             disk: disk.clone(),
             path: path.into(),
@@ -363,6 +367,8 @@ impl RetireReason {
     }
 }
 
+/// Returns the dir's identity. Writes it if the dir is empty, or has no directory ID or cluster ID
+/// yet.
 fn identify(disk: &AnyDisk, path: &Path, owner: &Owner) -> Result<Identity, OpenError> {
     let failed = |doing| move |error| OpenError::Io { path: path.into(), doing, error };
     let refused = |why| OpenError::Identity { path: path.into(), why };
@@ -418,9 +424,9 @@ fn make_dir(disk: &AnyDisk, path: &Path) -> io::Result<()> {
         return Ok(());
     }
     disk.create_dir(path)?;
-    for above in missing.iter().filter_map(|dir| dir.parent()) {
-        let here = above.as_os_str().is_empty();
-        disk.sync_dir(if here { Path::new(".") } else { above })?;
+    for parent in missing.iter().filter_map(|dir| dir.parent()) {
+        let is_working_dir = parent.as_os_str().is_empty();
+        disk.sync_dir(if is_working_dir { Path::new(".") } else { parent })?;
     }
     Ok(())
 }

@@ -60,7 +60,8 @@ impl Move {
     /// the directory to remove after [`Move::finish`].
     pub fn commit(&self, source: &LogDir) -> Result<Folder, RelocateError> {
         source.retire(&self.partition, RetireReason::Delete, self.id).map_err(|error| {
-            // A full disk may have no room for the longer name.
+            // A full disk may have no space for the longer name. Only then is it certain that
+            // nothing was renamed.
             let is_unchanged = source.disk().list(&source.partition_path(&self.partition)).is_ok();
             if is_unchanged && is_resource_exhausted(&error) {
                 RelocateError::Copy(error)
@@ -86,18 +87,27 @@ impl Move {
 /// Finishes the moves that were committed before a crash, and returns the directories in each log
 /// dir. This must be called before any deleted directory is removed.
 pub fn recover_moves(dirs: &[&LogDir]) -> io::Result<Vec<Vec<Folder>>> {
-    let mut folders = dirs.iter().map(|dir| dir.folders()).collect::<io::Result<Vec<_>>>()?;
-    if !folders.iter().flatten().any(|folder| matches!(folder, Folder::Deleting(_))) {
+    let mut folders = Vec::with_capacity(dirs.len());
+    for dir in dirs {
+        folders.push(dir.folders()?);
+    }
+    // Each committed move has left a deleted original.
+    let has_deleted = folders.iter().flatten().any(|folder| matches!(folder, Folder::Deleting(_)));
+    if !has_deleted {
         return Ok(folders);
     }
     // The last process may have been killed between a rename and its sync.
-    dirs.iter().try_for_each(|dir| dir.disk().sync_dir(dir.path()))?;
+    for dir in dirs {
+        dir.disk().sync_dir(dir.path())?;
+    }
     for (target, dir) in dirs.iter().enumerate() {
         for index in 0..folders[target].len() {
             let Some(moving) = Move::of(&folders[target][index]) else { continue };
             let exists = |folder: &Folder| folders.iter().any(|listed| listed.contains(folder));
+            let is_committed = exists(&Folder::deleting(&moving.partition, moving.id));
+            // The copy must never become a second log of its partition.
             let partition = Folder::Partition(moving.partition.clone());
-            if exists(&Folder::deleting(&moving.partition, moving.id)) && !exists(&partition) {
+            if is_committed && !exists(&partition) {
                 moving.finish(dir)?;
                 folders[target][index] = partition;
             }

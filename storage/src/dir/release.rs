@@ -34,19 +34,19 @@ const OUR_LOG: &str = "sapwood";
 /// The subdirectory for the metadata log that Kafka had before the adoption.
 const EARLIER_LOG: &str = "before-adoption";
 
-/// Performs steps 1 and 2 in the metadata dir `home`. The snapshot has this file name, and ends at
+/// Performs steps 1 and 2 in the metadata dir. The snapshot has this file name, and ends at
 /// `end`. The caller holds the locks of all dirs.
 ///
 /// # Errors
 /// An I/O error.
 pub fn begin_release(
     disk: &AnyDisk,
-    home: &Path,
+    metadata_dir: &Path,
     name: &str,
     end: Offset,
     snapshot: &[u8],
 ) -> io::Result<()> {
-    let dir = home.join(METADATA_DIR);
+    let dir = metadata_dir.join(METADATA_DIR);
     disk.open(&FileKind::Log.path(&dir, end), OpenMode::Create)?;
     disk.sync_dir(&dir)?;
     replace(disk, &dir, &format!("{name}{RELEASE_SUFFIX}"), snapshot)
@@ -56,18 +56,23 @@ pub fn begin_release(
 ///
 /// # Errors
 /// An I/O error.
-pub fn pending_release(disk: &AnyDisk, home: &Path) -> io::Result<Option<String>> {
-    let names = names_in(disk, &home.join(METADATA_DIR))?;
+pub fn pending_release(disk: &AnyDisk, metadata_dir: &Path) -> io::Result<Option<String>> {
+    let names = names_in(disk, &metadata_dir.join(METADATA_DIR))?;
     Ok(names.iter().find_map(|name| name.strip_suffix(RELEASE_SUFFIX)).map(str::to_owned))
 }
 
 /// Performs steps 3 to 5 for the pending snapshot with this name. `dirs` are all dirs of the node,
-/// including `home`.
+/// including `metadata_dir`.
 ///
 /// # Errors
 /// An I/O error. The call can be repeated.
-pub fn finish_release(disk: &AnyDisk, home: &Path, dirs: &[PathBuf], name: &str) -> io::Result<()> {
-    let dir = home.join(METADATA_DIR);
+pub fn finish_release(
+    disk: &AnyDisk,
+    metadata_dir: &Path,
+    dirs: &[PathBuf],
+    name: &str,
+) -> io::Result<()> {
+    let dir = metadata_dir.join(METADATA_DIR);
     let ours = dir.join(OUR_LOG);
     let pending = format!("{name}{RELEASE_SUFFIX}");
     // The names of the snapshot and of its segment begin with the same offset.
@@ -80,25 +85,27 @@ pub fn finish_release(disk: &AnyDisk, home: &Path, dirs: &[PathBuf], name: &str)
             disk.rename(&dir.join(&entry.name), &ours.join(&entry.name))?;
         }
     }
-    if_exists(disk.rename(&home.join(KEPT_METADATA_DIR), &dir.join(EARLIER_LOG)))?;
+    if_exists(disk.rename(&metadata_dir.join(KEPT_METADATA_DIR), &dir.join(EARLIER_LOG)))?;
     // Kafka reads this file at each start, and fails if a later release has written it.
-    if_exists(disk.rename(&home.join(BOOTSTRAP_FILE), &ours.join(BOOTSTRAP_FILE)))?;
+    if_exists(disk.rename(&metadata_dir.join(BOOTSTRAP_FILE), &ours.join(BOOTSTRAP_FILE)))?;
     disk.sync_dir(&ours)?;
     disk.sync_dir(&dir)?;
-    dirs.iter().try_for_each(|log_dir| convert_for_kafka(disk, log_dir))?;
+    for log_dir in dirs {
+        convert_for_kafka(disk, log_dir)?;
+    }
     remove_own_files(disk, dirs)?;
     disk.rename(&dir.join(pending), &dir.join(name))?;
     disk.sync_dir(&dir)
 }
 
 /// Puts Kafka's own metadata log back, on a node that was adopted but has never joined a cluster.
-/// `dirs` include `home`.
+/// `dirs` include `metadata_dir`.
 ///
 /// # Errors
 /// An I/O error. The call can be repeated.
-pub fn undo_adoption(disk: &AnyDisk, home: &Path, dirs: &[PathBuf]) -> io::Result<()> {
-    let dir = home.join(METADATA_DIR);
-    let kept = home.join(KEPT_METADATA_DIR);
+pub fn undo_adoption(disk: &AnyDisk, metadata_dir: &Path, dirs: &[PathBuf]) -> io::Result<()> {
+    let dir = metadata_dir.join(METADATA_DIR);
+    let kept = metadata_dir.join(KEPT_METADATA_DIR);
     // Nothing is removed unless there is a log to put back.
     disk.list(&kept)?;
     remove_own_files(disk, dirs)?;
@@ -109,7 +116,7 @@ pub fn undo_adoption(disk: &AnyDisk, home: &Path, dirs: &[PathBuf]) -> io::Resul
     }
     if_exists(disk.remove_dir(&dir))?;
     disk.rename(&kept, &dir)?;
-    disk.sync_dir(home)
+    disk.sync_dir(metadata_dir)
 }
 
 /// Removes the files that mark the dirs as Sapwood's, and syncs each dir.
@@ -138,7 +145,7 @@ mod tests {
 
     const SNAPSHOT: &str = "00000000000000000007-0000000002.checkpoint";
 
-    fn home() -> &'static Path {
+    fn metadata_dir() -> &'static Path {
         Path::new("/a")
     }
 
@@ -146,27 +153,28 @@ mod tests {
     fn our_disk() -> MemDisk {
         let disk = MemDisk::new();
         for (dir, file) in [(METADATA_DIR, "0.journal"), (KEPT_METADATA_DIR, "0.log")] {
-            disk.create_dir(&home().join(dir)).expect("room");
-            replace(&disk.any(), &home().join(dir), file, b"records").expect("room");
+            disk.create_dir(&metadata_dir().join(dir)).expect("the disk has space");
+            replace(&disk.any(), &metadata_dir().join(dir), file, b"records")
+                .expect("the disk has space");
         }
         disk.sync_dir(Path::new("/")).expect("no fault");
         for file in ["meta.properties", SIBLINGS_FILE_NAME, BOOTSTRAP_FILE] {
-            replace(&disk.any(), home(), file, b"").expect("room");
+            replace(&disk.any(), metadata_dir(), file, b"").expect("the disk has space");
         }
         disk
     }
 
     fn has(disk: &MemDisk, file: &str) -> bool {
-        read_if_exists(&disk.any(), &home().join(METADATA_DIR).join(file))
+        read_if_exists(&disk.any(), &metadata_dir().join(METADATA_DIR).join(file))
             .expect("readable")
             .is_some()
     }
 
     fn release(disk: &MemDisk) -> io::Result<()> {
-        if pending_release(&disk.any(), home())?.is_none() {
-            begin_release(&disk.any(), home(), SNAPSHOT, Offset(7), b"snapshot")?;
+        if pending_release(&disk.any(), metadata_dir())?.is_none() {
+            begin_release(&disk.any(), metadata_dir(), SNAPSHOT, Offset(7), b"snapshot")?;
         }
-        finish_release(&disk.any(), home(), &[home().into()], SNAPSHOT)
+        finish_release(&disk.any(), metadata_dir(), &[metadata_dir().into()], SNAPSHOT)
     }
 
     #[test]
@@ -177,20 +185,20 @@ mod tests {
                 disk.cut_power_after(cut);
                 let is_done = release(&disk).is_ok();
                 disk.crash(seed);
-                if refuse_foreign(&disk.any(), home()).is_ok() {
+                if refuse_foreign(&disk.any(), metadata_dir()).is_ok() {
                     assert!(has(&disk, "0.journal") && !has(&disk, SNAPSHOT), "{seed}, {cut}");
                 }
                 if !has(&disk, SNAPSHOT) {
                     assert!(!is_done, "seed {seed}: a finished release is not durable");
                     release(&disk).expect("no fault");
                 }
-                let entries = disk.list(&home().join(METADATA_DIR)).expect("readable");
+                let entries = disk.list(&metadata_dir().join(METADATA_DIR)).expect("readable");
                 let files = entries.iter().filter(|entry| !entry.is_dir);
                 let files: Vec<&str> = files.map(|entry| entry.name.as_str()).collect();
                 assert_eq!(files, [SNAPSHOT, "00000000000000000007.log"]);
-                let names = names_in(&disk.any(), home()).expect("readable");
+                let names = names_in(&disk.any(), metadata_dir()).expect("readable");
                 assert_eq!(names, [METADATA_DIR, "meta.properties"]);
-                refuse_foreign(&disk.any(), home()).expect_err("the dir is Kafka's");
+                refuse_foreign(&disk.any(), metadata_dir()).expect_err("the dir is Kafka's");
                 if is_done {
                     // Only checked here, because a power cut can tear a rename between two
                     // directories of the simulated disk.
@@ -204,11 +212,11 @@ mod tests {
     #[test]
     fn undoing_an_adoption_puts_kafkas_log_back() {
         let disk = our_disk();
-        undo_adoption(&disk.any(), home(), &[home().into()]).expect("no fault");
-        let names = names_in(&disk.any(), home()).expect("readable");
+        undo_adoption(&disk.any(), metadata_dir(), &[metadata_dir().into()]).expect("no fault");
+        let names = names_in(&disk.any(), metadata_dir()).expect("readable");
         assert_eq!(names, [METADATA_DIR, BOOTSTRAP_FILE, "meta.properties"]);
         assert!(has(&disk, "0.log") && !has(&disk, "0.journal"));
-        undo_adoption(&disk.any(), home(), &[home().into()])
+        undo_adoption(&disk.any(), metadata_dir(), &[metadata_dir().into()])
             .expect_err("there is nothing to put back");
         assert!(has(&disk, "0.log"));
     }

@@ -74,6 +74,7 @@ impl LockedDir {
         Ok(Self { path: path.into(), cluster_id: cluster_of(disk, path), content, lock })
     }
 
+    /// Deletes the dir's content, except for the marker, and gives it a new identity.
     fn format(self, disk: &AnyDisk, owner: &Owner) -> io::Result<LogDir> {
         let Self { path, lock, .. } = self;
         for DirEntry { name, is_dir } in disk.list(&path)? {
@@ -103,7 +104,7 @@ impl DirContent {
         // A node that has refused to create a cluster has opened its metadata log, but has no
         // cluster id and no partitions.
         let identity = Identity::read(disk, path)?.and_then(Result::ok);
-        let has_never_joined = identity.is_some_and(|it| it.cluster_id.is_none())
+        let has_never_joined = identity.is_some_and(|identity| identity.cluster_id.is_none())
             && entries.iter().all(|entry| is_formatting(entry) || entry.name == METADATA_DIR)
             && metadata.iter().all(|name| is_our_journal(name));
         if has_log && has_never_joined {
@@ -140,6 +141,8 @@ impl Restoring {
         separate: Option<LockedDir>,
         owner: impl Fn() -> Owner,
     ) -> io::Result<Self> {
+        // All markers are durable before anything is deleted, so no node starts with a part of its
+        // data.
         for dir in log_dirs.iter().chain(&separate) {
             replace(disk, &dir.path, MARKER_FILE_NAME, b"")?;
         }
@@ -165,9 +168,14 @@ impl Restoring {
         write_metadata: impl FnOnce() -> io::Result<()>,
     ) -> io::Result<()> {
         for (dir, logs) in self.log_dirs.iter().zip(logs) {
-            let mut starts: Offsets = logs.iter().map(|(id, it)| (id.clone(), it.start)).collect();
-            starts.retain(|_, start| *start > Offset::ZERO);
-            let ends: Offsets = logs.iter().map(|(id, it)| (id.clone(), it.end)).collect();
+            let mut starts = Offsets::new();
+            let mut ends = Offsets::new();
+            for (partition, offsets) in logs {
+                if offsets.start > Offset::ZERO {
+                    starts.insert(partition.clone(), offsets.start);
+                }
+                ends.insert(partition.clone(), offsets.end);
+            }
             start_checksum::write(&dir.disk, &dir.path, start_checksum::of(&starts))?;
             dir.write(Checkpoint::LogStart, &starts)?;
             dir.write(Checkpoint::RecoveryPoint, &ends)?;

@@ -4,7 +4,7 @@
 //! apache_logs 0 4711
 //! ```
 //!
-//! The file is only a hint, and is never synced: a round visits all segments wherever it begins.
+//! The file is only a hint, and is never synced: a pass visits all segments wherever it begins.
 
 use std::io::{self, IoSlice};
 

@@ -127,22 +127,26 @@ pub fn check_siblings(
     if let Some((id, path)) = present(dirs).into_iter().find(|(id, _)| is_lost(id)) {
         return Err(SiblingsError::NotLost { id, path });
     }
-    let accept = |error| match error {
-        SiblingsError::Missing { id, last_path, .. }
-        | SiblingsError::NoMetadata { id: Some(id), last_path }
-            if is_lost(&id) =>
-        {
-            Ok(last_path)
+    let mut lost_paths = BTreeSet::new();
+    for error in missing(dirs, has_metadata, is_lost)? {
+        match error {
+            SiblingsError::Missing { id, last_path, .. }
+            | SiblingsError::NoMetadata { id: Some(id), last_path }
+                if is_lost(&id) =>
+            {
+                lost_paths.insert(last_path);
+            }
+            error => return Err(error),
         }
-        error => Err(error),
-    };
-    let paths = missing(dirs, has_metadata, is_lost)?.into_iter().map(accept);
-    let paths = paths.collect::<Result<BTreeSet<_>, _>>()?;
-    for dir in dirs.iter().filter(|_| !paths.is_empty()) {
-        let removed = if_exists(dir.disk().remove_file(&dir.path().join(SIBLINGS_FILE_NAME)));
-        removed.and_then(|_| dir.disk().sync_dir(dir.path())).map_err(failed(dir, "remove"))?;
     }
-    Ok(paths)
+    if !lost_paths.is_empty() {
+        for dir in dirs {
+            let removed = if_exists(dir.disk().remove_file(&dir.path().join(SIBLINGS_FILE_NAME)));
+            removed.map_err(failed(dir, "remove"))?;
+            dir.disk().sync_dir(dir.path()).map_err(failed(dir, "remove"))?;
+        }
+    }
+    Ok(lost_paths)
 }
 
 /// Returns an error for each dir that is listed but missing, and for a metadata log that is missing
@@ -172,10 +176,9 @@ fn missing(
                 missing.push(SiblingsError::Missing { id, last_path: path.into(), had_metadata });
             }
         }
-        missing.extend(
-            metadata
-                .map(|path| SiblingsError::NoMetadata { id: metadata_id, last_path: path.into() }),
-        );
+        if let Some(path) = metadata {
+            missing.push(SiblingsError::NoMetadata { id: metadata_id, last_path: path.into() });
+        }
     }
     Ok(missing)
 }

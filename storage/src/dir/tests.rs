@@ -138,11 +138,11 @@ fn dirs_of_apache_kafka_are_rejected_and_not_changed() {
 #[test]
 fn a_dir_formatted_by_kafka_opens_if_sapwood_has_used_it() {
     let disk = MemDisk::new();
-    disk.create_dir(Path::new(DIR)).expect("room");
+    disk.create_dir(Path::new(DIR)).expect("the disk has space");
     let formatted = b"#\n#Sat Nov 21 14:06:32 UTC 2026\nnode.id=1\nversion=1\ncluster.id=ours\n";
-    replace(&disk.any(), Path::new(DIR), "meta.properties", formatted).expect("room");
+    replace(&disk.any(), Path::new(DIR), "meta.properties", formatted).expect("the disk has space");
     assert!(matches!(open(&disk, &owner(1)), Err(OpenError::ApacheKafka { .. })));
-    replace(&disk.any(), Path::new(DIR), SIBLINGS_FILE_NAME, b"").expect("room");
+    replace(&disk.any(), Path::new(DIR), SIBLINGS_FILE_NAME, b"").expect("the disk has space");
     open(&disk, &owner(1)).expect("Sapwood has taken it over");
 }
 
@@ -160,7 +160,7 @@ fn a_dir_of_another_node_or_cluster_is_rejected() {
 #[test]
 fn a_dir_with_logs_but_without_identity_is_never_formatted() {
     let disk = MemDisk::new();
-    disk.create_dir(&Path::new(DIR).join("apache_logs-0")).expect("room");
+    disk.create_dir(&Path::new(DIR).join("apache_logs-0")).expect("the disk has space");
     let refused = open(&disk, &owner(1)).expect_err("whose logs are these?");
     assert!(
         matches!(&refused, OpenError::NotEmpty { found, .. } if found == "apache_logs-0"),
@@ -169,7 +169,7 @@ fn a_dir_with_logs_but_without_identity_is_never_formatted() {
     let left = disk.list(Path::new(DIR)).expect("the folder");
     assert_eq!(left.len(), 1, "no lock file is created: {left:?}");
     disk.remove_dir(&Path::new(DIR).join("apache_logs-0")).expect("empty");
-    disk.create_dir(&Path::new(DIR).join("lost+found")).expect("room");
+    disk.create_dir(&Path::new(DIR).join("lost+found")).expect("the disk has space");
     open(&disk, &owner(1)).expect("a fresh file system is empty");
 }
 
@@ -179,9 +179,9 @@ fn a_dir_with_partitions_belongs_to_a_cluster_or_is_damaged() {
     let alone = Owner { cluster_id: None, ..owner(1) };
     drop(open(&disk, &alone).expect("formats"));
     // The power was cut while the node was creating its cluster.
-    disk.create_dir(&Path::new(DIR).join("__cluster_metadata-0")).expect("room");
+    disk.create_dir(&Path::new(DIR).join("__cluster_metadata-0")).expect("the disk has space");
     let dir = open(&disk, &alone).expect("there is no partition yet");
-    dir.create_partition(&partition("apache_logs", 0)).expect("room");
+    dir.create_partition(&partition("apache_logs", 0)).expect("the disk has space");
     drop(dir);
     let refused = open(&disk, &owner(1)).expect_err("whose logs are these?");
     assert!(refused.to_string().contains("it has no cluster.id"), "{refused}");
@@ -190,9 +190,9 @@ fn a_dir_with_partitions_belongs_to_a_cluster_or_is_damaged() {
 #[test]
 fn a_dir_from_before_directory_ids_is_given_one() {
     let disk = MemDisk::new();
-    disk.create_dir(Path::new(DIR)).expect("room");
+    disk.create_dir(Path::new(DIR)).expect("the disk has space");
     let old = b"version=1\ncluster.id=ours\nnode.id=1\n";
-    replace(&disk.any(), Path::new(DIR), "meta.properties", old).expect("room");
+    replace(&disk.any(), Path::new(DIR), "meta.properties", old).expect("the disk has space");
     assert!(open(&disk, &owner(1)).expect("its own").identity().directory_id.is_some());
     disk.crash(1);
     let later = Owner { fresh_directory_id: DirectoryId::from_random(99), ..owner(1) };
@@ -205,7 +205,7 @@ fn only_closing_a_healthy_dir_marks_it_clean() {
     let disk = MemDisk::new();
     let first = open(&disk, &owner(1)).expect("formats");
     assert_eq!(first.last_shutdown(), LastShutdown::Unclean);
-    first.close(14).expect("room");
+    first.close(14).expect("the disk has space");
     drop(first);
     let second = open(&disk, &owner(1)).expect("its own");
     assert_eq!(second.last_shutdown(), LastShutdown::Clean { broker_epoch: 14 });
@@ -224,7 +224,7 @@ fn only_closing_a_healthy_dir_marks_it_clean() {
 #[test]
 fn a_dir_does_not_open_if_its_clean_shutdown_marker_cannot_be_removed() {
     let disk = MemDisk::new();
-    open(&disk, &owner(1)).expect("formats").close(1).expect("room");
+    open(&disk, &owner(1)).expect("formats").close(1).expect("the disk has space");
     disk.inject(Fault::SyncDir, 1);
     let refused = open(&disk, &owner(1)).expect_err("the marker might come back after a crash");
     assert!(refused.to_string().contains("clean shutdown marker"), "{refused}");
@@ -237,8 +237,8 @@ fn partitions_are_found_retired_and_removed() {
     let kept = partition("kept", 0);
     let gone = partition("gone", 3);
     for partition in [&kept, &gone] {
-        let path = dir.create_partition(partition).expect("room");
-        replace(&disk.any(), &path, "content", b"x").expect("room");
+        let path = dir.create_partition(partition).expect("the disk has space");
+        replace(&disk.any(), &path, "content", b"x").expect("the disk has space");
     }
     let retired = dir.retire(&gone, RetireReason::Delete, Uuid::from_u128(1)).expect("no fault");
     disk.crash(1);
@@ -258,7 +258,7 @@ fn checkpoints_round_trip() {
     let disk = MemDisk::new();
     let dir = open(&disk, &owner(1)).expect("formats");
     let offsets = Offsets::from([(partition("a", 0), Offset(7))]);
-    dir.write(Checkpoint::RecoveryPoint, &offsets).expect("room");
+    dir.write(Checkpoint::RecoveryPoint, &offsets).expect("the disk has space");
     assert_eq!(dir.read(Checkpoint::RecoveryPoint).expect("just written"), offsets);
     assert_eq!(dir.read(Checkpoint::LogStart).expect("missing is empty"), Offsets::new());
 }

@@ -1,7 +1,7 @@
 //! The trash: the logs of deleted topics, which are kept for a while so that a deletion can be
 //! undone.
 //!
-//! Checkpoints go by the name of a partition, which a new topic may take. The name of a trashed
+//! Checkpoints identify a partition by its name, which a new topic may reuse. The name of a trashed
 //! directory therefore carries the log's offsets. One rename moves a log into the trash, even on a
 //! full disk, and a crash cannot leave it half done.
 
@@ -19,7 +19,7 @@ const SUFFIX: &str = "-trash";
 /// A log in the trash.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TrashedLog {
-    /// The partition. A long topic name may be cut short.
+    /// The partition. A long topic name may be truncated.
     pub partition: TopicPartition,
     /// The topic id.
     pub topic_id: TopicId,
@@ -45,7 +45,7 @@ impl TrashedLog {
         let (partition, rest) = name.strip_suffix(SUFFIX)?.rsplit_once('.')?;
         let (id, numbers) = rest.split_once('_')?;
         let numbers: Vec<i64> =
-            numbers.split('_').map(|it| it.parse().ok()).collect::<Option<_>>()?;
+            numbers.split('_').map(|number| number.parse().ok()).collect::<Option<_>>()?;
         let [time, start, high_watermark, end] = numbers.try_into().ok()?;
         let log = Self {
             partition: parse_partition(partition)?,
@@ -76,15 +76,15 @@ impl LogDir {
         self.rename(&Folder::Partition(log.partition.clone()), &log.folder())
     }
 
-    /// Takes a log out of the trash, durably. The checkpoints must already have its offsets.
+    /// Moves a log out of the trash, durably. The checkpoints must already have its offsets.
     pub fn restore(&self, log: &TrashedLog, partition: &TopicPartition) -> io::Result<()> {
         self.rename(&log.folder(), &Folder::Partition(partition.clone()))
     }
 
     /// Records that a log in the trash may lack records, and returns it.
     pub fn mark_incomplete(&self, log: &TrashedLog) -> io::Result<TrashedLog> {
-        let distrusted = TrashedLog { complete_at: None, ..log.clone() };
-        self.rename(&log.folder(), &distrusted.folder()).map(|()| distrusted)
+        let incomplete = TrashedLog { complete_at: None, ..log.clone() };
+        self.rename(&log.folder(), &incomplete.folder()).map(|()| incomplete)
     }
 
     /// Deletes a log in the trash. This is slow. It is renamed first, so that a crash cannot leave

@@ -185,8 +185,12 @@ mod tests {
 
     #[test]
     fn all_logs_get_their_turn_within_a_cycle_after_the_appends_end() {
-        let segment =
-            Arc::new(MemDisk::new().any().open(Path::new("a"), OpenMode::Create).expect("room"));
+        let segment = Arc::new(
+            MemDisk::new()
+                .any()
+                .open(Path::new("a"), OpenMode::Create)
+                .expect("the disk has space"),
+        );
         let mut backlog = Backlog::<()>::new();
         for log in (0..2000).map(LogId) {
             let topic = TopicId::ZERO;

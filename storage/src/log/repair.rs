@@ -367,7 +367,7 @@ mod tests {
             let batch = batch.build(Offset::ZERO).expect("a batch");
             let origin = Origin::Client { verified: false };
             let append = LeaderAppend { epoch: LeaderEpoch(0), origin, now: TimestampMs(0) };
-            log.append_leader(vec![batch], append).expect("there is room");
+            log.append_leader(vec![batch], append).expect("the disk has space");
         }
         let flushed = log.unflushed().expect("there is something").run().expect("the disk works");
         log.flushed(flushed);
@@ -396,7 +396,7 @@ mod tests {
             .expect("the file is there");
         assert!(matches!(inspect(&damaged), Err(Damage::Batch { .. })));
 
-        let mut repair = damaged.repair().expect("there is room");
+        let mut repair = damaged.repair().expect("the disk has space");
         while !repair.is_complete() {
             repair.add(read(&other, repair.next())).expect("the same batches");
         }
@@ -422,7 +422,7 @@ mod tests {
     fn batches_with_the_wrong_offsets_are_rejected() {
         let (_, log) = written();
         let segment = log.segment_snapshots().nth(1).expect("a second segment");
-        let mut repair = segment.repair().expect("there is room");
+        let mut repair = segment.repair().expect("the disk has space");
         let refused = repair.add(read(&log, Offset::ZERO));
         assert!(matches!(refused, Err(SegmentRepairError::OtherBatches { .. })), "{refused:?}");
         repair.discard();

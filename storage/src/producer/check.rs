@@ -136,20 +136,25 @@ impl Producers {
     ) -> Result<AppendCheck, Rejected> {
         // The producer states after the earlier batches of this append. With a single batch, this
         // stays empty and allocates nothing.
-        let mut ahead: Vec<(ProducerId, ProducerState)> = Vec::new();
+        let mut pending: Vec<(ProducerId, ProducerState)> = Vec::new();
         for (at, batch) in batches.iter().enumerate() {
             if batch.producer_id == ProducerId::NONE {
                 continue;
             }
             let logged = self.get(batch.producer_id);
-            if let Some(known) = logged.filter(|_| origin.is_client()).and_then(|s| s.find(batch)) {
+            if origin.is_client()
+                && let Some(state) = logged
+                && let Some(known) = state.find(batch)
+            {
                 return Ok(AppendCheck::Duplicate(*known));
             }
-            let seen = ahead.iter().rposition(|(id, _)| *id == batch.producer_id);
-            let state = seen.and_then(|at| ahead.get(at)).map(|(_, state)| state).or(logged);
+            let state = match pending.iter().rfind(|(id, _)| *id == batch.producer_id) {
+                Some((_, state)) => Some(state),
+                None => logged,
+            };
             check_batch(state, batch, origin)?;
             if at + 1 < batches.len() {
-                ahead.push((batch.producer_id, after(state, batch)));
+                pending.push((batch.producer_id, after(state, batch)));
             }
         }
         Ok(AppendCheck::Append)
@@ -161,7 +166,7 @@ impl Origin {
         matches!(self, Self::Client { .. })
     }
 
-    fn vouches_for_transaction(self) -> bool {
+    fn is_transaction_verified(self) -> bool {
         match self {
             Self::Client { verified } | Self::Coordinator { verified } => verified,
             Self::Markers { .. } | Self::Replication => true,
@@ -191,15 +196,15 @@ fn check_data(
     let invalid = Rejected::InvalidTransaction { producer_id: batch.producer_id };
     let Some(state) = state else {
         // Only rule 3 can reject an unknown producer.
-        let vouched = !batch.is_transactional_data() || origin.vouches_for_transaction();
-        return if vouched { Ok(()) } else { Err(invalid) };
+        let is_verified = !batch.is_transactional_data() || origin.is_transaction_verified();
+        return if is_verified { Ok(()) } else { Err(invalid) };
     };
     // This comes before the check of the transaction: a fenced client must learn that it is fenced,
     // since it can recover from that.
     check_epoch(state, batch, batch.producer_epoch < state.epoch)?;
     let open = state.open_since.is_some();
     let continues = open && state.epoch == batch.producer_epoch;
-    if batch.is_transactional_data() && !continues && !origin.vouches_for_transaction() {
+    if batch.is_transactional_data() && !continues && !origin.is_transaction_verified() {
         return Err(invalid);
     }
     if origin.is_client() {
@@ -246,8 +251,8 @@ fn check_marker(
     let Some(state) = state else { return Ok(()) };
     // From version 2 on, a marker with the current epoch is late, unless no transaction is open:
     // then the marker was already written, and the response was lost (KAFKA-19999).
-    let raises = matches!(origin, Origin::Markers { transaction_version: 2.. });
-    let late = raises && batch.producer_epoch == state.epoch && state.open_since.is_some();
+    let bumps_epoch = matches!(origin, Origin::Markers { transaction_version: 2.. });
+    let late = bumps_epoch && batch.producer_epoch == state.epoch && state.open_since.is_some();
     check_epoch(state, batch, batch.producer_epoch < state.epoch || late)?;
     if marker.coordinator_epoch < state.coordinator_epoch {
         return Err(Rejected::FencedCoordinator {

@@ -120,7 +120,8 @@ impl Producers {
         }
     }
 
-    /// Notes that every batch below `end` has been applied, including those without a producer ID.
+    /// Records that every batch below `end` has been applied, including those without a producer
+    /// ID.
     ///
     /// # Panics
     /// If `end` is below the current end. After a truncation, the state must be reloaded from a
@@ -130,15 +131,15 @@ impl Producers {
         self.end = end;
     }
 
-    /// Notes that the log now begins at `start`. Producers are kept even if all of their records
+    /// Records that the log now begins at `start`. Producers are kept even if all of their records
     /// are gone: a batch that is sent again is a duplicate as long as its producer is tracked.
     pub fn advance_start(&mut self, start: Offset) {
         self.transactions.replicated(start);
         self.end = self.end.max(start);
     }
 
-    /// Notes that everything below `high_watermark` is replicated, so that transactions that ended
-    /// below it are final.
+    /// Records that everything below `high_watermark` is replicated, so that transactions that
+    /// ended below it are final.
     pub fn advance_high_watermark(&mut self, high_watermark: Offset) {
         self.transactions.replicated(high_watermark);
     }
@@ -157,10 +158,10 @@ impl Producers {
     /// number of producers removed.
     pub fn forget(&mut self, now: TimestampMs, limits: &Limits) -> usize {
         let before = self.producers.len();
-        let silent = |state: &ProducerState| {
+        let is_expired = |state: &ProducerState| {
             now.get().saturating_sub(state.touched.get()) >= limits.expiration_ms
         };
-        self.producers.retain(|_, state| state.open_since.is_some() || !silent(state));
+        self.producers.retain(|_, state| state.open_since.is_some() || !is_expired(state));
         if self.producers.len() > limits.producers_max {
             self.forget_oldest(self.producers.len() - limits.producers_max * 9 / 10);
         }
@@ -195,8 +196,8 @@ impl Producers {
         is_idle
     }
 
-    /// Forgets the batches of a producer, so that none of them has a duplicate, and its next batch
-    /// must have the sequence 0.
+    /// Forgets the batches of a producer, so that no later batch counts as their duplicate, and its
+    /// next batch must have the sequence 0.
     pub fn forget_batches(&mut self, id: ProducerId) {
         if let Some(state) = self.producers.get_mut(&id) {
             state.forget_batches();
@@ -214,7 +215,7 @@ impl Producers {
         (self.end > self.saved).then(|| Snapshot::of(self))
     }
 
-    /// Notes that the snapshot is on disk.
+    /// Records that the snapshot is on disk.
     pub fn saved(&mut self, snapshot: &Snapshot) {
         self.saved = snapshot.end;
     }

@@ -58,7 +58,7 @@ impl Transactions {
         CompletedTransaction { producer_id, first_offset, last_offset, outcome, last_stable_offset }
     }
 
-    /// Notes that everything below `offset` is replicated, so that markers below it are final.
+    /// Records that everything below `offset` is replicated, so that markers below it are final.
     pub(super) fn replicated(&mut self, offset: Offset) {
         if !self.unreplicated.is_empty() {
             self.unreplicated.retain(|_, marker| *marker >= offset);

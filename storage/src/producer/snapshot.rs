@@ -143,7 +143,8 @@ impl Snapshot {
                 .ok_or(CorruptSnapshot::Row { row, producer_id: fields.producer_id })?;
             fields.restore(&mut producers, now);
         }
-        let open = producers.producers.iter().filter_map(|(id, s)| Some((*id, s.open_since?)));
+        let open =
+            producers.producers.iter().filter_map(|(id, state)| Some((*id, state.open_since?)));
         for (id, first_offset) in open {
             if !producers.transactions.begin(id, first_offset) {
                 return Err(CorruptSnapshot::SharedOffset(first_offset));
@@ -154,17 +155,17 @@ impl Snapshot {
 }
 
 /// Checks the header and the CRC, and splits the rest into rows.
-fn cut(bytes: &[u8]) -> Result<&[[u8; ROW_LEN]], CorruptSnapshot> {
+fn split_rows(bytes: &[u8]) -> Result<&[[u8; ROW_LEN]], CorruptSnapshot> {
     let short = CorruptSnapshot::Length { found: bytes.len(), announced: None };
     let (version, rest) = bytes.split_first_chunk().ok_or(short)?;
-    let (crc, guarded) = rest.split_first_chunk().ok_or(short)?;
-    let (count, rows) = guarded.split_first_chunk().ok_or(short)?;
+    let (crc, checksummed) = rest.split_first_chunk().ok_or(short)?;
+    let (count, rows) = checksummed.split_first_chunk().ok_or(short)?;
     let version = i16::from_be_bytes(*version);
     if version != VERSION {
         return Err(CorruptSnapshot::Version(version));
     }
     let stored = u32::from_be_bytes(*crc);
-    let computed = crc32c(guarded);
+    let computed = crc32c(checksummed);
     if stored != computed {
         return Err(CorruptSnapshot::Crc { stored, computed });
     }
@@ -201,7 +202,7 @@ impl Row {
     /// Returns the rows of a file whose length and checksum are correct, without checking their
     /// values.
     pub fn read_all(bytes: &[u8]) -> Result<Vec<Self>, CorruptSnapshot> {
-        Ok(cut(bytes)?.iter().map(Self::read).collect())
+        Ok(split_rows(bytes)?.iter().map(Self::read).collect())
     }
 
     fn write(&self, into: &mut Vec<u8>) {
@@ -233,13 +234,13 @@ impl Row {
 
     /// Returns `Some` if the values are possible in a log up to `end`.
     fn check(&self, end: Offset) -> Option<()> {
-        let good = self.producer_id.get() >= 0
+        let is_valid = self.producer_id.get() >= 0
             && self.epoch >= ProducerEpoch::NONE
             && self.last_sequence >= Sequence::NONE
             && self.last_offset < end
             && (0..=self.last_offset.get().max(0)).contains(&i64::from(self.offset_delta))
             && self.open_since < end;
-        good.then_some(())
+        is_valid.then_some(())
     }
 
     fn restore(&self, producers: &mut Producers, now: TimestampMs) {

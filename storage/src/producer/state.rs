@@ -193,7 +193,7 @@ impl Window {
             self.batches.rotate_left(1);
             self.len -= 1;
         }
-        *self.batches.get_mut(self.len).expect("just made room") = batch;
+        *self.batches.get_mut(self.len).expect("the window has a free slot") = batch;
         self.len += 1;
     }
 }

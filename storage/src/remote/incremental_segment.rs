@@ -2,7 +2,7 @@
 //! segment has yet. Only backups need incremental segments.
 //!
 //! ```text
-//! incremental-segments/<chain>/<node id>_<number>_<length of its directory>_<length>_<CRC-32>
+//! incremental-segments/<series>/<node id>_<number>_<length of its directory>_<length>_<CRC-32>
 //! ```
 
 use bytes::Bytes;
@@ -67,7 +67,7 @@ impl IncrementalSegmentName {
         Ok(())
     }
 
-    /// Returns the beginning of the keys of an incremental series's incremental segments.
+    /// Returns the beginning of the keys of the incremental segments in a series.
     pub fn prefix(series: Uuid) -> String {
         format!("{INCREMENTAL_SEGMENTS_PREFIX}{}/", series.simple())
     }

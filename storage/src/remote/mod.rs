@@ -1,5 +1,5 @@
 //! The part of a log that is in an object store (KIP-405): its objects, and the metadata that says
-//! which of them count.
+//! which of them are committed.
 //!
 //! Each object is written once, and a name never stands for two contents. This module does no I/O.
 

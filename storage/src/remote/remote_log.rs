@@ -8,15 +8,15 @@ use protocol::ids::{LeaderEpoch, Offset};
 
 use super::{EpochRangeId, RemoteSegment};
 
-/// The start of an uploaded log, and the remote segments that count.
+/// The start of an uploaded log, and the ranges of its committed remote segments.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct RemoteLog {
     /// The log start offset.
     pub start: Offset,
     /// The leader epoch of the last record in the last epoch range.
     pub last_epoch: LeaderEpoch,
-    /// They ascend without overlaps, and each ends after `start`. A gap means that a leader had
-    /// lost those records.
+    /// The committed ranges. They ascend without overlaps, and each ends after `start`. A gap means
+    /// that a leader had lost those records.
     pub epoch_ranges: Arc<[EpochRange]>,
     /// True if its remote segments are a copy of a compacted log. Clients never read them, and a
     /// restore downloads them.
@@ -58,6 +58,13 @@ pub struct RemoteUpdate {
     pub generation: Option<Generation>,
 }
 
+impl EpochRange {
+    /// Returns whether it has a record at or after this offset.
+    fn has_records_from(&self, start: Offset) -> bool {
+        self.end > start.max(self.first)
+    }
+}
+
 impl RemoteUpdate {
     /// Returns an update that only moves the log start.
     pub fn start_at(start: Offset) -> Self {
@@ -76,56 +83,68 @@ impl RemoteLog {
         !self.is_compacted && !self.epoch_ranges.is_empty()
     }
 
-    /// Returns whether a remote segment counts.
+    /// Returns whether a remote segment is committed, and has records at or after the log start.
     pub fn contains(&self, remote_segment: &RemoteSegment) -> bool {
-        let epoch_range = self.epoch_ranges.get(
-            self.epoch_ranges.partition_point(|epoch_range| epoch_range.end < remote_segment.end),
-        );
-        remote_segment.end > self.start
-            && epoch_range.is_some_and(|it| {
-                it.id == remote_segment.epoch_range && it.first <= remote_segment.first
-            })
+        if remote_segment.end <= self.start {
+            return false;
+        }
+        // The ranges do not overlap, so only the first one that reaches its end can contain it.
+        let index = self.epoch_ranges.partition_point(|range| range.end < remote_segment.end);
+        let Some(range) = self.epoch_ranges.get(index) else { return false };
+        // A deposed leader may have uploaded the same offsets, but under another id.
+        range.id == remote_segment.epoch_range && range.first <= remote_segment.first
     }
 
     /// Returns whether the current leader may still commit a remote segment that it has uploaded.
     /// Once this is false, it stays false.
     pub fn may_still_commit(&self, remote_segment: &RemoteSegment) -> bool {
-        match self
-            .is_compacted
-            .then(|| remote_segment.epoch_range.generation().cmp(&self.generation.number))
-        {
-            None | Some(Ordering::Equal) => self.end() < remote_segment.end,
-            Some(order) => order.is_gt(),
+        if self.is_compacted {
+            // A later generation replaces all ranges, whatever its offsets. An earlier one is never
+            // admitted again.
+            let generation = remote_segment.epoch_range.generation();
+            if generation != self.generation.number {
+                return generation > self.generation.number;
+            }
         }
+        // Within a generation, commits only extend the log.
+        self.end() < remote_segment.end
     }
 
     /// Returns the part of a leader's proposal that moves the log forward. A late or repeated one
     /// thus does no harm.
     pub fn admit(&self, proposal: RemoteUpdate) -> RemoteUpdate {
-        let order = self.compare_generation(&proposal);
-        let has_records = |epoch_range: &EpochRange, start: Offset| {
-            epoch_range.end > start.max(epoch_range.first)
-        };
-        let is_full_copy = order.is_gt()
-            && (self.is_compacted || self.epoch_ranges.is_empty())
-            && proposal.epoch_range.is_some_and(|(it, _)| has_records(&it, proposal.start));
+        let generation_order = self.compare_generation(&proposal);
+        // The remote segments of a log that is not compacted may be the only copy of its records.
+        let may_be_replaced = self.is_compacted || self.epoch_ranges.is_empty();
+        let is_full_copy = generation_order.is_gt()
+            && may_be_replaced
+            && proposal
+                .epoch_range
+                .is_some_and(|(range, _)| range.has_records_from(proposal.start));
         if is_full_copy {
             // After an unclean election, it may begin and end before the remote segments that it
             // replaces.
             return proposal;
         }
         let start = proposal.start.max(self.start);
-        let follows = |epoch_range: &EpochRange| match self.epoch_ranges.last() {
-            Some(last) if last.id == epoch_range.id => {
-                last.first == epoch_range.first && last.end < epoch_range.end
-            }
-            Some(last) => last.end <= epoch_range.first,
+        if let Some((range, _)) = proposal.epoch_range
+            && generation_order.is_eq()
+            && range.has_records_from(start)
+            && self.is_extended_by(&range)
+        {
+            return RemoteUpdate { start, ..proposal };
+        }
+        RemoteUpdate::start_at(start)
+    }
+
+    /// Returns whether a range is a longer version of the last one, or follows it without an
+    /// overlap.
+    fn is_extended_by(&self, range: &EpochRange) -> bool {
+        match self.epoch_ranges.last() {
+            Some(last) if last.id == range.id => last.first == range.first && last.end < range.end,
+            Some(last) => last.end <= range.first,
             None => true,
-        };
-        let epoch_range = proposal
-            .epoch_range
-            .filter(|(it, _)| order.is_eq() && has_records(it, start) && follows(it));
-        RemoteUpdate { start, epoch_range, generation: epoch_range.and(proposal.generation) }
+        }
     }
 
     /// Applies an update that was [admitted](Self::admit).
@@ -134,12 +153,22 @@ impl RemoteLog {
             self.epoch_ranges = Arc::default();
         }
         if let Some(generation) = update.generation {
-            (self.is_compacted, self.generation) = (true, generation);
+            self.is_compacted = true;
+            self.generation = generation;
         }
-        let new = update.epoch_range.map(|(epoch_range, _)| epoch_range);
-        let is_kept =
-            |old: &EpochRange| old.end > update.start && new.is_none_or(|new| new.id != old.id);
-        self.epoch_ranges = self.epoch_ranges.iter().copied().filter(is_kept).chain(new).collect();
+        let new = update.epoch_range.map(|(range, _)| range);
+        let mut ranges = Vec::with_capacity(self.epoch_ranges.len() + 1);
+        for old in self.epoch_ranges.iter() {
+            let is_deleted = old.end <= update.start;
+            let is_replaced = new.is_some_and(|new| new.id == old.id);
+            if !is_deleted && !is_replaced {
+                ranges.push(*old);
+            }
+        }
+        if let Some(new) = new {
+            ranges.push(new);
+        }
+        self.epoch_ranges = ranges.into();
         self.start = update.start;
         self.last_epoch = match update.epoch_range {
             Some((_, epoch)) => epoch,
@@ -152,21 +181,20 @@ impl RemoteLog {
     pub fn to_updates(&self) -> Vec<RemoteUpdate> {
         let generation = self.is_compacted.then_some(self.generation);
         let bare = RemoteUpdate { start: self.start, epoch_range: None, generation };
-        let with = |epoch_range: &EpochRange| RemoteUpdate {
-            epoch_range: Some((*epoch_range, self.last_epoch)),
-            ..bare
-        };
-        self.epoch_ranges
-            .iter()
-            .map(with)
-            .chain(self.epoch_ranges.is_empty().then_some(bare))
-            .collect()
+        if self.epoch_ranges.is_empty() {
+            return vec![bare];
+        }
+        let mut updates = Vec::with_capacity(self.epoch_ranges.len());
+        for range in self.epoch_ranges.iter() {
+            updates.push(RemoteUpdate { epoch_range: Some((*range, self.last_epoch)), ..bare });
+        }
+        updates
     }
 
     /// Compares the generation of an update with this log's. The lack of one is the earliest.
     fn compare_generation(&self, update: &RemoteUpdate) -> Ordering {
         let own = self.is_compacted.then_some(self.generation.number);
-        update.generation.map(|it| it.number).cmp(&own)
+        update.generation.map(|generation| generation.number).cmp(&own)
     }
 }
 

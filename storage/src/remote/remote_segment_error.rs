@@ -30,7 +30,7 @@ pub enum RemoteSegmentError {
         number: u8,
     },
     /// The index does not match the name of its object.
-    #[error("the object holds another run than its name says")]
+    #[error("the object holds a different remote segment than its name says")]
     OtherSegment,
     /// A batch is damaged or incomplete.
     #[error(transparent)]

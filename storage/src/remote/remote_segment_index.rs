@@ -143,11 +143,15 @@ impl RemoteSegmentIndex {
 
     /// Returns the aborted transactions that a reader of these offsets needs.
     pub fn aborted(&self, offsets: Range<Offset>) -> Vec<AbortedTransaction> {
-        let first = self.aborted.partition_point(|it| it.marker_offset < offsets.start);
-        self.aborted[first..].iter().filter(|it| it.first_offset < offsets.end).copied().collect()
+        let first = self.aborted.partition_point(|entry| entry.marker_offset < offsets.start);
+        self.aborted[first..]
+            .iter()
+            .filter(|entry| entry.first_offset < offsets.end)
+            .copied()
+            .collect()
     }
 
-    /// Returns the memory that it takes.
+    /// Returns its size in memory, in bytes.
     pub fn memory_bytes(&self) -> usize {
         size_of::<Self>()
             + self.blocks.capacity() * size_of::<Block>()
@@ -188,7 +192,8 @@ fn blocks_of(batches: &[RecordBatch]) -> Vec<Block> {
         largest = largest.max(batch.header().max_timestamp);
         if end_position - start >= BLOCK_BYTES || at + 1 == batches.len() {
             blocks.push(Block { end: batch.header().next_offset(), end_position, largest });
-            (start, largest) = (end_position, TimestampMs::NONE);
+            start = end_position;
+            largest = TimestampMs::NONE;
         }
     }
     blocks
@@ -200,14 +205,15 @@ fn with_batches(
     mut aborted: Vec<AbortedTransaction>,
     batches: &[RecordBatch],
 ) -> Vec<AbortedTransaction> {
-    let headers = batches.iter().map(RecordBatch::header).filter(|it| it.is_transactional());
-    let written = BTreeSet::from_iter(headers.map(|it| (it.producer_id, it.last_offset())));
-    aborted.retain(|it| {
-        let next = written.range((it.producer_id, it.first_offset)..).next();
-        next.is_some_and(|next| *next <= (it.producer_id, it.marker_offset))
+    let headers = batches.iter().map(RecordBatch::header).filter(|entry| entry.is_transactional());
+    let written =
+        BTreeSet::from_iter(headers.map(|entry| (entry.producer_id, entry.last_offset())));
+    aborted.retain(|entry| {
+        let next = written.range((entry.producer_id, entry.first_offset)..).next();
+        next.is_some_and(|next| *next <= (entry.producer_id, entry.marker_offset))
     });
-    aborted.sort_by_key(|it| it.marker_offset);
-    aborted.dedup_by_key(|it| it.marker_offset);
+    aborted.sort_by_key(|entry| entry.marker_offset);
+    aborted.dedup_by_key(|entry| entry.marker_offset);
     aborted
 }
 

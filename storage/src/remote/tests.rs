@@ -88,13 +88,13 @@ fn the_encoding_of_an_index_is_stable() {
 fn an_index_belongs_to_one_name() {
     let (name, index) = small();
     let changes: [fn(&mut RemoteSegmentName); 7] = [
-        |it| it.partition.0 = TopicId::ZERO,
-        |it| it.partition.1 = PartitionIndex(0),
-        |it| it.remote_segment.epoch_range.epoch = LeaderEpoch(0),
-        |it| it.remote_segment.epoch_range.number = 0,
-        |it| it.remote_segment.first = Offset(0),
-        |it| it.remote_segment.end = Offset(99),
-        |it| it.remote_segment.bytes = 99,
+        |name| name.partition.0 = TopicId::ZERO,
+        |name| name.partition.1 = PartitionIndex(0),
+        |name| name.remote_segment.epoch_range.epoch = LeaderEpoch(0),
+        |name| name.remote_segment.epoch_range.number = 0,
+        |name| name.remote_segment.first = Offset(0),
+        |name| name.remote_segment.end = Offset(99),
+        |name| name.remote_segment.bytes = 99,
     ];
     for change in changes {
         let mut other = name;

@@ -29,7 +29,7 @@ pub(super) struct Aborted {
     cached: CachedEntries,
 }
 
-/// The entries of the index, saved or not, as far as readers know them.
+/// The cache of the index's entries, saved or not.
 #[derive(Clone, Debug, Default)]
 enum CachedEntries {
     /// The next reader must read and verify the file.
@@ -47,8 +47,8 @@ enum CachedEntries {
 const ENTRIES_KEPT: usize = 16;
 
 impl Segment {
-    /// Notes that the segment has neither an index nor its checksum, which saves readers the look
-    /// for them.
+    /// Records that the segment has neither an index nor its checksum, so that readers need not
+    /// look for them.
     pub(crate) fn record_nothing_aborted(&self) {
         lock(&self.aborted).cached = CachedEntries::Nothing;
     }
@@ -104,9 +104,11 @@ impl Segment {
         let (mut index, _) = TxnIndex::read(self.base, &content);
         let mut aborted = lock(&self.aborted);
         let last = index.entries().last().map(|last| last.marker_offset);
-        let unsaved = aborted.unsaved.iter().filter(|one| Some(one.marker_offset) > last);
-        for one in unsaved {
-            index.push(*one);
+        for transaction in &aborted.unsaved {
+            // A failed flush may have written some of the unsaved entries.
+            if Some(transaction.marker_offset) > last {
+                index.push(*transaction);
+            }
         }
         let index = Arc::new(index);
         aborted.cached = match index.entries() {
@@ -189,10 +191,12 @@ impl Segment {
         if !checksum.matches(&bytes) && (from <= self.base || checksum.matches(&old)) {
             self.remove_file(FileKind::TransactionChecksum)?;
         }
-        match bytes.is_empty() {
-            _ if old == bytes => {}
-            true => self.remove_file(FileKind::TransactionIndex)?,
-            false => write_file(self.disk(), &path, &bytes)?,
+        if old != bytes {
+            if bytes.is_empty() {
+                self.remove_file(FileKind::TransactionIndex)?;
+            } else {
+                write_file(self.disk(), &path, &bytes)?;
+            }
         }
         TxnChecksum::extend(self, bytes.len() as u64);
         Ok(old != bytes)

@@ -140,7 +140,8 @@ impl Batches {
 
     /// Goes back to a position, and drops the data that was read there.
     pub fn rewind(&mut self, position: u64) {
-        (self.position, self.chunk) = (position, Bytes::new());
+        self.position = position;
+        self.chunk = Bytes::new();
     }
 
     /// Reads the whole batch at a position, given its header.
@@ -180,7 +181,8 @@ impl Batches {
         if read < length {
             self.end = position + read as u64;
         }
-        (self.chunk, self.chunk_at) = (chunk.into(), position);
+        self.chunk = chunk.into();
+        self.chunk_at = position;
         Ok(self.chunk.slice(..length.min(read)))
     }
 

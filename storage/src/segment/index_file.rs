@@ -1,4 +1,4 @@
-//! An index file that is searched in place, with a few small reads.
+//! An index file that is searched in place, by an interpolation search with a few small reads.
 //!
 //! It is not mapped: an unreadable sector would raise SIGBUS, and so would a file that a truncation
 //! has shortened. Its descriptor counts against the budget of [open files](crate::files).
@@ -16,8 +16,8 @@ use crate::lock;
 /// The number of entries that are read at once, and kept for the next search.
 const WINDOW: usize = 32;
 
-/// The number of reads whose place is estimated from the keys. Later ones halve the range, which
-/// limits the cost of an uneven index.
+/// The number of reads whose position is interpolated from the keys. Later ones halve the range,
+/// which limits the cost of an uneven index.
 const ESTIMATES_MAX: usize = 6;
 
 /// The file of an offset index or a time index.
@@ -100,7 +100,9 @@ impl<E: Entry> IndexFile<E> {
             read => read?,
         };
         let mut entries = Vec::with_capacity(len);
-        entries.extend(bytes[..read].chunks_exact(E::LEN).map_while(|it| E::read(self.base, it)));
+        entries.extend(
+            bytes[..read].chunks_exact(E::LEN).map_while(|entry| E::read(self.base, entry)),
+        );
         let ascends = entries.is_sorted_by(|earlier, later| later.follows(*earlier));
         if entries.len() == len && ascends {
             Ok(Window { start, entries })

@@ -34,7 +34,8 @@ impl Indexer {
     /// Resumes after entries that are known to be correct, starting at the last entry's batch.
     pub(crate) fn resume(&mut self, offsets: Vec<OffsetEntry>, times: Vec<TimeEntry>) {
         self.largest = times.last().copied();
-        (self.offsets, self.times) = (offsets, times);
+        self.offsets = offsets;
+        self.times = times;
     }
 
     /// Returns the number of bytes since the last entry.

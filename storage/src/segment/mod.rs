@@ -79,10 +79,10 @@ pub(crate) struct Segment {
     state: Mutex<SegmentState>,
 }
 
-/// The space after the data in a segment's file.
+/// The state of a segment, which determines how its file may change.
 #[derive(Clone, Copy, Debug)]
 enum SegmentState {
-    /// The space is for further appends.
+    /// The segment is appended to. The space after its data is preallocated.
     Active,
     /// The segment is sealed with this size, and the file may be longer.
     Untrimmed(u64),
@@ -241,9 +241,13 @@ impl Segment {
     pub(crate) fn remove(&self) -> io::Result<()> {
         self.retire();
         self.log.close();
-        let mut kinds =
-            FileKind::ALL.into_iter().filter(|kind| *kind != FileKind::ProducerSnapshot);
-        kinds.try_for_each(|kind| self.remove_file(kind))
+        for kind in FileKind::ALL {
+            // The snapshot has the state before this segment, which stays valid after a truncation.
+            if kind != FileKind::ProducerSnapshot {
+                self.remove_file(kind)?;
+            }
+        }
+        Ok(())
     }
 
     /// Removes one of the segment's files, if it exists.
@@ -266,8 +270,8 @@ impl Segment {
             if file.size()? > size {
                 file.set_len(size)?;
             }
-            // Only the file's owner may set the time. Otherwise the file keeps the time of the cut,
-            // which is later.
+            // Only the file's owner may set the time. Otherwise the file keeps the time of the
+            // trim, which is later.
             drop(file.set_modified(written));
             *state = SegmentState::Trimmed(size);
             return Ok(Some(file));
@@ -394,8 +398,10 @@ fn all_entries<E: Entry>(
 ) -> io::Result<Vec<E>> {
     let saved = lock(index).saved_len();
     let mut entries = read_entries(disk, path, base, saved, |_| true)?;
-    let complete = entries.len() == saved;
-    entries.extend(lock(index).unsaved_entries().iter().filter(|_| complete));
+    // If the file has lost entries, the later ones would leave a gap.
+    if entries.len() == saved {
+        entries.extend(lock(index).unsaved_entries());
+    }
     Ok(entries)
 }
 

@@ -51,7 +51,7 @@ pub struct FileName {
 const DIGITS: usize = 20;
 
 impl FileKind {
-    /// All kinds, in the order in which files are removed. The `.log` file goes first, so an
+    /// All kinds, in the order in which files are removed. The `.log` file is removed first, so an
     /// interrupted removal leaves no batches behind.
     pub const ALL: [Self; 6] = [
         Self::Log,

@@ -135,7 +135,7 @@ impl<E: Entry> Sparse<E> {
     /// Releases the memory of all entries that are also in the file.
     pub(crate) fn evict_idle(&mut self) {
         self.close();
-        self.forget_saved(0);
+        self.release_saved(0);
         self.tail.shrink_to_fit();
     }
 
@@ -149,21 +149,21 @@ impl<E: Entry> Sparse<E> {
         ((self.saved * E::LEN) as u64, bytes)
     }
 
-    /// Notes that this number of bytes from [`Sparse::pending`] is in the file.
+    /// Records that this number of bytes from [`Sparse::pending`] is in the file.
     pub(crate) fn saved(&mut self, at: u64, bytes: usize) {
         self.is_written = true;
         if at == (self.saved * E::LEN) as u64 {
             self.saved = (self.saved + bytes / E::LEN).min(self.len());
-            self.forget_saved(TAIL_KEPT);
+            self.release_saved(TAIL_KEPT);
         }
     }
 
-    fn forget_saved(&mut self, kept: usize) {
-        let surplus = (self.saved - self.tail_start).saturating_sub(kept);
+    fn release_saved(&mut self, kept: usize) {
+        let excess = (self.saved - self.tail_start).saturating_sub(kept);
         // Removing entries in bulk avoids moving the rest at every append.
-        if surplus > 0 && (kept == 0 || surplus >= kept) {
-            self.tail.drain(..surplus);
-            self.tail_start += surplus;
+        if excess > 0 && (kept == 0 || excess >= kept) {
+            self.tail.drain(..excess);
+            self.tail_start += excess;
         }
     }
 }
@@ -198,7 +198,7 @@ pub(super) fn rewrite_or_remove<E: Entry>(
     }
 }
 
-/// Writes the bytes from [`Sparse::pending`] to the index file, and cuts off everything after them.
+/// Writes the bytes from [`Sparse::pending`] to the index file, and truncates the file after them.
 pub(crate) fn write_entries(disk: &AnyDisk, path: &Path, at: u64, bytes: &[u8]) -> io::Result<()> {
     let file = disk.open(path, OpenMode::Create)?;
     let end = at + bytes.len() as u64;

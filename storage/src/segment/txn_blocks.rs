@@ -1,4 +1,4 @@
-//! The outline of a transaction index, with which its file is searched in place.
+//! A sparse index over the blocks of a transaction index, with which its file is searched in place.
 //!
 //! The index is trusted, so each block that is read must have the checksum that it had when the
 //! whole file was verified.
@@ -36,7 +36,7 @@ struct Block {
 }
 
 impl TxnBlocks {
-    /// Outlines a file that has these entries.
+    /// Indexes a file that has these entries.
     pub(super) fn new(file: Arc<Slot>, base: Offset, entries: &[AbortedTransaction]) -> Self {
         let block_entries = entries.len().div_ceil(BLOCKS_MAX).max(BLOCK_ENTRIES_MIN);
         let block = |entries: &[AbortedTransaction]| Block {

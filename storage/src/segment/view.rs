@@ -55,8 +55,8 @@ impl View {
         self.first_in(walk, |batch| batch.header.last_offset() >= offset && wanted(&batch.header))
     }
 
-    /// Like [`Self::locate`], but keeps no index file open, and works in a segment that has left
-    /// its log. This blocks.
+    /// Like [`Self::locate`], but keeps no index file open, and works in a segment that is no
+    /// longer part of its log. This blocks.
     pub(crate) fn locate_once(
         &self,
         offset: Offset,
@@ -113,12 +113,14 @@ impl View {
         let mut position = walk.position();
         let mut next = self.segment.base();
         while position < self.size {
-            let fits = |it: &PositionedHeader| (next..self.end).contains(&it.header.last_offset());
+            let fits =
+                |batch: &PositionedHeader| (next..self.end).contains(&batch.header.last_offset());
             let batch = walk.next()?.filter(fits).ok_or(WalkError::Misplaced(position))?;
             if wanted(&batch) {
                 return Ok(Some(batch));
             }
-            (position, next) = (batch.end(), batch.header.next_offset());
+            position = batch.end();
+            next = batch.header.next_offset();
         }
         Ok(None)
     }

@@ -126,16 +126,16 @@ impl<'a> Walk<'a> {
         }
         let damaged = |cause| WalkError::Damaged { position, cause };
         let header = BatchHeader::read(&header).map_err(damaged)?;
-        let placed = PositionedHeader { position, header };
-        if placed.end() > self.size || header.checked_last_offset().is_none() {
+        let batch = PositionedHeader { position, header };
+        if batch.end() > self.size || header.checked_last_offset().is_none() {
             let got = usize::try_from(self.size - position).unwrap_or(usize::MAX);
             return Err(damaged(BatchError::Truncated { needed: header.size_in_bytes(), got }));
         }
         if relative(self.segment.base(), header.last_offset()).is_none() {
             return Err(WalkError::Misplaced(position));
         }
-        self.position = placed.end();
-        Ok(Some(placed))
+        self.position = batch.end();
+        Ok(Some(batch))
     }
 
     /// Returns the header at a position, or as much of it as there is.

@@ -207,14 +207,15 @@ impl Writer {
         if needed <= self.allocated {
             return Ok(());
         }
-        let whole = self.limits.segment_bytes.next_multiple_of(PAGE);
-        let ahead = (self.allocated + self.step).min(whole).max(needed).next_multiple_of(PAGE);
-        let least = needed.next_multiple_of(PAGE);
-        self.allocated = match file.allocate(ahead) {
-            Ok(()) => ahead,
-            Err(error) if is_resource_exhausted(&error) && least < ahead => {
-                file.allocate(least)?;
-                least
+        let segment_max = self.limits.segment_bytes.next_multiple_of(PAGE);
+        let preferred =
+            (self.allocated + self.step).min(segment_max).max(needed).next_multiple_of(PAGE);
+        let required = needed.next_multiple_of(PAGE);
+        self.allocated = match file.allocate(preferred) {
+            Ok(()) => preferred,
+            Err(error) if is_resource_exhausted(&error) && required < preferred => {
+                file.allocate(required)?;
+                required
             }
             Err(error) => return Err(error),
         };
@@ -225,8 +226,8 @@ impl Writer {
         Ok(())
     }
 
-    /// Appends batches, for which [`Writer::reserve`] has made room. After an error, the content of
-    /// the file beyond the data is unknown.
+    /// Appends batches, for which [`Writer::reserve`] has allocated space. After an error, the
+    /// content of the file beyond the data is unknown.
     pub(crate) fn append(&mut self, batches: &[StampedBatch]) -> io::Result<()> {
         let parts: Vec<IoSlice<'_>> =
             batches.iter().flat_map(StampedBatch::parts).map(IoSlice::new).collect();
@@ -310,7 +311,7 @@ impl Writer {
     /// trims the unused space later. Returns the file if it is unsynced.
     pub(crate) fn seal(&mut self) -> Option<Arc<AnyFile>> {
         self.push_largest();
-        self.segment.seal(self.end_kept(), self.largest);
+        self.segment.seal(self.len_min(), self.largest);
         self.map = None;
         self.recent = VecDeque::new();
         self.file.take()
@@ -318,7 +319,7 @@ impl Writer {
 
     /// Returns the length to which the file may be truncated: the end of the data, or further if an
     /// abandoned map is still in use.
-    fn end_kept(&self) -> u64 {
+    fn len_min(&self) -> u64 {
         match &self.abandoned {
             Some((map, end)) if map.strong_count() > 0 => self.size.max(*end),
             _ => self.size,
@@ -338,7 +339,8 @@ impl Writer {
         if is_idle {
             self.step = STEP_MIN;
             self.recent = VecDeque::new();
-            (self.file, self.map) = (None, None);
+            self.file = None;
+            self.map = None;
             self.segment.evict_idle();
         }
         is_idle
@@ -362,7 +364,7 @@ impl Writer {
 
     /// Trims the unused space at the end of the file. This blocks.
     pub(crate) fn trim(&mut self) -> io::Result<()> {
-        let keep = self.end_kept();
+        let keep = self.len_min();
         if keep < self.allocated {
             // The map assumes the file's old length, so drop it. A new map is created when it is
             // needed.
@@ -409,7 +411,7 @@ impl Writer {
     }
 }
 
-/// A task that prefaults pages; see [`Writer::ahead`].
+/// A task that prefaults pages; see [`Writer::prefault_task`].
 #[derive(Debug)]
 pub(crate) struct Prefault {
     map: Arc<AnyMap>,

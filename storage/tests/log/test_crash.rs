@@ -75,7 +75,7 @@ struct Run {
     rng: SeededRng,
     expected: Expected,
     /// Makes the records differ after each restart.
-    life: u64,
+    incarnation: u64,
 }
 
 type Failed = ();
@@ -89,7 +89,7 @@ impl Run {
             config,
             rng: SeededRng(seed),
             expected: Expected::default(),
-            life: 0,
+            incarnation: 0,
         }
     }
 
@@ -147,7 +147,8 @@ impl Run {
             base_sequence: if last == Sequence::NONE { Sequence(0) } else { last.plus(1) },
             ..BatchOptions::default()
         };
-        let timestamps: Vec<_> = (0..records).map(|at| (self.life * 1000 + at) as i64).collect();
+        let timestamps: Vec<_> =
+            (0..records).map(|at| (self.incarnation * 1000 + at) as i64).collect();
         batch_of(&timestamps, len as usize, options)
     }
 
@@ -280,11 +281,11 @@ fn lives(seed: u64, cut: Option<u64>) -> u64 {
     run.script(&mut log, 60);
     let changes = run.disk.changes() - before;
     drop(log);
-    for life in 1..4 {
-        let seed = seed.wrapping_mul(31).wrapping_add(cut.unwrap_or(0) * 7 + life);
+    for incarnation in 1..4 {
+        let seed = seed.wrapping_mul(31).wrapping_add(cut.unwrap_or(0) * 7 + incarnation);
         let cuts = run.rng.below(3);
         let mut log = run.recover(seed, cuts);
-        run.life = life;
+        run.incarnation = incarnation;
         let cut = run.rng.below(60);
         run.disk.cut_power_after(cut);
         run.script(&mut log, 30);

@@ -279,14 +279,14 @@ fn resident_bytes() -> u64 {
 fn allocated_space_takes_no_memory() {
     let disk = MemDisk::new();
     let before = resident_bytes();
-    for round in 0..100 {
-        let path = PathBuf::from(format!("{round}"));
+    for iteration in 0..100 {
+        let path = PathBuf::from(format!("{iteration}"));
         let file = disk.open(&path, OpenMode::Create).expect("made");
         disk.sync_dir(Path::new("")).expect("synced");
         file.allocate(1 << 40).expect("allocated");
         file.write_at(&[IoSlice::new(b"far")], 1 << 39).expect("written");
         file.sync().expect("synced");
-        disk.crash(round);
+        disk.crash(iteration);
         let mut found = [1; 5];
         let file = disk.open(&path, OpenMode::Read).expect("there");
         file.read_at(&mut found, (1 << 39) - 1).expect("read");

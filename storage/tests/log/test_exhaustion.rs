@@ -109,13 +109,13 @@ fn a_segment_that_cannot_be_mapped_is_still_written_and_read() {
 }
 
 /// All records of the newest segment were too old, so a new one had to be created. There was no
-/// room for it, which used to end the retention pass before anything was deleted.
+/// space for it, which used to end the retention pass before anything was deleted.
 #[test]
 fn a_full_disk_does_not_keep_retention_from_making_room() {
     let disk = mem_disk();
     let mut log = written(&disk, small(), 7);
     disk.inject(Fault::Name, 1);
-    assert!(!log.roll_if_due(TimestampMs(50_000)).expect("no fault"), "no room to roll");
+    assert!(!log.roll_if_due(TimestampMs(50_000)).expect("no fault"), "no space to roll");
     disk.inject(Fault::Name, 1);
     let retained = delete_before(&mut log, 7).expect("deleted");
     assert_eq!((retained.segments, log.segments().count()), (2, 1));

@@ -173,7 +173,7 @@ fn write_keys(log: &mut Log) {
     }
 }
 
-/// Runs a round of compaction. Unless `to_end` is set, the round is interrupted when the first swap
+/// Runs a compaction pass. Unless `to_end` is set, the pass is interrupted when the first swap
 /// is committed. Returns the partition's files at that moment.
 fn compact(log: &mut Log, to_end: bool) -> Files {
     let disk = log.disk().clone();

@@ -110,7 +110,7 @@ fn a_lost_sector_that_ends_within_a_length_is_a_torn_tail() {
     // them.
     let first = (0..501).map(|len| batch(&[1], len)).find(|it| it.size_in_bytes() == 501);
     for batch in [first.expect("a batch of that size"), batch(&[1], 300)] {
-        append(&mut log, batch).expect("room");
+        append(&mut log, batch).expect("the disk has space");
     }
     drop(log);
     let file = disk.open(&segment(0), OpenMode::Write);

@@ -46,12 +46,12 @@ fn read_rest(mut snapshot: TailSnapshot, from: i64, max_bytes: u64) -> io::Resul
     let size = snapshot.bytes_left();
     let mut all = Vec::new();
     while snapshot.bytes_left() > 0 {
-        let piece = snapshot.read(max_bytes)?;
-        let mut batches = protocol::batch::batches(piece.clone());
+        let chunk = snapshot.read(max_bytes)?;
+        let mut batches = protocol::batch::batches(chunk.clone());
         let count = batches.by_ref().count();
-        assert!(count > 0 && batches.rest().is_empty(), "a piece has whole batches");
-        assert!(count == 1 || piece.len() as u64 <= max_bytes);
-        all.extend_from_slice(&piece);
+        assert!(count > 0 && batches.rest().is_empty(), "a chunk has whole batches");
+        assert!(count == 1 || chunk.len() as u64 <= max_bytes);
+        all.extend_from_slice(&chunk);
     }
     assert_eq!(all.len() as u64, size);
     Ok(all)

@@ -173,7 +173,7 @@ fn nothing_is_acknowledged_without_space_for_the_transaction_index() {
     let mut log = open(&disk.any(), LogConfig { segment_ms: i64::MAX, ..LogConfig::default() });
     assert!(written().into_iter().all(|batch| follow(&mut log, batch)));
     disk.inject(Fault::Name, 1);
-    let error = log.unflushed().expect("unsynced").run().expect_err("no room for a new file");
+    let error = log.unflushed().expect("unsynced").run().expect_err("no space for a new file");
     assert!(matches!(error, SyncError::NoSpace { .. }), "{error}");
     assert_eq!(listed(&disk), []);
     flush(&mut log);

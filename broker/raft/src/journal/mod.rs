@@ -19,7 +19,7 @@
 //! - The last frame of the last segment is followed by zeros, so that no abandoned frame can be
 //!   mistaken for a new one.
 //! - The last segment keeps [`JournalOptions::headroom_bytes`] of preallocated space if the disk
-//!   allows it, so that a full disk still has room for votes and for the deletion of topics.
+//!   allows it, so that a full disk still has space for votes and for the deletion of topics.
 //!
 //! # Failure
 //!
@@ -60,7 +60,7 @@ pub(crate) struct JournalOptions {
 
 impl Default for JournalOptions {
     fn default() -> Self {
-        // Every startup writes a record for each partition. A full disk must have room for several
+        // Every startup writes a record for each partition. A full disk must have space for several
         // restarts, since only a running broker can free space.
         Self { segment_bytes: 8 << 20, step_bytes: 1 << 20, headroom_bytes: 4 << 20 }
     }

@@ -204,7 +204,7 @@ fn on_a_full_disk_votes_and_small_entries_use_the_headroom() {
     let free_bytes = journal.reserve(4_000);
     assert!(free_bytes >= SMALL.headroom_bytes, "{free_bytes} bytes of room");
     disk.set_capacity(Some(0));
-    assert_eq!(journal.reserve(4_000), free_bytes, "a full disk adds no room");
+    assert_eq!(journal.reserve(4_000), free_bytes, "a full disk adds no space");
     write(&mut journal, &[JournalRecord::Vote(Vote::new(9, me())), entry(0, 50)]);
     let (_, contents) = open(&disk).expect("the journal is readable");
     assert_eq!(contents.vote, Some(Vote::new(9, me())));

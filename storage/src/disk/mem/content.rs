@@ -131,7 +131,8 @@ impl Content {
             let (part, rest) = bytes.split_at(bytes.len().min(PAGE - start));
             self.now.page(page)[start..start + part.len()].copy_from_slice(part);
             self.touched(page);
-            (at, bytes) = (at + part.len(), rest);
+            at += part.len();
+            bytes = rest;
         }
     }
 
@@ -160,7 +161,7 @@ impl Content {
                 self.touched(page);
             }
         }
-        self.now.cut(len);
+        self.now.truncate(len);
         self.len = len;
     }
 
@@ -171,7 +172,7 @@ impl Content {
             return;
         }
         let durable = Arc::make_mut(&mut self.durable);
-        durable.cut(self.len);
+        durable.truncate(self.len);
         self.durable_len = self.len;
         for page in std::mem::take(&mut self.dirty) {
             durable.share(page, &self.now);
@@ -193,7 +194,7 @@ impl Content {
         for page in std::mem::take(&mut self.lost) {
             self.now.share(page, &self.durable);
         }
-        self.now.cut(self.len);
+        self.now.truncate(self.len);
     }
 
     /// Simulates a power cut: keeps a random part of the unsynced data, and discards the rest.
@@ -210,9 +211,10 @@ impl Content {
         for page in dirty.into_iter().chain(std::mem::take(&mut self.lost)) {
             self.now.share(page, &self.durable);
         }
-        self.now.cut(len);
-        Arc::make_mut(&mut self.durable).cut(len);
-        (self.len, self.durable_len) = (len, len);
+        self.now.truncate(len);
+        Arc::make_mut(&mut self.durable).truncate(len);
+        self.len = len;
+        self.durable_len = len;
     }
 
     /// Makes a random part of a dirty page durable.
@@ -266,7 +268,7 @@ impl Pages {
     }
 
     /// Discards everything from `len` on.
-    fn cut(&mut self, len: usize) {
+    fn truncate(&mut self, len: usize) {
         drop(self.0.split_off(&len.div_ceil(PAGE)));
         // A page that already ends in zeros stays shared.
         let ends = |page: &Arc<Page>| page[len % PAGE..].iter().all(|byte| *byte == 0);

@@ -14,8 +14,8 @@ pub enum Fault {
     SyncDir,
     /// An allocation of space fails with ENOSPC.
     Allocate,
-    /// Creating or renaming a file fails with ENOSPC, because the directory has no room for another
-    /// name.
+    /// Creating or renaming a file fails with ENOSPC, because the directory has no space for
+    /// another name.
     Name,
     /// Opening a file or syncing a directory fails with EMFILE, because no descriptor is free.
     Open,

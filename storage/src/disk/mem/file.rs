@@ -9,7 +9,7 @@ use bytes::Bytes;
 use protocol::ids::TimestampMs;
 
 use super::tree::Inode;
-use super::{Fault, MemDisk, Work, World, eio};
+use super::{DiskState, Fault, MemDisk, Work, eio};
 use crate::disk::{DiskFile, DiskMap};
 use crate::lock;
 
@@ -30,15 +30,15 @@ impl MemFile {
     /// Runs `operation` on the file, unless the power was cut since it was opened.
     fn with<T>(
         &self,
-        operation: impl FnOnce(&mut World, &Mutex<Inode>) -> io::Result<T>,
+        operation: impl FnOnce(&mut DiskState, &Mutex<Inode>) -> io::Result<T>,
     ) -> io::Result<T> {
-        let mut world = self.disk.powered()?;
-        operation(&mut world, &self.inode)
+        let mut state = self.disk.powered()?;
+        operation(&mut state, &self.inode)
     }
 
     pub(in crate::disk) fn open_map(&self, len: u64, readable: u64) -> io::Result<MemMap> {
         let size = self.size()?;
-        if self.disk.world().fails(Fault::Map) {
+        if self.disk.state().fails(Fault::Map) {
             return Err(io::Error::from_raw_os_error(libc::ENOMEM));
         }
         assert!(readable <= size, "data lies within the file");
@@ -56,19 +56,20 @@ impl MemFile {
         for part in parts {
             let part = &part[..part.len().min(len)];
             content.write(part, at);
-            (at, len) = (at + part.len() as u64, len - part.len());
+            at += part.len() as u64;
+            len -= part.len();
         }
     }
 
     fn read(&self, into: &mut [u8], at: u64) -> io::Result<usize> {
-        self.with(|world, inode| {
+        self.with(|state, inode| {
             let is_unreadable =
-                world.unreadable.is_some() && world.unreadable == lock(inode).volume;
-            if world.fails(Fault::Read) || is_unreadable {
+                state.unreadable.is_some() && state.unreadable == lock(inode).volume;
+            if state.fails(Fault::Read) || is_unreadable {
                 return Err(eio());
             }
             let read = lock(inode).content.read(into, at);
-            world.bytes_read += read as u64;
+            state.bytes_read += read as u64;
             Ok(read)
         })
     }
@@ -83,29 +84,29 @@ impl DiskFile for MemFile {
 
     fn read_at(&self, into: &mut [u8], at: u64) -> io::Result<usize> {
         let read = self.read(into, at)?;
-        self.with(|world, inode| {
-            let was = std::mem::replace(&mut lock(inode).warm_since, world.evictions);
-            if was != world.evictions {
-                world.wait_for(Work::Read);
+        self.with(|state, inode| {
+            let was = std::mem::replace(&mut lock(inode).warm_since, state.evictions);
+            if was != state.evictions {
+                state.wait_for(Work::Read);
             }
             Ok(read)
         })
     }
 
     fn read_resident_at(&self, into: &mut [u8], at: u64) -> io::Result<Option<usize>> {
-        let warm = self.with(|world, inode| Ok(lock(inode).warm_since == world.evictions))?;
+        let warm = self.with(|state, inode| Ok(lock(inode).warm_since == state.evictions))?;
         if warm { self.read(into, at).map(Some) } else { Ok(None) }
     }
 
     fn write_at(&self, parts: &[IoSlice<'_>], at: u64) -> io::Result<()> {
         let len: usize = parts.iter().map(|part| part.len()).sum();
-        self.with(|world, inode| {
-            world.change();
+        self.with(|state, inode| {
+            state.change();
             let size = lock(inode).content.len();
             let volume = lock(inode).volume;
-            world.check_space(volume, (at + len as u64).saturating_sub(size))?;
-            lock(inode).content.written_at(world.now);
-            if world.fails(Fault::Write) {
+            state.check_space(volume, (at + len as u64).saturating_sub(size))?;
+            lock(inode).content.written_at(state.now);
+            if state.fails(Fault::Write) {
                 Self::write(inode, parts, at, len / 2);
                 return Err(eio());
             }
@@ -115,20 +116,20 @@ impl DiskFile for MemFile {
     }
 
     fn allocate(&self, len: u64) -> io::Result<()> {
-        self.with(|world, inode| {
-            world.change();
+        self.with(|state, inode| {
+            state.change();
             let size = lock(inode).content.len();
             let volume = lock(inode).volume;
-            world.check_space(volume, len.saturating_sub(size))?;
-            lock(inode).content.resize(len.max(size), world.tree.changes);
+            state.check_space(volume, len.saturating_sub(size))?;
+            lock(inode).content.resize(len.max(size), state.tree.changes);
             Ok(())
         })
     }
 
     fn set_len(&self, len: u64) -> io::Result<()> {
-        self.with(|world, inode| {
-            world.change();
-            lock(inode).content.resize(len, world.tree.changes);
+        self.with(|state, inode| {
+            state.change();
+            lock(inode).content.resize(len, state.tree.changes);
             Ok(())
         })
     }
@@ -141,20 +142,20 @@ impl DiskFile for MemFile {
     }
 
     fn zero(&self, range: Range<u64>) -> io::Result<()> {
-        self.with(|world, inode| {
-            world.change();
+        self.with(|state, inode| {
+            state.change();
             lock(inode).content.zero(range.start, range.end);
             Ok(())
         })
     }
 
     fn sync(&self) -> io::Result<()> {
-        self.with(|world, inode| {
-            world.change();
-            world.wait_for(Work::Sync);
+        self.with(|state, inode| {
+            state.change();
+            state.wait_for(Work::Sync);
             let volume = lock(inode).volume;
-            world.has_hung |= world.hung == Some(volume);
-            if world.fails(Fault::Sync) || world.is_broken(volume) {
+            state.has_hung |= state.hung == Some(volume);
+            if state.fails(Fault::Sync) || state.is_broken(volume) {
                 lock(inode).content.fail_sync();
                 return Err(eio());
             }
@@ -175,8 +176,8 @@ impl DiskFile for MemFile {
     }
 
     fn try_lock(&self) -> io::Result<bool> {
-        self.with(|world, inode| {
-            if lock(inode).locked_in.replace(world.life) == Some(world.life) {
+        self.with(|state, inode| {
+            if lock(inode).locked_in.replace(state.incarnation) == Some(state.incarnation) {
                 return Ok(false);
             }
             self.holds_lock.store(true, Ordering::Relaxed);
@@ -237,11 +238,11 @@ impl DiskMap for MemMap {
             "space is allocated before it is written"
         );
         // A store into memory cannot fail; it is just lost when the power is off.
-        let _ = self.file.with(|world, inode| {
-            world.change();
+        let _ = self.file.with(|state, inode| {
+            state.change();
             let size = lock(inode).content.len();
             assert!(end <= size, "a store beyond the end of the file raises SIGBUS");
-            lock(inode).content.written_at(world.now);
+            lock(inode).content.written_at(state.now);
             MemFile::write(inode, parts, at, (end - at) as usize);
             Ok(())
         });
@@ -266,8 +267,9 @@ impl DiskMap for MemMap {
     }
 
     fn is_resident(&self, _range: Range<u64>) -> bool {
-        let warm =
-            |world: &mut World, inode: &Mutex<Inode>| Ok(lock(inode).warm_since == world.evictions);
+        let warm = |state: &mut DiskState, inode: &Mutex<Inode>| {
+            Ok(lock(inode).warm_since == state.evictions)
+        };
         self.file.with(warm).unwrap_or(false)
     }
 

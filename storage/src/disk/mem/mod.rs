@@ -57,22 +57,23 @@ pub use volume::FolderCopy;
 /// does.
 #[derive(Clone, Debug, Default)]
 pub struct MemDisk {
-    world: Arc<Mutex<World>>,
-    /// The disk's life (the period between two crashes) in which this handle is valid. `None` if it
+    state: Arc<Mutex<DiskState>>,
+    /// The incarnation (the period between two crashes) in which this handle is valid. `None` if it
     /// survives power cuts.
-    life: Option<u64>,
+    incarnation: Option<u64>,
 }
 
 /// The state of a disk, and its pending faults.
 #[derive(Debug, Default)]
-struct World {
+struct DiskState {
     tree: Tree,
     /// The pending faults, each with a countdown of operations of its kind. Each fault fires once.
     faults: Vec<(Fault, u64)>,
     /// The number of changes until the power is cut.
     changes_left: Option<u64>,
-    /// The number of power cuts and process exits so far. Handles from an earlier life are invalid.
-    life: u64,
+    /// The number of power cuts and process exits so far. Handles from an earlier incarnation are
+    /// invalid.
+    incarnation: u64,
     /// The number of times that the page cache was emptied.
     evictions: u64,
     bytes_read: u64,
@@ -105,67 +106,67 @@ impl MemDisk {
     /// leftover tasks of a dead process cannot touch the disk of the next one.
     #[must_use]
     pub fn for_current_process(&self) -> Self {
-        let life = self.life.unwrap_or_else(|| self.world().life);
-        Self { world: self.world.clone(), life: Some(life) }
+        let incarnation = self.incarnation.unwrap_or_else(|| self.state().incarnation);
+        Self { state: self.state.clone(), incarnation: Some(incarnation) }
     }
 
     /// Makes the `nth` operation of this kind from now on fail, once. If `nth` is 1, the next
     /// operation fails.
     pub fn inject(&self, fault: Fault, nth: u64) {
-        self.world().faults.push((fault, nth));
+        self.state().faults.push((fault, nth));
     }
 
     /// Clears the pending faults.
     pub fn clear_faults(&self) {
-        self.world().faults.clear();
+        self.state().faults.clear();
     }
 
     /// Cuts the power after this number of changes: every later operation fails until
     /// [`MemDisk::crash`] or [`MemDisk::kill`].
     pub fn cut_power_after(&self, changes: u64) {
-        self.world().changes_left = Some(changes);
+        self.state().changes_left = Some(changes);
     }
 
     /// Returns the number of changes so far: writes, syncs, allocations, and changes of names.
     pub fn changes(&self) -> u64 {
-        self.world().tree.changes
+        self.state().tree.changes
     }
 
     /// Returns the number of bytes that were read so far, including those from the page cache.
     pub fn bytes_read(&self) -> u64 {
-        self.world().bytes_read
+        self.state().bytes_read
     }
 
     /// Simulates a power cut and a restart: the seed determines which unsynced data survives. Open
     /// files and the handles of [`MemDisk::for_current_process`] become invalid, and pending faults
     /// and latencies are cleared.
     pub fn crash(&self, seed: u64) {
-        let mut world = self.world();
-        world.tree.crash(&mut SplitMix64(seed));
-        world.life += 1;
-        world.evictions += 1;
-        world.changes_left = None;
-        world.faults.clear();
-        (world.read_latency, world.sync_latency, world.waited) = Default::default();
+        let mut state = self.state();
+        state.tree.crash(&mut SplitMix64(seed));
+        state.incarnation += 1;
+        state.evictions += 1;
+        state.changes_left = None;
+        state.faults.clear();
+        (state.read_latency, state.sync_latency, state.waited) = Default::default();
     }
 
     /// Simulates the end of the process: files stay as they are, synced or not. Open files and the
     /// handles of [`MemDisk::for_current_process`] become invalid, as after a power cut.
     pub fn kill(&self) {
-        let mut world = self.world();
-        world.life += 1;
-        world.changes_left = None;
+        let mut state = self.state();
+        state.incarnation += 1;
+        state.changes_left = None;
     }
 
     /// Replaces the disk with an empty one, without limits or faults. Open files and the handles of
     /// [`MemDisk::for_current_process`] become invalid.
     pub fn replace(&self) {
-        let mut world = self.world();
-        let life = world.life + 1;
-        let evictions = world.evictions + 1;
-        let now = world.now;
-        let volumes = std::mem::take(&mut world.volumes);
-        *world = World { life, evictions, now, volumes, ..World::default() };
+        let mut state = self.state();
+        let incarnation = state.incarnation + 1;
+        let evictions = state.evictions + 1;
+        let now = state.now;
+        let volumes = std::mem::take(&mut state.volumes);
+        *state = DiskState { incarnation, evictions, now, volumes, ..DiskState::default() };
     }
 
     /// Returns whether this handle is still valid.
@@ -175,72 +176,74 @@ impl MemDisk {
 
     /// Returns the total size of all files, including allocated space.
     pub fn bytes(&self) -> u64 {
-        self.world().tree.bytes(Path::new(""))
+        self.state().tree.bytes(Path::new(""))
     }
 
     /// Returns the files of a directory, and the part of their content, that are certain to survive
     /// a power cut. More may survive.
     pub fn saved_files(&self, dir: &Path) -> Vec<(String, Saved)> {
-        self.world().tree.saved_files(dir)
+        self.state().tree.saved_files(dir)
     }
 
     /// Returns the names of the subdirectories that are certain to survive a power cut.
     pub fn saved_folders(&self, dir: &Path) -> Vec<String> {
-        self.world().tree.saved_folders(dir)
+        self.state().tree.saved_folders(dir)
     }
 
     /// Sets the time that the device takes for each operation of this kind.
     pub fn set_latency(&self, work: Work, latency: Duration) {
-        let mut world = self.world();
+        let mut state = self.state();
         match work {
-            Work::Read => world.read_latency = latency,
-            Work::Sync => world.sync_latency = latency,
+            Work::Read => state.read_latency = latency,
+            Work::Sync => state.sync_latency = latency,
         }
     }
 
     /// Returns the time that the device took since the last call. It is zero for an invalid handle.
     pub fn take_elapsed(&self) -> Duration {
-        self.powered().map(|mut world| std::mem::take(&mut world.waited)).unwrap_or_default()
+        self.powered().map(|mut state| std::mem::take(&mut state.waited)).unwrap_or_default()
     }
 
     /// Limits the total size of all files.
     pub fn set_capacity(&self, bytes: Option<u64>) {
-        self.world().capacity = bytes;
+        self.state().capacity = bytes;
     }
 
     /// Sets the modification time for files that are written from now on.
     pub fn set_time(&self, now: TimestampMs) {
-        self.world().now = now;
+        self.state().now = now;
     }
 
     /// Flips the bits of one byte, on the disk and in memory.
     pub fn corrupt(&self, path: &Path, at: u64) -> io::Result<()> {
-        let inode = self.world().tree.find_file(path)?;
+        let inode = self.state().tree.find_file(path)?;
         lock(&inode).content.corrupt(at);
         Ok(())
     }
 
     /// Empties the page cache, so that nonblocking reads find nothing.
     pub fn evict(&self) {
-        self.world().evictions += 1;
+        self.state().evictions += 1;
     }
 
-    fn world(&self) -> MutexGuard<'_, World> {
-        lock(&self.world)
+    fn state(&self) -> MutexGuard<'_, DiskState> {
+        lock(&self.state)
     }
 
     /// Locks the disk for one operation. Fails if the power was cut since this handle was made.
-    fn powered(&self) -> io::Result<MutexGuard<'_, World>> {
-        let world = self.world();
-        if self.life.is_some_and(|life| life != world.life) || world.changes_left == Some(0) {
+    fn powered(&self) -> io::Result<MutexGuard<'_, DiskState>> {
+        let state = self.state();
+        if self.incarnation.is_some_and(|incarnation| incarnation != state.incarnation)
+            || state.changes_left == Some(0)
+        {
             Err(io::Error::other("the power is off"))
         } else {
-            Ok(world)
+            Ok(state)
         }
     }
 }
 
-impl World {
+impl DiskState {
     /// Counts a change that is about to be made.
     fn change(&mut self) {
         if let Some(left) = &mut self.changes_left {
@@ -305,36 +308,36 @@ impl Disk for MemDisk {
     type File = MemFile;
 
     fn open(&self, path: &Path, mode: OpenMode) -> io::Result<MemFile> {
-        let mut world = self.powered()?;
-        world.check_descriptors()?;
-        let inode = match (world.tree.find_file(path), mode) {
+        let mut state = self.powered()?;
+        state.check_descriptors()?;
+        let inode = match (state.tree.find_file(path), mode) {
             (Ok(_), OpenMode::CreateNew) => return Err(io::ErrorKind::AlreadyExists.into()),
             (Ok(inode), _) => inode,
             (Err(error), OpenMode::Create | OpenMode::CreateNew)
                 if error.kind() == io::ErrorKind::NotFound =>
             {
-                world.change();
-                world.check_names(path)?;
-                world.check_inodes()?;
-                let volume = world.volume_of(path);
-                world.tree.create_file(path, world.now, world.evictions, volume)?
+                state.change();
+                state.check_names(path)?;
+                state.check_inodes()?;
+                let volume = state.volume_of(path);
+                state.tree.create_file(path, state.now, state.evictions, volume)?
             }
             (Err(error), _) => return Err(error),
         };
-        let disk = Self { world: self.world.clone(), life: Some(world.life) };
+        let disk = Self { state: self.state.clone(), incarnation: Some(state.incarnation) };
         Ok(MemFile::new(disk, inode))
     }
 
     fn create_dir(&self, path: &Path) -> io::Result<()> {
-        let mut world = self.powered()?;
-        world.change();
-        if world.is_broken(world.volume_of(path)) {
+        let mut state = self.powered()?;
+        state.change();
+        if state.is_broken(state.volume_of(path)) {
             return Err(eio());
         }
-        if world.tree.list(path).is_err() {
-            world.check_inodes()?;
+        if state.tree.list(path).is_err() {
+            state.check_inodes()?;
         }
-        world.tree.create_dir(path)
+        state.tree.create_dir(path)
     }
 
     fn list(&self, dir: &Path) -> io::Result<Vec<DirEntry>> {
@@ -348,30 +351,30 @@ impl Disk for MemDisk {
     }
 
     fn rename(&self, from: &Path, to: &Path) -> io::Result<()> {
-        let mut world = self.powered()?;
-        world.change();
-        if world.fails(Fault::Rename) {
+        let mut state = self.powered()?;
+        state.change();
+        if state.fails(Fault::Rename) {
             return Err(eio());
         }
-        world.check_names(from)?;
-        world.tree.rename(from, to)
+        state.check_names(from)?;
+        state.tree.rename(from, to)
     }
 
     fn remove_file(&self, path: &Path) -> io::Result<()> {
-        let mut world = self.powered()?;
-        world.change();
-        if world.fails(Fault::Rename) || world.is_broken(world.volume_of(path)) {
+        let mut state = self.powered()?;
+        state.change();
+        if state.fails(Fault::Rename) || state.is_broken(state.volume_of(path)) {
             return Err(eio());
         }
-        world.tree.find_file(path)?;
-        world.tree.remove(path)
+        state.tree.find_file(path)?;
+        state.tree.remove(path)
     }
 
     fn remove_dir(&self, path: &Path) -> io::Result<()> {
-        let mut world = self.powered()?;
-        world.change();
-        if world.tree.list(path)?.is_empty() {
-            world.tree.remove(path)
+        let mut state = self.powered()?;
+        state.change();
+        if state.tree.list(path)?.is_empty() {
+            state.tree.remove(path)
         } else {
             Err(io::ErrorKind::DirectoryNotEmpty.into())
         }
@@ -382,22 +385,22 @@ impl Disk for MemDisk {
         let disk = self.clone();
         let dir = dir.to_owned();
         Ok(Box::new(move || {
-            let mut world = disk.powered()?;
-            let volume = world.volume_of(&dir);
-            world.change();
-            world.wait_for(Work::Sync);
-            world.has_hung |= world.hung == Some(volume);
-            if world.fails(Fault::SyncDir) || world.is_broken(volume) {
+            let mut state = disk.powered()?;
+            let volume = state.volume_of(&dir);
+            state.change();
+            state.wait_for(Work::Sync);
+            state.has_hung |= state.hung == Some(volume);
+            if state.fails(Fault::SyncDir) || state.is_broken(volume) {
                 Err(eio())
             } else {
-                world.tree.sync_dir(&dir)
+                state.tree.sync_dir(&dir)
             }
         }))
     }
 
     fn free_bytes(&self, dir: &Path) -> io::Result<u64> {
-        let world = self.powered()?;
-        Ok(world.free(world.volume_of(dir)))
+        let state = self.powered()?;
+        Ok(state.free(state.volume_of(dir)))
     }
 
     fn usage(&self, dir: &Path) -> io::Result<Usage> {

@@ -38,11 +38,11 @@ fn saved(disk: &MemDisk, dir: &str) -> Option<String> {
 fn only_synced_data_is_saved() {
     let disk = disk();
     let log = file(&disk, FIRST);
-    write(&log, "one", 0).expect("room");
+    write(&log, "one", 0).expect("the disk has space");
     log.sync().expect("no fault");
     assert_eq!(saved(&disk, FIRST), None, "its name may be lost");
     disk.sync_dir(Path::new(FIRST)).expect("no fault");
-    write(&log, " two", 3).expect("room");
+    write(&log, " two", 3).expect("the disk has space");
     assert_eq!(saved(&disk, FIRST).as_deref(), Some("one"));
     let before = disk.saved_files(Path::new(FIRST)).pop().expect("it is there").1;
     let again = disk.saved_files(Path::new(FIRST)).pop().expect("it is there").1;
@@ -60,9 +60,9 @@ fn devices_fill_up_and_fail_independently() {
     disk.set_free_bytes(Path::new(FIRST), Some(2));
     assert!(is_resource_exhausted(&write(&first, "one", 0).expect_err("it is full")));
     assert_eq!(disk.free_bytes(Path::new(FIRST)).expect("no fault"), 2);
-    write(&second, "one", 0).expect("this one has room");
+    write(&second, "one", 0).expect("this one has space");
     disk.set_free_bytes(Path::new(FIRST), None);
-    write(&first, "one", 0).expect("room");
+    write(&first, "one", 0).expect("the disk has space");
 
     disk.set_broken(Path::new(FIRST), true);
     assert!(first.sync().is_err() && disk.sync_dir(Path::new(FIRST)).is_err());
@@ -77,9 +77,9 @@ fn devices_fill_up_and_fail_independently() {
 fn a_directory_can_be_restored_from_a_copy() {
     let disk = disk();
     let log = file(&disk, FIRST);
-    write(&log, "one", 0).expect("room");
+    write(&log, "one", 0).expect("the disk has space");
     let copy = disk.copy(Path::new(FIRST));
-    write(&log, "two", 0).expect("room");
+    write(&log, "two", 0).expect("the disk has space");
     disk.kill();
     disk.restore(Path::new(FIRST), copy.as_ref());
     disk.crash(1);

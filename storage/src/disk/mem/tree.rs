@@ -21,8 +21,8 @@ pub(super) struct Inode {
     pub(super) content: Content,
     /// The disk's eviction count at the time when the file's pages were last read into memory.
     pub(super) warm_since: u64,
-    /// The value of the disk's `life` counter (power cuts and process exits) when the file was
-    /// locked, or `None` if it is unlocked.
+    /// The value of the disk's `incarnation` counter (power cuts and process exits) when the file
+    /// was locked, or `None` if it is unlocked.
     pub(super) locked_in: Option<u64>,
     /// The index of its [volume](super::volume).
     pub(super) volume: Option<usize>,

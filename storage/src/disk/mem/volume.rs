@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use super::tree::Copied;
-use super::{MemDisk, World};
+use super::{DiskState, MemDisk};
 use crate::disk::Usage;
 
 /// A mounted device.
@@ -25,71 +25,73 @@ pub struct FolderCopy(Copied);
 impl MemDisk {
     /// Mounts a separate device, which holds everything that is created below `at` from now on.
     pub fn mount(&self, at: &Path) {
-        self.world().volumes.push(Volume { at: at.into(), capacity: None, is_broken: false });
+        self.state().volumes.push(Volume { at: at.into(), capacity: None, is_broken: false });
     }
 
     /// Limits the free space of the device mounted at `at`.
-    pub fn set_free_bytes(&self, at: &Path, room: Option<u64>) {
-        let mut world = self.world();
-        let capacity = room.map(|room| world.tree.bytes(at) + room);
-        world.mounted(at).capacity = capacity;
+    pub fn set_free_bytes(&self, at: &Path, free_bytes: Option<u64>) {
+        let mut state = self.state();
+        let capacity = free_bytes.map(|free_bytes| state.tree.bytes(at) + free_bytes);
+        state.mounted(at).capacity = capacity;
     }
 
     /// Limits the number of files and directories that can still be created, on all devices
     /// together.
     pub fn set_free_inodes(&self, free: Option<u64>) {
-        let mut world = self.world();
-        world.inodes = free.map(|free| world.tree.inodes() + free);
+        let mut state = self.state();
+        state.inodes = free.map(|free| state.tree.inodes() + free);
     }
 
     /// Breaks or repairs the device mounted at `at`. While it is broken, allocations, name changes
     /// and syncs fail with EIO, and the data that they should have saved is lost.
     pub fn set_broken(&self, at: &Path, is_broken: bool) {
-        self.world().mounted(at).is_broken = is_broken;
+        self.state().mounted(at).is_broken = is_broken;
     }
 
     /// Makes every sync hang on the device mounted at `at`, or on the root device. See
     /// [`MemDisk::take_hang`].
     pub fn hang(&self, at: Option<&Path>) {
-        let mut world = self.world();
-        world.hung = Some(at.and_then(|at| world.volume_of(at)));
+        let mut state = self.state();
+        state.hung = Some(at.and_then(|at| state.volume_of(at)));
     }
 
     /// Returns several minutes if a sync has hung since the last call, and zero otherwise.
     pub fn take_hang(&self) -> Duration {
-        let has_hung = self.powered().is_ok_and(|mut world| std::mem::take(&mut world.has_hung));
+        let has_hung = self.powered().is_ok_and(|mut state| std::mem::take(&mut state.has_hung));
         Duration::from_secs(if has_hung { 300 } else { 0 })
     }
 
     /// Makes every read from the device mounted at `at` fail with EIO, and empties the page cache.
     pub fn fail_reads(&self, at: &Path) {
-        let mut world = self.world();
-        world.unreadable = world.volume_of(at);
-        world.evictions += 1;
+        let mut state = self.state();
+        state.unreadable = state.volume_of(at);
+        state.evictions += 1;
     }
 
     /// Repairs all devices that are broken, hang or fail reads.
     pub fn repair_devices(&self) {
-        let mut world = self.world();
-        (world.hung, world.has_hung, world.unreadable) = (None, false, None);
-        for volume in world.volumes.iter_mut() {
+        let mut state = self.state();
+        state.hung = None;
+        state.has_hung = false;
+        state.unreadable = None;
+        for volume in state.volumes.iter_mut() {
             volume.is_broken = false;
         }
     }
 
     /// Copies a directory as it is visible now.
     pub fn copy(&self, folder: &Path) -> Option<FolderCopy> {
-        self.world().tree.copy(folder).map(FolderCopy)
+        self.state().tree.copy(folder).map(FolderCopy)
     }
 
     /// Durably replaces a directory with a copy, or removes it. Call this only while no process
     /// runs.
     pub fn restore(&self, folder: &Path, copy: Option<&FolderCopy>) {
-        self.world().tree.restore(folder, copy.map(|copy| &copy.0));
+        self.state().tree.restore(folder, copy.map(|copy| &copy.0));
     }
 }
 
-impl World {
+impl DiskState {
     fn mounted(&mut self, at: &Path) -> &mut Volume {
         self.volumes.iter_mut().find(|volume| volume.at == at).expect("a device is mounted there")
     }

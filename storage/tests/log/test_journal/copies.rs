@@ -51,8 +51,8 @@ fn is_journal(path: &Path) -> bool {
 fn disk_with(files: impl Iterator<Item = (PathBuf, Vec<u8>)>) -> MemDisk {
     let disk = mem_disk();
     for (path, bytes) in files {
-        disk.create_dir(path.parent().expect("a directory")).expect("room");
-        write_file(&disk.any(), &path, &bytes).expect("room");
+        disk.create_dir(path.parent().expect("a directory")).expect("the disk has space");
+        write_file(&disk.any(), &path, &bytes).expect("the disk has space");
     }
     disk
 }

@@ -20,14 +20,14 @@ fn files(machine: &Machine) -> Vec<Vec<u8>> {
         .collect()
 }
 
-/// Returns whether the journal has a piece of a long value. The values of [`Machine::append`]
+/// Returns whether the journal has a part of a long value. The values of [`Machine::append`]
 /// consist of sevens.
 fn has_value_of(machine: &Machine, bytes: usize) -> bool {
     files(machine).iter().any(|file| file.split(|byte| *byte != 7).any(|run| run.len() >= bytes))
 }
 
 fn write(machine: &mut Machine, process: &mut Process, at: usize, bytes: u64) {
-    machine.append(process, at, bytes).expect("room");
+    machine.append(process, at, bytes).expect("the disk has space");
     if process.journal(&process.tasks()).expect("no fault") == 0 {
         process.flush(at).expect("no fault");
     }
