@@ -103,22 +103,22 @@ impl Retries {
     /// For long work. The pauses add up to half a minute.
     pub const MANY: Self = Self(11);
 
-    const PAUSE_MIN: Duration = Duration::from_millis(100);
-    const PAUSE_MAX: Duration = Duration::from_secs(5);
+    const BACKOFF_MIN: Duration = Duration::from_millis(100);
+    const BACKOFF_MAX: Duration = Duration::from_secs(5);
 
     /// Sends a request, with exponential backoff. Returns the result of the last attempt.
     pub async fn run<'a, T>(
         self,
         mut request: impl FnMut() -> BoxFuture<'a, Result<T, StoreError>>,
     ) -> Result<T, StoreError> {
-        let mut pause = Self::PAUSE_MIN;
+        let mut backoff = Self::BACKOFF_MIN;
         for _ in 0..self.0 {
             match request().await {
                 Err(error) if error.kind == StoreErrorKind::Unavailable => {}
                 result => return result,
             }
-            sleep(pause).await;
-            pause = Self::PAUSE_MAX.min(2 * pause);
+            sleep(backoff).await;
+            backoff = Self::BACKOFF_MAX.min(2 * backoff);
         }
         request().await
     }

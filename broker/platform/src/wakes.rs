@@ -40,7 +40,8 @@ struct Placeholder {
 /// serves a series of calls, until a wake is [noted](note).
 pub fn vacate_lifo_slot() {
     let parent = task::try_id();
-    let known = PLACEHOLDER.take().filter(|it| it.parent == parent && !it.task.is_finished());
+    let known =
+        PLACEHOLDER.take().filter(|known| known.parent == parent && !known.task.is_finished());
     PLACEHOLDER.set(known.or_else(|| {
         let runtime = Handle::try_current().ok()?;
         let has_slots = runtime.runtime_flavor() == RuntimeFlavor::MultiThread;

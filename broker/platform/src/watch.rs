@@ -41,7 +41,7 @@ struct Channel<T> {
     state: SharedMutex<State>,
     /// The number of times that the waiting receivers were woken. It changes only while `state` is
     /// locked.
-    round: AtomicU64,
+    generation: AtomicU64,
 }
 
 #[derive(Debug, Default)]
@@ -81,8 +81,8 @@ impl<T> Channel<T> {
 
     /// Takes the wakers of the waiting receivers. The caller uses them once it has released its
     /// locks.
-    fn end_round(&self, state: &mut State) -> BTreeMap<u64, Waker> {
-        self.round.fetch_add(1, SeqCst);
+    fn take_waiters(&self, state: &mut State) -> BTreeMap<u64, Waker> {
+        self.generation.fetch_add(1, SeqCst);
         std::mem::take(&mut state.waiting)
     }
 }
@@ -91,7 +91,7 @@ impl<T> Sender<T> {
     /// Creates a channel without receivers.
     pub fn new(value: T) -> Self {
         let state = SharedMutex::new(State { senders: 1, ..State::default() });
-        Self(Arc::new(Channel { value: RwLock::new(value), state, round: AtomicU64::new(0) }))
+        Self(Arc::new(Channel { value: RwLock::new(value), state, generation: AtomicU64::new(0) }))
     }
 
     /// Creates a receiver. The current value counts as seen.
@@ -130,7 +130,7 @@ impl<T> Sender<T> {
         }
         let mut state = self.0.state.lock();
         state.version += 1;
-        let waiting = self.0.end_round(&mut state);
+        let waiting = self.0.take_waiters(&mut state);
         drop(state);
         drop(value);
         waiting.into_values().for_each(Waker::wake);
@@ -183,8 +183,8 @@ impl<T> Receiver<T> {
 
     fn poll_changed(&mut self, context: &Context<'_>) -> Poll<Result<(), Closed>> {
         // Each turn of each connection polls for the shutdown, so a repeated poll takes no lock.
-        if let Some((waker, round)) = &self.registered
-            && *round == self.channel.round.load(SeqCst)
+        if let Some((waker, generation)) = &self.registered
+            && *generation == self.channel.generation.load(SeqCst)
             && waker.will_wake(context.waker())
         {
             return Poll::Pending;
@@ -198,7 +198,7 @@ impl<T> Receiver<T> {
             return Poll::Ready(Err(Closed));
         }
         state.waiting.insert(self.id, context.waker().clone());
-        self.registered = Some((context.waker().clone(), self.channel.round.load(SeqCst)));
+        self.registered = Some((context.waker().clone(), self.channel.generation.load(SeqCst)));
         Poll::Pending
     }
 }
@@ -221,7 +221,7 @@ impl<T> Drop for Sender<T> {
         let mut state = self.0.state.lock();
         state.senders -= 1;
         if state.senders == 0 {
-            let waiting = self.0.end_round(&mut state);
+            let waiting = self.0.take_waiters(&mut state);
             drop(state);
             waiting.into_values().for_each(Waker::wake);
         }

@@ -113,9 +113,9 @@ impl Workers {
             let index = next.fetch_add(1, Ordering::Relaxed);
             items.get(index).map(|item| (index, work(item)))
         };
-        let share = || std::iter::from_fn(work_on_next).collect::<Vec<_>>();
+        let work_until_done = || std::iter::from_fn(work_on_next).collect::<Vec<_>>();
         let mut results: Vec<_> = std::thread::scope(|scope| {
-            let threads: Vec<_> = (0..threads).map(|_| scope.spawn(share)).collect();
+            let threads: Vec<_> = (0..threads).map(|_| scope.spawn(work_until_done)).collect();
             let done = threads.into_iter().map(|thread| thread.join().expect("it does not panic"));
             done.flatten().collect()
         });

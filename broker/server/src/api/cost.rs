@@ -106,7 +106,7 @@ fn extension_in(frame: &Bytes) -> Option<ApiKey> {
     let mut body = frame.clone();
     let head = header::decode_request_head(&mut body).ok()?;
     head.supported_key()?;
-    extensions::carried(EndpointType::Brokers, head.version, &body).map(|row| row.key)
+    extensions::extension_in(EndpointType::Brokers, head.version, &body).map(|row| row.key)
 }
 
 /// Returns the memory in bytes that a tenant is charged for a request, given as a frame without its

@@ -16,7 +16,7 @@ where
     A: TypedRequest<Reply = Vec<Result<R, ApiError>>>,
 {
     let refused: Vec<Option<ApiError>> =
-        requested.iter().map(|one| one.as_ref().err().cloned()).collect();
+        requested.iter().map(|item| item.as_ref().err().cloned()).collect();
     let left: Vec<T> = requested.into_iter().flatten().collect();
     let decided = if left.is_empty() {
         Ok(Vec::new())

@@ -42,8 +42,10 @@ impl QuotaOwner {
     ) -> T {
         let meter = self.meter.clone();
         let metered = move || {
-            let meter = meter
-                .map(|it| QuotaMeter { arrived_at: it.broker.node.platform.clock.instant(), ..it });
+            let meter = meter.map(|meter| QuotaMeter {
+                arrived_at: meter.broker.node.platform.clock.instant(),
+                ..meter
+            });
             let result = job();
             meter.inspect(QuotaMeter::charge_time);
             result
@@ -174,7 +176,7 @@ impl QuotaMeter {
             .image
             .quotas()
             .of_topic(QuotaKey::Storage, topic)
-            .find(|it| self.broker.access.quotas.is_full(it, times))?;
+            .find(|quota| self.broker.access.quotas.is_full(quota, times))?;
         let limit = quota.limit();
         let broker = self.broker.node.id;
         Some(format!(

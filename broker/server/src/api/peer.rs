@@ -255,9 +255,11 @@ impl ClientConnection {
     /// may learn of the ACL after the first.
     pub(super) fn claim_node(&mut self, broker: &Broker) {
         self.claims_node = true;
-        let pays_as_client =
-            self.memory_pool.get().is_some_and(|it| !it.belongs_to(&broker.inter_broker_memory));
-        if pays_as_client && self.is_node(broker) {
+        let uses_client_budget = self
+            .memory_pool
+            .get()
+            .is_some_and(|pool| !pool.belongs_to(&broker.inter_broker_memory));
+        if uses_client_budget && self.is_node(broker) {
             self.memory_pool.take();
         }
     }

@@ -131,7 +131,7 @@ impl Dispatcher {
         }
         let row = match row.key {
             ApiKey::DescribeCluster => {
-                extensions::carried(peer.endpoint_type, head.version, &frame).unwrap_or(row)
+                extensions::extension_in(peer.endpoint_type, head.version, &frame).unwrap_or(row)
             }
             _ => row,
         };
@@ -228,7 +228,7 @@ fn process<A: Api>(
     Ok(stage.map(move |mut response| {
         workers.block_in_place_if(is_large, || {
             if let Some(response_filter) = response_filter {
-                amend(response_filter, version, &mut response);
+                apply_filter(response_filter, version, &mut response);
             }
             stopwatch.stop();
             A::each_error(&response, &mut |code| stopwatch.count_error(code));
@@ -255,7 +255,11 @@ fn authorize<A: Api>(
 }
 
 /// Redacts the response, and adds the denied items.
-fn amend<A: Api>(response_filter: ResponseFilter<A>, version: i16, response: &mut A::Response) {
+fn apply_filter<A: Api>(
+    response_filter: ResponseFilter<A>,
+    version: i16,
+    response: &mut A::Response,
+) {
     if let Some(redact) = response_filter.redaction {
         redact(response);
     }
@@ -285,8 +289,13 @@ fn check_size<A: Api>(version: i16, size: usize) -> Result<(), Rejection> {
     Err(Rejection::new(version, ErrorCode::InvalidRequest, &message))
 }
 
-fn check_limit(call: &Call<'_>, api: ApiKey, items: usize, most: usize) -> Result<(), Rejection> {
-    if items <= most {
+fn check_limit(
+    call: &Call<'_>,
+    api: ApiKey,
+    items: usize,
+    items_max: usize,
+) -> Result<(), Rejection> {
+    if items <= items_max {
         return Ok(());
     }
     let tenant = call.peer.tenant();
@@ -294,12 +303,12 @@ fn check_limit(call: &Call<'_>, api: ApiKey, items: usize, most: usize) -> Resul
         warn!(
             ?api,
             items,
-            most,
+            items_max,
             client_id = call.client_id(),
             "refused a request with too many items"
         );
     }
-    let message = format!("The request has {items} items, but at most {most} are allowed.");
+    let message = format!("The request has {items} items, but at most {items_max} are allowed.");
     Err(Rejection::new(call.version(), ErrorCode::PolicyViolation, &message).for_first_item())
 }
 

@@ -28,7 +28,7 @@ impl Broker {
                 .ok()?
                 .content
         };
-        let live = Vec::from_iter(self.image().brokers().active().map(|it| it.id));
+        let live = Vec::from_iter(self.image().brokers().active().map(|broker| broker.id));
         let responses = join_all(live.into_iter().map(|id| timeout(wait, ask(id)))).await;
         let asked = responses.len();
         let reports = Vec::from_iter(responses.into_iter().flatten().flatten());

@@ -214,7 +214,7 @@ impl Node {
         tasks.spawn_restartable(
             "the sweep of fetch sessions",
             broker,
-            RecordResources::sweep_sessions,
+            RecordResources::evict_sessions,
         );
         let serves = watch::Sender::new(false);
         if let Some((registration, _)) = registration {

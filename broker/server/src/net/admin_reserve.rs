@@ -28,7 +28,7 @@ pub(super) const RESERVE_PER_IP_MAX: usize = 64;
 
 /// The connections of the reserve, the oldest first.
 #[derive(Debug, Default)]
-pub(super) struct Reserve(Vec<Arc<ReservedSlot>>);
+pub(super) struct AdminReserve(Vec<Arc<ReservedSlot>>);
 
 /// The place of one connection in the reserve.
 #[derive(Debug)]
@@ -38,7 +38,7 @@ pub(super) struct ReservedSlot {
     eviction: Notify,
 }
 
-impl Reserve {
+impl AdminReserve {
     /// Adds a connection. If the reserve is full, the address that has the most loses one.
     pub(super) fn add(&mut self, ip: IpAddr) -> Arc<ReservedSlot> {
         let mut counts = BTreeMap::from([(ip, 0)]);
@@ -68,8 +68,8 @@ impl Reserve {
     /// Evicts the oldest connection on probation, so that a flood of silent ones spares the
     /// operator's. Without such a connection, it evicts the oldest.
     fn evict_one_of(&mut self, ip: IpAddr) {
-        let of_address = self.0.iter().enumerate().filter(|(_, it)| it.ip == ip);
-        let oldest = of_address.min_by_key(|(index, it)| (it.has_passed_probation(), *index));
+        let of_address = self.0.iter().enumerate().filter(|(_, slot)| slot.ip == ip);
+        let oldest = of_address.min_by_key(|(index, slot)| (slot.has_passed_probation(), *index));
         let index = oldest.expect("the address has a connection").0;
         self.0.remove(index).eviction.notify_one();
     }
@@ -91,7 +91,8 @@ impl ReservedSlot {
         }
         let handshake = codec::check::<ApiVersionsRequest>(head.version, &mut frame)
             .and_then(|body| body.decode());
-        let is_ours = handshake.is_ok_and(|it| it.client_software_name.as_str() == SOFTWARE_NAME);
+        let is_ours =
+            handshake.is_ok_and(|request| request.client_software_name.as_str() == SOFTWARE_NAME);
         self.has_passed_probation.store(is_ours, Ordering::Relaxed);
         is_ours
     }
@@ -112,7 +113,7 @@ mod tests {
 
     #[test]
     fn a_flood_from_any_address_spares_a_connection_that_has_passed() {
-        let mut reserve = Reserve::default();
+        let mut reserve = AdminReserve::default();
         let operator = reserve.add([10, 0, 0, 1].into());
         operator.has_passed_probation.store(true, Ordering::Relaxed);
         for _ in 0..100 {

@@ -41,12 +41,12 @@ use protocol::frame::FrameDecoder;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite};
 use tokio::time::{Instant, Sleep};
 
-use super::arrival::{BYTES_PER_SECOND_MIN, PartialRequest};
 pub(crate) use super::closed::Closed;
 use super::connection_memory::{ALLOWANCE, ConnectionMemory, SMALL_ALLOWANCE};
 use super::in_flight::InFlight;
 pub(crate) use super::limits::Limits;
 use super::outbox::Outbox;
+use super::partial_request::{BYTES_PER_SECOND_MIN, PartialRequest};
 use super::permit::ConnectionPermit;
 use super::query::Query;
 pub(crate) use super::requests::RequestHandler;
@@ -91,7 +91,7 @@ pub(crate) struct Connection<S> {
     /// The size of the receive buffer that the tenant has been granted.
     buffer_bytes: usize,
     /// The large request that is arriving, once its headroom is reserved.
-    arrival: Option<PartialRequest>,
+    partial_request: Option<PartialRequest>,
     /// True while the next request has no headroom.
     is_paused: bool,
     /// A complete request that waits for headroom, and its cost.
@@ -100,7 +100,7 @@ pub(crate) struct Connection<S> {
     /// The time of the next periodic check, while the connection holds responses or a reservation.
     check_at: Option<Instant>,
     /// The time at which this connection must yield to others.
-    turn_ends: Instant,
+    time_slice_ends_at: Instant,
     /// The responses to earlier requests, in their order.
     in_flight: InFlight,
     outbox: Outbox,
@@ -144,12 +144,12 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
             permit,
             memory: ConnectionMemory::new(logins, allowance),
             buffer_bytes: 0,
-            arrival: None,
+            partial_request: None,
             is_paused: false,
             delayed: None,
             query: Query::default(),
             check_at: None,
-            turn_ends: now,
+            time_slice_ends_at: now,
             in_flight: InFlight::default(),
             outbox: Outbox::default(),
             has_sent_request: false,
@@ -168,13 +168,13 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
         let mut shutdown = self.shutdown.clone();
         let stopping = shutdown.wait_for(|stop| *stop);
         let mut stopping = pin!(stopping);
-        let turn = |cx: &mut Context<'_>| {
+        let poll = |cx: &mut Context<'_>| {
             if self.refusal.is_none() && stopping.as_mut().poll(cx).is_ready() {
                 self.refusal = Some(Closed::Shutdown);
             }
             self.poll_drive(cx)
         };
-        let closed = poll_fn(turn).await;
+        let closed = poll_fn(poll).await;
         if let Closed::Handshake(why) = &closed {
             self.requests.audit_failed_handshake(why);
         }
@@ -186,9 +186,9 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
     }
 
     fn poll_drive(&mut self, cx: &mut Context<'_>) -> Poll<Closed> {
-        self.turn_ends = Instant::now() + TIME_SLICE;
+        self.time_slice_ends_at = Instant::now() + TIME_SLICE;
         loop {
-            if self.active_at > self.turn_ends {
+            if self.active_at > self.time_slice_ends_at {
                 cx.waker().wake_by_ref();
                 // A client that never stops sending must not escape the periodic check.
                 return self.poll_timer(cx);
@@ -202,7 +202,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
                 // A client that reads, however slowly, is not idle.
                 self.active_at = Instant::now();
             }
-            self.settle();
+            self.update_reservations();
             match flushed {
                 Poll::Ready(Err(error)) => return Poll::Ready(error.into()),
                 // The outbox has headroom again. Collect the remaining responses now: those that
@@ -249,13 +249,13 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
     }
 
     /// Brings the reservations up to date.
-    fn settle(&mut self) {
+    fn update_reservations(&mut self) {
         // A query keeps its headroom while it waits for its permit.
         let granted = self.delayed.as_ref().filter(|_| self.query.is_queued());
         let requests = self.buffer_bytes
             + self.in_flight.request_bytes()
             + granted.map_or(0, |(_, cost)| *cost);
-        self.memory.settle(requests, self.response_bytes(), &*self.requests);
+        self.memory.update_reservations(requests, self.response_bytes(), &*self.requests);
     }
 
     /// Charges this many bytes besides the requests in flight. If it returns `false`, either
@@ -340,7 +340,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
                     if let Some(permit) = self.requests.take_oversize_permit() {
                         self.outbox.hold(permit);
                     }
-                    self.pause();
+                    self.apply_throttle();
                 }
             }
         }
@@ -384,8 +384,8 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
             Poll::Ready(Ok(bytes)) => {
                 self.metrics.bytes_received.add(bytes as u64);
                 self.active_at = Instant::now();
-                if let Some(arrival) = &mut self.arrival {
-                    arrival.advance(bytes, self.active_at);
+                if let Some(partial_request) = &mut self.partial_request {
+                    partial_request.advance(bytes, self.active_at);
                 }
                 if let Some(due) = self.request_due.as_mut().filter(|_| self.has_sent_request) {
                     *due += Duration::from_secs_f64(bytes as f64 / BYTES_PER_SECOND_MIN);
@@ -403,22 +403,22 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
 
     /// Passes every complete request to its handler. Returns whether there was one.
     fn dispatch_received(&mut self, cx: &mut Context<'_>) -> Result<bool, Closed> {
-        let mut any = false;
+        let mut has_dispatched = false;
         while self.may_read() {
             let Some((request, cost)) = self.next_request()? else {
                 let waits = self.frames.buffered() > 0;
                 if waits && self.request_due.is_none() {
                     self.begin_request();
                 }
-                return Ok(any);
+                return Ok(has_dispatched);
             };
             if let Some(reserved_slot) = self.permit.reserved_slot()
                 && !reserved_slot.serves(&request)
             {
                 return Err(Closed::OverLimit);
             }
-            if self.arrival.take().is_some() {
-                self.end_arrival(cost);
+            if self.partial_request.take().is_some() {
+                self.finish_large_request(cost);
             }
             let buffer_bytes = self.large_buffer_bytes();
             let Some(growth) = self.poll_start(&request, buffer_bytes + cost, cx) else {
@@ -426,14 +426,14 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
                 break;
             };
             self.buffer_bytes = buffer_bytes;
-            any = true;
+            has_dispatched = true;
             self.has_sent_request = true;
             let is_first_login =
                 !self.requests.is_authenticated() && self.requests.memory_pool().is_none();
             let query = (growth != Growth::Bounded).then(|| request.clone());
             // The guess for a small request gives way to the cost that its handler has measured.
-            let is_guess = query.is_none() && request.len() <= SMALL_REQUEST;
-            let cost = if is_guess { request.len() } else { cost };
+            let is_estimate = query.is_none() && request.len() <= SMALL_REQUEST;
+            let cost = if is_estimate { request.len() } else { cost };
             let response = self.requests.dispatch(request);
             let cost = cost.max(self.requests.take_cost());
             self.active_at = Instant::now();
@@ -441,7 +441,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
                 self.request_due = None;
                 self.frames.set_limits(self.limits.frames(true));
                 if is_first_login {
-                    self.memory.change_payer();
+                    self.memory.switch_to_tenant_pool();
                 }
             }
             match (response, query) {
@@ -461,13 +461,13 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
                 }
                 (response, None) => self.in_flight.push(response, cost),
             }
-            self.settle();
-            self.pause();
-            if self.active_at > self.turn_ends {
+            self.update_reservations();
+            self.apply_throttle();
+            if self.active_at > self.time_slice_ends_at {
                 break;
             }
         }
-        Ok(any)
+        Ok(has_dispatched)
     }
 
     /// Returns the next complete request, and the memory that it needs.
@@ -491,12 +491,12 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
 
     /// Stops reading for a while if the client has exceeded a quota. Its responses are still sent
     /// meanwhile.
-    fn pause(&mut self) {
-        if let Some(pause) = self.requests.take_pause() {
+    fn apply_throttle(&mut self) {
+        if let Some(throttle_time) = self.requests.take_throttle_time() {
             // A pause can last for minutes, and a stopping broker waits for everything in flight.
             let mut shutdown = self.shutdown.clone();
             let paused = RawResponse::Running(Box::pin(async move {
-                drop(tokio::time::timeout(pause, shutdown.wait_for(|stop| *stop)).await);
+                drop(tokio::time::timeout(throttle_time, shutdown.wait_for(|stop| *stop)).await);
                 RawResponse::Nothing
             }));
             self.in_flight.push(paused, 0);
@@ -515,7 +515,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
 
     /// Checks whether a deadline has passed. If not, sleeps until the next check.
     fn poll_timer(&mut self, cx: &mut Context<'_>) -> Poll<Closed> {
-        self.plan_check();
+        self.schedule_check();
         while self.timer.as_mut().poll(cx).is_ready() {
             let now = Instant::now();
             let is_unused = self.frames.buffered() == 0 && self.delayed.is_none();
@@ -527,7 +527,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
             {
                 return Poll::Ready(closed);
             }
-            match self.overdue(now) {
+            match self.check_deadlines(now) {
                 Ok(next_check) => {
                     let kept_until = self.kept_until.filter(|until| *until > now);
                     let others = kept_until.into_iter().chain(self.check_at);
@@ -540,7 +540,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
     }
 
     /// Returns the time of the next check, or the reason why the connection must end now.
-    fn overdue(&self, now: Instant) -> Result<Instant, Closed> {
+    fn check_deadlines(&self, now: Instant) -> Result<Instant, Closed> {
         let mut idle_at = self.active_at + self.limits.idle;
         if self.is_waiting() || (idle_at <= now && self.requests.holds_records()) {
             idle_at = now + self.limits.idle;

@@ -27,7 +27,7 @@ const LARGE_RESPONSE: usize = 256 << 10;
 #[derive(Debug)]
 pub(super) struct ConnectionMemory {
     /// Pays until the client has logged in.
-    logins: MemoryPool,
+    login_pool: MemoryPool,
     /// The bytes of requests, and of responses, that need no reservation.
     allowance: usize,
     requests: Option<Reservation>,
@@ -37,7 +37,7 @@ pub(super) struct ConnectionMemory {
     /// The time at which `requests` has last got the overcommit.
     overcommitted_at: Option<Instant>,
     /// True from a periodic check until the responses have been sent.
-    is_lingering: bool,
+    is_allowance_suspended: bool,
     /// True while the unsent responses exceed [`LARGE_RESPONSE`].
     is_large: bool,
     /// The time at which they became so large, if the tenant's other responses had all headroom
@@ -46,15 +46,15 @@ pub(super) struct ConnectionMemory {
 }
 
 impl ConnectionMemory {
-    pub(super) fn new(logins: MemoryPool, allowance: usize) -> Self {
+    pub(super) fn new(login_pool: MemoryPool, allowance: usize) -> Self {
         Self {
-            logins,
+            login_pool,
             allowance,
             requests: None,
             responses: None,
             is_queued: false,
             overcommitted_at: None,
-            is_lingering: false,
+            is_allowance_suspended: false,
             is_large: false,
             surplus_since: None,
         }
@@ -66,8 +66,8 @@ impl ConnectionMemory {
     }
 
     /// Returns the memory pool that pays.
-    pub(super) fn memory_pool(&self, payer: &dyn RequestHandler) -> MemoryPool {
-        payer.memory_pool().unwrap_or_else(|| self.logins.clone())
+    pub(super) fn memory_pool(&self, handler: &dyn RequestHandler) -> MemoryPool {
+        handler.memory_pool().unwrap_or_else(|| self.login_pool.clone())
     }
 
     /// Returns whether the connection has the overcommit.
@@ -81,12 +81,13 @@ impl ConnectionMemory {
     }
 
     /// Charges this total for requests, if the tenant has headroom for it now.
-    pub(super) fn try_grow(&mut self, bytes: usize, payer: &dyn RequestHandler) -> bool {
-        let bytes = charged(bytes, self.allowance);
+    pub(super) fn try_grow(&mut self, bytes: usize, handler: &dyn RequestHandler) -> bool {
+        let bytes = bytes_to_reserve(bytes, self.allowance);
         if bytes == 0 {
             return true;
         }
-        let reservation = open(&mut self.requests, MemoryCategory::Requests, payer, &self.logins);
+        let reservation =
+            get_or_reserve(&mut self.requests, MemoryCategory::Requests, handler, &self.login_pool);
         let more = bytes.saturating_sub(reservation.bytes());
         let fits = more == 0 || reservation.memory_pool().has_headroom(more);
         if fits {
@@ -101,14 +102,15 @@ impl ConnectionMemory {
     pub(super) fn poll_grow(
         &mut self,
         bytes: usize,
-        payer: &dyn RequestHandler,
+        handler: &dyn RequestHandler,
         cx: &mut Context<'_>,
     ) -> bool {
-        let bytes = charged(bytes, self.allowance);
+        let bytes = bytes_to_reserve(bytes, self.allowance);
         if bytes == 0 && !self.is_queued {
             return true;
         }
-        let reservation = open(&mut self.requests, MemoryCategory::Requests, payer, &self.logins);
+        let reservation =
+            get_or_reserve(&mut self.requests, MemoryCategory::Requests, handler, &self.login_pool);
         let was_overcommitted = reservation.is_overcommitted();
         self.is_queued = reservation.poll_resize(bytes, cx).is_pending();
         if reservation.is_overcommitted() && !was_overcommitted {
@@ -119,27 +121,37 @@ impl ConnectionMemory {
 
     /// Makes the reservations equal to the memory that exists, even without headroom.
     #[inline]
-    pub(super) fn settle(&mut self, requests: usize, responses: usize, payer: &dyn RequestHandler) {
-        if requests.max(responses) > self.allowance || self.is_held() || self.is_lingering {
-            self.resize(requests, responses, payer);
+    pub(super) fn update_reservations(
+        &mut self,
+        requests: usize,
+        responses: usize,
+        handler: &dyn RequestHandler,
+    ) {
+        if requests.max(responses) > self.allowance || self.is_held() || self.is_allowance_suspended
+        {
+            self.resize(requests, responses, handler);
         }
     }
 
-    fn resize(&mut self, requests: usize, responses: usize, payer: &dyn RequestHandler) {
-        self.is_lingering &= responses > SMALL_ALLOWANCE;
-        let mut unsent = charged(responses, self.allowance);
-        if self.is_lingering {
+    fn resize(&mut self, requests: usize, responses: usize, handler: &dyn RequestHandler) {
+        self.is_allowance_suspended &= responses > SMALL_ALLOWANCE;
+        let mut unsent = bytes_to_reserve(responses, self.allowance);
+        if self.is_allowance_suspended {
             unsent = unsent.max(responses);
         }
         let set = |reservation: &mut Option<Reservation>, category, bytes: usize| match bytes {
             0 => *reservation = None,
-            bytes => open(reservation, category, payer, &self.logins).resize(bytes),
+            bytes => get_or_reserve(reservation, category, handler, &self.login_pool).resize(bytes),
         };
         // An overcommit lasts until its response is sent. Otherwise, each waiting request would add
         // a response in turn.
-        let is_owing = responses > self.allowance && self.is_overcommitted();
-        if !self.is_queued && !is_owing {
-            set(&mut self.requests, MemoryCategory::Requests, charged(requests, self.allowance));
+        let holds_overcommit_for_response = responses > self.allowance && self.is_overcommitted();
+        if !self.is_queued && !holds_overcommit_for_response {
+            set(
+                &mut self.requests,
+                MemoryCategory::Requests,
+                bytes_to_reserve(requests, self.allowance),
+            );
         }
         set(&mut self.responses, MemoryCategory::Responses, unsent);
         // A response that had headroom when it was built keeps it, whatever the others do later.
@@ -155,7 +167,7 @@ impl ConnectionMemory {
     /// Charges the present responses in full from now on. The allowance is only for those that pass
     /// within a moment.
     pub(super) fn end_response_allowance(&mut self) {
-        self.is_lingering = true;
+        self.is_allowance_suspended = true;
     }
 
     /// Starts the turn of an overcommit again, because its request has arrived. Until then, its
@@ -168,13 +180,13 @@ impl ConnectionMemory {
 
     /// Drops the reservations, so that the next ones go to the memory pool of a client that has
     /// just logged in.
-    pub(super) fn change_payer(&mut self) {
-        *self = Self::new(self.logins.clone(), self.allowance);
+    pub(super) fn switch_to_tenant_pool(&mut self) {
+        *self = Self::new(self.login_pool.clone(), self.allowance);
     }
 
     /// Counts a pause for lack of headroom.
     pub(super) fn record_pause(&self) {
-        self.logins.metrics().totals.reads_paused.increment();
+        self.login_pool.metrics().totals.reads_paused.increment();
     }
 
     /// Returns whether any memory is charged.
@@ -196,7 +208,7 @@ impl ConnectionMemory {
 
     /// Returns whether the connection has had the overcommit for a whole turn, and another tenant
     /// waits for it.
-    pub(super) fn has_overstayed(&self, now: Instant) -> bool {
+    pub(super) fn has_exceeded_time_slice(&self, now: Instant) -> bool {
         self.overcommitted_at.is_some_and(|at| at + OVERCOMMIT_TIME_SLICE <= now)
             && self.is_overcommitted()
             && self.keeps_other_tenants_waiting()
@@ -222,7 +234,7 @@ impl ConnectionMemory {
 
 /// Charges are rounded up, so that small requests rarely change the counters that all connections
 /// share.
-fn charged(bytes: usize, allowance: usize) -> usize {
+fn bytes_to_reserve(bytes: usize, allowance: usize) -> usize {
     if bytes <= allowance { 0 } else { bytes.next_multiple_of(allowance / 2) }
 }
 
@@ -230,12 +242,13 @@ fn is_excessive(reservation: &Reservation) -> bool {
     reservation.is_overcommitted() || !reservation.memory_pool().has_headroom(0)
 }
 
-fn open<'a>(
+fn get_or_reserve<'a>(
     reservation: &'a mut Option<Reservation>,
     category: MemoryCategory,
-    payer: &dyn RequestHandler,
-    logins: &MemoryPool,
+    handler: &dyn RequestHandler,
+    login_pool: &MemoryPool,
 ) -> &'a mut Reservation {
-    reservation
-        .get_or_insert_with(|| payer.memory_pool().as_ref().unwrap_or(logins).reserve(category, 0))
+    reservation.get_or_insert_with(|| {
+        handler.memory_pool().as_ref().unwrap_or(login_pool).reserve(category, 0)
+    })
 }

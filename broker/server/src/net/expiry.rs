@@ -14,19 +14,19 @@ const DAY: Duration = Duration::from_secs(24 * 60 * 60);
 /// The expiry of a listener's certificate.
 pub(super) struct Expiry {
     /// The time since the Unix epoch.
-    pub(super) ends: Duration,
+    pub(super) expires_at: Duration,
     warned_at: Option<Instant>,
 }
 
 impl Expiry {
     /// Returns the earliest expiry of the certificates in a chain.
     pub(super) fn of(chain: &[CertificateDer<'_>]) -> Option<Self> {
-        Some(Self { ends: ends(chain)?, warned_at: None })
+        Some(Self { expires_at: ends(chain)?, warned_at: None })
     }
 
     /// Returns the time until the expiry, or zero after it.
     pub(super) fn remaining(&self) -> Duration {
-        self.ends.saturating_sub(unix_time())
+        self.expires_at.saturating_sub(unix_time())
     }
 
     /// Logs a warning once a day if the certificate should be replaced.
@@ -37,8 +37,8 @@ impl Expiry {
         let certificate = Certificate { owner: String::new(), remaining: self.remaining() };
         let Some(text) = certificate.warning().map(|warning| warning.detail) else { return };
         self.warned_at = Some(Instant::now());
-        let ends = Timestamp::UNIX_EPOCH + self.ends;
-        warn!(%ends, "{text}. Replace its file: new connections use the new certificate without a restart");
+        let expires_at = Timestamp::UNIX_EPOCH + self.expires_at;
+        warn!(ends = %expires_at, "{text}. Replace its file: new connections use the new certificate without a restart");
     }
 }
 

@@ -21,8 +21,8 @@ pub(crate) struct Limits {
 }
 
 impl Limits {
-    pub(super) fn frames(&self, is_known: bool) -> FrameLimits {
-        let limit = if is_known { usize::MAX } else { self.login_bytes_max };
+    pub(super) fn frames(&self, is_authenticated: bool) -> FrameLimits {
+        let limit = if is_authenticated { usize::MAX } else { self.login_bytes_max };
         FrameLimits { frame_len_max: self.request_bytes_max.min(limit) }
     }
 }

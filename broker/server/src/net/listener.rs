@@ -100,7 +100,7 @@ pub(crate) async fn accept(listener: TcpListener, shared: ListenerContext) {
     let connections = Connections::new();
     loop {
         if let Some(tls) = &shared.tls {
-            shared.metrics.certificate_expiry.set(tls.ends());
+            shared.metrics.certificate_expiry.set(tls.expires_at());
         }
         let accepted = tokio::select! {
             biased;

@@ -32,7 +32,7 @@ pub(super) struct Outbox {
     /// The number of chunks at the front that have been copied to the heap.
     detached: usize,
     /// True if the stream may still buffer some of the written bytes, as TLS does.
-    is_held: bool,
+    needs_flush: bool,
     /// The permits of responses beyond the headroom, each with the bytes up to the end of its
     /// response.
     permits: Vec<(usize, OversizePermit)>,
@@ -100,11 +100,11 @@ impl Outbox {
                 return Poll::Ready(Err(io::ErrorKind::WriteZero.into()));
             }
             self.advance(written);
-            self.is_held = true;
+            self.needs_flush = true;
         }
-        if self.is_held {
+        if self.needs_flush {
             ready!(Pin::new(stream).poll_flush(cx))?;
-            self.is_held = false;
+            self.needs_flush = false;
         }
         Poll::Ready(Ok(()))
     }

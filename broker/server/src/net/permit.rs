@@ -8,7 +8,7 @@ use std::sync::Arc;
 use parking_lot::Mutex;
 use protocol::extension::Limit;
 
-use super::admin_reserve::{RESERVE_PER_IP_MAX, Reserve, ReservedSlot};
+use super::admin_reserve::{AdminReserve, RESERVE_PER_IP_MAX, ReservedSlot};
 use crate::scheduling::Tenant;
 use crate::scheduling::limit_refusals::Usage;
 
@@ -71,7 +71,7 @@ pub(crate) struct ConnectionCounts {
 #[derive(Debug, Default)]
 struct Counts {
     ordinary: ByAddress,
-    reserve: Reserve,
+    reserve: AdminReserve,
     /// The slots of the ordinary connections.
     slots: usize,
     full_allowances: usize,
@@ -266,7 +266,7 @@ mod tests {
 
     use super::*;
 
-    const HOME: IpAddr = IpAddr::V4(Ipv4Addr::LOCALHOST);
+    const LOCALHOST: IpAddr = IpAddr::V4(Ipv4Addr::LOCALHOST);
 
     fn counts(total: usize, per_ip: usize) -> Arc<ConnectionCounts> {
         let memory_bytes = 80 * SLOT_BYTES;
@@ -289,10 +289,10 @@ mod tests {
     #[test]
     fn memory_limits_the_connections_and_one_address_cannot_take_the_last() {
         let counts = counts(usize::MAX, usize::MAX);
-        let first = Vec::from_iter(std::iter::from_fn(|| enter(&counts, HOME).ok()));
+        let first = Vec::from_iter(std::iter::from_fn(|| enter(&counts, LOCALHOST).ok()));
         assert_eq!(first.len(), 71);
         assert_eq!(first.iter().filter(|permit| permit.has_full_allowance()).count(), 2);
-        let others = Vec::from_iter((0..20).filter_map(|it| enter(&counts, remote(it)).ok()));
+        let others = Vec::from_iter((0..20).filter_map(|host| enter(&counts, remote(host)).ok()));
         assert_eq!(others.len(), 9);
         assert!(others[0].is_contended());
     }
@@ -309,20 +309,21 @@ mod tests {
     #[test]
     fn a_dropped_permit_frees_its_slot() {
         let counts = counts(2, 1);
-        let first = enter(&counts, HOME).ok();
-        assert_eq!(enter(&counts, HOME).err(), Some(Limit::ConnectionsPerIp));
+        let first = enter(&counts, LOCALHOST).ok();
+        assert_eq!(enter(&counts, LOCALHOST).err(), Some(Limit::ConnectionsPerIp));
         let other = enter(&counts, remote(1)).ok();
         assert_eq!(enter(&counts, remote(2)).err(), Some(Limit::Connections));
         drop((first, other));
-        assert!(enter(&counts, HOME).is_ok());
+        assert!(enter(&counts, LOCALHOST).is_ok());
     }
 
     #[test]
     fn slots_run_out_when_less_than_an_eighth_is_left() {
         let counts = counts(16, usize::MAX);
-        let permits: Vec<_> = (0..14).map(|_| enter(&counts, HOME).expect("a free slot")).collect();
+        let permits: Vec<_> =
+            (0..14).map(|_| enter(&counts, LOCALHOST).expect("a free slot")).collect();
         assert!(!permits[0].is_contended());
-        let _one_more = enter(&counts, HOME).expect("a free slot");
+        let _one_more = enter(&counts, LOCALHOST).expect("a free slot");
         assert!(permits[0].is_contended());
     }
 }

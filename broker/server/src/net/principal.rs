@@ -174,10 +174,10 @@ fn escaped(text: &str) -> String {
     const BLANKS: [char; 2] = [' ', '\r'];
     let inner =
         text.len() - text.trim_start_matches(BLANKS).len()..text.trim_end_matches(BLANKS).len();
-    let escape = |(at, letter): (usize, char)| match letter {
+    let escape = |(at, character): (usize, char)| match character {
         '\0' => r"\00".to_owned(),
-        _ if ",=+<>#;\"\\".contains(letter) || !inner.contains(&at) => format!("\\{letter}"),
-        _ => letter.to_string(),
+        _ if ",=+<>#;\"\\".contains(character) || !inner.contains(&at) => format!("\\{character}"),
+        _ => character.to_string(),
     };
     text.char_indices().map(escape).collect()
 }

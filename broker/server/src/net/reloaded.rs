@@ -16,7 +16,7 @@ use super::tls_error::TlsError;
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The modification time and the size of a file, which tell whether it was replaced.
-type Stamp = (SystemTime, u64);
+type FileStamp = (SystemTime, u64);
 
 /// The value loaded from the files, with the certificate's expiry if expiry warnings should be
 /// logged.
@@ -25,32 +25,32 @@ pub(super) type Loaded<T> = Result<(T, Option<Expiry>), TlsError>;
 /// The current value. Existing connections keep the value that they started with.
 pub(super) struct Reloaded<T> {
     files: Vec<PathBuf>,
-    make: Box<dyn Fn() -> Loaded<T> + Send + Sync>,
+    load: Box<dyn Fn() -> Loaded<T> + Send + Sync>,
     current: Mutex<Current<T>>,
 }
 
 struct Current<T> {
     value: T,
     expiry: Option<Expiry>,
-    stamps: Vec<Option<Stamp>>,
+    stamps: Vec<Option<FileStamp>>,
     checked_at: Instant,
 }
 
 impl<T: Clone> Reloaded<T> {
     pub(super) fn new(
         files: Vec<PathBuf>,
-        make: impl Fn() -> Loaded<T> + Send + Sync + 'static,
+        load: impl Fn() -> Loaded<T> + Send + Sync + 'static,
     ) -> Result<Self, TlsError> {
         let stamps = stamps(&files);
-        let (value, mut expiry) = make()?;
+        let (value, mut expiry) = load()?;
         expiry.iter_mut().for_each(Expiry::warn_if_due);
         let current = Current { value, expiry, stamps, checked_at: Instant::now() };
-        Ok(Self { files, make: Box::new(make), current: Mutex::new(current) })
+        Ok(Self { files, load: Box::new(load), current: Mutex::new(current) })
     }
 
     /// Returns the certificate's expiry time, as a duration since the Unix epoch.
-    pub(super) fn ends(&self) -> Option<Duration> {
-        self.current.lock().expiry.as_ref().map(|expiry| expiry.ends)
+    pub(super) fn expires_at(&self) -> Option<Duration> {
+        self.current.lock().expiry.as_ref().map(|expiry| expiry.expires_at)
     }
 
     /// Returns the value from the current files, or the previous value if the current files are
@@ -62,15 +62,15 @@ impl<T: Clone> Reloaded<T> {
             let stamps = stamps(&self.files);
             if stamps != current.stamps {
                 current.stamps = stamps;
-                self.renew(&mut current);
+                self.reload(&mut current);
             }
             current.expiry.iter_mut().for_each(Expiry::warn_if_due);
         }
         current.value.clone()
     }
 
-    fn renew(&self, current: &mut Current<T>) {
-        match (self.make)() {
+    fn reload(&self, current: &mut Current<T>) {
+        match (self.load)() {
             Ok((value, expiry)) => {
                 (current.value, current.expiry) = (value, expiry);
                 info!("reloaded the certificates; new connections use them");
@@ -82,7 +82,7 @@ impl<T: Clone> Reloaded<T> {
     }
 }
 
-fn stamps(files: &[PathBuf]) -> Vec<Option<Stamp>> {
+fn stamps(files: &[PathBuf]) -> Vec<Option<FileStamp>> {
     let stamp = |path: &PathBuf| {
         let metadata = fs::metadata(path).ok()?;
         Some((metadata.modified().ok()?, metadata.len()))

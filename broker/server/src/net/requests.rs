@@ -42,7 +42,7 @@ pub(crate) trait RequestHandler {
     }
 
     /// Returns how long to pause reading because the client has exceeded a quota.
-    fn take_pause(&mut self) -> Option<Duration> {
+    fn take_throttle_time(&mut self) -> Option<Duration> {
         None
     }
 
@@ -78,7 +78,7 @@ impl RequestHandler for (Dispatcher, ClientConnection) {
         self.1.permit_slot.take()
     }
 
-    fn take_pause(&mut self) -> Option<Duration> {
+    fn take_throttle_time(&mut self) -> Option<Duration> {
         self.1.pause.take()
     }
 

@@ -53,9 +53,11 @@ impl ServerTls {
 
     /// Returns the time at which the certificate expires, in seconds since the Unix epoch. Reloads
     /// the files if they have changed.
-    pub(crate) fn ends(&self) -> i64 {
+    pub(crate) fn expires_at(&self) -> i64 {
         drop(self.acceptor.get());
-        self.acceptor.ends().map_or(0, |ends| i64::try_from(ends.as_secs()).unwrap_or(i64::MAX))
+        self.acceptor
+            .expires_at()
+            .map_or(0, |time| i64::try_from(time.as_secs()).unwrap_or(i64::MAX))
     }
 
     /// Wraps the stream in TLS. Nothing is sent or read before the first read. If the
@@ -114,7 +116,8 @@ fn acceptor(settings: &Tls) -> Loaded<TlsAcceptor> {
 fn versions(settings: &Tls) -> Vec<&'static SupportedProtocolVersion> {
     let all = [("TLSv1.3", &version::TLS13), ("TLSv1.2", &version::TLS12)];
     let enabled = &settings.ssl_enabled_protocols;
-    let is_enabled = |name: &str| enabled.is_empty() || enabled.iter().any(|one| one == name);
+    let is_enabled =
+        |name: &str| enabled.is_empty() || enabled.iter().any(|protocol| protocol == name);
     all.into_iter().filter(|(name, _)| is_enabled(name)).map(|(_, version)| version).collect()
 }
 
@@ -161,10 +164,10 @@ fn identity(settings: &Tls) -> Result<Option<Identity>, TlsError> {
 /// Returns a connector to other nodes, which uses TLS if it is configured.
 pub fn connector(
     settings: Option<&Tls>,
-    under: &Arc<dyn Connector>,
+    transport: &Arc<dyn Connector>,
 ) -> Result<Arc<dyn Connector>, TlsError> {
-    let under = Arc::clone(under);
-    let Some(settings) = settings.cloned() else { return Ok(under) };
+    let transport = Arc::clone(transport);
+    let Some(settings) = settings.cloned() else { return Ok(transport) };
     let files = files(&settings);
     let make = move || {
         let options = TlsOptions {
@@ -173,21 +176,21 @@ pub fn connector(
             checks_host: !settings.ssl_endpoint_identification_algorithm.is_empty(),
         };
         // The listener that uses the same certificate already logs the expiry warnings.
-        Ok((options.over(Arc::clone(&under))?, None))
+        Ok((options.over(Arc::clone(&transport))?, None))
     };
-    Ok(Arc::new(Outgoing(Reloaded::new(files, make)?)))
+    Ok(Arc::new(TlsConnector(Reloaded::new(files, make)?)))
 }
 
 /// Connects to other nodes, with the certificates that are current at that time.
-struct Outgoing(Reloaded<client::tls::Tls>);
+struct TlsConnector(Reloaded<client::tls::Tls>);
 
-impl fmt::Debug for Outgoing {
+impl fmt::Debug for TlsConnector {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Outgoing").finish_non_exhaustive()
     }
 }
 
-impl Connector for Outgoing {
+impl Connector for TlsConnector {
     fn connect(&self, address: &Address) -> BoxFuture<'static, io::Result<Stream>> {
         self.0.get().connect(address)
     }

@@ -37,13 +37,14 @@ impl Api for DescribeQuorumRequest {
             let quorum = broker.node.controller.describe_quorum().await;
             let answer = |topic: AskedTopic| {
                 let is_metadata = &**topic.topic_name == METADATA_TOPIC;
-                let partitions = topic.partitions.iter().map(|one| match one.partition_index {
-                    0 if is_metadata => described(&quorum, broker.node.platform.clock, version),
-                    unknown => PartitionData::default()
-                        .with_partition_index(unknown)
-                        .with_error_code(ErrorCode::UnknownTopicOrPartition.code())
-                        .with_error_message(None),
-                });
+                let partitions =
+                    topic.partitions.iter().map(|partition| match partition.partition_index {
+                        0 if is_metadata => described(&quorum, broker.node.platform.clock, version),
+                        unknown => PartitionData::default()
+                            .with_partition_index(unknown)
+                            .with_error_code(ErrorCode::UnknownTopicOrPartition.code())
+                            .with_error_message(None),
+                    });
                 let partitions = partitions.collect();
                 TopicData::default().with_topic_name(topic.topic_name).with_partitions(partitions)
             };

@@ -35,7 +35,7 @@ impl Api for AlterConfigsRequest {
         let broker = Arc::clone(call.broker);
         let permissions = call.permissions.clone();
         let tenant = call.peer.tenant();
-        let topics = request.resources.iter().filter(|one| is_topic(one.resource_type));
+        let topics = request.resources.iter().filter(|requested| is_topic(requested.resource_type));
         let set = topics.flat_map(|topic| &topic.configs);
         warn_of_removed_keys(set.map(|config| &*config.name));
         Stage::running(async move {

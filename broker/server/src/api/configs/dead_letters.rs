@@ -49,7 +49,7 @@ pub(super) fn grants<'a>(
         }
     }
     let Some(grant) = permissions.grant() else { return Ok(Vec::new()) };
-    let find = |key: &str| changed.iter().find(|it| it.0 == key).map(|it| it.1);
+    let find = |key: &str| changed.iter().find(|entry| entry.0 == key).map(|entry| entry.1);
     let change = |key: DelegatingKey| {
         let (operation, value) = match (find(key.name), find(key.grant)) {
             (None, None) => return None,
@@ -69,7 +69,7 @@ pub(super) async fn authorize(
     resource: &ConfigResource,
     set: Vec<(&str, &str)>,
 ) -> Result<(), ApiError> {
-    let new = |key| set.iter().rfind(|it| it.0 == key).map(|it| it.1.trim());
+    let new = |key| set.iter().rfind(|entry| entry.0 == key).map(|entry| entry.1.trim());
     if resource.kind != ResourceKind::Group || new(TOPIC).or(new(COPY)).is_none() {
         return Ok(());
     }
@@ -90,15 +90,16 @@ pub(super) async fn authorize(
     }
     require(Operation::Write, topic, &format!("topic {topic}"))?;
     let named = image.topic(topic).filter(|_| new(TOPIC).is_some());
-    if let Some(why) =
-        named.and_then(|it| why_unsuitable(&broker.partitions.resolve_topic(&image, &it.name)))
-    {
+    if let Some(why) = named.and_then(|named_topic| {
+        why_unsuitable(&broker.partitions.resolve_topic(&image, &named_topic.name))
+    }) {
         return Err(ApiError::new(
             ErrorCode::InvalidConfig,
             format!("Topic {topic} takes no dead letters: it {why}."),
         ));
     } else if permissions.are_unchecked()
-        || !new(COPY).map_or(current.copies_dead_letters, |it| it.eq_ignore_ascii_case("true"))
+        || !new(COPY)
+            .map_or(current.copies_dead_letters, |value| value.eq_ignore_ascii_case("true"))
     {
         return Ok(());
     }

@@ -22,7 +22,7 @@ impl Api for DescribeClientQuotasRequest {
 
     fn handle(call: Call<'_>, request: Self) -> Stage<DescribeClientQuotasResponse> {
         let response = DescribeClientQuotasResponse::default().with_error_message(None);
-        if let Some((code, message)) = request.components.iter().find_map(fault) {
+        if let Some((code, message)) = request.components.iter().find_map(validation_error) {
             let message = Some(StrBytes::from_static_str(message));
             let response = response.with_error_code(code.code()).with_error_message(message);
             return Stage::Ready(response.with_entries(None));
@@ -41,7 +41,7 @@ impl Api for DescribeClientQuotasRequest {
 }
 
 /// Returns the reason why a component of the filter is refused, if it is.
-fn fault(component: &ComponentData) -> Option<(ErrorCode, &'static str)> {
+fn validation_error(component: &ComponentData) -> Option<(ErrorCode, &'static str)> {
     if !(EXACT..=ANY).contains(&component.match_type) {
         return Some((ErrorCode::InvalidRequest, "The filter has an unknown match type."));
     }

@@ -63,7 +63,7 @@ fn result(
             broker_loggers::describe(broker, &requested.resource_name)
         }
         _ => resource(requested.resource_type, &requested.resource_name)
-            .and_then(|one| entries(broker, &one))
+            .and_then(|parsed| entries(broker, &parsed))
             .map(|entries| entries.into_iter().map(|entry| config(entry, details)).collect()),
     };
     let mut result = DescribeConfigsResult::default().with_resource_type(requested.resource_type);

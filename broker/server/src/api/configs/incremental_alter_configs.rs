@@ -34,7 +34,7 @@ impl Api for IncrementalAlterConfigsRequest {
         let broker = Arc::clone(call.broker);
         let permissions = call.permissions.clone();
         let tenant = call.peer.tenant();
-        let topics = request.resources.iter().filter(|one| is_topic(one.resource_type));
+        let topics = request.resources.iter().filter(|requested| is_topic(requested.resource_type));
         let set = topics.flat_map(|topic| &topic.configs);
         warn_of_removed_keys(set.map(|config| &*config.name));
         Stage::running(async move {
@@ -42,7 +42,7 @@ impl Api for IncrementalAlterConfigsRequest {
                 one.resource_type == ConfigResourceKind::BrokerLogger.code()
             };
             let mut stored = Vec::new();
-            for one in request.resources.iter().filter(|one| !is_logger(one)) {
+            for one in request.resources.iter().filter(|requested| !is_logger(requested)) {
                 stored.push(changes(&broker, &permissions, one).await);
             }
             let shares = &broker.coordinators.config_shares;
@@ -83,7 +83,8 @@ async fn changes(
         .configs
         .iter()
         .filter(|config| config.config_operation == ConfigOperation::Set.code());
-    let set = set.filter_map(|it| Some((it.name.as_str(), it.value.as_deref()?))).collect();
+    let set =
+        set.filter_map(|config| Some((config.name.as_str(), config.value.as_deref()?))).collect();
     Box::pin(dead_letters::authorize(broker, permissions, &resource, set)).await?;
     let changes: Result<Vec<_>, ApiError> = requested.configs.iter().map(change).collect();
     let mut changes = changes?;

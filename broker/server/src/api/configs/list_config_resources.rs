@@ -51,8 +51,10 @@ fn resources(image: &Image, kind: ConfigResourceKind) -> Vec<ConfigResource> {
         None | Some(ResourceKind::Broker) => {
             image.brokers().iter().map(|broker| named(broker.id.to_string())).collect()
         }
-        Some(kind) => {
-            image.configs().resources(kind).map(|it| named(it.name.to_string())).collect()
-        }
+        Some(kind) => image
+            .configs()
+            .resources(kind)
+            .map(|resource| named(resource.name.to_string()))
+            .collect(),
     }
 }

@@ -9,6 +9,6 @@ impl Handler for DescribeQueues {
     async fn handle(self, from: Sender) -> Result<Vec<Queue>, ApiError> {
         let queues =
             from.broker.queues().describe(Some(&self.group)).into_iter().map(|(_, queue)| queue);
-        Ok(queues.filter(|it| from.may_describe(ResourceType::Topic, &it.topic)).collect())
+        Ok(queues.filter(|queue| from.may_describe(ResourceType::Topic, &queue.topic)).collect())
     }
 }

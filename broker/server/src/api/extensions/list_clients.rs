@@ -24,7 +24,7 @@ impl Handler for ListClients {
             let holders = add_memory_usage(&mut clients, from.broker.memory_pools());
             clients.extend(holders.into_iter().filter(|holder| is_visible(&holder.principal)));
             let failed_logins = from.broker.access.refusals.failed_logins(now);
-            clients.extend(failed_logins.filter(|it| is_visible(&it.principal)));
+            clients.extend(failed_logins.filter(|login| is_visible(&login.principal)));
             clients
         })
         .await
@@ -49,7 +49,7 @@ fn add_memory_usage(
         listed.insert(tenant);
     }
     let others = memory_pools.iter().filter(|pool| !listed.contains(pool.tenant()));
-    others.filter(|it| it.total() >= LISTED_BYTES_MIN).map(holder).collect()
+    others.filter(|pool| pool.total() >= LISTED_BYTES_MIN).map(holder).collect()
 }
 
 fn holder(memory_pool: &MemoryPool) -> ClientActivity {
@@ -66,7 +66,8 @@ fn holder(memory_pool: &MemoryPool) -> ClientActivity {
 }
 
 fn memory_usage(memory_pool: &MemoryPool) -> Vec<(String, i64)> {
-    let held =
-        MemoryCategory::ALL.iter().map(|it| (it.text().to_owned(), memory_pool.held(*it) as i64));
+    let held = MemoryCategory::ALL
+        .iter()
+        .map(|category| (category.text().to_owned(), memory_pool.held(*category) as i64));
     held.filter(|(_, bytes)| *bytes > 0).collect()
 }

@@ -130,7 +130,11 @@ impl<E: Handler> Api for E {
 
 /// Returns the extension in the body of a DescribeCluster request, if there is one that this
 /// listener serves.
-pub(super) fn carried(on: EndpointType, version: i16, body: &Bytes) -> Option<&'static ApiEntry> {
+pub(super) fn extension_in(
+    on: EndpointType,
+    version: i16,
+    body: &Bytes,
+) -> Option<&'static ApiEntry> {
     let request: DescribeClusterRequest = codec::decode_request(version, &mut body.clone()).ok()?;
     let row =
         APIS.iter().find(|row| request.unknown_tagged_fields.contains_key(&(row.key as i32)))?;

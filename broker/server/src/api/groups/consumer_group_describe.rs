@@ -63,7 +63,7 @@ fn redact(permissions: &Permissions, group: &mut DescribedGroup) {
         // If a member subscribes by pattern, topic names appear only in its assignments.
         let assigned = [&member.assignment, &member.target_assignment]
             .into_iter()
-            .flat_map(|one| &one.topic_partitions);
+            .flat_map(|assignment| &assignment.topic_partitions);
         let mut topics =
             member.subscribed_topic_names.iter().chain(assigned.map(|topic| &topic.topic_name));
         topics.all(|topic| {

@@ -185,11 +185,11 @@ fn heartbeat(
         matched: None,
         assignor: request.server_assignor.as_ref().map(copied),
         owned: request.topic_partitions.as_ref().map(|topics| {
-            let places = topics.iter().flat_map(|topic| {
+            let partition_keys = topics.iter().flat_map(|topic| {
                 let partitions = topic.partitions.iter();
                 partitions.map(|index| (TopicId(topic.topic_id), PartitionIndex(*index)))
             });
-            places.collect::<PartitionSet>()
+            partition_keys.collect::<PartitionSet>()
         }),
         session_timeout: settings.consumer_session_timeout,
         assignment_interval: settings.consumer_assignment_interval,
@@ -209,12 +209,12 @@ fn response(reply: ConsumerHeartbeatReply, interval: Duration) -> ConsumerGroupH
     let interval = reply.retry_in.map_or(interval, |wait| wait.min(interval));
     // A member that has left sends no further heartbeats.
     let interval = if reply.epoch < 0 { Duration::ZERO } else { interval };
-    let assignment = reply.assigned.map(|places| {
-        let places: Vec<_> = places.into_iter().collect();
-        let topics = places.chunk_by(|one, other| one.0 == other.0).map(|places| {
+    let assignment = reply.assigned.map(|partition_keys| {
+        let partition_keys: Vec<_> = partition_keys.into_iter().collect();
+        let topics = partition_keys.chunk_by(|one, other| one.0 == other.0).map(|partition_keys| {
             TopicPartitions::default()
-                .with_topic_id(places[0].0.0)
-                .with_partitions(places.iter().map(|(_, index)| index.get()).collect())
+                .with_topic_id(partition_keys[0].0.0)
+                .with_partitions(partition_keys.iter().map(|(_, index)| index.get()).collect())
         });
         Assignment::default().with_topic_partitions(topics.collect())
     });

@@ -169,8 +169,10 @@ fn coordinator(
         );
     }
     let image = broker.image();
-    let place = image.coordinator(&kind.topic(), &key).map(|(place, _)| place);
-    let partition = place.and_then(|place| image.partition(&place.topic, place.partition));
+    let partition_key =
+        image.coordinator(&kind.topic(), &key).map(|(partition_key, _)| partition_key);
+    let partition = partition_key
+        .and_then(|partition_key| image.partition(&partition_key.topic, partition_key.partition));
     if let Some(redirect) = broker.node.peers.lease.redirect()
         && partition.is_some_and(|partition| redirect.may_be_replaced(partition))
     {

@@ -58,8 +58,9 @@ pub(super) fn to_coordinator<A: Api + client::connection::Call>(
                     Call { broker: &broker, handlers, peer: &mut peer, head: &head, permissions };
                 return A::handle(call, request);
             }
-            let place = broker.image().coordinator(TopicName::CONSUMER_OFFSETS, &group);
-            let other = place.and_then(|(_, leader)| leader).filter(|id| *id != broker.node.id);
+            let partition_key = broker.image().coordinator(TopicName::CONSUMER_OFFSETS, &group);
+            let other =
+                partition_key.and_then(|(_, leader)| leader).filter(|id| *id != broker.node.id);
             if let Some(other) = other
                 && let Ok(response) = broker
                     .node

@@ -190,7 +190,8 @@ mod tests {
         assert_eq!(commit.topics[0].partitions.len(), 1);
         let answer = response(9, committed(), refused);
         let actual = answer.topics.iter().flat_map(|topic| &topic.partitions);
-        let actual: Vec<_> = actual.map(|one| (one.partition_index, one.error_code)).collect();
+        let actual: Vec<_> =
+            actual.map(|partition| (partition.partition_index, partition.error_code)).collect();
         assert_eq!(actual, [(2, ErrorCode::UnknownTopicOrPartition.code()), (1, 0)]);
     }
 

@@ -126,7 +126,9 @@ fn without_times(mut reply: OffsetFetchReply) -> OffsetFetchReply {
 /// Gives an error to each partition without a committed offset, as clients of version 0 expect.
 fn report_missing(mut response: OffsetFetchResponse) -> OffsetFetchResponse {
     let partitions = response.topics.iter_mut().flat_map(|topic| &mut topic.partitions);
-    for missing in partitions.filter(|one| one.committed_offset == -1 && one.error_code == 0) {
+    for missing in
+        partitions.filter(|partition| partition.committed_offset == -1 && partition.error_code == 0)
+    {
         missing.error_code = ErrorCode::UnknownTopicOrPartition.code();
     }
     response
@@ -134,7 +136,7 @@ fn report_missing(mut response: OffsetFetchResponse) -> OffsetFetchResponse {
 
 /// Returns whether a topic stays in the response, and the error that replaces its offsets. A topic
 /// that the client may not describe is left out, unless the client has named it.
-fn verdict(
+fn topic_visibility(
     permissions: &Permissions,
     name: &str,
     id: Uuid,
@@ -149,7 +151,7 @@ fn verdict(
 
 fn redact_single(permissions: &Permissions, response: &mut OffsetFetchResponse, lists_all: bool) {
     response.topics.retain_mut(|topic| {
-        let (stays, error) = verdict(permissions, &topic.name, Uuid::nil(), lists_all);
+        let (stays, error) = topic_visibility(permissions, &topic.name, Uuid::nil(), lists_all);
         for (one, error) in topic.partitions.iter_mut().zip(error.iter().cycle()) {
             let hidden =
                 OffsetFetchResponsePartition::default().with_partition_index(one.partition_index);
@@ -161,7 +163,7 @@ fn redact_single(permissions: &Permissions, response: &mut OffsetFetchResponse, 
 
 fn redact_group(permissions: &Permissions, group: &mut OffsetFetchResponseGroup, lists_all: bool) {
     group.topics.retain_mut(|topic| {
-        let (stays, error) = verdict(permissions, &topic.name, topic.topic_id, lists_all);
+        let (stays, error) = topic_visibility(permissions, &topic.name, topic.topic_id, lists_all);
         for (one, error) in topic.partitions.iter_mut().zip(error.iter().cycle()) {
             let hidden =
                 OffsetFetchResponsePartitions::default().with_partition_index(one.partition_index);

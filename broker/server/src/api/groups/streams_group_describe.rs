@@ -81,12 +81,17 @@ fn redact(permissions: &Permissions, group: &mut DescribedGroup) {
             .source_topics
             .iter()
             .chain(&part.repartition_sink_topics)
-            .chain(internal.map(|it| &it.name));
+            .chain(internal.map(|topic| &topic.name));
         topics.all(|topic| {
             permissions.require(Operation::Describe, ResourceType::Topic, topic).is_ok()
         })
     };
-    if !group.topology.iter().flat_map(|it| it.subtopologies.iter().flatten()).all(may_see) {
+    if !group
+        .topology
+        .iter()
+        .flat_map(|topology| topology.subtopologies.iter().flatten())
+        .all(may_see)
+    {
         let group_id = group.group_id.clone();
         let error_code = ErrorCode::TopicAuthorizationFailed.code();
         *group = DescribedGroup { group_id, error_code, ..DescribedGroup::default() };

@@ -20,7 +20,7 @@ use crate::api::meter::QuotaMeter;
 use crate::api::prelude::*;
 
 /// The heartbeat interval of a member whose first tasks are about to be ready.
-const HURRIED_INTERVAL: Duration = Duration::from_millis(200);
+const SHORT_INTERVAL: Duration = Duration::from_millis(200);
 /// The number of heartbeats in which a member can start a warm-up, and report its lag.
 const TIMEOUT_HEARTBEATS: u32 = 4;
 
@@ -77,23 +77,22 @@ impl Api for StreamsGroupHeartbeatRequest {
                 Err(error) => return refusal(error),
             };
             if let Some(failure) = create(&broker, &permissions, meter.as_ref(), &missing).await {
-                let status =
-                    response.status.iter_mut().flatten().find(|it| {
-                        it.status_code == engine::group::streams::MISSING_INTERNAL_TOPICS
-                    });
+                let status = response.status.iter_mut().flatten().find(|entry| {
+                    entry.status_code == engine::group::streams::MISSING_INTERNAL_TOPICS
+                });
                 if let Some(status) = status {
                     status.status_detail = wire(&format!("{}. {failure}", status.status_detail));
                 }
             }
             StreamsGroupHeartbeatResponse {
                 heartbeat_interval_ms: millis(if should_heartbeat_soon {
-                    HURRIED_INTERVAL
+                    SHORT_INTERVAL
                 } else {
                     group.streams_heartbeat_interval.min(retry_in.unwrap_or(Duration::MAX))
                 }),
                 acceptable_recovery_lag: group.recovery_lag_max,
                 task_offset_interval_ms: millis(if is_warming_up {
-                    HURRIED_INTERVAL
+                    SHORT_INTERVAL
                 } else {
                     group.task_offset_interval
                 }),
@@ -147,7 +146,7 @@ async fn create(
     let request = |topics| CreateTopics { topics, validate_only: false };
     let outcomes = decide(broker, missing.iter().map(new_topic).collect(), request).await;
     missing.iter().zip(outcomes).find_map(|(topic, outcome)| {
-        let refusal = outcome.err().filter(|it| it.code != ErrorCode::TopicAlreadyExists)?;
+        let refusal = outcome.err().filter(|error| error.code != ErrorCode::TopicAlreadyExists)?;
         Some(format!("Topic {} cannot be created: {}", topic.name, refusal.message))
     })
 }

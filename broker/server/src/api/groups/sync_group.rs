@@ -34,8 +34,9 @@ fn is_complete(version: i16, request: &SyncGroupRequest) -> bool {
 
 fn sync(request: &SyncGroupRequest) -> group::SyncGroup {
     let assignments = request.assignments.iter();
-    let assignments =
-        assignments.map(|one| (copied(&one.member_id), Bytes::copy_from_slice(&one.assignment)));
+    let assignments = assignments.map(|assignment| {
+        (copied(&assignment.member_id), Bytes::copy_from_slice(&assignment.assignment))
+    });
     group::SyncGroup {
         group: copied(&request.group_id),
         generation: Generation(request.generation_id),

@@ -46,7 +46,7 @@ pub(crate) type Key = (TopicKey, PartitionIndex);
 
 /// The session of a fetch, and how it determines the response.
 #[derive(Debug)]
-pub(crate) enum Opened {
+pub(crate) enum SessionState {
     /// No session: the response includes every partition.
     Sessionless(Vec<(Key, PartitionRequest)>),
     /// A new session: the response includes every partition, and the session's id.
@@ -55,7 +55,7 @@ pub(crate) enum Opened {
     Continued(i32, Arc<Mutex<Session>>),
 }
 
-impl Opened {
+impl SessionState {
     /// Returns the number of partitions that the fetch may read.
     pub(crate) fn partitions(&self) -> usize {
         match self {
@@ -111,7 +111,7 @@ impl Sessions {
     }
 
     /// Ends the idle sessions, and those that their tenants can no longer keep.
-    pub(crate) fn sweep(&self, now: Instant) {
+    pub(crate) fn evict_expired(&self, now: Instant) {
         let is_over =
             |it: &Cached| now.since(it.used_at) >= IDLE_MAX || !it.memory_pool.can_retain(0);
         for shard in &self.shards {
@@ -133,14 +133,14 @@ impl Sessions {
         now: Instant,
         memory_pool: &MemoryPool,
         request: SessionRequest,
-    ) -> Result<Opened, ErrorCode> {
+    ) -> Result<SessionState, ErrorCode> {
         let id = request.id;
         if request.epoch == EPOCH_FINAL || request.epoch == EPOCH_INITIAL {
             if id != 0 && self.find(now, &request).is_some() {
                 self.end(id);
             }
             let created = self.create(now, memory_pool, &request);
-            return Ok(created.unwrap_or(Opened::Sessionless(request.wanted)));
+            return Ok(created.unwrap_or(SessionState::Sessionless(request.wanted)));
         }
         let session = self.find(now, &request).ok_or(ErrorCode::FetchSessionIdNotFound)?;
         let is_kept = session.lock().update(request)?;
@@ -148,7 +148,7 @@ impl Sessions {
             self.end(id);
             return Err(ErrorCode::FetchSessionIdNotFound);
         }
-        Ok(Opened::Continued(id, session))
+        Ok(SessionState::Continued(id, session))
     }
 
     fn shard(&self, id: i32) -> &Shard {
@@ -158,8 +158,8 @@ impl Sessions {
     /// Returns the session that a request names, if the client owns it, and notes its use.
     fn find(&self, now: Instant, request: &SessionRequest) -> Option<Arc<Mutex<Session>>> {
         let mut shard = self.shard(request.id).lock();
-        let own = shard.get_mut(&request.id).filter(|it| {
-            it.principal == request.principal && it.is_replica == request.is_replica
+        let own = shard.get_mut(&request.id).filter(|cached| {
+            cached.principal == request.principal && cached.is_replica == request.is_replica
         })?;
         own.used_at = now;
         Some(Arc::clone(&own.session))
@@ -171,7 +171,7 @@ impl Sessions {
         now: Instant,
         memory_pool: &MemoryPool,
         request: &SessionRequest,
-    ) -> Option<Opened> {
+    ) -> Option<SessionState> {
         if request.epoch != EPOCH_INITIAL || !request.may_keep || request.wanted.is_empty() {
             return None;
         }
@@ -189,7 +189,7 @@ impl Sessions {
             let mut shard = self.shard(id).lock();
             if id != 0 && !shard.contains_key(&id) {
                 shard.insert(id, cached);
-                return Some(Opened::Created(id, session));
+                return Some(SessionState::Created(id, session));
             }
         }
     }
@@ -224,7 +224,7 @@ mod tests {
         error_code: 0,
     };
     const IDLE: Report =
-        Report { fetch: u64::MAX, state: STATE, has_news: false, is_wanted: false };
+        Report { fetch: u64::MAX, state: STATE, has_update: false, is_wanted: false };
 
     fn memory_pool(budget: usize) -> MemoryPool {
         MemoryPools::new(budget, Arc::default()).of(&Tenant::Principal("User:ada".into()))
@@ -271,7 +271,7 @@ mod tests {
             &ada(),
             opening(0, EPOCH_INITIAL, vec![wanted(0, 5), wanted(1, 7)], vec![]),
         ) {
-            Ok(Opened::Created(id, session)) => (id, session),
+            Ok(SessionState::Created(id, session)) => (id, session),
             other => panic!("expected a new session, got {other:?}"),
         }
     }
@@ -302,7 +302,8 @@ mod tests {
         let sessions = Sessions::new(Random::seeded(1));
         let (id, _) = create(&sessions, Instant::default());
         let changes = opening(id, 1, vec![wanted(0, 6), wanted(2, 0)], vec![wanted(1, 0).0]);
-        let Ok(Opened::Continued(_, session)) = sessions.open(Instant::default(), &ada(), changes)
+        let Ok(SessionState::Continued(_, session)) =
+            sessions.open(Instant::default(), &ada(), changes)
         else {
             panic!("the session is known");
         };
@@ -357,23 +358,25 @@ mod tests {
     #[test]
     fn a_session_ends_when_its_tenant_cannot_keep_it() {
         let sessions = Sessions::new(Random::seeded(1));
-        let poor = memory_pool(100_000);
+        let small_pool = memory_pool(100_000);
         let open = |id, epoch, count: i32| {
             let all = (0..count).map(|partition| wanted(partition, 0)).collect();
-            sessions.open(Instant::default(), &poor, opening(id, epoch, all, vec![]))
+            sessions.open(Instant::default(), &small_pool, opening(id, epoch, all, vec![]))
         };
-        assert!(matches!(open(0, EPOCH_INITIAL, 1000), Ok(Opened::Sessionless(_))));
-        let Ok(Opened::Created(id, _)) = open(0, EPOCH_INITIAL, 1) else { panic!("it has room") };
+        assert!(matches!(open(0, EPOCH_INITIAL, 1000), Ok(SessionState::Sessionless(_))));
+        let Ok(SessionState::Created(id, _)) = open(0, EPOCH_INITIAL, 1) else {
+            panic!("it has room")
+        };
         assert_eq!(open(id, 1, 1000).err(), Some(ErrorCode::FetchSessionIdNotFound));
-        assert_eq!(poor.held(MemoryCategory::Sessions), 0);
+        assert_eq!(small_pool.held(MemoryCategory::Sessions), 0);
     }
 
     #[test]
-    fn a_sweep_ends_only_idle_sessions() {
+    fn eviction_ends_only_idle_sessions() {
         let sessions = Sessions::new(Random::seeded(1));
         create(&sessions, Instant::default());
         let (recent, _) = create(&sessions, Instant(Duration::from_secs(1)));
-        sessions.sweep(Instant(IDLE_MAX));
+        sessions.evict_expired(Instant(IDLE_MAX));
         assert_eq!(sessions.len(), 1);
         assert!(
             sessions.open(Instant(IDLE_MAX), &ada(), opening(recent, 1, vec![], vec![])).is_ok()
@@ -385,7 +388,7 @@ mod tests {
         let sessions = Sessions::new(Random::seeded(1));
         let (_, session) = create(&sessions, Instant::default());
         let key = wanted(0, 0).0;
-        let served = Report { has_news: true, ..IDLE };
+        let served = Report { has_update: true, ..IDLE };
         let (_, id) = pass(&session, true);
         assert!(session.lock().record_sent(&key, id, served));
         session.lock().rotate(&key);
@@ -395,7 +398,7 @@ mod tests {
     }
 
     #[test]
-    fn a_pass_skips_idle_partitions_and_reads_the_backlog_only_with_room() {
+    fn a_pass_skips_idle_partitions_and_reads_the_backlog_only_with_headroom() {
         let sessions = Sessions::new(Random::seeded(1));
         let (_, session) = create(&sessions, Instant::default());
         let (_, id) = pass(&session, true);

@@ -99,8 +99,8 @@ pub(super) fn in_produce(
         || !response
             .responses
             .iter()
-            .flat_map(|one| &one.partition_responses)
-            .any(|one| one.error_code != 0)
+            .flat_map(|topic| &topic.partition_responses)
+            .any(|partition| partition.error_code != 0)
     {
         return;
     }
@@ -134,7 +134,11 @@ pub(super) fn in_fetch(
     response: &mut FetchResponse,
 ) {
     if version < 12
-        || !response.responses.iter().flat_map(|one| &one.partitions).any(|one| one.error_code != 0)
+        || !response
+            .responses
+            .iter()
+            .flat_map(|topic| &topic.partitions)
+            .any(|partition| partition.error_code != 0)
     {
         return;
     }

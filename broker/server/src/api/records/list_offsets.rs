@@ -108,8 +108,9 @@ async fn search_histories(
             let index = PartitionIndex(wanted.partition_index);
             let time = wanted.timestamp;
             let found = partitions.find(&topics, TopicRef::Name(topic.name.as_str()), index).ok();
-            let found =
-                found.filter(|it| it.lock_briefly().is_ok_and(|it| it.has_remote_only_records()));
+            let found = found.filter(|hosted| {
+                hosted.lock_briefly().is_ok_and(|partition| partition.has_remote_only_records())
+            });
             let Some(hosted) = found.cloned() else { continue };
             searches.push(async move {
                 let tenant = &quota_owner.tenant;
@@ -193,7 +194,7 @@ fn listed(
     let index = PartitionIndex(wanted.partition_index);
     let hosted = broker.partitions.find(&topics, TopicRef::Name(topic), index)?;
     let is_tiered =
-        topics.by_id(hosted.topic_id).is_some_and(|it| it.config().remote_storage_enable);
+        topics.by_id(hosted.topic_id).is_some_and(|topic| topic.config().remote_storage_enable);
     let partition = hosted.lock()?;
     let leader = partition.leader_under(&broker.node.peers.lease.for_reads())?;
     leader.check_epoch(LeaderEpoch(wanted.current_leader_epoch))?;

@@ -18,7 +18,7 @@ const SCARCE_BYTES_MAX: usize = 128 << 10;
 const EXHAUSTED_BYTES_MAX: usize = 4 << 10;
 
 /// The interval at which abandoned fetch sessions are ended.
-const SWEEP_INTERVAL: Duration = Duration::from_secs(10);
+const EVICTION_INTERVAL: Duration = Duration::from_secs(10);
 
 /// The part of a broker that bounds the cost of writing and reading records.
 #[derive(Debug)]
@@ -46,10 +46,10 @@ impl RecordResources {
     }
 
     /// Ends abandoned fetch sessions, until it is aborted.
-    pub(crate) async fn sweep_sessions(broker: Arc<Broker>) {
+    pub(crate) async fn evict_sessions(broker: Arc<Broker>) {
         loop {
-            tokio::time::sleep(SWEEP_INTERVAL).await;
-            broker.records.fetch_sessions.sweep(broker.node.platform.clock.instant());
+            tokio::time::sleep(EVICTION_INTERVAL).await;
+            broker.records.fetch_sessions.evict_expired(broker.node.platform.clock.instant());
         }
     }
 }

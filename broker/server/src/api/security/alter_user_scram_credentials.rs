@@ -32,8 +32,8 @@ impl Api for AlterUserScramCredentialsRequest {
     needs!(Alter on Cluster);
 
     fn refuse_items(self, rejection: &Rejection, response: &mut AlterUserScramCredentialsResponse) {
-        let upserted = self.upsertions.into_iter().map(|one| one.name);
-        let users = self.deletions.into_iter().map(|one| one.name).chain(upserted);
+        let upserted = self.upsertions.into_iter().map(|upsertion| upsertion.name);
+        let users = self.deletions.into_iter().map(|deletion| deletion.name).chain(upserted);
         for user in rejection.among(users) {
             let result = push(&mut response.results);
             (result.user, result.error_code) = (user, rejection.code.code());
@@ -82,9 +82,11 @@ fn warn_if_configured(broker: &Broker, user: &str) {
 fn by_user(
     request: &AlterUserScramCredentialsRequest,
 ) -> BTreeMap<String, Result<Changes, ApiError>> {
-    let deletions = request.deletions.iter().map(|one| (&one.name, one.mechanism, Ok(None)));
+    let deletions =
+        request.deletions.iter().map(|deletion| (&deletion.name, deletion.mechanism, Ok(None)));
     let upsertions = request.upsertions.iter();
-    let upsertions = upsertions.map(|one| (&one.name, one.mechanism, credential(one).map(Some)));
+    let upsertions = upsertions
+        .map(|upsertion| (&upsertion.name, upsertion.mechanism, credential(upsertion).map(Some)));
     let mut users: BTreeMap<String, Result<Changes, ApiError>> = BTreeMap::new();
     for (name, mechanism, credential) in deletions.chain(upsertions) {
         let changes = users.entry(name.to_string()).or_insert_with(|| Ok(Vec::new()));

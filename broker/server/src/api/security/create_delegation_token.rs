@@ -81,9 +81,9 @@ fn requested_token(
     let owner = owner(request).map_or_else(|| Arc::clone(&requester), Arc::from);
     let renewers = request.renewers.iter();
     let renewers: Vec<Arc<str>> = renewers
-        .map(|one| format!("{}:{}", one.principal_type, one.principal_name).into())
+        .map(|renewer| format!("{}:{}", renewer.principal_type, renewer.principal_name).into())
         .collect();
-    if !renewers.iter().chain([&owner]).all(|one| one.starts_with("User:")) {
+    if !renewers.iter().chain([&owner]).all(|principal| principal.starts_with("User:")) {
         return Err(ErrorCode::InvalidPrincipalType);
     }
     let issued = call.broker.node.platform.clock.wall().get();

@@ -41,7 +41,7 @@ impl Api for DescribeDelegationTokenRequest {
         let requested = request.owners.unwrap_or_default();
         let requested: BTreeSet<String> = requested
             .iter()
-            .map(|one| format!("{}:{}", one.principal_type, one.principal_name))
+            .map(|owner| format!("{}:{}", owner.principal_type, owner.principal_name))
             .collect();
         let image = call.broker.image();
         let permissions = &call.permissions;
@@ -53,7 +53,7 @@ impl Api for DescribeDelegationTokenRequest {
         };
         let tokens = image.tokens().iter().filter(|(id, token)| {
             let matches_filter = requested.is_empty()
-                || delegation::holders(token).any(|one| requested.contains(one));
+                || delegation::holders(token).any(|holder| requested.contains(holder));
             matches_filter && may_see(id, token)
         });
         let version = call.version();

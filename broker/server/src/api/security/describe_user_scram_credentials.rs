@@ -32,7 +32,7 @@ impl Api for DescribeUserScramCredentialsRequest {
         let results = if requested.is_empty() {
             image.users().iter().map(|(user, known)| result(user, Some(known))).collect()
         } else {
-            let find = |name: &StrBytes| result(name, image.users().get(name).map(|one| &**one));
+            let find = |name: &StrBytes| result(name, image.users().get(name).map(|user| &**user));
             requested.iter().map(|user| find(&user.name)).collect()
         };
         let response = DescribeUserScramCredentialsResponse::default();

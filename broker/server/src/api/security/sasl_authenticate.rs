@@ -32,8 +32,9 @@ impl Api for SaslAuthenticateRequest {
         let code = match answer {
             Ok(token) => {
                 let session = call.peer.login.session();
-                let left = session
-                    .and_then(|one| one.time_left(call.broker.node.platform.clock.instant()));
+                let left = session.and_then(|session| {
+                    session.time_left(call.broker.node.platform.clock.instant())
+                });
                 let left = left.map_or(0, |left| i64::try_from(left.as_millis()).unwrap_or(0));
                 let response = response.with_auth_bytes(token).with_session_lifetime_ms(left);
                 return Stage::Ready(response).delayed(delay);

@@ -20,7 +20,8 @@ impl Api for SaslHandshakeRequest {
     fn handle(call: Call<'_>, request: Self) -> Stage<SaslHandshakeResponse> {
         let framing = if call.version() == 0 { Framing::Bare } else { Framing::Requests };
         let mechanisms = call.peer.login.mechanisms().iter();
-        let mechanisms = mechanisms.map(|one| StrBytes::from_static_str(one.name())).collect();
+        let mechanisms =
+            mechanisms.map(|mechanism| StrBytes::from_static_str(mechanism.name())).collect();
         let chosen = call.peer.login.choose(&request.mechanism, framing);
         let code = chosen.err().unwrap_or(ErrorCode::None);
         if code == ErrorCode::UnsupportedSaslMechanism {

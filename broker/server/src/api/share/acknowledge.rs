@@ -47,7 +47,7 @@ impl Api for ShareAcknowledgeRequest {
             call.broker.queues.sessions.end(&exchange.session);
         }
         Stage::waiting(async move {
-            let mut results = exchange.settle(deadline).await;
+            let mut results = exchange.await_stored(deadline).await;
             let mut responses = Vec::new();
             for topic in &request.topics {
                 for index in topic
@@ -60,13 +60,13 @@ impl Api for ShareAcknowledgeRequest {
             }
             let node_endpoints =
                 leader_hints::in_share(&exchange.broker, &exchange.listener, |leader_of| {
-                    let results = results.into_iter().map(|(place, result)| {
+                    let results = results.into_iter().map(|(partition_key, result)| {
                         let (error_code, error_message) = code_and_message(result);
-                        let partition_index = place.1.get();
+                        let partition_index = partition_key.1.get();
                         let (leader_id, leader_epoch) =
-                            leader_of(error_code, place.0.0, partition_index);
+                            leader_of(error_code, partition_key.0.0, partition_index);
                         (
-                            place,
+                            partition_key,
                             PartitionData {
                                 partition_index,
                                 error_code,

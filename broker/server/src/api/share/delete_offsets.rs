@@ -58,7 +58,7 @@ impl Api for DeleteShareGroupOffsetsRequest {
                 let ids = results
                     .iter()
                     .filter(|result| result.error_code == 0)
-                    .map(|it| TopicId(it.topic_id))
+                    .map(|result| TopicId(result.topic_id))
                     .collect();
                 delete_states(&broker, &group, Some(ids)).await.map(|()| responses = results)
             };

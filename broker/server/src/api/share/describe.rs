@@ -132,7 +132,7 @@ fn described(group: &ShareGroup, image: &Image) -> DescribedGroup {
             .target_epoch
             .as_ref()
             .filter(|_| !group.members.is_empty())
-            .map_or(group.epoch(), |it| it.assignment_epoch),
+            .map_or(group.epoch(), |share| share.assignment_epoch),
         assignor_name: wire("simple"),
         members: members.collect(),
         ..DescribedGroup::default()

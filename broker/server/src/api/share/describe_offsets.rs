@@ -131,12 +131,12 @@ async fn fill_in(
     results.retain(|(topic, result)| {
         known.get(topic).is_some_and(|indexes| indexes.contains(&result.partition_index))
     });
-    let places: Vec<_> =
+    let partition_keys: Vec<_> =
         results.iter().map(|(topic, result)| (*topic, result.partition_index)).collect();
     let requests =
-        places.iter().map(|&(topic, index)| (topic, index, Request::Summarize)).collect();
+        partition_keys.iter().map(|&(topic, index)| (topic, index, Request::Summarize)).collect();
     let replies = call_states(&broker.coordinators, id, requests, ADMIN_WAIT).await;
-    let ends = log_ends(broker, image, &places).await;
+    let ends = log_ends(broker, image, &partition_keys).await;
     for ((topic, result), reply) in results.into_iter().zip(replies) {
         match reply {
             Ok(Reply::State(state)) if state.start >= 0 => {
@@ -156,13 +156,15 @@ async fn fill_in(
 async fn log_ends(
     broker: &Broker,
     image: &Image,
-    places: &[(TopicId, i32)],
+    partition_keys: &[(TopicId, i32)],
 ) -> BTreeMap<(TopicId, i32), i64> {
     let mut leaders = BTreeMap::<NodeId, BTreeMap<&str, Vec<_>>>::new();
     for (topic, index) in
-        places.iter().filter_map(|(id, index)| Some((image.topics().by_id(*id)?, *index)))
+        partition_keys.iter().filter_map(|(id, index)| Some((image.topics().by_id(*id)?, *index)))
     {
-        let Some(leader) = topic.partition(PartitionIndex(index)).and_then(|it| it.leader) else {
+        let Some(leader) =
+            topic.partition(PartitionIndex(index)).and_then(|partition| partition.leader)
+        else {
             continue;
         };
         let wanted =
@@ -191,13 +193,13 @@ async fn log_ends(
     for topic in
         join_all(calls).await.into_iter().flatten().flatten().flat_map(|response| response.topics)
     {
-        let Some(id) = image.topic(&topic.name).map(|it| it.id) else { continue };
+        let Some(id) = image.topic(&topic.name).map(|known| known.id) else { continue };
         ends.extend(
             topic
                 .partitions
                 .iter()
                 .filter(|partition| partition.error_code == 0)
-                .map(|it| ((id, it.partition_index), it.offset)),
+                .map(|result| ((id, result.partition_index), result.offset)),
         );
     }
     ends

@@ -104,30 +104,39 @@ impl Exchange {
     /// Applies acknowledgements, and asks for their changes to be stored.
     pub(super) fn acknowledge(&mut self, topics: &[AcknowledgeTopic], may_renew: bool) {
         let mut all = BTreeMap::<PartitionKey, Vec<_>>::new();
-        for (topic, partition) in
-            topics.iter().flat_map(|topic| topic.partitions.iter().map(move |it| (topic, it)))
+        for (topic, partition) in topics
+            .iter()
+            .flat_map(|topic| topic.partitions.iter().map(move |partition| (topic, partition)))
         {
             if !partition.acknowledgement_batches.is_empty() {
-                let place = (TopicId(topic.topic_id), PartitionIndex(partition.partition_index));
-                all.entry(place).or_default().extend_from_slice(&partition.acknowledgement_batches);
+                let partition_key =
+                    (TopicId(topic.topic_id), PartitionIndex(partition.partition_index));
+                all.entry(partition_key)
+                    .or_default()
+                    .extend_from_slice(&partition.acknowledgement_batches);
             }
         }
-        for (place, batches) in all {
-            let applied = self.apply(place, &batches, may_renew);
-            self.acknowledged.insert(place, applied);
+        for (partition_key, batches) in all {
+            let applied = self.apply(partition_key, &batches, may_renew);
+            self.acknowledged.insert(partition_key, applied);
         }
     }
 
     fn apply(
         &mut self,
-        place: PartitionKey,
+        partition_key: PartitionKey,
         batches: &[AcknowledgementBatch],
         may_renew: bool,
     ) -> Result<(Arc<SharePartition>, u64), ApiError> {
         let plain = |code| ApiError::new(code, "");
-        self.authorize_topic(place.0).map_err(plain)?;
-        let attachment =
-            self.session.state.lock().partitions.get(&place).and_then(|it| it.attachment.clone());
+        self.authorize_topic(partition_key.0).map_err(plain)?;
+        let attachment = self
+            .session
+            .state
+            .lock()
+            .partitions
+            .get(&partition_key)
+            .and_then(|partition| partition.attachment.clone());
         let not_held = || {
             ApiError::new(
                 ErrorCode::InvalidRecordState,
@@ -140,7 +149,7 @@ impl Exchange {
             let hosted = self
                 .broker
                 .partitions
-                .find(&topics, TopicRef::Id(place.0), place.1)
+                .find(&topics, TopicRef::Id(partition_key.0), partition_key.1)
                 .map_err(plain)?;
             hosted
                 .lock_briefly()
@@ -169,12 +178,12 @@ impl Exchange {
     }
 
     /// Waits until the acknowledgements are stored, and returns their results.
-    pub(super) async fn settle(
+    pub(super) async fn await_stored(
         &mut self,
         deadline: Instant,
     ) -> BTreeMap<PartitionKey, Result<(), ApiError>> {
         let mut results = BTreeMap::new();
-        for (place, applied) in std::mem::take(&mut self.acknowledged) {
+        for (partition_key, applied) in std::mem::take(&mut self.acknowledged) {
             let stored = async {
                 let (share, round_trip) = applied?;
                 match timeout_at(deadline, share.confirmed(round_trip)).await {
@@ -186,11 +195,11 @@ impl Exchange {
                 }
             };
             let stored = stored.await;
-            if let Some(topic) = self.broker.partitions.registry.topics().by_id(place.0) {
+            if let Some(topic) = self.broker.partitions.registry.topics().by_id(partition_key.0) {
                 topic.metrics.share_acknowledge_requests.increment();
                 topic.metrics.failed_share_acknowledge_requests.add(stored.is_err().into());
             }
-            results.insert(place, stored);
+            results.insert(partition_key, stored);
         }
         results
     }
@@ -198,13 +207,12 @@ impl Exchange {
     /// Returns the lock duration of the group.
     pub(super) fn lock_duration(&self) -> std::time::Duration {
         let state = self.session.state.lock();
-        let known = state
-            .partitions
-            .values()
-            .find_map(|it| it.attachment.as_ref().filter(|it| !it.share.is_closed()));
+        let known = state.partitions.values().find_map(|partition| {
+            partition.attachment.as_ref().filter(|attached| !attached.share.is_closed())
+        });
         let resolve =
             || self.broker.resolve_group(&self.broker.image(), self.session.group()).lock_duration;
-        known.map_or_else(resolve, |it| it.share.with(|state| state.rules.lock))
+        known.map_or_else(resolve, |attached| attached.share.with(|state| state.rules.lock))
     }
 }
 

@@ -13,7 +13,7 @@ use protocol::messages::share::{
     Assignment, ShareGroupHeartbeatRequest, ShareGroupHeartbeatResponse,
 };
 
-use super::carry_out;
+use super::apply_state_changes;
 use crate::api::forward::code_and_message;
 use crate::api::groups::caller;
 use crate::api::prelude::*;
@@ -21,7 +21,7 @@ use crate::api::prelude::*;
 /// The maximum time that a heartbeat waits for the share coordinators.
 const WORK_WAIT: Duration = Duration::from_secs(2);
 /// The heartbeat interval after that time was not enough.
-const HURRIED_INTERVAL: Duration = Duration::from_millis(100);
+const SHORT_INTERVAL: Duration = Duration::from_millis(100);
 
 impl Api for ShareGroupHeartbeatRequest {
     const VERSIONS: RangeInclusive<i16> = 1..=1;
@@ -73,15 +73,18 @@ impl Api for ShareGroupHeartbeatRequest {
             if let Some(work) = reply
                 .as_ref()
                 .ok()
-                .map(|it| it.work.clone())
-                .filter(|it| !(it.initialize.is_empty() && it.delete.is_empty()))
+                .map(|pending| pending.work.clone())
+                .filter(|pending| !(pending.initialize.is_empty() && pending.delete.is_empty()))
             {
-                if carry_out(&broker, &heartbeat.caller.group, work, WORK_WAIT).await.is_err() {
-                    interval = HURRIED_INTERVAL;
+                if apply_state_changes(&broker, &heartbeat.caller.group, work, WORK_WAIT)
+                    .await
+                    .is_err()
+                {
+                    interval = SHORT_INTERVAL;
                 }
                 reply = broker.coordinators.groups.call(heartbeat).await;
             }
-            let retry_in = reply.as_ref().ok().and_then(|it| it.retry_in);
+            let retry_in = reply.as_ref().ok().and_then(|answer| answer.retry_in);
             let interval = retry_in.map_or(interval, |wait| wait.min(interval));
             match reply {
                 Ok(reply) => ShareGroupHeartbeatResponse {

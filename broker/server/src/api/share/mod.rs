@@ -61,7 +61,7 @@ async fn administer(
 
 /// Lets the share coordinators do a group's work, and tells the group coordinator of the topics in
 /// which all of it is done. Fails if some is left.
-async fn carry_out(
+async fn apply_state_changes(
     broker: &Broker,
     group: &GroupId,
     mut work: StateWork,
@@ -102,5 +102,6 @@ pub(super) async fn delete_states(
     topics: Option<Vec<TopicId>>,
 ) -> Result<(), ApiError> {
     let work = administer(broker, group, ShareAction::Delete(topics)).await?;
-    carry_out(broker, group, StateWork { initialize: Vec::new(), ..work }, ADMIN_WAIT).await
+    apply_state_changes(broker, group, StateWork { initialize: Vec::new(), ..work }, ADMIN_WAIT)
+        .await
 }

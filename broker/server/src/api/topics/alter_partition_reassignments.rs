@@ -23,10 +23,10 @@ impl Api for AlterPartitionReassignmentsRequest {
     fn handle(call: Call<'_>, request: Self) -> Stage<AlterPartitionReassignmentsResponse> {
         let broker = Arc::clone(call.broker);
         let partitions = request.topics.iter().flat_map(|topic| {
-            topic.partitions.iter().map(|one| Reassign {
+            topic.partitions.iter().map(|partition| Reassign {
                 topic: topic.name.to_string(),
-                partition: PartitionIndex(one.partition_index),
-                replicas: one
+                partition: PartitionIndex(partition.partition_index),
+                replicas: partition
                     .replicas
                     .as_ref()
                     .map(|ids| ids.iter().map(|id| NodeId(id.0)).collect()),
@@ -50,7 +50,7 @@ impl Api for AlterPartitionReassignmentsRequest {
                         outcome
                     )
                 };
-                let indexes = topic.partitions.iter().map(|one| one.partition_index);
+                let indexes = topic.partitions.iter().map(|partition| partition.partition_index);
                 let partitions = indexes.zip(outcomes.by_ref()).map(answer).collect();
                 ReassignableTopicResponse::default()
                     .with_name(topic.name)

@@ -67,6 +67,6 @@ fn more_partitions(topic: &CreatePartitionsTopic) -> MorePartitions {
     let assignments = topic
         .assignments
         .as_ref()
-        .map(|all| all.iter().map(|one| nodes(&one.broker_ids)).collect());
+        .map(|all| all.iter().map(|assignment| nodes(&assignment.broker_ids)).collect());
     MorePartitions { name: topic.name.to_string(), count: topic.count, assignments }
 }

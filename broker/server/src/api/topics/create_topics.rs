@@ -111,9 +111,9 @@ fn redact(permissions: &Permissions, topic: &mut CreatableTopicResult) {
 }
 
 fn new_topic(broker: &Broker, topic: &CreatableTopic) -> NewTopic {
-    let assignments = topic.assignments.iter().map(|one| {
-        let nodes = one.broker_ids.iter().map(|id| NodeId(id.0)).collect();
-        (PartitionIndex(one.partition_index), nodes)
+    let assignments = topic.assignments.iter().map(|assignment| {
+        let nodes = assignment.broker_ids.iter().map(|id| NodeId(id.0)).collect();
+        (PartitionIndex(assignment.partition_index), nodes)
     });
     let configs = topic.configs.iter().map(|config| {
         let value = config.value.as_ref().map(|value| Arc::from(value.as_str()));

@@ -99,7 +99,7 @@ async fn elect_preferred(
     loop {
         let image = broker.image();
         for election in elections.iter_mut().filter(|election| election.is_pending()) {
-            conclude(election, &image);
+            update_outcome(election, &image);
         }
         if !elections.iter().any(Election::is_pending)
             || !matches!(timeout_at(deadline, images.changed()).await, Ok(Ok(())))
@@ -110,7 +110,7 @@ async fn elect_preferred(
 }
 
 /// Sets the outcome of a pending election if its handover has ended.
-fn conclude(election: &mut Election, image: &Image) {
+fn update_outcome(election: &mut Election, image: &Image) {
     let Some(partition) = image.partition(&election.topic, election.partition) else {
         *election = unknown(election.topic.clone(), election.partition);
         return;

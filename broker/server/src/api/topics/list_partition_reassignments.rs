@@ -34,7 +34,7 @@ impl Api for ListPartitionReassignmentsRequest {
             None => {
                 let moving = Vec::from_iter(image.topics().with_anomaly(Anomaly::Reassigning));
                 let by_topic = moving.chunk_by(|one, next| one.0.id == next.0.id);
-                by_topic.map(|all| ongoing(all[0].0, all.iter().map(|one| one.1))).collect()
+                by_topic.map(|all| ongoing(all[0].0, all.iter().map(|entry| entry.1))).collect()
             }
             Some(requested) => {
                 let known = |one: &ListPartitionReassignmentsTopics| {

@@ -130,7 +130,7 @@ fn respond(call: &Call<'_>, request: MetadataRequest) -> Stage<MetadataResponse>
         wants_creation(&request, version) && call.broker.config().topics.auto_create_topics_enable;
     let creatable = requested.iter_mut().flatten().filter(|_| may_create);
     let missing: Vec<_> = creatable
-        .filter_map(|one| to_create(&image, &call.permissions, one))
+        .filter_map(|topic| to_create(&image, &call.permissions, topic))
         .filter(|_| is_within_quota(call))
         .collect();
     let broker = Arc::clone(call.broker);
@@ -285,7 +285,7 @@ fn to_response(
     let topics = match requested {
         None => image.topics().iter().map(|known| topic(image, known, allowed.topic)).collect(),
         Some(requested) => {
-            requested.into_iter().map(|one| one_topic(image, one, allowed.topic)).collect()
+            requested.into_iter().map(|topic| one_topic(image, topic, allowed.topic)).collect()
         }
     };
     let mut response = MetadataResponse::default()

@@ -21,7 +21,7 @@ pub(super) fn hide_leaders(
     };
     for broker in image.brokers().iter().filter(|broker| broker.endpoint(listener).is_none()) {
         let partitions = response.topics.iter_mut().flat_map(|topic| &mut topic.partitions);
-        for led in partitions.filter(|one| one.leader_id.0 == broker.id.get()) {
+        for led in partitions.filter(|partition| partition.leader_id.0 == broker.id.get()) {
             (led.error_code, led.leader_id) = (code.code(), NO_LEADER);
         }
     }

@@ -30,7 +30,8 @@ impl Api for ListTransactionsRequest {
     }
 
     fn handle(call: Call<'_>, request: Self) -> Stage<ListTransactionsResponse> {
-        let pattern = request.transactional_id_pattern.as_deref().filter(|one| !one.is_empty());
+        let pattern =
+            request.transactional_id_pattern.as_deref().filter(|pattern| !pattern.is_empty());
         let Ok(pattern) = pattern.map(pattern::whole).transpose() else {
             let error = ErrorCode::InvalidRegularExpression.code();
             return Stage::Ready(ListTransactionsResponse::default().with_error_code(error));

@@ -68,15 +68,15 @@ async fn verify_partition(
     request: &TxnOffsetCommitRequest,
     adds: bool,
 ) -> Result<Option<MarkerCursor>, ErrorCode> {
-    let place = broker.image().coordinator(TopicName::CONSUMER_OFFSETS, &request.group_id);
-    let (place, _) = place.ok_or(ErrorCode::NotCoordinator)?;
+    let partition_key = broker.image().coordinator(TopicName::CONSUMER_OFFSETS, &request.group_id);
+    let (partition_key, _) = partition_key.ok_or(ErrorCode::NotCoordinator)?;
     // Producers that add partitions implicitly have a new epoch for each transaction, which fences
     // late offsets.
-    let cursor = if adds { None } else { Some(current_cursor(broker, place.partition)?) };
+    let cursor = if adds { None } else { Some(current_cursor(broker, partition_key.partition)?) };
     let requested = VerifyPartitions {
         id: TransactionalId::new(&request.transactional_id),
         producer: producer(request.producer_id, request.producer_epoch),
-        partitions: BTreeSet::from([place]),
+        partitions: BTreeSet::from([partition_key]),
     };
     // Clients expect a different retriable error for offset commits than for produce requests.
     broker.coordinators.add_or_verify_transaction(tenant, requested, adds).await.map_err(

@@ -135,8 +135,9 @@ fn append(
         // The topic was recreated, and this broker or the coordinator does not know that yet.
         return Err(ErrorCode::UnknownTopicOrPartition);
     }
-    let min_insync_replicas =
-        topics.by_id(hosted.topic_id).map_or(1, |it| it.config().min_insync_replicas);
+    let min_insync_replicas = topics
+        .by_id(hosted.topic_id)
+        .map_or(1, |hosted_topic| hosted_topic.config().min_insync_replicas);
     let producer = producer(marker.producer_id, marker.producer_epoch);
     let now = broker.date();
     let batch = end(marker).batch(producer.id, producer.epoch, now, LeaderEpoch(0), Offset::ZERO);
@@ -169,10 +170,10 @@ fn to_response(markers: &[WritableTxnMarker], written: ProduceResponse) -> Write
     let mut topics = written.responses.into_iter();
     let markers = markers.iter().map(|marker| {
         let topics = topics.by_ref().take(marker.topics.len()).map(|topic| {
-            let partitions = topic.partition_responses.iter().map(|one| {
+            let partitions = topic.partition_responses.iter().map(|partition| {
                 WritableTxnMarkerPartitionResult::default()
-                    .with_partition_index(one.index)
-                    .with_error_code(one.error_code)
+                    .with_partition_index(partition.index)
+                    .with_error_code(partition.error_code)
             });
             WritableTxnMarkerTopicResult::default()
                 .with_name(topic.name.clone())

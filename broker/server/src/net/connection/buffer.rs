@@ -21,7 +21,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
     /// Makes space for the next read. Returns `false` if the connection must wait for headroom;
     /// then `cx` is woken later.
     pub(super) fn poll_buffer(&mut self, cx: &mut Context<'_>) -> bool {
-        if let Some(len) = self.frames.announced().filter(|len| *len > self.uncharged_input()) {
+        if let Some(len) = self.frames.announced().filter(|len| *len > self.unreserved_input()) {
             return self.poll_large_buffer(len, cx);
         }
         let _ = self.frames.space();
@@ -36,21 +36,21 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
     }
 
     /// Returns how many bytes the connection may read before it has to reserve headroom.
-    pub(super) fn uncharged_input(&self) -> usize {
+    pub(super) fn unreserved_input(&self) -> usize {
         SMALL_BUFFER.min(self.memory.allowance())
     }
 
     /// Returns the most that the next read may take.
     pub(super) fn read_len_max(&self) -> usize {
-        let uncharged = self.uncharged_input();
+        let unreserved = self.unreserved_input();
         let end = match self.frames.announced() {
             // Bytes beyond the end of this request may have to be moved within the buffer.
-            Some(len) => len + uncharged,
+            Some(len) => len + unreserved,
             // A larger buffer has been paid for.
-            None if uncharged == SMALL_BUFFER || self.buffer_bytes > 0 => usize::MAX,
-            None => uncharged,
+            None if unreserved == SMALL_BUFFER || self.buffer_bytes > 0 => usize::MAX,
+            None => unreserved,
         };
-        end.saturating_sub(self.frames.buffered()).max(uncharged)
+        end.saturating_sub(self.frames.buffered()).max(unreserved)
     }
 
     fn poll_large_buffer(&mut self, len: usize, cx: &mut Context<'_>) -> bool {
@@ -66,20 +66,20 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
             }
             self.buffer_bytes = whole;
         }
-        self.arrival.get_or_insert_with(|| PartialRequest::new(len, Instant::now()));
+        self.partial_request.get_or_insert_with(|| PartialRequest::new(len, Instant::now()));
         let _ = self.frames.space();
         // Growth can double a buffer, but the excess stays untouched. An even larger one is the
         // memory of an earlier request.
         if self.frames.reserved() > 2 * self.buffer_bytes {
             self.buffer_bytes = self.frames.reserved();
-            self.settle();
+            self.update_reservations();
         }
         true
     }
 
     /// Ends the arrival of a large request. It gives up its spare buffer rather than wait for
     /// headroom a second time.
-    pub(super) fn end_arrival(&mut self, cost: usize) {
+    pub(super) fn finish_large_request(&mut self, cost: usize) {
         self.memory.restart_time_slice();
         if self.has_spare_buffer() && !self.try_headroom(self.large_buffer_bytes() + cost) {
             self.frames.shrink();
@@ -97,14 +97,14 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
 
     pub(super) fn large_buffer_bytes(&self) -> usize {
         let bytes = self.frames.reserved();
-        if bytes > self.uncharged_input() { bytes } else { 0 }
+        if bytes > self.unreserved_input() { bytes } else { 0 }
     }
 
     /// Keeps only the bytes that have arrived.
     pub(super) fn shrink_buffer(&mut self) {
         self.frames.shrink();
         self.buffer_bytes = self.large_buffer_bytes();
-        self.settle();
+        self.update_reservations();
     }
 
     /// Releases the buffer of a quiet connection. A large one is kept for a moment, if no other
@@ -124,9 +124,9 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
 
     pub(super) fn release_buffer(&mut self) {
         let limits = self.limits.frames(self.requests.is_authenticated());
-        self.frames = FrameDecoder::with_initial_capacity(limits, self.uncharged_input());
+        self.frames = FrameDecoder::with_initial_capacity(limits, self.unreserved_input());
         self.buffer_bytes = 0;
         self.kept_until = None;
-        self.settle();
+        self.update_reservations();
     }
 }

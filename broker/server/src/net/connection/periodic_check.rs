@@ -12,8 +12,8 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
     /// error if the connection must end.
     pub(super) fn periodic_check(&mut self, now: Instant) -> Result<(), Closed> {
         let is_held_up = !self.may_read() && self.is_waiting();
-        if is_held_up && let Some(arrival) = &mut self.arrival {
-            arrival.excuse(now);
+        if is_held_up && let Some(partial_request) = &mut self.partial_request {
+            partial_request.reset_lag(now);
         }
         let has_permit = self.outbox.permits().next().is_some();
         let surplus_since = self.memory.surplus_response_since().filter(|_| !has_permit);
@@ -40,15 +40,17 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
         self.in_flight.detach();
         self.outbox.detach();
         self.memory.end_response_allowance();
-        self.settle();
-        self.plan_check();
+        self.update_reservations();
+        self.schedule_check();
         Ok(())
     }
 
     fn is_stalled(&self, now: Instant) -> bool {
-        let has_used_its_time_slice = match &self.arrival {
-            Some(arrival) => arrival.is_late(now) && self.memory.keeps_other_tenants_waiting(),
-            None => self.memory.has_overstayed(now),
+        let has_used_its_time_slice = match &self.partial_request {
+            Some(partial_request) => {
+                partial_request.is_late(now) && self.memory.keeps_other_tenants_waiting()
+            }
+            None => self.memory.has_exceeded_time_slice(now),
         };
         // A response with a permit may take any time, but not rest while others wait for one. The
         // timeout is long, because a socket becomes writable only after a megabyte or so is read.
@@ -61,7 +63,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
 
     /// Returns whether the beginning of a small request keeps the buffer of a large one.
     fn has_oversized_buffer(&self) -> bool {
-        self.arrival.is_none()
+        self.partial_request.is_none()
             && self.delayed.is_none()
             && self.buffer_bytes > 0
             && self.frames.buffered() <= SMALL_BUFFER
@@ -70,7 +72,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
     /// Returns the time since which the connection keeps memory from others without progress. Only
     /// a transfer is progress for an overcommit, or small requests could keep it for ever.
     fn stalled_since(&self) -> Option<Instant> {
-        let is_transferring = self.arrival.is_some() || !self.outbox.is_empty();
+        let is_transferring = self.partial_request.is_some() || !self.outbox.is_empty();
         match self.memory.blocks_others_since() {
             Some(since) if is_transferring => Some(since.max(self.active_at)),
             Some(since) => Some(since),
@@ -89,7 +91,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
     }
 
     /// Schedules a periodic check if the connection holds something, and cancels it otherwise.
-    pub(super) fn plan_check(&mut self) {
+    pub(super) fn schedule_check(&mut self) {
         if !self.memory.is_held() && self.response_bytes() == 0 && !self.query.is_running() {
             self.check_at = None;
         } else if self.check_at.is_none() {

@@ -141,7 +141,7 @@ fn fetch_from(offset: i64) -> FetchRequest {
 }
 
 fn has_records(response: &FetchResponse) -> bool {
-    response.responses[0].partitions[0].records.as_ref().is_some_and(|it| !it.is_empty())
+    response.responses[0].partitions[0].records.as_ref().is_some_and(|records| !records.is_empty())
 }
 
 /// Repeats a request. Returns the number of locks taken, and how many of them the passing of time

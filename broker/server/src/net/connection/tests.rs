@@ -182,7 +182,7 @@ fn oversized(kind: &str) -> String {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_request_may_wait_for_the_broker_while_its_tenant_has_no_room() {
+async fn a_request_may_wait_for_the_broker_while_its_tenant_has_no_headroom() {
     let (tell, awaited) = oneshot::channel();
     let mut served = serve(ROOMY, 100, vec![awaited]);
     served.send(&[&oversized("w")]).await;
@@ -194,7 +194,7 @@ async fn a_request_may_wait_for_the_broker_while_its_tenant_has_no_room() {
 /// A query that had arrived in pieces still counted as half-sent while it waited for an earlier
 /// request.
 #[tokio::test(start_paused = true)]
-async fn a_complete_query_may_wait_for_its_turn_while_slots_are_scarce() {
+async fn a_complete_query_may_wait_for_its_permit_while_slots_are_scarce() {
     let (tell, awaited) = oneshot::channel();
     let mut served = serve(ROOMY, 1, vec![awaited]);
     served.send(&["w"]).await;
@@ -208,7 +208,7 @@ async fn a_complete_query_may_wait_for_its_turn_while_slots_are_scarce() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_trickle_does_not_keep_the_overdraft_from_others() {
+async fn a_trickle_does_not_keep_the_overcommit_from_others() {
     let memory_pool = memory_pool();
     let (_tell, awaited) = oneshot::channel();
     let mut first =
@@ -222,7 +222,7 @@ async fn a_trickle_does_not_keep_the_overdraft_from_others() {
     let mut second = serve_at_cost_of(memory_pool, Echo { awaited: Vec::new() }, ROOMY, 100);
     second.send(&[&oversized("a")]).await;
     second.receives(&oversized("a")).await;
-    assert!(started.elapsed() < STALL / 2, "the small request has extended the overdraft");
+    assert!(started.elapsed() < STALL / 2, "the small request has extended the overcommit");
     assert!(matches!(first.closed.await, Ok(Closed::Stalled)));
 }
 
@@ -240,7 +240,7 @@ impl RequestHandler for Parking {
 }
 
 #[tokio::test(start_paused = true)]
-async fn small_requests_that_park_much_memory_stop_at_the_room_of_their_tenant() {
+async fn small_requests_that_park_much_memory_stop_at_the_headroom_of_their_tenant() {
     let memory_pool = memory_pool();
     let mut served = serve_at_cost_of(memory_pool.clone(), Parking, ROOMY, 100);
     served.send(&["p"; 100]).await;
@@ -264,7 +264,7 @@ impl RequestHandler for Listing {
 
 /// Each connection kept one response beyond the headroom of its tenant.
 #[tokio::test(start_paused = true)]
-async fn queries_on_many_connections_stop_at_the_room_of_their_tenant() {
+async fn queries_on_many_connections_stop_at_the_headroom_of_their_tenant() {
     let memory_pool = memory_pool();
     let mut all = [(); 20].map(|()| serve_at_cost_of(memory_pool.clone(), Listing, ROOMY, 100));
     for served in &mut all {
@@ -279,7 +279,7 @@ async fn queries_on_many_connections_stop_at_the_room_of_their_tenant() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_overdraft_keeps_another_tenant_waiting_for_less_than_a_request_timeout() {
+async fn an_overcommit_keeps_another_tenant_waiting_for_less_than_a_request_timeout() {
     let memory_pools = MemoryPools::new(1 << 20, Arc::default());
     let [eve, ada] = ["eve", "ada"].map(|name| memory_pools.of(&Tenant::Principal(name.into())));
     let (_tell, awaited) = oneshot::channel();
@@ -298,7 +298,7 @@ async fn an_overdraft_keeps_another_tenant_waiting_for_less_than_a_request_timeo
 fn addresses(count: u8) -> Vec<MemoryPool> {
     let memory_pools = MemoryPools::new(1 << 20, Arc::default());
     (0..count)
-        .map(|it| memory_pools.of(&Tenant::Address(Ipv4Addr::new(10, 0, 0, it).into())))
+        .map(|host| memory_pools.of(&Tenant::Address(Ipv4Addr::new(10, 0, 0, host).into())))
         .collect()
 }
 
@@ -336,7 +336,7 @@ async fn slow_senders_that_exceed_the_budget_together_all_finish() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn huge_requests_wait_without_room_and_let_smaller_ones_pass() {
+async fn huge_requests_wait_without_headroom_and_let_smaller_ones_pass() {
     let memory_pools = addresses(11);
     let mut huge: Vec<_> = memory_pools[1..].iter().map(echo_at_cost_of).collect();
     for served in &mut huge {
@@ -356,7 +356,7 @@ async fn huge_requests_wait_without_room_and_let_smaller_ones_pass() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_trickle_after_a_burst_loses_its_room_to_another_tenant_within_seconds() {
+async fn a_trickle_after_a_burst_loses_its_headroom_to_another_tenant_within_seconds() {
     let memory_pools = addresses(2);
     let mut hostile = echo_at_cost_of(&memory_pools[0]);
     hostile.begin(1_000_000, 900_000).await;
@@ -377,7 +377,7 @@ async fn a_trickle_after_a_burst_loses_its_room_to_another_tenant_within_seconds
 
 /// Each connection kept 64 KB without a reservation, even before its login.
 #[tokio::test(start_paused = true)]
-async fn half_sent_requests_and_unread_responses_within_the_allowance_are_charged() {
+async fn half_sent_requests_and_unread_responses_within_the_allowance_are_reserved() {
     let memory_pool = memory_pool();
     let mut sender = echo_at_cost_of(&memory_pool);
     sender.begin(64_000, 63_000).await;

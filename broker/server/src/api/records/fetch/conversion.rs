@@ -99,7 +99,7 @@ impl FetchContext {
             let left = self.limits.bytes_max;
             let memory = self.memory_pool.clone();
             let stored = attempt.records_len();
-            let round = ConversionAttempt {
+            let conversion = ConversionAttempt {
                 format,
                 memory,
                 attempt,
@@ -109,30 +109,31 @@ impl FetchContext {
                 large: None,
             };
             let records = &self.broker.records;
-            let mut round =
-                quota_owner.run(&records.conversions, move || round.convert_small()).await;
-            if round.large.is_some() {
+            let mut conversion =
+                quota_owner.run(&records.conversions, move || conversion.convert_small()).await;
+            if conversion.large.is_some() {
                 let len_max =
                     self.broker.decompression_limits().held_len_max().min(DECOMPRESSED_LEN_MAX);
-                let convert = move || round.convert_large(len_max);
-                round = quota_owner.run(&records.decompressions, convert).await;
+                let convert = move || conversion.convert_large(len_max);
+                conversion = quota_owner.run(&records.decompressions, convert).await;
             }
-            let ConversionAttempt { attempt, skips, .. } = round;
+            let ConversionAttempt { attempt, skips, .. } = conversion;
             // As in Kafka, a consumer pays for the stored batches, even if it gets only their last
             // record.
             quota_owner.charge_discarded(stored.saturating_sub(attempt.records_len()));
-            let has_news =
-                attempt.has_records() || attempt.results.iter().any(|one| one.outcome.is_err());
-            if !has_news && skips.is_empty() {
+            let has_update = attempt.has_records()
+                || attempt.results.iter().any(|result| result.outcome.is_err());
+            if !has_update && skips.is_empty() {
                 // A large batch must wait for memory. Without a pause, the consumer would spin.
                 tokio::time::sleep_until(deadline).await;
             }
-            if skips_left == 0 || skips.iter().all(|skip| skip.is_at_end && has_news) {
+            if skips_left == 0 || skips.iter().all(|skip| skip.is_at_end && has_update) {
                 return attempt;
             }
-            skips_left = skips_left.saturating_sub(if has_news { SKIPS_PER_CONVERSION } else { 1 });
-            for Skip { place, to, .. } in skips {
-                self.responder.wanted_mut()[place].1.from = to;
+            skips_left =
+                skips_left.saturating_sub(if has_update { SKIPS_PER_CONVERSION } else { 1 });
+            for Skip { position, to, .. } in skips {
+                self.responder.wanted_mut()[position].1.from = to;
             }
         }
     }
@@ -168,7 +169,7 @@ struct ConversionAttempt {
 /// A read that yielded no message.
 struct Skip {
     /// The position of the partition in the attempt.
-    place: usize,
+    position: usize,
     /// The offset after the batches that were read.
     to: Offset,
     /// True if the partition has no further records yet.
@@ -181,36 +182,36 @@ impl ConversionAttempt {
         let is_scarce = !self.memory.has_headroom(SCARCE_LEN_MAX);
         let len_max = if is_scarce { SCARCE_LEN_MAX } else { SMALL_LEN_MAX };
         let mut budget = Budget::for_batches_up_to(len_max);
-        for place in 0..self.wanted.len() {
-            let Ok(records) = &mut self.attempt.results[place].outcome else { continue };
+        for position in 0..self.wanted.len() {
+            let Ok(records) = &mut self.attempt.results[position].outcome else { continue };
             let stored = std::mem::take(&mut records.bytes);
-            if !self.convert(place, stored.clone(), &mut budget) {
-                self.large.get_or_insert((place, stored));
+            if !self.convert(position, stored.clone(), &mut budget) {
+                self.large.get_or_insert((position, stored));
             }
         }
         self
     }
 
     fn convert_large(mut self, len_max: usize) -> Self {
-        if let Some((place, stored)) = self.large.take()
+        if let Some((position, stored)) = self.large.take()
             && self.memory.has_headroom(SCARCE_LEN_MAX)
-            && !self.convert(place, stored, &mut Budget::for_batches_up_to(len_max))
+            && !self.convert(position, stored, &mut Budget::for_batches_up_to(len_max))
         {
-            self.attempt.results[place].outcome = Err(ErrorCode::UnsupportedForMessageFormat);
+            self.attempt.results[position].outcome = Err(ErrorCode::UnsupportedForMessageFormat);
         }
         self
     }
 
     /// Converts the batches of one partition. Returns `false` if the first one is too large for the
     /// budget.
-    fn convert(&mut self, place: usize, stored: Bytes, budget: &mut Budget) -> bool {
-        let PartitionRequest { from, bytes_max, .. } = self.wanted[place];
-        let outcome = &mut self.attempt.results[place].outcome;
+    fn convert(&mut self, position: usize, stored: Bytes, budget: &mut Budget) -> bool {
+        let PartitionRequest { from, bytes_max, .. } = self.wanted[position];
+        let outcome = &mut self.attempt.results[position].outcome;
         let Ok(records) = outcome else { return true };
         match from_batches(stored, (self.format, from, bytes_max.min(self.left)), budget) {
             Ok(set) if set.count == 0 && set.next > from => {
                 let is_at_end = set.next >= records.offsets.high_watermark;
-                self.skips.push(Skip { place, to: set.next, is_at_end });
+                self.skips.push(Skip { position, to: set.next, is_at_end });
             }
             Ok(set) => {
                 self.left = self.left.saturating_sub(set.messages.len());

@@ -35,7 +35,7 @@ impl FetchContext {
                     Some(self.memory_pool.reserve(MemoryCategory::Responses, chunk.bytes.len()));
                 (records.bytes, records.aborted) = (chunk.bytes, chunk.aborted);
             }
-            Err(NotRead::Pending(arrival)) => records.arrival = Some(arrival),
+            Err(NotRead::Pending(remote_read)) => records.remote_read = Some(remote_read),
             Err(NotRead::Failed(code)) => return Err(code),
         }
         Ok(())
@@ -58,7 +58,7 @@ impl FetchContext {
         let remote = image.remote().log(hosted.key()).filter(|log| log.may_have_history());
         // This broker's image may not show the first upload yet.
         let is_tiered =
-            topics.by_id(hosted.topic_id).is_some_and(|it| it.config().remote_storage_enable);
+            topics.by_id(hosted.topic_id).is_some_and(|topic| topic.config().remote_storage_enable);
         let start = remote.map(|log| log.start);
         let is_in_history = wanted.from < partition.log().start_offset()
             && start.map_or(is_tiered, |start| start <= wanted.from);

@@ -262,7 +262,7 @@ impl FetchContext {
     fn attempt_within(&mut self, affordable_bytes: usize) -> Attempt {
         let topics = self.broker.partitions.registry.topics();
         let image = self.broker.image();
-        let mut visits = AttemptState {
+        let mut state = AttemptState {
             topics: &topics,
             image: &image,
             pass: FetchPass::new(self.limits_within(affordable_bytes)),
@@ -273,29 +273,29 @@ impl FetchContext {
         let pass_id = match self.responder.session().cloned() {
             Some(session) => {
                 let parameters = self.parameters(&image);
-                let has_headroom = visits.pass.has_headroom();
+                let has_headroom = state.pass.has_headroom();
                 let mut session = session.lock();
                 if session.partitions() > 0 {
-                    visits.pass.record_skipped_partitions();
+                    state.pass.record_skipped_partitions();
                 }
                 session.pass(parameters, has_headroom, |key, wanted, subscription| {
-                    self.visit(&mut visits, (key.clone(), wanted), Some(subscription));
-                    visits.pass.has_headroom()
+                    self.read_partition(&mut state, (key.clone(), wanted), Some(subscription));
+                    state.pass.has_headroom()
                 })
             }
             None => {
                 let all = self.responder.wanted_mut().to_vec();
-                visits.results.reserve_exact(all.len());
+                state.results.reserve_exact(all.len());
                 for (key, wanted) in all {
-                    self.visit(&mut visits, (key, &wanted), None);
+                    self.read_partition(&mut state, (key, &wanted), None);
                 }
                 PassId::default()
             }
         };
-        let AttemptState { pass, results, pauses, has_revoked, .. } = visits;
+        let AttemptState { pass, results, pauses, has_revoked, .. } = state;
         self.broker.node.metrics.totals.fetch_partition_checks.add(results.len() as u64);
         let needs_store =
-            pass.is_empty() && results.iter().any(|result| result.arrival().is_some());
+            pass.is_empty() && results.iter().any(|result| result.remote_read().is_some());
         Attempt {
             results,
             pass: pass_id,
@@ -306,8 +306,9 @@ impl FetchContext {
         }
     }
 
-    /// Returns everything outside a partition that [`Self::visit`] depends on. Quotas and throttles
-    /// do not count: they only withhold records, and a partition with records is not idle.
+    /// Returns everything outside a partition that [`Self::read_partition`] depends on. Quotas and
+    /// throttles do not count: they only withhold records, and a partition with records is not
+    /// idle.
     fn parameters(&self, image: &Image) -> FetchParameters {
         let FetchLimits { reader, followers_serve, .. } = self.limits;
         let has_links = matches!(reader, Reader::Consumer(_)) && !image.links().is_empty();
@@ -332,14 +333,14 @@ impl FetchContext {
     }
 
     /// Authorizes, finds and reads one partition.
-    fn visit(
+    fn read_partition(
         &mut self,
-        visits: &mut AttemptState<'_>,
+        state: &mut AttemptState<'_>,
         (key, wanted): (Key, &PartitionRequest),
         subscription: Option<Subscription<'_>>,
     ) {
-        let topics = visits.topics;
-        let image = visits.image;
+        let topics = state.topics;
+        let image = state.image;
         let hosted = self
             .readable
             .check(&key.0)
@@ -347,15 +348,15 @@ impl FetchContext {
             .and_then(|hosted| self.check_current(image, hosted, wanted).map(|()| hosted));
         let is_revoked =
             hosted.is_ok_and(|hosted| self.readable.is_revoked(image, &hosted.id.topic));
-        visits.has_revoked |= is_revoked;
+        state.has_revoked |= is_revoked;
         let is_withheld = is_revoked
             || self.meter.as_ref().zip(hosted.ok()).is_some_and(|(meter, hosted)| {
-                let pause = visits.pauses.entry(hosted.topic_id);
+                let pause = state.pauses.entry(hosted.topic_id);
                 !pause.or_insert_with(|| meter.fetch_delay(&hosted.id.topic)).is_zero()
             });
         let outcome =
-            self.read(topics, hosted, (wanted, is_withheld), subscription, &mut visits.pass);
-        visits.results.push(PartitionResult { key, outcome: outcome.map(Box::new) });
+            self.read(topics, hosted, (wanted, is_withheld), subscription, &mut state.pass);
+        state.results.push(PartitionResult { key, outcome: outcome.map(Box::new) });
     }
 
     /// Keeps consumers from mistaking a copy that a link has stopped for its original. They can
@@ -367,7 +368,7 @@ impl FetchContext {
         wanted: &PartitionRequest,
     ) -> Result<(), ErrorCode> {
         let is_stopped =
-            image.links().topic(hosted.topic_id).is_some_and(|it| it.stopped.is_some());
+            image.links().topic(hosted.topic_id).is_some_and(|linked| linked.stopped.is_some());
         let is_consumer = matches!(self.limits.reader, Reader::Consumer(_));
         if is_stopped && is_consumer && wanted.from >= hosted.lock_briefly()?.offsets().end {
             return Err(ErrorCode::UnknownTopicOrPartition);
@@ -436,7 +437,7 @@ impl FetchContext {
             aborted_search: aborted,
             aborted: Vec::new(),
             cold: None,
-            arrival: None,
+            remote_read: None,
             memory: None,
         };
         plan.map_or(Ok(()), |plan| self.load_resident(&mut records, plan))?;

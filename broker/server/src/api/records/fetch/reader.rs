@@ -61,6 +61,6 @@ pub(super) fn rack_peers(
         one.rack.as_deref() == Some(request.rack_id.as_str()) && !one.fenced
     };
     let rack_peers: Vec<NodeId> =
-        image.brokers().iter().filter(is_near).map(|one| one.id).collect();
+        image.brokers().iter().filter(is_near).map(|peer| peer.id).collect();
     if rack_peers.contains(&broker.node.id) { Vec::new() } else { rack_peers }
 }

@@ -16,7 +16,9 @@ use uuid::Uuid;
 use super::Attempt;
 use super::results::{PartitionResult, Records};
 use crate::api::convert::wire;
-use crate::api::records::fetch_sessions::{Key, Opened, Report, SentState, Session, TopicKey};
+use crate::api::records::fetch_sessions::{
+    Key, Report, SentState, Session, SessionState, TopicKey,
+};
 
 /// Returns the size of each topic's records, with the topic's name and id.
 pub(super) fn sizes(response: &FetchResponse) -> impl Iterator<Item = (&str, Uuid, usize)> {
@@ -31,32 +33,34 @@ pub(super) fn sizes(response: &FetchResponse) -> impl Iterator<Item = (&str, Uui
 #[derive(Debug)]
 pub(super) struct Responder {
     version: i16,
-    opened: Opened,
+    opened: SessionState,
     /// The number of the fetch in its session.
     fetch: u64,
 }
 
 impl Responder {
-    pub(super) fn new(version: i16, opened: Opened) -> Self {
+    pub(super) fn new(version: i16, opened: SessionState) -> Self {
         let fetch = match &opened {
-            Opened::Sessionless(_) | Opened::Created(..) => 0,
-            Opened::Continued(_, session) => session.lock().latest_fetch(),
+            SessionState::Sessionless(_) | SessionState::Created(..) => 0,
+            SessionState::Continued(_, session) => session.lock().latest_fetch(),
         };
         Self { version, opened, fetch }
     }
 
     pub(super) fn session(&self) -> Option<&Arc<Mutex<Session>>> {
         match &self.opened {
-            Opened::Sessionless(_) => None,
-            Opened::Created(_, session) | Opened::Continued(_, session) => Some(session),
+            SessionState::Sessionless(_) => None,
+            SessionState::Created(_, session) | SessionState::Continued(_, session) => {
+                Some(session)
+            }
         }
     }
 
     /// Returns the partitions of a fetch without a session, to change its next reads.
     pub(super) fn wanted_mut(&mut self) -> &mut [(Key, PartitionRequest)] {
         match &mut self.opened {
-            Opened::Sessionless(wanted) => wanted,
-            Opened::Created(..) | Opened::Continued(..) => &mut [],
+            SessionState::Sessionless(wanted) => wanted,
+            SessionState::Created(..) | SessionState::Continued(..) => &mut [],
         }
     }
 
@@ -64,9 +68,9 @@ impl Responder {
     pub(super) fn respond(&self, reader: Reader, attempt: Attempt) -> FetchResponse {
         let Attempt { results, pass, .. } = attempt;
         let (session_id, incremental) = match &self.opened {
-            Opened::Sessionless(_) => (0, false),
-            Opened::Created(id, _) => (*id, false),
-            Opened::Continued(id, _) => (*id, true),
+            SessionState::Sessionless(_) => (0, false),
+            SessionState::Created(id, _) => (*id, false),
+            SessionState::Continued(id, _) => (*id, true),
         };
         let mut session = self.session().map(|session| session.lock());
         if let Some(session) = &mut session
@@ -85,12 +89,12 @@ impl Responder {
                 data.error_code = ErrorCode::NotLeaderOrFollower.code();
             }
             let diverges = data.diverging_epoch.epoch >= 0;
-            let has_news = has_records(&data) || diverges || data.preferred_read_replica.0 >= 0;
+            let has_update = has_records(&data) || diverges || data.preferred_read_replica.0 >= 0;
             let must_send = session.as_mut().is_none_or(|session| {
                 session.record_sent(
                     &key,
                     pass,
-                    Report { fetch: self.fetch, state: sent_state(&data), has_news, is_wanted },
+                    Report { fetch: self.fetch, state: sent_state(&data), has_update, is_wanted },
                 )
             });
             if !must_send && incremental {
@@ -148,10 +152,10 @@ fn partition(
             // A `read_committed` consumer gets a list even if there are no records.
             let is_committed = matches!(reader, Reader::Consumer(Isolation::ReadCommitted));
             let aborted = is_committed.then(|| {
-                let aborted = records.aborted.iter().map(|one| {
+                let aborted = records.aborted.iter().map(|transaction| {
                     AbortedTransaction::default()
-                        .with_producer_id(ProducerId(one.producer_id.get()))
-                        .with_first_offset(one.first_offset.get())
+                        .with_producer_id(ProducerId(transaction.producer_id.get()))
+                        .with_first_offset(transaction.first_offset.get())
                 });
                 aborted.collect()
             });

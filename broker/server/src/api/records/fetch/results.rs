@@ -44,7 +44,7 @@ pub(super) struct Records {
     pub(super) aborted: Vec<AbortedTransaction>,
     pub(super) cold: Option<Box<ReadPlan>>,
     /// Set if the records are on their way from the store.
-    pub(super) arrival: Option<LoadCompletion>,
+    pub(super) remote_read: Option<LoadCompletion>,
     /// Pays for the records until the response is built. The connection pays from then on.
     pub(super) memory: Option<Reservation>,
 }
@@ -58,8 +58,8 @@ impl PartitionResult {
         self.outcome.as_ref().is_ok_and(|records| !records.bytes.is_empty())
     }
 
-    pub(super) fn arrival(&self) -> Option<&LoadCompletion> {
-        self.outcome.as_ref().ok()?.arrival.as_ref()
+    pub(super) fn remote_read(&self) -> Option<&LoadCompletion> {
+        self.outcome.as_ref().ok()?.remote_read.as_ref()
     }
 
     pub(super) fn is_wanted(&self) -> bool {

@@ -14,9 +14,9 @@ use crate::logs::signal::Signal;
 impl FetchContext {
     /// Waits until another attempt may find more. Returns `false` if the time is up.
     pub(super) async fn wait_for_more(&self, attempt: &Attempt, deadline: Instant) -> bool {
-        let arrivals: Vec<_> =
-            attempt.results.iter().filter_map(PartitionResult::arrival).cloned().collect();
-        if arrivals.is_empty() {
+        let remote_reads: Vec<_> =
+            attempt.results.iter().filter_map(PartitionResult::remote_read).cloned().collect();
+        if remote_reads.is_empty() {
             return self.wait_for_partitions(attempt, deadline).await;
         }
         // A fetch with a short wait would otherwise come back empty, again and again, until the
@@ -30,7 +30,7 @@ impl FetchContext {
         tokio::select! {
             biased;
             has_time = self.wait_for_partitions(attempt, deadline) => has_time,
-            () = Box::pin(LoadCompletion::first_of(arrivals)) => true,
+            () = Box::pin(LoadCompletion::first_of(remote_reads)) => true,
         }
     }
 

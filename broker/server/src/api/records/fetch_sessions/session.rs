@@ -87,7 +87,7 @@ pub(crate) struct Report {
     pub(crate) fetch: u64,
     pub(crate) state: SentState,
     /// True if the result has records, a divergence or a redirect.
-    pub(crate) has_news: bool,
+    pub(crate) has_update: bool,
     /// True if the partition has records that the client wants.
     pub(crate) is_wanted: bool,
 }
@@ -258,7 +258,7 @@ impl Session {
     /// response must include it.
     pub(crate) fn record_sent(&mut self, key: &Key, pass: PassId, report: Report) -> bool {
         let Some((slot, _, entry)) = self.partitions.get_full_mut(key) else { return true };
-        let Report { fetch, state, has_news, is_wanted } = report;
+        let Report { fetch, state, has_update, is_wanted } = report;
         if fetch < entry.since {
             self.make_due(slot);
             return true;
@@ -269,7 +269,7 @@ impl Session {
         let PartitionRequest { start, from, .. } = entry.wanted;
         let is_behind = start.map_or(from, |start| start.min(from)).get() < state.log_start_offset;
         // The client gets such a result until it changes its request.
-        let is_repeated = has_news || state.error_code != 0 || is_behind;
+        let is_repeated = has_update || state.error_code != 0 || is_behind;
         let has_changed = entry.sent.replace(state) != Some(state);
         if is_repeated || entry.read_in != pass.number {
             self.make_due(slot);

@@ -13,7 +13,7 @@ use protocol::ids::Offset;
 use protocol::messages::ShareFetchRequest;
 use tokio::time::{Instant, timeout_at};
 
-use super::opening;
+use super::batches;
 use super::queue_slot::{Delivery, QueueSlot};
 use crate::Broker;
 use crate::access::permissions::Permissions;
@@ -47,7 +47,7 @@ struct ReadPosition {
     /// The estimated size of the records to read.
     bytes: usize,
     /// The offset from which the window needs the records of the batches.
-    open_from: Option<i64>,
+    decode_from: Option<i64>,
 }
 
 impl ReadPosition {
@@ -55,17 +55,19 @@ impl ReadPosition {
     fn new(state: &State, from: i64, records: i64) -> Option<Self> {
         let window = state.window.as_ref()?;
         let settings = Arc::clone(&state.settings);
-        let mut turn = Self { from, settings, bytes: 0, open_from: window.needs_records_from() };
-        let least = if turn.is_scattered() { SCATTERED_BYTES_MIN / state.record_bytes } else { 0 };
-        let span = (records.min(turn.settings.locks_max.into()) * 3 / 2).max(least as i64);
+        let mut read_position =
+            Self { from, settings, bytes: 0, decode_from: window.needs_records_from() };
+        let least =
+            if read_position.is_scattered() { SCATTERED_BYTES_MIN / state.record_bytes } else { 0 };
+        let span = (records.min(read_position.settings.locks_max.into()) * 3 / 2).max(least as i64);
         let span = window.unfinished_end(from..from.saturating_add(span)) - from;
-        turn.bytes = state.record_bytes.saturating_mul(span as usize);
-        Some(turn)
+        read_position.bytes = state.record_bytes.saturating_mul(span as usize);
+        Some(read_position)
     }
 
     /// Returns whether records may wait, so that the wanted ones lie among others.
     fn is_scattered(&self) -> bool {
-        self.open_from.is_some() || !self.settings.backoff.is_zero()
+        self.decode_from.is_some() || !self.settings.backoff.is_zero()
     }
 }
 
@@ -84,7 +86,7 @@ pub(super) struct Acquisition {
     notifier: Arc<Notifier>,
     /// The records that are on their way from the store. They are acquired only when they have
     /// arrived.
-    arrivals: Vec<LoadCompletion>,
+    remote_reads: Vec<LoadCompletion>,
     /// The partitions, in the order in which they are read.
     queue_slots: Vec<(PartitionKey, Result<QueueSlot, ErrorCode>)>,
     /// The number of records that the member has asked for, and the number that it may take
@@ -110,10 +112,11 @@ impl Acquisition {
         let session = Arc::clone(&exchange.session);
         let mut state = session.state.lock();
         let fetches = request.max_records > 0 && request.max_bytes > 0;
-        let fetched = state.partitions.iter().filter(|(_, it)| it.is_fetched && fetches);
-        let mut places = Vec::from_iter(fetched.map(|(place, _)| *place));
-        let first = state.fetches % places.len().max(1);
-        places.rotate_left(first);
+        let fetched =
+            state.partitions.iter().filter(|(_, partition)| partition.is_fetched && fetches);
+        let mut partition_keys = Vec::from_iter(fetched.map(|(partition_key, _)| *partition_key));
+        let first = state.fetches % partition_keys.len().max(1);
+        partition_keys.rotate_left(first);
         state.fetches += 1;
         let quick_records =
             if fetches { state.processing_time.record_fetch(Instant::now()) } else { 0 };
@@ -129,7 +132,7 @@ impl Acquisition {
             affordable_bytes,
             oversize: None,
             notifier: Arc::default(),
-            arrivals: Vec::new(),
+            remote_reads: Vec::new(),
             queue_slots: Vec::new(),
             records_max: request.max_records.into(),
             quick_records,
@@ -147,37 +150,45 @@ impl Acquisition {
             broker,
             session,
         };
-        this.queue_slots = places
+        this.queue_slots = partition_keys
             .into_iter()
-            .map(|place| {
-                (place, exchange.authorize_topic(place.0).and_then(|()| this.queue_slot(place)))
+            .map(|partition_key| {
+                (
+                    partition_key,
+                    exchange
+                        .authorize_topic(partition_key.0)
+                        .and_then(|()| this.queue_slot(partition_key)),
+                )
             })
             .collect();
         this
     }
 
     /// Returns a queue slot at a share-partition, and attaches the session to it if needed.
-    fn queue_slot(&self, place: PartitionKey) -> Result<QueueSlot, ErrorCode> {
-        let known =
-            self.session.state.lock().partitions.get(&place).and_then(|it| it.attachment.clone());
-        let attachment = match known.filter(|it| !it.share.is_closed()) {
-            Some(attachment) => attachment,
-            None => {
-                let key = Key {
-                    group: Arc::clone(self.session.group()),
-                    topic: place.0,
-                    partition: place.1,
-                };
-                let attachment = Arc::new(self.broker.queues.attach(key, &self.session)?);
-                self.session
-                    .state
-                    .lock()
-                    .partitions
-                    .entry(place)
-                    .and_modify(|it| it.attachment = Some(Arc::clone(&attachment)));
-                attachment
-            }
-        };
+    fn queue_slot(&self, partition_key: PartitionKey) -> Result<QueueSlot, ErrorCode> {
+        let known = self
+            .session
+            .state
+            .lock()
+            .partitions
+            .get(&partition_key)
+            .and_then(|partition| partition.attachment.clone());
+        let attachment =
+            match known.filter(|attached| !attached.share.is_closed()) {
+                Some(attachment) => attachment,
+                None => {
+                    let key = Key {
+                        group: Arc::clone(self.session.group()),
+                        topic: partition_key.0,
+                        partition: partition_key.1,
+                    };
+                    let attachment = Arc::new(self.broker.queues.attach(key, &self.session)?);
+                    self.session.state.lock().partitions.entry(partition_key).and_modify(
+                        |partition| partition.attachment = Some(Arc::clone(&attachment)),
+                    );
+                    attachment
+                }
+            };
         Ok(QueueSlot::new(attachment, Arc::clone(&self.notifier)))
     }
 
@@ -198,7 +209,7 @@ impl Acquisition {
                 drop(timeout_at(loaded_by, share.confirmed(*round_trip)).await);
             }
         }
-        let mut reseated = BTreeSet::new();
+        let mut reattached = BTreeSet::new();
         let broker = Arc::clone(&self.broker);
         let group = Arc::clone(self.session.group());
         let mut hint = std::pin::pin!(broker.queues.hints.await_hint(&group));
@@ -206,14 +217,14 @@ impl Acquisition {
             let is_last = Instant::now() >= self.deadline;
             let mut wake_at = self.deadline;
             self.demand.records = self.allowance(&queue_slots);
-            for (place, queue_slot) in &mut queue_slots {
+            for (partition_key, queue_slot) in &mut queue_slots {
                 if queue_slot
                     .as_ref()
                     .is_ok_and(|queue_slot| queue_slot.attachment.share.is_closed())
                 {
                     // A broker that is stopping closes each new one at once.
-                    *queue_slot = if reseated.insert(*place) {
-                        self.queue_slot(*place)
+                    *queue_slot = if reattached.insert(*partition_key) {
+                        self.queue_slot(*partition_key)
                     } else {
                         Err(ErrorCode::NotLeaderOrFollower)
                     };
@@ -226,8 +237,10 @@ impl Acquisition {
                 if let Some(pause) = pause.filter(|pause| !pause.is_zero()) {
                     // The other members must not wait for this one's quota.
                     (*queue_slot, wake_at) =
-                        (self.queue_slot(*place), wake_at.min(Instant::now() + pause));
-                } else if let Err(code) = self.visit(*place, open, is_last).await {
+                        (self.queue_slot(*partition_key), wake_at.min(Instant::now() + pause));
+                } else if let Err(code) =
+                    self.acquire_from_partition(*partition_key, open, is_last).await
+                {
                     *queue_slot = Err(code);
                 }
             }
@@ -236,24 +249,23 @@ impl Acquisition {
             } else if queue_slots.iter().any(|(_, queue_slot)| queue_slot.is_err()) {
                 self.deadline = self.deadline.min(Instant::now() + ERROR_DELAY);
             }
-            let is_empty = self.arrivals.is_empty();
-            let arrival = Box::pin(LoadCompletion::first_of(std::mem::take(&mut self.arrivals)));
+            let is_empty = self.remote_reads.is_empty();
+            let remote_read =
+                Box::pin(LoadCompletion::first_of(std::mem::take(&mut self.remote_reads)));
             tokio::select! {
                 biased;
                 _ = timeout_at(wake_at.min(self.deadline), self.notifier.0.notified()) => {}
                 _ = has_ended.changed() => {}
-                () = arrival => {}
+                () = remote_read => {}
                 () = &mut hint, if is_empty => self.deadline = Instant::now(),
             }
         }
         if let records @ 1.. = self.deliveries.values().flatten().map(Delivery::records).sum() {
             self.session.state.lock().processing_time.record_delivery(Instant::now(), records);
         }
-        self.deliveries.extend(
-            queue_slots
-                .into_iter()
-                .filter_map(|(place, queue_slot)| Some((place, Err(queue_slot.err()?)))),
-        );
+        self.deliveries.extend(queue_slots.into_iter().filter_map(
+            |(partition_key, queue_slot)| Some((partition_key, Err(queue_slot.err()?))),
+        ));
         (self.deliveries, self.oversize)
     }
 
@@ -295,9 +307,9 @@ impl Acquisition {
 
     /// Acquires records from one partition if it is this fetch's turn. The last attempt of a fetch
     /// does not wait for its turn.
-    async fn visit(
+    async fn acquire_from_partition(
         &mut self,
-        place: PartitionKey,
+        partition_key: PartitionKey,
         queue_slot: &mut QueueSlot,
         is_last: bool,
     ) -> Result<(), ErrorCode> {
@@ -311,22 +323,24 @@ impl Acquisition {
             share.hosted.lock_briefly()?.leader_under(&lease)?;
         }
         let is_new = !std::mem::replace(&mut queue_slot.is_queued, true);
-        let turn = share.with(|state| {
+        let read_position = share.with(|state| {
             for window in state.window.iter_mut() {
                 window.follow_log_start(offsets.start.get());
             }
             let from = state.enqueue_fetch(&queue_slot.watch.notifier, is_new, is_last)?;
             ReadPosition::new(state, from, self.demand.records)
         });
-        let Some(turn) = turn else { return Ok(()) };
-        let mut chunk = self.read(&share, &turn, &offsets, is_last).await?;
-        if let Some(bytes) = chunk.take_if(|chunk| !self.may_send(chunk)).map(|it| it.bytes.len()) {
+        let Some(read_position) = read_position else { return Ok(()) };
+        let mut chunk = self.read(&share, &read_position, &offsets, is_last).await?;
+        if let Some(bytes) =
+            chunk.take_if(|chunk| !self.may_send(chunk)).map(|unsent| unsent.bytes.len())
+        {
             // The wait comes before the acquisition, so that no lock expires meanwhile.
             self.oversize = None;
             self.oversize =
                 Box::pin(self.memory.memory_pool().acquire_oversize_permit(bytes)).await;
             if self.oversize.is_some() {
-                chunk = Box::pin(self.read(&share, &turn, &offsets, is_last)).await?;
+                chunk = Box::pin(self.read(&share, &read_position, &offsets, is_last)).await?;
             }
         }
         let Some(chunk) = chunk.filter(|chunk| self.may_send(chunk)) else {
@@ -334,14 +348,14 @@ impl Acquisition {
             queue_slot.watch.park(Some(&offsets));
             return Ok(());
         };
-        let acquired = self.acquire(queue_slot, &turn, &chunk).await?;
+        let acquired = self.acquire(queue_slot, &read_position, &chunk).await?;
         if !acquired.is_empty() {
-            let bytes = opening::select(
+            let bytes = batches::select(
                 &self.broker,
                 &self.quota_owner,
                 chunk,
                 &acquired,
-                turn.is_scattered(),
+                read_position.is_scattered(),
             )
             .await;
             let count = acquired[0].count;
@@ -356,7 +370,7 @@ impl Acquisition {
             let delivery = Delivery { attachment, round_trip, acquired, bytes };
             self.demand.records -= if is_alone { self.demand.records } else { delivery.records() };
             self.demand.has_others = true;
-            self.deliveries.insert(place, Ok(delivery));
+            self.deliveries.insert(partition_key, Ok(delivery));
         }
         // A fetch that goes on waiting must not keep a permit.
         self.oversize.take_if(|_| self.deliveries.is_empty());
@@ -373,22 +387,22 @@ impl Acquisition {
     async fn read(
         &mut self,
         share: &SharePartition,
-        turn: &ReadPosition,
+        read_position: &ReadPosition,
         offsets: &Offsets,
         is_last: bool,
     ) -> Result<Option<Chunk>, ErrorCode> {
-        let isolation = isolation(&turn.settings);
-        let wanted = turn.bytes.max(2 * self.bytes_min);
-        let place = (&share.hosted, Offset(turn.from));
+        let isolation = isolation(&read_position.settings);
+        let wanted = read_position.bytes.max(2 * self.bytes_min);
+        let partition_key = (&share.hosted, Offset(read_position.from));
         let bytes_max = wanted.min(self.bytes_left);
         let partitions = &self.broker.partitions;
         let tenant = &self.quota_owner.tenant;
-        let read = reads::try_read(partitions, tenant, place, bytes_max, isolation).await;
+        let read = reads::try_read(partitions, tenant, partition_key, bytes_max, isolation).await;
         let chunk = match read {
             Ok(chunk) => chunk,
             Err(NotRead::Failed(code)) => return Err(code),
-            Err(NotRead::Pending(arrival)) => {
-                self.arrivals.push(arrival);
+            Err(NotRead::Pending(remote_read)) => {
+                self.remote_reads.push(remote_read);
                 return Ok(None);
             }
         };
@@ -397,7 +411,7 @@ impl Acquisition {
             chunk.bytes.len() < self.bytes_min && end >= offsets.visible(isolation) && !is_last;
         // Only the first partition of a response may exceed the limit.
         let is_long = chunk.bytes.len() > self.bytes_left && !self.deliveries.is_empty();
-        Ok((end.get() > turn.from && !is_short && !is_long).then_some(chunk))
+        Ok((end.get() > read_position.from && !is_short && !is_long).then_some(chunk))
     }
 
     /// Shows the batches to the window. If it only skips or notes them, the fetch makes another
@@ -405,23 +419,23 @@ impl Acquisition {
     async fn acquire(
         &self,
         queue_slot: &QueueSlot,
-        turn: &ReadPosition,
+        read_position: &ReadPosition,
         chunk: &Chunk,
     ) -> Result<Vec<Acquired>, ErrorCode> {
         let share = &queue_slot.attachment.share;
         // The window must know the offsets that compaction has removed, or it would deliver them.
-        let has_gaps = chunk.batches.iter().any(opening::has_gaps);
-        let open_from = turn.open_from.or(has_gaps.then_some(turn.from));
-        let opened = open_from.map(|from| (from, Arc::clone(&turn.settings)));
+        let has_gaps = chunk.batches.iter().any(batches::has_gaps);
+        let decode_from = read_position.decode_from.or(has_gaps.then_some(read_position.from));
+        let decoding = decode_from.map(|from| (from, Arc::clone(&read_position.settings)));
         let batches =
-            opening::describe(&self.broker, &self.quota_owner, share, chunk, opened).await?;
+            batches::describe(&self.broker, &self.quota_owner, share, chunk, decoding).await?;
         let time =
             (self.broker.node.platform.clock.instant(), self.broker.node.peers.trusted_date());
         let (acquired, next) = share.with(|state| {
             let span = batches.last().map_or(1, |last| last.offsets.end - batches[0].offsets.start);
             state.record_bytes = chunk.bytes.len() / span.max(1) as usize + 1;
             let Some(window) = state.open_window() else { return (Vec::new(), None) };
-            let acquired = window.acquire(&self.demand, time, turn.from, &batches);
+            let acquired = window.acquire(&self.demand, time, read_position.from, &batches);
             let next = window.wanted();
             state.has_delivered |= !acquired.is_empty();
             if !acquired.is_empty() && state.next_round_trip() == queue_slot.round_trip {
@@ -431,7 +445,7 @@ impl Acquisition {
         });
         // There are new locks or delays to end.
         share.changed.send_replace(());
-        if acquired.is_empty() && next.is_some_and(|next| next != turn.from) {
+        if acquired.is_empty() && next.is_some_and(|next| next != read_position.from) {
             self.notifier.0.notify_one();
             platform::wakes::yield_now().await;
         }

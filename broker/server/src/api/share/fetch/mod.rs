@@ -5,7 +5,7 @@
 //! why.
 
 mod acquisition;
-mod opening;
+mod batches;
 mod queue_slot;
 
 use std::collections::BTreeMap;
@@ -50,7 +50,7 @@ impl Api for ShareFetchRequest {
     fn handle(mut call: Call<'_>, request: Self) -> Stage<ShareFetchResponse> {
         let version = call.version();
         let epoch = request.share_session_epoch;
-        if let Some(why) = contradiction(&request) {
+        if let Some(why) = validation_error(&request) {
             return request.refuse(&Rejection::new(version, ErrorCode::InvalidRequest, &why));
         }
         let ids = [&request.group_id, &request.member_id];
@@ -76,7 +76,10 @@ impl Api for ShareFetchRequest {
         let mut fetch = Box::pin(async move {
             let (deliveries, permit) = acquisition.run().await;
             let response = respond(exchange, added, deliveries, stored_by, activity).await;
-            (reserve(meter, lock, response.with_acquisition_lock_timeout_ms(millis(lock))), permit)
+            (
+                charge_quotas(meter, lock, response.with_acquisition_lock_timeout_ms(millis(lock))),
+                permit,
+            )
         });
         let mut task = JoinSet::new();
         match (&mut fetch).now_or_never() {
@@ -111,12 +114,12 @@ fn refusal(
 }
 
 /// Returns the reason why a request makes no sense.
-fn contradiction(request: &ShareFetchRequest) -> Option<&'static str> {
+fn validation_error(request: &ShareFetchRequest) -> Option<&'static str> {
     let mut partitions = request.topics.iter().flat_map(|topic| &topic.partitions);
     let limits = [request.max_bytes, request.min_bytes, request.max_records, request.max_wait_ms];
     Some(match () {
         () if request.share_session_epoch == OPEN
-            && partitions.any(|it| !it.acknowledgement_batches.is_empty()) =>
+            && partitions.any(|partition| !partition.acknowledgement_batches.is_empty()) =>
         {
             "The request that opens a session must not have acknowledgements."
         }
@@ -167,22 +170,22 @@ fn change_partitions(
         for index in &topic.partitions {
             partitions
                 .entry((TopicId(topic.topic_id), PartitionIndex(*index)))
-                .and_modify(|it| it.is_fetched = false);
+                .and_modify(|partition| partition.is_fetched = false);
         }
     }
     partitions.retain(|_, it| {
-        it.is_fetched || it.attachment.as_ref().is_some_and(|it| !it.share.is_closed())
+        it.is_fetched || it.attachment.as_ref().is_some_and(|attached| !attached.share.is_closed())
     });
     let image = exchange.broker.image();
     let is_unknown = |(topic, index): &&PartitionKey| {
-        image.topics().by_id(*topic).and_then(|it| it.partition(*index)).is_none()
+        image.topics().by_id(*topic).and_then(|known| known.partition(*index)).is_none()
     };
     (partitions.len() <= UNKNOWN_MAX || partitions.keys().filter(is_unknown).count() <= UNKNOWN_MAX)
         .then_some(added)
 }
 
-/// Waits for the round trips that store the acknowledgements and allow the deliveries. As in Kafka, the
-/// response lists the partitions that the request has `added`, even if they have no records.
+/// Waits for the round trips that store the acknowledgements and allow the deliveries. As in Kafka,
+/// the response lists the partitions that the request has `added`, even if they have no records.
 async fn respond(
     mut exchange: Exchange,
     added: Vec<PartitionKey>,
@@ -197,7 +200,7 @@ async fn respond(
     };
     let mut results = BTreeMap::from_iter(added.into_iter().map(|place| (place, empty(&place))));
     let confirmed_by = Instant::now() + exchange.broker.config().queues.write_timeout;
-    for (place, result) in exchange.settle(stored_by).await {
+    for (place, result) in exchange.await_stored(stored_by).await {
         let (code, message) = code_and_message(result);
         results.insert(
             place,
@@ -268,17 +271,17 @@ fn send(delivery: Delivery, result: &mut PartitionData, activity: Option<&Activi
     share.hosted.traffic.bytes_out.add(size as u64);
     activity
         .inspect(|activity| activity.record_bytes(&share.hosted.id.topic, Direction::Out, size));
-    let ranges = acquired.into_iter().map(|it| {
+    let ranges = acquired.into_iter().map(|range| {
         AcquiredRecords::default()
-            .with_first_offset(it.offsets.start)
-            .with_last_offset(it.offsets.end - 1)
-            .with_delivery_count(it.count)
+            .with_first_offset(range.offsets.start)
+            .with_last_offset(range.offsets.end - 1)
+            .with_delivery_count(range.count)
     });
     (result.records, result.acquired_records) = (Some(bytes), ranges.collect());
 }
 
 /// Charges the records to the quotas. The pause leaves the member time to acknowledge them.
-fn reserve(
+fn charge_quotas(
     meter: Option<QuotaMeter>,
     lock: Duration,
     response: ShareFetchResponse,

@@ -20,14 +20,14 @@ pub(super) struct Delivery {
 impl Delivery {
     /// Returns the number of its records.
     pub(super) fn records(&self) -> i64 {
-        self.acquired.iter().map(|it| it.offsets.end - it.offsets.start).sum()
+        self.acquired.iter().map(|range| range.offsets.end - range.offsets.start).sum()
     }
 
     /// Takes the records back, because they will not be sent.
     pub(super) fn revoke(self) {
         let Attachment { share, holder, .. } = &*self.attachment;
         share.with_window(|window| {
-            self.acquired.into_iter().for_each(|it| window.revoke(holder, it.offsets))
+            self.acquired.into_iter().for_each(|range| window.revoke(holder, range.offsets))
         });
     }
 }

@@ -37,7 +37,7 @@ impl PartialRequest {
     }
 
     /// Forgives its lag, because the broker has not been reading.
-    pub(super) fn excuse(&mut self, now: Instant) {
+    pub(super) fn reset_lag(&mut self, now: Instant) {
         self.on_time_until = now;
     }
 

@@ -59,9 +59,10 @@ pub(super) async fn describe(
     let plain = |batch: &RecordBatch| {
         let header = batch.header();
         let is_aborted = header.is_transactional()
-            && chunk.aborted.iter().any(|it| {
-                it.producer_id == header.producer_id
-                    && (it.first_offset..it.marker_offset).contains(&header.base_offset)
+            && chunk.aborted.iter().any(|transaction| {
+                transaction.producer_id == header.producer_id
+                    && (transaction.first_offset..transaction.marker_offset)
+                        .contains(&header.base_offset)
             });
         let is_delivered = !(header.is_control() || is_aborted || header.record_count == 0);
         Batch {
@@ -79,11 +80,11 @@ pub(super) async fn describe(
     };
     let batches = chunk.batches.clone();
     let source = Arc::clone(share);
-    let open = move || {
+    let decode = move || {
         let name = Some(settings.time_header.as_bytes()).filter(|name| !name.is_empty());
         add_records(&batches, described, from, name, |record| facts(&source, &settings, record))
     };
-    quota_owner.run(&broker.records.decompressions, open).await.map_err(|offset| {
+    quota_owner.run(&broker.records.decompressions, decode).await.map_err(|offset| {
         broker.partitions.read_checks.force_inspection(&share.hosted, Some(offset));
         ErrorCode::KafkaStorageError
     })
@@ -108,12 +109,12 @@ fn add_records(
             it.records_from = from;
             let records = it.records.insert(Vec::new());
             let end = &mut it.offsets.end;
-            let visit = |record: Preview<'_>| match record.offset.get() {
+            let on_record = |record: Preview<'_>| match record.offset.get() {
                 offset if offset < from => {}
                 offset if records.len() == left => *end = offset.min(*end),
                 _ => records.push(facts(record)),
             };
-            batch.preview(header, visit).map_err(|_| batch.header().base_offset)?;
+            batch.preview(header, on_record).map_err(|_| batch.header().base_offset)?;
             left -= records.len();
         }
         opened.push(it);
@@ -154,11 +155,11 @@ pub(super) async fn select(
     for batch in chunk.batches {
         let Range { start, end } = offsets(&batch);
         let bytes = position..position + batch.size_in_bytes();
-        let later = &acquired[acquired.partition_point(|it| it.offsets.end <= start)..];
+        let later = &acquired[acquired.partition_point(|range| range.offsets.end <= start)..];
         let within = later
             .iter()
-            .take_while(|it| it.offsets.start < end)
-            .map(|it| it.offsets.start.max(start)..it.offsets.end.min(end));
+            .take_while(|range| range.offsets.start < end)
+            .map(|range| range.offsets.start.max(start)..range.offsets.end.min(end));
         let ranges: Vec<_> = within.collect();
         let count: i64 = ranges.iter().map(|range| range.end - range.start).sum();
         let whole_max = WHOLE_BYTES_MAX.min(count as usize * WHOLE_BYTES_PER_RECORD_MAX);
